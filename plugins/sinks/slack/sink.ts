@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { Permanent, secretsOf } from "../../../core/plugin/index.ts"
+import { Permanent, secretsOf, Transient } from "../../../core/plugin/index.ts"
 import { type Answer, blocked, checkBy, makeClient } from "../../shared/destination/client.ts"
 import { makeRate, type Rate } from "../../shared/destination/rate.ts"
 import { below, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
@@ -17,6 +17,8 @@ const NEW_URL = "create a new incoming webhook, and set url to it"
 const ADD_SCOPE = "give the app the scope chat:write, and install it again"
 const ASK_ADMIN = "ask an admin of the workspace to let the app post in the channel"
 const UNARCHIVE = "unarchive the channel, or choose another"
+const NOT_SLACK =
+  "the webhook accepted an empty message, which Slack refuses; only a test message shows whether it works"
 
 const ADVICE = new Map([
   ["channel_not_found", "check that the channel exists, and invite the app to it with /invite"],
@@ -46,26 +48,26 @@ const statusOf = (error: string): number => {
 const Outcome = Schema.Struct({ ok: Schema.Boolean, error: Schema.optionalKey(Schema.String) })
 const Posted = Schema.Struct({ channel: Schema.String, ts: Schema.String })
 
+/** A method of the API that was taken for a webhook refuses with status 200. */
+const isAccepted = (answer: Answer) => answer.ok && answer.json(Outcome)?.ok !== false
+
 const webhookSink = Effect.fnUntraced(function* (written: string, rate: Rate) {
   const url = new URL((yield* resolveSettings({ url: [written, httpUrl] })).url)
   const client = yield* makeClient({ service: "Slack", advice: NEW_URL, secrets: secretsOf({ url }), rate })
   const send = (json: object) => client.send({ method: "POST", url: below(url, ""), json })
   const fail = (answer: Answer) => client.fail(answer, { advice: ADVICE.get(answer.text.trim()) })
+  // Only a webhook that works gets as far as refusing an empty message.
+  const check = Effect.flatMap(send({ text: "" }), (answer) => {
+    if (answer.status === 400 && /no_text|missing_text/.test(answer.text)) return Effect.void
+    return isAccepted(answer) ? new Transient({ reason: NOT_SLACK }) : fail(answer)
+  })
   return channelSink({
     rate,
     address: url.href,
     id: Schema.Never,
     post: ({ card, plain }) =>
-      Effect.flatMap(send(bodyOf(card, plain)), (answer) =>
-        // A method of the API that was taken for a webhook refuses with status 200.
-        answer.ok && answer.json(Outcome)?.ok !== false ? Effect.succeed(null) : fail(answer),
-      ),
-    // Only a webhook that works gets as far as refusing an empty message.
-    check: checkBy(
-      Effect.flatMap(send({ text: "" }), (answer) =>
-        answer.status === 400 && /no_text|missing_text/.test(answer.text) ? Effect.void : fail(answer),
-      ),
-    ),
+      Effect.flatMap(send(bodyOf(card, plain)), (answer) => (isAccepted(answer) ? Effect.succeed(null) : fail(answer))),
+    check: checkBy(check),
   })
 })
 

@@ -128,6 +128,18 @@ describe("a URL that answers 200, but is not the service's", () => {
 })
 
 describe("slack", () => {
+  it.effect("does not refuse a webhook that accepts every message, as Slack's imitations may", () =>
+    Effect.gen(function* () {
+      const { chat, check } = yield* start(slackWebhook)
+      for (const answer of [respond(200, { body: "ok" }), json(200, { ok: true }), respond(204)]) {
+        chat.receiver.next(answer)
+        assert.propertyVal(yield* check, "result", "UNKNOWN")
+      }
+      chat.receiver.next(json(200, { ok: false, error: "not_authed" }))
+      assert.propertyVal(yield* check, "result", "REFUSED")
+    }).pipe(services),
+  )
+
   it.effect("leaves ordinary names as they are in a notification", () =>
     Effect.gen(function* () {
       const { chat, send } = yield* start(slackApp)
