@@ -12,6 +12,7 @@ import { printText } from "../logging/layer.ts"
 import { packageRoot } from "../package.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import type { Demo } from "./run-server.ts"
+import { untilSignal } from "./run-main.ts"
 import { loadServer } from "./serve.ts"
 
 /** Each run has a new chain, which makes earlier data useless, so the database is in memory by default. */
@@ -107,5 +108,5 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
     return yield* runServer(environment, engineLayer(environment), node).pipe(
       Effect.provide(ConfigProvider.layerAdd(offered, { asPrimary: true })),
     )
-  }).pipe(Effect.scoped, Effect.provideService(ReorgSchedule, { dueAt: 0 }), Effect.provide(shortOutput)),
+  }).pipe(Effect.scoped, Effect.provideService(ReorgSchedule, { dueAt: 0 }), Effect.provide(shortOutput), untilSignal),
 ).pipe(Command.withDescription("Runs the server with a local chain, continuous token transfers and the example seeds."))

@@ -5,27 +5,39 @@ import { CliError } from "effect/cli"
 /** npm forwards a Ctrl-C that the terminal has already sent, so signals this close together count as one. */
 const SAME_SIGNAL_MS = 500
 
+let isRegularStop = false
+
+/** Marks a program whose regular end is a signal, such as a server. It then exits with 0. */
+export const untilSignal = <A, E, R>(program: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.onInterrupt(program, () => Effect.sync(() => void (isRegularStop = true)))
+
 /**
  * Runs the program as the process's main effect. A failure prints its message, without a stack, and exits with 1.
- * SIGINT and SIGTERM shut down gracefully and exit with 0; a second signal exits immediately.
+ * SIGINT and SIGTERM shut down gracefully and exit with 130 and 143, so that no script takes unfinished work for
+ * success. A second signal exits immediately.
  */
 export const runMain = <E>(program: Effect.Effect<void, E>): void => {
   surviveOutputErrors()
-  let first: number | null = null
+  let first: { readonly at: number; readonly code: number } | null = null
   for (const [signal, code] of [
     ["SIGINT", 130],
     ["SIGTERM", 143],
   ] as const) {
     process.on(signal, () => {
-      first ??= performance.now()
-      if (performance.now() - first > SAME_SIGNAL_MS) process.exit(code)
+      first ??= { at: performance.now(), code }
+      if (performance.now() - first.at > SAME_SIGNAL_MS) process.exit(code)
     })
+  }
+  const codeOf = (exit: Exit.Exit<unknown, unknown>): number => {
+    if (Exit.isSuccess(exit)) return 0
+    if (!Cause.hasInterruptsOnly(exit.cause)) return 1
+    return first === null || isRegularStop ? 0 : first.code
   }
   program.pipe(
     Effect.tapCause(report),
     NodeRuntime.runMain({
       disableErrorReporting: true,
-      teardown: (exit, onExit) => onExit(Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause) ? 0 : 1),
+      teardown: (exit, onExit) => onExit(codeOf(exit)),
     }),
   )
 }

@@ -1,6 +1,7 @@
 import { Console, Effect } from "effect"
 import { Command } from "effect/cli"
 import { type EnvironmentDefaults, readEnvironment } from "../environment.ts"
+import { untilSignal } from "./run-main.ts"
 
 /**
  * Loads the engine and the control plane lazily. That takes a second or more, which should not delay --help or errors
@@ -20,7 +21,7 @@ export const serve = Command.make("serve", {}, () =>
     const environment = yield* readEnvironment()
     const { engineLayer, runServer } = yield* loadServer
     return yield* runServer(environment, engineLayer(environment))
-  }),
+  }).pipe(untilSignal),
 ).pipe(Command.withDescription("Runs the server, configured by the BLOCKWATCHER_ variables."))
 
 const defaults: EnvironmentDefaults = { database: { kind: "memory" }, seedsDir: null }

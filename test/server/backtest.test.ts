@@ -120,6 +120,36 @@ describe("blockwatcher backtest", () => {
     }),
   )
 
+  it.live("fails if the monitor failed on an event, also with --json", () =>
+    Effect.gen(function* () {
+      const { url } = yield* serve
+      const folder = yield* temporaryFolder
+      yield* writeFiles(folder, { "whales.yaml": WHALES.replace("args.value > 90", "100 / (args.value - 95) > 0") })
+      const { code, stderr } = yield* run(folder, "whales.yaml", "--last", "10", "--json", "--url", url)
+      assert.include(stderr, "blockwatcher: the monitor failed on some events, so matches may be missing\n")
+      assert.strictEqual(code, 1)
+    }),
+  )
+
+  it.live.each([
+    ["SIGINT", 130],
+    ["SIGTERM", 143],
+  ] as const)("does not report success when a signal ends it: %s", ([signal, code]) =>
+    Effect.gen(function* () {
+      const { url, node } = yield* serve
+      let isReading = false
+      node.fault = (method) => {
+        isReading ||= method === "eth_getLogs"
+        return method === "eth_getLogs" ? "hang" : undefined
+      }
+      const args = [BIN, "backtest", "m", "--last", "10", "--json", "--url", url]
+      const program = yield* launchNode(args, { cwd: yield* temporaryFolder, env: { BLOCKWATCHER_API_TOKEN: TOKEN } })
+      yield* program.waitUntil("it reads", () => isReading)
+      yield* program.signal(signal)
+      assert.strictEqual(yield* program.ended, code)
+    }),
+  )
+
   it.live("needs no server, database or secret of a sink with --seeds, and fails if it cannot read a block", () =>
     Effect.gen(function* () {
       const node = yield* startNode

@@ -1,7 +1,7 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { ConfigProvider, Effect, Layer } from "effect"
 import { loggingLayer } from "../../server/cli/logging.ts"
-import { runMain } from "../../server/cli/run-main.ts"
+import { runMain, untilSignal } from "../../server/cli/run-main.ts"
 import { runServer } from "../../server/cli/run-server.ts"
 import { readEnvironment } from "../../server/environment.ts"
 import { FakeEngine } from "./fake-engine.ts"
@@ -18,5 +18,6 @@ readEnvironment().pipe(
       ConfigProvider.layer(ConfigProvider.fromEnv({ preserveEmptyStrings: true })),
     ),
   ),
+  untilSignal,
   runMain,
 )

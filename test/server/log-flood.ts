@@ -1,7 +1,7 @@
 import { Console, Effect } from "effect"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
 import { loggingLayer } from "../../server/cli/logging.ts"
-import { runMain } from "../../server/cli/run-main.ts"
+import { runMain, untilSignal } from "../../server/cli/run-main.ts"
 
 // Logs 5 MB, then delivers to a log sink until that fails. Reports its progress on standard error.
 Effect.gen(function* () {
@@ -15,4 +15,4 @@ Effect.gen(function* () {
   yield* Console.log("nor this")
   yield* Console.error(reason)
   return yield* Effect.never
-}).pipe(Effect.provide(loggingLayer), runMain)
+}).pipe(Effect.provide(loggingLayer), untilSignal, runMain)

@@ -10,7 +10,7 @@ import telegram from "../../plugins/sinks/telegram/index.ts"
 import webhook from "../../plugins/sinks/webhook/index.ts"
 import { engineLayer, runtimeOptions } from "../../server/cli/engine.ts"
 import { loggingLayer } from "../../server/cli/logging.ts"
-import { runMain } from "../../server/cli/run-main.ts"
+import { runMain, untilSignal } from "../../server/cli/run-main.ts"
 import { runServer } from "../../server/cli/run-server.ts"
 import { readEnvironment } from "../../server/environment.ts"
 import { lateFinding, makeFailpoints } from "./failpoints.ts"
@@ -46,5 +46,6 @@ Effect.gen(function* () {
       ConfigProvider.layer(ConfigProvider.fromEnv({ preserveEmptyStrings: true })),
     ),
   ),
+  untilSignal,
   runMain,
 )

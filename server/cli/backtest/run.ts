@@ -14,7 +14,7 @@ const write = (text: string) =>
     process.stdout.write(text, (error) => resume(error == null ? Effect.void : Effect.interrupt))
   })
 
-/** Follows a backtest and prints its result. Returns whether it could read every block. */
+/** Follows a backtest and prints its result. Returns why matches may be missing, or null. */
 const show = Effect.fnUntraced(function* ({ id, items }: Run, json: boolean) {
   const summary = new Summary()
   const follow = Effect.gen(function* () {
@@ -45,7 +45,8 @@ const show = Effect.fnUntraced(function* ({ id, items }: Run, json: boolean) {
     return yield* new CommandFailed({ reason: "the server ended the backtest early; it may be shutting down" })
   }
   yield* print
-  return !summary.hasUnread
+  if (summary.hasUnread) return "some blocks could not be read"
+  return summary.progress.failures > 0 ? "the monitor failed on some events" : null
 })
 
 export const runCommand = Effect.fnUntraced(function* (options: {
@@ -65,11 +66,12 @@ export const runCommand = Effect.fnUntraced(function* (options: {
     seeds === null
       ? yield* (yield* Effect.promise(() => import("./on-server.ts"))).onServer(url, monitors, range, json)
       : yield* (yield* Effect.promise(() => import("./with-seeds.ts"))).withSeeds(seeds, monitors, range)
-  let isComplete = true
+  const gaps = new Set<string>()
   for (const run of runs) {
     if (run !== runs[0] && !json) yield* Console.log("")
-    if (!(yield* show(run, json))) isComplete = false
+    const gap = yield* show(run, json)
+    if (gap !== null) gaps.add(gap)
   }
-  if (!isComplete)
-    return yield* new CommandFailed({ reason: "some blocks could not be read, so matches may be missing" })
+  if (gaps.size > 0)
+    return yield* new CommandFailed({ reason: `${[...gaps].join(" and ")}, so matches may be missing` })
 }, Effect.scoped)

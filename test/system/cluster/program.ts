@@ -3,7 +3,7 @@ import { Effect, Layer, Schedule, Schema } from "effect"
 import { Action, Blockwatcher, Match } from "../../../core/index.ts"
 import { runtimeOptions } from "../../../server/cli/engine.ts"
 import { loggingLayer } from "../../../server/cli/logging.ts"
-import { runMain } from "../../../server/cli/run-main.ts"
+import { runMain, untilSignal } from "../../../server/cli/run-main.ts"
 import { runServer } from "../../../server/cli/run-server.ts"
 import { readEnvironment } from "../../../server/environment.ts"
 
@@ -26,4 +26,4 @@ Effect.gen(function* () {
   return yield* runServer(environment, (startAfter) =>
     Blockwatcher.layer({ ...options, settings, actions: [call], startAfter }),
   )
-}).pipe(Effect.provide(Layer.merge(NodeServices.layer, loggingLayer)), runMain)
+}).pipe(Effect.provide(Layer.merge(NodeServices.layer, loggingLayer)), untilSignal, runMain)
