@@ -1,4 +1,5 @@
 import { Effect, Result } from "effect"
+import type { MonitorEntry } from "../definitions/catalog.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { type Problem, problemsText } from "../model/problem.ts"
 import { couldRepeat } from "../network/backfill/reasons.ts"
@@ -54,23 +55,30 @@ const errorOf = ({ state, reason, findings: { skipped } }: Backfill): string | n
   return `matches may be missing: blocks ${first.from} to ${first.to}${more} could not be read: ${first.reason}`
 }
 
-const viewOf = (job: Backfill): BackfillView => ({
-  id: job.monitor,
-  state: STATES[job.state],
-  sinks: job.sinks,
-  from: job.from,
-  to: job.to?.primary ?? null,
-  next: job.next,
-  matches: job.matches,
-  error: errorOf(job),
-  ...job.findings,
-  waitingFor: job.state === "running" ? job.findings.waitingFor : null,
-})
+/** A backfill ends where its monitor takes effect, so it cannot begin before that. */
+const waitOf = (job: Backfill, monitor: MonitorEntry | undefined): string | null => {
+  if (job.state !== "running") return null
+  if (job.to !== null || monitor?.effectiveFrom !== null) return job.findings.waitingFor
+  return `the monitor has not taken effect yet (${monitor.waitsFor ?? "waiting for a new block"})`
+}
 
 export const makeBackfillCommands = Effect.gen(function* () {
   const engine = yield* Engine
   const storage = yield* Storage
   const { catalog, plugins } = engine
+
+  const viewOf = (job: Backfill): BackfillView => ({
+    id: job.monitor,
+    state: STATES[job.state],
+    sinks: job.sinks,
+    from: job.from,
+    to: job.to?.primary ?? null,
+    next: job.next,
+    matches: job.matches,
+    error: errorOf(job),
+    ...job.findings,
+    waitingFor: waitOf(job, catalog.monitors.get(job.monitor)),
+  })
 
   const known = (id: string) =>
     Effect.suspend(() => {

@@ -25,7 +25,7 @@ const durationText = (ms: number): string => {
 /** @param before the blocks that were scanned when the time began */
 const progressText = ({ scanned, total, matches, waitingFor }: Progress, elapsedMs: number, before = 0): string => {
   const share = `${Math.floor((100 * scanned) / total)}%`
-  if (waitingFor !== null) return `${share}, retrying: ${oneLine(waitingFor)}`
+  if (waitingFor !== null) return `${share}, waiting: ${oneLine(waitingFor)}`
   const isKnown = scanned > before && elapsedMs >= ESTIMATE_AFTER_MS
   const left = isKnown ? `, ${durationText((elapsedMs * (total - scanned)) / (scanned - before))} left` : ""
   return `${share}, ${formatCount(scanned)} of ${formatCount(total)} blocks, ${formatCount(matches)} matches${left}`

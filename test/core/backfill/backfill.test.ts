@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Latch } from "effect"
 import { layerSqlite, type SinkEvent } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
+import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
 import { receiver, valueOf, waitForWords } from "../../support/host-sinks.ts"
 import { waitFor } from "../../support/wait.ts"
 import { backtest } from "../backtest/support.ts"
@@ -187,6 +188,17 @@ describe("a backfill", () => {
       yield* resources.backfillMonitor("m", { from: 0, sinks: ["past"] })
       yield* resources.deleteSink("past")
       assert.deepInclude(yield* world.job, { state: "FAILED", error: 'its sink "past" was deleted' })
+    }),
+  )
+
+  it.live("says that it waits for its monitor's first sample, and begins with that", () =>
+    Effect.gen(function* () {
+      const selector = { kind: "state", every: 50, reads: { x: { balance: addressOf(7) } } }
+      const world = yield* makeWorld(inMemory, { monitor: { selector }, sinks: [receiver("live").sink] })
+      const { waitingFor } = yield* world.resources().backfillMonitor("m", { from: 1 })
+      assert.strictEqual(waitingFor, "the monitor has not taken effect yet (waiting for the first sample)")
+      world.chain.mine(10, paying)
+      assert.deepInclude(yield* world.ended, { state: "DONE", to: 49, waitingFor: null })
     }),
   )
 
