@@ -49,6 +49,12 @@ const summaryOf = ({ state, sinks, from, to, next, matches, skipped, problems }:
   ].join("\n\n")
 }
 
+const failureOf = ({ error, state, problems }: typeof Backfill.Type): string | null => {
+  if (error !== null) return error
+  if (state === "CANCELLED") return "the backfill was cancelled"
+  return problems.length === 0 ? null : "matches may be missing, for the reasons above"
+}
+
 /** Shows the progress of a backfill, and returns it when it has ended. */
 const follow = Effect.fnUntraced(function* (url: Option.Option<string>, id: string, first: typeof Answer.Type) {
   const line = yield* makeProgressLine
@@ -88,7 +94,7 @@ export const backfill = Command.make(
       : send(url, cancel ? CANCEL : SHOW, { id: Option.some(id) })
     const ended = yield* follow(url, id, first)
     yield* print(json, ended, summaryOf(ended))
-    const reason = ended.error ?? (ended.state === "CANCELLED" ? "the backfill was cancelled" : null)
+    const reason = failureOf(ended)
     if (reason !== null && !cancel) return yield* new CommandFailed({ reason })
   }),
 ).pipe(

@@ -25,6 +25,7 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
   yield* writeFiles(folder, {
     "networks/net.json": networkOf({ url: node.url, start: 201, poll_interval_ms: 200 }),
     "monitors/m.json": transfers,
+    "monitors/divides.json": { ...transfers, id: "divides", predicate: "100 / (args.value - 190) > 1000" },
     "sinks/hook.json": { id: "hook", module: "webhook", config: { url: receiver.origin } },
   })
   const setting = { folder, variables: { DATABASE_URL: databaseUrl ?? `sqlite:${folder}/rows.db`, SEEDS_DIR: folder } }
@@ -73,9 +74,13 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
     }),
   )
 
-  it.live("lists the blocks that no node serves, and can be cancelled", () =>
+  it.live("lists failures of the predicate and the blocks that no node serves, and can be cancelled", () =>
     Effect.gen(function* () {
       const { node, url, command } = yield* setUp()
+      const failing = yield* command(url, "divides", "--from", "180")
+      assert.strictEqual(failing.code, 1)
+      assert.include(failing.stdout, "division by zero")
+
       node.misbehave(pruned(20, "an error"))
       const gaps = yield* command(url, "m", "--from", "1")
       assert.strictEqual(gaps.code, 1)
