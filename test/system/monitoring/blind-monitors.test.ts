@@ -96,7 +96,7 @@ describe("a monitor that cannot see", () => {
       assert.match(recheck.output.stdout, new RegExp(`^owners +${block + 1}$`, "m"))
       assert.match(recheck.output.stdout, new RegExp(`^both +${block - 1}$`, "m"))
       assert.match(recheck.output.stdout, /^waits +not checked$/m)
-      assert.include(recheck.output.stdout, "rewind")
+      assert.include(recheck.output.stdout, "backfill")
     }),
   )
 
