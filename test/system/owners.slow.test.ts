@@ -137,7 +137,8 @@ for (const [name, database] of databases) {
           assert.strictEqual(yield* third.stop, 0)
           assert.deepStrictEqual(world.faults(), [])
           const ids = world.receiver.requests.map(({ path, headers }) => `${path} ${headers["webhook-id"]}`)
-          assert.strictEqual(new Set(ids).size, ids.length)
+          const logs = [first, second, third].map(({ output }) => output.stdout + output.stderr)
+          assert.strictEqual(new Set(ids).size, ids.length, logs.join("\n"))
         }),
       TIMEOUT_MS,
     )
