@@ -1,6 +1,9 @@
 import type { MatchView } from "../definitions/views.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 
+/** The `resource` of a refusal that is about the range, not the monitor. */
+export const RANGE = "the range"
+
 /** What a backtest reports, in the order of the chain. The first and the last item are a `BacktestProgress`. */
 export type BacktestItem = BacktestMatch | BacktestSkipped | BacktestProgress
 

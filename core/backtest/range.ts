@@ -6,6 +6,7 @@ import { durationMs } from "../model/duration.ts"
 import type { Problem } from "../model/problem.ts"
 import type { SourceError } from "../plugin/error.ts"
 import type { Source } from "../plugin/source.ts"
+import { RANGE } from "./items.ts"
 
 /**
  * Either the `last` confirmed primaries (blocks), as a number or a duration such as `"7d"`, or `from` to `to`, both
@@ -26,7 +27,7 @@ export interface ResolvedRange {
   readonly problem: string | null
 }
 
-const refuse = (...problems: ReadonlyArray<Problem>) => new Refused({ resource: "the range", problems })
+const refuse = (...problems: ReadonlyArray<Problem>) => new Refused({ resource: RANGE, problems })
 
 const isAtLeast = (value: number, minimum: number): boolean => Number.isSafeInteger(value) && value >= minimum
 

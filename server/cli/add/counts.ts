@@ -1,5 +1,5 @@
 import { Clock, Effect, Stream } from "effect"
-import type { BacktestProgress } from "../../../core/backtest/items.ts"
+import { type BacktestProgress, RANGE } from "../../../core/backtest/items.ts"
 import { formatCount, formatDuration } from "../../../core/base/format.ts"
 import type { GeneratedMonitor, Resources } from "../../../core/index.ts"
 import { makeProgressLine } from "../backtest/progress.ts"
@@ -67,7 +67,7 @@ const longest = Effect.fnUntraced(function* (
       // A reorganisation.
       Effect.retry({ times: 2, while: ({ _tag }) => _tag === "Conflict" }),
       Effect.catch((error) =>
-        error._tag === "Refused" && error.resource !== "the range" ? Effect.fail(error) : Effect.succeed(error.message),
+        error._tag === "Refused" && error.resource !== RANGE ? Effect.fail(error) : Effect.succeed(error.message),
       ),
       Effect.timeoutOrElse({
         duration: leftMs,

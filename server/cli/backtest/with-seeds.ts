@@ -1,4 +1,5 @@
 import { Effect, Predicate, References, Stream } from "effect"
+import { RANGE } from "../../../core/backtest/items.ts"
 import type { BacktestItem, BacktestRange } from "../../../core/index.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { idOf, openSeeds, resourcesWith } from "../offline.ts"
@@ -26,7 +27,7 @@ export const withSeeds = Effect.fnUntraced(
       items: resources.backtest(seed.input, range).pipe(
         Stream.map(itemOf),
         Stream.mapError((cause) =>
-          cause._tag === "Refused" && cause.resource !== "the range"
+          cause._tag === "Refused" && cause.resource !== RANGE
             ? refusedSeed(seed, cause.problems)
             : new CommandFailed({ cause, reason: cause.message }),
         ),
