@@ -31,6 +31,9 @@ export const makeMember = Effect.fnUntraced(function* (address: string, headers:
     query.searchParams.set("filter", `${ID_LABEL}=${JSON.stringify(key)}`)
     return client.send({ method: "GET", url: query, headers }).pipe(
       Effect.map((answer) => answer.json(Schema.Array(Alert))?.filter(({ labels }) => labels[ID_LABEL] === key) ?? []),
+      Effect.tapError(({ reason }) =>
+        Effect.logWarning(`could not look up the alert ${key}: ${reason}; if it stays open, silence it in ${name}`),
+      ),
       Effect.orElseSucceed(() => []),
     )
   }
