@@ -3,6 +3,7 @@ import type { AddressInfo } from "node:net"
 import { Context, Effect, Layer, type Redacted, Schema } from "effect"
 import { Blockwatcher } from "../core/services/blockwatcher.ts"
 import { DeadLetters } from "../core/services/dead-letters.ts"
+import { ANONYMOUS, API_TOKEN } from "./access/caller.ts"
 import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH, makeYoga } from "./graphql/yoga.ts"
 import { makeGraphiql, wantsGraphiql } from "./http/graphiql.ts"
@@ -70,18 +71,19 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const blockwatcher = yield* Blockwatcher
   yield* watchEventLoop
   const hasToken = options.token !== null
+  const caller = hasToken ? API_TOKEN : ANONYMOUS
   const yoga = makeYoga(services)
   const { check: checkToken, watch: watchToken } = makeApiToken(options.token)
   const { allowedOrigins = [] } = options
   const guardOptions = { loopback: isLoopback(options.host), hasToken, allowedOrigins }
-  const webSocket = makeWebSocketEndpoint({ yoga, services, checkToken, guard: guardOptions })
+  const webSocket = makeWebSocketEndpoint({ yoga, services, checkToken, caller, guard: guardOptions })
   const graphiql = yield* makeGraphiql(hasToken)
 
   const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
     if (wantsGraphiql(request)) return yield* graphiql(request, response)
     if (!checkToken(request.headers.authorization)) return sendRefusal(response, unauthenticated)
     if (request.method === "POST" && !isJson(request.headers)) return sendRefusal(response, notJson)
-    return void (yield* Effect.promise(async () => yoga(request, response)))
+    return void (yield* Effect.promise(async () => yoga(request, response, { caller })))
   })
 
   const route = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {

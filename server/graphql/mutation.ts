@@ -5,11 +5,13 @@ import {
   type OutputShape,
   type OutputType,
 } from "@pothos/core"
-import type { Effect } from "effect"
+import { Effect } from "effect"
 import type { GraphQLError } from "graphql"
+import { hasScope, type Scope } from "../access/caller.ts"
 import { builder } from "./builder.ts"
 import type { EngineError } from "./errors.ts"
 import { run } from "./run.ts"
+import { forbidden } from "./scopes.ts"
 import type { Services, WithServices } from "./services.ts"
 
 type Types = typeof builder.$inferSchemaTypes
@@ -18,6 +20,8 @@ type Types = typeof builder.$inferSchemaTypes
 export const arg = new InputFieldBuilder(builder, "Arg").argBuilder()
 
 interface Mutation<Type extends OutputType<Types>, Args extends InputFieldMap> {
+  /** The lowest scope that may call it. Whatever resolves a secret or chooses an address needs `admin`. */
+  readonly scope: Scope
   readonly type: Type
   readonly description: string
   readonly args: Args
@@ -31,12 +35,15 @@ interface Mutation<Type extends OutputType<Types>, Args extends InputFieldMap> {
 /** Adds a mutation to the schema. Every mutation is defined here, so this is the place for what all of them do. */
 export const mutation = <Type extends OutputType<Types>, Args extends InputFieldMap>(
   name: string,
-  { resolve, ...field }: Mutation<Type, Args>,
+  { scope, resolve, ...field }: Mutation<Type, Args>,
 ): void =>
   builder.mutationField(name, (t) =>
     t.field<OutputType<Types>, unknown, unknown, false, Args>({
       ...field,
+      extensions: { scope },
       resolve: (_, args, context) => {
+        const { caller } = context
+        if (!hasScope(caller, scope)) return run(context, Effect.fail(forbidden(caller, name, scope)))
         // The result must show the resources as they are after the change.
         context.views.forget()
         return run(context, resolve(args, context))

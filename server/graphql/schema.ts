@@ -1,6 +1,7 @@
 import { builder } from "./builder.ts"
 import "./scalars.ts"
-import "./schema/cursor.ts"
+import { withScopes } from "./scopes.ts"
+import "./schema/caller.ts"
 import "./schema/cursor.ts"
 import "./schema/network.ts"
 import "./schema/recheck.ts"
@@ -34,4 +35,4 @@ builder.subscriptionType({
 })
 
 /** The executable schema. */
-export const schema = builder.toSchema({ sortSchema: true })
+export const schema = withScopes(builder.toSchema({ sortSchema: true }))

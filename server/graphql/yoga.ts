@@ -2,6 +2,7 @@ import { Cause, Context, Effect, Struct, Tracer } from "effect"
 import { GraphQLError } from "graphql"
 import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
 import { spanOf } from "../../core/actions/runner/trace.ts"
+import type { Caller } from "../access/caller.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { isExpected, maskDefect } from "./errors.ts"
 import { hideInput, withoutInput } from "./hide-input.ts"
@@ -17,7 +18,12 @@ export const GRAPHQL_PATH = "/graphql"
 /** The longest request body or WebSocket message, in bytes. */
 export const MAX_MESSAGE_BYTES = 1_000_000
 
-export type Yoga = YogaServerInstance<object, GraphqlContext>
+/** What a transport passes with each operation. */
+interface Authenticated {
+  readonly caller: Caller
+}
+
+export type Yoga = YogaServerInstance<Authenticated, GraphqlContext>
 
 /** The GraphQL over HTTP specification requires this. Yoga would refuse the request. */
 const ignoreUnknownProperties: Plugin = {
@@ -54,20 +60,21 @@ const withSizeLimit = (error: GraphQLError): GraphQLError =>
 const contextOf = (
   engine: Context.Context<Services>,
   shared: SharedResults,
+  caller: Caller,
   request: Request | undefined,
 ): GraphqlContext => {
   const parent = spanOf(request?.headers.get("traceparent") ?? null)
   const services = parent === undefined ? engine : Context.add(engine, Tracer.ParentSpan, parent)
-  return { services, views: new Views(services), pages: new PageReads(), subscription: { shared } }
+  return { services, caller, views: new Views(services), pages: new PageReads(), subscription: { shared } }
 }
 
 /** GraphQL over HTTP; `getEnveloped` also serves the WebSocket, so that limits and masking are the same on both. */
 export const makeYoga = (services: Context.Context<Services>): Yoga => {
   const shared = new SharedResults()
-  return createYoga<object, GraphqlContext>({
+  return createYoga<Authenticated, GraphqlContext>({
     schema,
     graphqlEndpoint: GRAPHQL_PATH,
-    context: ({ request }) => contextOf(services, shared, request),
+    context: ({ caller, request }) => contextOf(services, shared, caller, request),
     plugins: [ignoreUnknownProperties, refuseInvalidJson, shapeLimits(), limits(), hideInput, serialisedOverSse],
     maskedErrors: {
       maskError: (error) => {

@@ -6,6 +6,7 @@ import { CloseCode, type ConnectionInitMessage, handleProtocols, makeServer, typ
 import { isAsyncIterable } from "graphql-yoga"
 import { type WebSocket, WebSocketServer } from "ws"
 import { isTooDeep, MAX_NESTING, tooDeep } from "../../core/model/nesting.ts"
+import type { Caller } from "../access/caller.ts"
 import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { refusalOf } from "../graphql/limits.ts"
 import { withSerialised } from "../graphql/serialised.ts"
@@ -114,6 +115,7 @@ export const makeWebSocketEndpoint = (options: {
   readonly yoga: Yoga
   readonly services: EffectContext.Context<Services>
   readonly checkToken: TokenCheck
+  readonly caller: Caller
   readonly guard: GuardOptions
 }): WebSocketEndpoint => {
   const { yoga, services, checkToken } = options
@@ -148,6 +150,7 @@ export const makeWebSocketEndpoint = (options: {
       try {
         const { schema, execute, subscribe, contextFactory, parse, validate } = yoga.getEnveloped({
           params: payload,
+          caller: options.caller,
         })
         const document = parse(payload.query)
         const problems = validate(schema, document)

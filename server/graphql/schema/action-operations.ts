@@ -72,6 +72,7 @@ const after = arg.string({
 })
 
 mutation("retryActionDelivery", {
+  scope: "operate",
   type: ActionDeliveryType,
   description:
     "Retries a FAILED, PARKED or CANCELLED delivery and resets its attempts, or runs a WAITING one now. Its " +
@@ -82,6 +83,7 @@ mutation("retryActionDelivery", {
 })
 
 mutation("retryActionDeliveries", {
+  scope: "operate",
   type: ActionDeliveriesChangedType,
   description:
     "Retries many deliveries, oldest first, and skips those with an unknown outcome. Returns once they are " +
@@ -107,6 +109,7 @@ mutation("retryActionDeliveries", {
 })
 
 mutation("resolveActionDelivery", {
+  scope: "admin",
   type: ActionDeliveryType,
   description:
     "Resolves a call whose outcome is unknown, so that its delivery can continue. Check with the provider " +
@@ -138,6 +141,7 @@ mutation("resolveActionDelivery", {
 })
 
 mutation("cancelActionDelivery", {
+  scope: "admin",
   type: ActionDeliveryType,
   description:
     "Cancels a WAITING, FAILED or PARKED delivery. Earlier provider calls are not undone. It can be retried " +
@@ -147,6 +151,7 @@ mutation("cancelActionDelivery", {
 })
 
 mutation("cancelActionDeliveries", {
+  scope: "admin",
   type: ActionDeliveriesChangedType,
   description: "Cancels many deliveries to one action, oldest first.",
   args: {

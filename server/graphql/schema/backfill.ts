@@ -73,6 +73,7 @@ const monitorOf = ({ id }: BackfillView) =>
   )
 
 mutation("backfillMonitor", {
+  scope: "admin",
   type: MonitorType,
   description:
     "Starts a durable job that delivers a monitor's matches from before its `effectiveFrom`, with their normal ids. " +
@@ -93,6 +94,7 @@ mutation("backfillMonitor", {
 })
 
 mutation("cancelBackfill", {
+  scope: "admin",
   type: MonitorType,
   description: "Stops a monitor's backfill. The matches that it has stored are still delivered.",
   args: { id: arg.id({ description: "The monitor's id." }) },

@@ -5,6 +5,7 @@ import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { blockNumber, defined, toDefinition } from "../input.ts"
 import { subscribe } from "../run.ts"
+import { needs } from "../scopes.ts"
 import { MatchType } from "./match.ts"
 import { MonitorInput } from "./monitor.ts"
 
@@ -62,6 +63,7 @@ builder.objectRef<BacktestProgress>("BacktestProgress").implement({
 
 builder.subscriptionField("backtest", (t) =>
   t.field({
+    extensions: needs("operate"),
     type: BacktestItemType,
     description:
       "Runs a monitor over past blocks, with its gate and with lists as they are now. Nothing is stored or sent. " +

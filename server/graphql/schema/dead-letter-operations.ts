@@ -54,6 +54,7 @@ const replayCount = (first: number | null | undefined): number => {
 }
 
 mutation("replayDeadLetter", {
+  scope: "operate",
   type: DeadLetterReplayType,
   description:
     "Sends a dead letter again with its sink's current config and full retries, and returns the outcome. The " +
@@ -65,6 +66,7 @@ mutation("replayDeadLetter", {
 })
 
 mutation("replayDeadLetters", {
+  scope: "operate",
   type: DeadLetterReplaysType,
   description:
     "Replays dead letters, oldest first and one at a time per sink. If a sink is down, its remaining dead " +
@@ -90,6 +92,7 @@ mutation("replayDeadLetters", {
 })
 
 mutation("discardDeadLetter", {
+  scope: "admin",
   type: "Boolean",
   description:
     "Discards a dead letter without sending it. The sink still gets any later retraction, because the match " +
@@ -99,6 +102,7 @@ mutation("discardDeadLetter", {
 })
 
 mutation("discardDeadLetters", {
+  scope: "admin",
   type: "Int",
   description: "Discards all dead letters that pass the filter, without sending them. Returns how many.",
   args: {
@@ -115,6 +119,7 @@ mutation("discardDeadLetters", {
 })
 
 mutation("offerRetractions", {
+  scope: "operate",
   type: "Int",
   description:
     "Queues a sink's dead retractions for delivery again, and returns how many. Those that failed with a " +

@@ -3,6 +3,7 @@ import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { blockNumber, defined } from "../input.ts"
 import { readPage } from "../run.ts"
+import { needs } from "../scopes.ts"
 import { DeliveryType } from "./delivery.ts"
 
 const Verdict = builder.enumType("Verdict", {
@@ -34,6 +35,7 @@ const ExplanationType = builder.objectRef<Explanation>("Explanation").implement(
 
 builder.queryField("explain", (t) =>
   t.field({
+    extensions: needs("operate"),
     type: [ExplanationType],
     description:
       "Why a monitor did or did not fire, for each event that it selects in one transaction or block. " +

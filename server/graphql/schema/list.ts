@@ -65,6 +65,7 @@ const ListInput = builder.inputType("ListInput", {
 })
 
 mutation("putList", {
+  scope: "operate",
   type: ListType,
   description: "Creates a list or replaces its members. INVALID if a value does not fit a monitor that uses it.",
   args: { input: arg({ type: ListInput, description: "The list with all its members." }) },
@@ -73,6 +74,7 @@ mutation("putList", {
 })
 
 mutation("changeList", {
+  scope: "operate",
   type: ListType,
   description: "Adds and removes values, for all blocks that are not stored yet. It is safe to repeat.",
   args: {
@@ -92,6 +94,7 @@ mutation("changeList", {
 })
 
 mutation("deleteList", {
+  scope: "admin",
   type: "Boolean",
   description: "Deletes a list. CONFLICT while a monitor uses it.",
   args: { id: arg.id({ description: "The list's id." }) },

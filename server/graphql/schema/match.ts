@@ -6,6 +6,7 @@ import { blockNumber, defined, pageSize, toDefinition } from "../input.ts"
 import { pacedList } from "../paced.ts"
 import { NOT_SHARED } from "../projection.ts"
 import { readPage } from "../run.ts"
+import { needs } from "../scopes.ts"
 import { CursorType } from "./cursor.ts"
 import { MessageType, readMessage } from "./message.ts"
 import { MonitorInput } from "./monitor.ts"
@@ -116,6 +117,7 @@ builder.queryFields((t) => ({
     },
   }),
   testMonitor: t.field({
+    extensions: needs("operate"),
     type: [MatchType],
     description:
       "What a monitor would match in one block, before its gate. It need not exist; nothing is stored or sent.",

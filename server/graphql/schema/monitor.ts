@@ -143,6 +143,7 @@ export const MonitorInput = builder.inputType("MonitorInput", {
 })
 
 mutation("putMonitor", {
+  scope: "admin",
   type: MonitorType,
   description: "Creates or replaces a monitor. Invalid input returns INVALID with its problems.",
   args: { input: arg({ type: MonitorInput, description: "The monitor's complete definition." }) },
@@ -150,6 +151,7 @@ mutation("putMonitor", {
 })
 
 mutation("deleteMonitor", {
+  scope: "admin",
   type: "Boolean",
   description: "Deletes a monitor. CONFLICT while it has undelivered matches, unless `discard` is set.",
   args: {

@@ -134,6 +134,7 @@ const NetworkInput = builder.inputType("NetworkInput", {
 })
 
 mutation("putNetwork", {
+  scope: "admin",
   type: NetworkType,
   description: "Creates or replaces a network. Invalid input returns INVALID with its problems.",
   args: { input: arg({ type: NetworkInput, description: "The network's complete definition." }) },
@@ -141,6 +142,7 @@ mutation("putNetwork", {
 })
 
 mutation("pauseNetwork", {
+  scope: "operate",
   type: NetworkType,
   description: "Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog.",
   args: { id: arg.id({ description: "The network's id." }) },
@@ -148,6 +150,7 @@ mutation("pauseNetwork", {
 })
 
 mutation("resumeNetwork", {
+  scope: "operate",
   type: NetworkType,
   description: "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks.",
   args: { id: arg.id({ description: "The network's id." }) },
@@ -155,6 +158,7 @@ mutation("resumeNetwork", {
 })
 
 mutation("rewindNetwork", {
+  scope: "admin",
   type: NetworkType,
   description:
     "Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then " +
@@ -176,6 +180,7 @@ mutation("rewindNetwork", {
 })
 
 mutation("deleteNetwork", {
+  scope: "admin",
   type: "Boolean",
   description:
     "Deletes a network. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` " +

@@ -3,6 +3,7 @@ import type { GeneratedMonitor, InspectionView, PresetView, Suggestion } from ".
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { readPage, run } from "../run.ts"
+import { needs } from "../scopes.ts"
 
 const ParameterType = builder.objectRef<PresetParameter>("PresetParameter").implement({
   description: "A value that a preset takes, as text.",
@@ -140,6 +141,7 @@ builder.queryFields((t) => ({
     ],
   }),
   inspectAddress: t.field({
+    extensions: needs("operate"),
     type: InspectionType,
     description: "What the contract is, its ABI if one is found, and the monitors that fit it. Nothing is stored.",
     args: {

@@ -53,6 +53,7 @@ const RecheckReportType = builder.objectRef<RecheckReport>("RecheckReport").impl
 const toNumber = (block: bigint | null | undefined): number | null => (block == null ? null : Number(block))
 
 mutation("recheckNetwork", {
+  scope: "operate",
   type: RecheckReportType,
   description:
     "Reads blocks again, audits their logs against the receipts, and delivers missed matches as late matches. " +

@@ -113,6 +113,7 @@ const SilenceInput = builder.inputType("SilenceInput", {
 })
 
 mutation("putRoute", {
+  scope: "admin",
   type: RouteType,
   description: "Creates or replaces a route. Invalid input returns INVALID with its problems.",
   args: { input: arg({ type: RouteInput, description: "The route's complete definition." }) },
@@ -120,6 +121,7 @@ mutation("putRoute", {
 })
 
 mutation("deleteRoute", {
+  scope: "admin",
   type: "Boolean",
   description: "Deletes a route. Matches that it has routed are still delivered.",
   args: { id: arg.id({ description: "The route's id." }) },
@@ -127,6 +129,7 @@ mutation("deleteRoute", {
 })
 
 mutation("putSilence", {
+  scope: "operate",
   type: SilenceType,
   description: "Creates or replaces a silence. Invalid input returns INVALID with its problems.",
   args: { input: arg({ type: SilenceInput, description: "The silence's complete definition." }) },
@@ -137,6 +140,7 @@ mutation("putSilence", {
 })
 
 mutation("deleteSilence", {
+  scope: "operate",
   type: "Boolean",
   description: "Ends a silence now.",
   args: { id: arg.id({ description: "The silence's id." }) },

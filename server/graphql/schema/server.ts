@@ -38,6 +38,7 @@ const moveNetwork = Effect.fnUntraced(function* (id: string, to: string) {
 })
 
 mutation("moveNetwork", {
+  scope: "admin",
   type: NetworkType,
   description: "Moves a network to a server of the cluster, and returns once that server owns it.",
   args: {
@@ -48,6 +49,7 @@ mutation("moveNetwork", {
 })
 
 mutation("drainServer", {
+  scope: "admin",
   type: ServerType,
   description:
     "Moves all networks off a server, for example before its upgrade, and returns once it owns none. It still " +

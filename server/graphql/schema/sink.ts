@@ -195,6 +195,7 @@ const SinkInput = builder.inputType("SinkInput", {
 })
 
 mutation("putSink", {
+  scope: "admin",
   type: SinkType,
   description: "Creates or replaces a sink. Invalid input returns INVALID with its problems.",
   args: { input: arg({ type: SinkInput, description: "The sink's complete definition." }) },
@@ -202,6 +203,7 @@ mutation("putSink", {
 })
 
 mutation("pauseSink", {
+  scope: "operate",
   type: SinkType,
   description:
     "Pauses a sink on all networks until `resumeSink`. Its matches become replayable dead letters, or wait in " +
@@ -211,6 +213,7 @@ mutation("pauseSink", {
 })
 
 mutation("resumeSink", {
+  scope: "operate",
   type: SinkType,
   description:
     "Resumes a sink that was paused manually or because its receiver reported that it is gone. Also restarts a " +
@@ -237,6 +240,7 @@ const SinkCheckType = builder.objectRef<SinkCheck>("SinkCheck").implement({
 })
 
 mutation("checkSink", {
+  scope: "operate",
   type: SinkCheckType,
   description: "Asks a sink's service whether it accepts the credentials, without posting.",
   args: { id: arg.id({ description: "The sink's id." }) },
@@ -244,6 +248,7 @@ mutation("checkSink", {
 })
 
 mutation("testSink", {
+  scope: "operate",
   type: SinkCheckType,
   description: "Posts one message that is marked as a test to a destination. Other sinks are sent nothing.",
   args: {
@@ -254,6 +259,7 @@ mutation("testSink", {
 })
 
 mutation("deleteSink", {
+  scope: "admin",
   type: "Boolean",
   description:
     "Deletes a sink. CONFLICT while monitors use it. Also CONFLICT while it has a backlog, unless `discard` is " +

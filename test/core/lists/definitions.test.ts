@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { graphql } from "graphql"
 import { parseLines } from "../../../core/definitions/seeds/lines.ts"
+import { ANONYMOUS } from "../../../server/access/caller.ts"
 import { schema } from "../../../server/graphql/schema.ts"
 import { Views } from "../../../server/graphql/views.ts"
 import { CREATED } from "../../support/factory.ts"
@@ -75,7 +76,7 @@ describe("lists", () => {
           const { data, errors } = await graphql({
             schema,
             source,
-            contextValue: { services, views: new Views(services) },
+            contextValue: { services, caller: ANONYMOUS, views: new Views(services) },
           })
           return errors?.[0]!.message ?? structuredClone(Object.values<any>(data!)[0])
         })
