@@ -10,6 +10,17 @@ export const catalogMessages = (catalog: Catalog, plugins: Plugins["Service"]): 
       const match = matches.at(-1)!
       const monitor = options?.monitor ?? catalog.monitors.get(match.monitor)?.stored.definition
       const network = catalog.networks.get(match.network)?.definition
-      return messageOf(matches, { monitor, network, source: network && plugins.source(network.module) }, options)
+      const message = messageOf(
+        matches,
+        { monitor, network, source: network && plugins.source(network.module) },
+        options,
+      )
+      // A template that fails gives its monitor a warning.
+      return monitor?.message === undefined
+        ? message
+        : Effect.ensuring(
+            message,
+            Effect.sync(() => catalog.monitors.touch(monitor.id)),
+          )
     }),
 })

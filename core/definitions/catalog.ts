@@ -7,6 +7,7 @@ import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { endOf, type SilenceDefinition } from "../model/routing.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import type { Stored, StoredMonitor } from "../storage/stored.ts"
+import { MonitorTable } from "./monitor-table.ts"
 import { makeRoutes, makeSilences, type Rule, type Silence } from "./routing.ts"
 
 /** A monitor with its compiled form, or why it does not compile with the plugins of this process. */
@@ -29,7 +30,7 @@ const NONE: ReadonlyArray<string> = []
  */
 export class Catalog {
   readonly networks = new Map<string, Stored<NetworkDefinition>>()
-  readonly monitors = new Map<string, MonitorEntry>()
+  readonly monitors = new MonitorTable()
   readonly lists = new Lists()
   readonly routes = makeRoutes()
   readonly silences = makeSilences()

@@ -1,6 +1,6 @@
 import { Result } from "effect"
 import { problemText } from "../model/problem.ts"
-import type { Catalog, MonitorEntry } from "./catalog.ts"
+import type { MonitorEntry } from "./catalog.ts"
 
 /** Joins distinct texts; null if there are none. */
 export const joined = (texts: ReadonlyArray<string | null | undefined>): string | null =>
@@ -25,9 +25,9 @@ export interface MonitorError {
 }
 
 /** The enabled monitors that miss events. */
-export const errorsByNetwork = (catalog: Catalog): ReadonlyMap<string, ReadonlyArray<MonitorError>> => {
+export const errorsByNetwork = (monitors: Iterable<MonitorEntry>): ReadonlyMap<string, ReadonlyArray<MonitorError>> => {
   const byNetwork = new Map<string, Array<MonitorError>>()
-  for (const entry of catalog.monitors.values()) {
+  for (const entry of monitors) {
     const { id: monitor, network, enabled } = entry.stored.definition
     const error = enabled ? joined(errorsWithoutWaits(entry)) : null
     if (error === null) continue

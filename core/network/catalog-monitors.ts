@@ -42,14 +42,17 @@ export const catalogMonitors = (
       if (entry === undefined) return
       entry.effectiveFrom = from
       entry.waitsFor = null
+      catalog.monitors.touch(monitor.id)
     },
     onWaiting: (monitor, reason) => {
       const entry = entryOf(monitor)
       if (entry !== undefined) entry.waitsFor = reason
+      catalog.monitors.touch(monitor.id)
     },
     onPredicateFailure: (monitor, reason) => {
       const entry = catalog.monitors.get(monitor)
       if (entry !== undefined) entry.error = reason
+      catalog.monitors.touch(monitor)
     },
   })
 }

@@ -16,6 +16,8 @@ export class Findings {
   readonly #problems = new Map<string, Known>()
   readonly #decoded = new Set<string>()
   #undecodable: ReadonlyArray<SkippedRange> = []
+  /** Called when the problems may have changed. */
+  onChange: (() => void) | undefined
 
   /** The errors of decoding, which are stored: a source finds the others again, but the next such event may take months. */
   get undecodable(): ReadonlyArray<SkippedRange> {
@@ -26,12 +28,14 @@ export class Findings {
   loadUndecodable(stored: ReadonlyArray<SkippedRange>): void {
     for (const { subject } of this.#undecodable) this.#problems.delete(`decoding ${subject}`)
     for (const { subject, reason } of stored) this.note(`decoding ${subject}`, { level: "error", problem: reason })
+    if (this.#undecodable.length > 0) this.onChange?.()
     this.#undecodable = stored
   }
 
   /** Returns the finding if it is new. A problem that only changes its words is not. */
   note(subject: string, finding: Known): Known | null {
     const before = this.#problems.get(subject)
+    if (before !== undefined || finding.problem !== null) this.onChange?.()
     if (finding.problem === null) this.#problems.delete(subject)
     else if (before !== undefined || this.#problems.size < KEPT_SUBJECTS) {
       this.#problems.set(subject, finding)

@@ -20,8 +20,19 @@ const join = (a: SkippedRange, b: SkippedRange, reason: string): SkippedRange =>
 
 /** What the source skipped for a monitor revision. Later blocks do not clear it, because those events stay missing. */
 export class SkippedStatus {
+  #ranges: ReadonlyArray<SkippedRange> = []
+  /** Called when the ranges may have changed. */
+  onChange: (() => void) | undefined
+
   /** One for each reason. */
-  ranges: ReadonlyArray<SkippedRange> = []
+  get ranges(): ReadonlyArray<SkippedRange> {
+    return this.#ranges
+  }
+
+  set ranges(ranges: ReadonlyArray<SkippedRange>) {
+    if (ranges.length + this.#ranges.length > 0) this.onChange?.()
+    this.#ranges = ranges
+  }
 
   /** Returns a line for the log: for a new reason, and whenever its count passes a power of two. */
   note(range: SkippedRange): string | null {

@@ -9,6 +9,7 @@ import { type Backfill, type NewInvalidation, Storage } from "../storage/storage
 import type { ResourceChanges, SeedRecord, Stored } from "../storage/stored.ts"
 import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
+import { MonitorProblems } from "../definitions/monitor-problems.ts"
 import { type Deletions, makeDeletions } from "./deletions.ts"
 import { logWarnings } from "../definitions/warnings.ts"
 import { followPlugins } from "./plugin-reload.ts"
@@ -40,6 +41,7 @@ export class Engine extends Context.Service<
     readonly sinks: SinkRegistry
     readonly plugins: Plugins["Service"]
     readonly messages: Messages
+    readonly monitorProblems: MonitorProblems
     /** Closes after the networks have drained. */
     readonly scope: Scope.Scope
     readonly activity: (network: string) => NetworkActivity | undefined
@@ -165,7 +167,10 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       // This process may have claimed the network during the read.
       if (entry?.stored.matchRevision !== matchRevision || !isOf(entry.stored.definition.network)) continue
       entry.effectiveFrom = effectiveFrom
-      if (effectiveFrom !== null) entry.waitsFor = null
+      if (effectiveFrom !== null && entry.waitsFor !== null) {
+        entry.waitsFor = null
+        catalog.monitors.touch(id)
+      }
       if (entry.active._tag === "Success") loadSkipped(entry.active.success.compiled, skipped)
     }
   })
@@ -416,6 +421,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     sinks,
     plugins,
     messages,
+    monitorProblems: new MonitorProblems({ catalog, sinks, plugins }),
     scope,
     activity: (network) => supervisors.get(network)?.activity(),
     journalDepth: journalDepthOf,

@@ -60,7 +60,7 @@ export const health: Effect.Effect<Health, never, Engine | Storage> = Effect.gen
     .pipeline("")
     .pipe(Effect.timeoutOrElse({ duration: HEALTH_WAIT, orElse: () => Effect.fail(noAnswer) }), Effect.result)
   const now = yield* Clock.currentTimeMillis
-  const errors = errorsByNetwork(engine.catalog)
+  const errors = errorsByNetwork(engine.catalog.monitors.values())
   return {
     sinks: engine.sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(engine.sinks.handle(id)) })),
     networks: [...engine.catalog.networks.keys()].map((id) =>

@@ -27,6 +27,7 @@ import type { RuleIds } from "./deletions.ts"
 import { Engine } from "./engine.ts"
 import { type Explain, makeExplain } from "./explain.ts"
 import { type ListCommands, makeListCommands } from "./lists.ts"
+import { makeMonitorQueries, type MonitorQueries } from "./monitor-queries.ts"
 import {
   type GeneratedMonitor,
   generateMonitors,
@@ -61,80 +62,84 @@ type Delete = Effect.Effect<void, Conflict | NotFound | StorageError | NotOwner>
  */
 export class Resources extends Context.Service<
   Resources,
-  ListCommands & {
-    readonly networks: Effect.Effect<ReadonlyArray<NetworkView>, StorageError>
-    readonly monitors: Effect.Effect<ReadonlyArray<MonitorView>, StorageError>
-    readonly sinks: Effect.Effect<ReadonlyArray<SinkView>, StorageError>
-    readonly routes: Effect.Effect<ReadonlyArray<RouteView>, StorageError>
-    /** Those that have not expired. */
-    readonly silences: Effect.Effect<ReadonlyArray<SilenceView>, StorageError>
-    readonly plugins: Effect.Effect<ReadonlyArray<PluginReport>>
-    readonly putNetwork: (input: unknown, options?: PutOptions) => Put<NetworkView>
-    readonly putMonitor: (input: unknown, options?: PutOptions) => Put<MonitorView>
-    readonly putSink: (input: unknown, options?: PutOptions) => Put<SinkView>
-    readonly putRoute: (input: unknown, options?: PutOptions) => Put<RouteView>
-    readonly putSilence: (input: unknown, options?: PutOptions) => Put<SilenceView>
-    readonly deleteRoute: (id: string) => Delete
-    /** Ends a silence early. */
-    readonly deleteSilence: (id: string) => Delete
-    readonly deleteNetwork: (id: string, options?: { readonly discard?: boolean }) => Delete
-    readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete
-    readonly deleteSink: (id: string, options?: { readonly discard?: boolean }) => Delete
-    /**
-     * Pauses a sink on all networks, also across restarts and puts. Its matches become dead letters, or wait in a
-     * durable buffer.
-     */
-    readonly pauseSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
-    /** Resumes a sink, whatever paused it, or restarts a FAILED one. */
-    readonly resumeSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
-    readonly checkSink: SinkTrials["checkSink"]
-    readonly testSink: SinkTrials["testSink"]
-    readonly backfills: BackfillCommands["backfills"]
-    readonly backfillMonitor: BackfillCommands["backfillMonitor"]
-    readonly cancelBackfill: BackfillCommands["cancelBackfill"]
-    /** Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. */
-    readonly pauseNetwork: (id: string) => Change<NetworkView>
-    /** Resumes a paused network, or restarts a FAILED one. */
-    readonly resumeNetwork: (id: string) => Change<NetworkView>
-    /**
-     * Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then reads
-     * again from there (or stays paused). The cursor must not be after the checkpoint. It may be before the start only
-     * with `moveStart`, or if the node has lost its chain.
-     */
-    readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
-    /** Reads a range again and delivers missed matches. Nothing is repeated or retracted. Returns when it is done. */
-    readonly recheckNetwork: (
-      id: string,
-      range: RecheckRange,
-    ) => Effect.Effect<RecheckReport, Refused | Conflict | NotFound | NotOwner | StorageError>
-    /**
-     * Runs a monitor over past blocks, with its gate; nothing is stored or sent. `monitor` is a definition, the id of a
-     * stored one, or an array of these, which then share one read of their network.
-     */
-    readonly backtest: (monitor: unknown, range: BacktestRange) => Stream.Stream<BacktestItem, BacktestError | NotFound>
-    /** Why a stored monitor did or did not fire for one transaction or block; nothing is stored or sent. */
-    readonly explain: Explain
-    /** What a monitor would match in one primary (block), before its gate; nothing is stored or sent. */
-    readonly testMonitor: (
-      input: unknown,
-      primary: number,
-    ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
-    /** The presets of all source plugins. */
-    readonly presets: Effect.Effect<ReadonlyArray<PresetView>>
-    /** What an address is, its ABI if one is found, and the presets that fit it; nothing is stored. */
-    readonly inspectAddress: (
-      network: string,
-      address: string,
-    ) => Effect.Effect<InspectionView, Refused | NotFound | SourceFailure>
-    /** The monitors of one preset, given values such as `{ amount: "250,000" }`; nothing is stored. */
-    readonly generateMonitors: (
-      inspection: InspectionView,
-      preset: string,
-      values?: unknown,
-    ) => Effect.Effect<ReadonlyArray<GeneratedMonitor>, Refused | NotFound | SourceFailure>
-    /** A match as people read it, with the definitions as they are now. That of a test or backtest uses the tested one. */
-    readonly message: (match: Match, options?: { readonly retracted?: boolean }) => Effect.Effect<Message>
-  }
+  ListCommands &
+    MonitorQueries & {
+      readonly networks: Effect.Effect<ReadonlyArray<NetworkView>, StorageError>
+      readonly monitors: Effect.Effect<ReadonlyArray<MonitorView>, StorageError>
+      readonly sinks: Effect.Effect<ReadonlyArray<SinkView>, StorageError>
+      readonly routes: Effect.Effect<ReadonlyArray<RouteView>, StorageError>
+      /** Those that have not expired. */
+      readonly silences: Effect.Effect<ReadonlyArray<SilenceView>, StorageError>
+      readonly plugins: Effect.Effect<ReadonlyArray<PluginReport>>
+      readonly putNetwork: (input: unknown, options?: PutOptions) => Put<NetworkView>
+      readonly putMonitor: (input: unknown, options?: PutOptions) => Put<MonitorView>
+      readonly putSink: (input: unknown, options?: PutOptions) => Put<SinkView>
+      readonly putRoute: (input: unknown, options?: PutOptions) => Put<RouteView>
+      readonly putSilence: (input: unknown, options?: PutOptions) => Put<SilenceView>
+      readonly deleteRoute: (id: string) => Delete
+      /** Ends a silence early. */
+      readonly deleteSilence: (id: string) => Delete
+      readonly deleteNetwork: (id: string, options?: { readonly discard?: boolean }) => Delete
+      readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete
+      readonly deleteSink: (id: string, options?: { readonly discard?: boolean }) => Delete
+      /**
+       * Pauses a sink on all networks, also across restarts and puts. Its matches become dead letters, or wait in a
+       * durable buffer.
+       */
+      readonly pauseSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
+      /** Resumes a sink, whatever paused it, or restarts a FAILED one. */
+      readonly resumeSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
+      readonly checkSink: SinkTrials["checkSink"]
+      readonly testSink: SinkTrials["testSink"]
+      readonly backfills: BackfillCommands["backfills"]
+      readonly backfillMonitor: BackfillCommands["backfillMonitor"]
+      readonly cancelBackfill: BackfillCommands["cancelBackfill"]
+      /** Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. */
+      readonly pauseNetwork: (id: string) => Change<NetworkView>
+      /** Resumes a paused network, or restarts a FAILED one. */
+      readonly resumeNetwork: (id: string) => Change<NetworkView>
+      /**
+       * Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then reads
+       * again from there (or stays paused). The cursor must not be after the checkpoint. It may be before the start only
+       * with `moveStart`, or if the node has lost its chain.
+       */
+      readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
+      /** Reads a range again and delivers missed matches. Nothing is repeated or retracted. Returns when it is done. */
+      readonly recheckNetwork: (
+        id: string,
+        range: RecheckRange,
+      ) => Effect.Effect<RecheckReport, Refused | Conflict | NotFound | NotOwner | StorageError>
+      /**
+       * Runs a monitor over past blocks, with its gate; nothing is stored or sent. `monitor` is a definition, the id of a
+       * stored one, or an array of these, which then share one read of their network.
+       */
+      readonly backtest: (
+        monitor: unknown,
+        range: BacktestRange,
+      ) => Stream.Stream<BacktestItem, BacktestError | NotFound>
+      /** Why a stored monitor did or did not fire for one transaction or block; nothing is stored or sent. */
+      readonly explain: Explain
+      /** What a monitor would match in one primary (block), before its gate; nothing is stored or sent. */
+      readonly testMonitor: (
+        input: unknown,
+        primary: number,
+      ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
+      /** The presets of all source plugins. */
+      readonly presets: Effect.Effect<ReadonlyArray<PresetView>>
+      /** What an address is, its ABI if one is found, and the presets that fit it; nothing is stored. */
+      readonly inspectAddress: (
+        network: string,
+        address: string,
+      ) => Effect.Effect<InspectionView, Refused | NotFound | SourceFailure>
+      /** The monitors of one preset, given values such as `{ amount: "250,000" }`; nothing is stored. */
+      readonly generateMonitors: (
+        inspection: InspectionView,
+        preset: string,
+        values?: unknown,
+      ) => Effect.Effect<ReadonlyArray<GeneratedMonitor>, Refused | NotFound | SourceFailure>
+      /** A match as people read it, with the definitions as they are now. That of a test or backtest uses the tested one. */
+      readonly message: (match: Match, options?: { readonly retracted?: boolean }) => Effect.Effect<Message>
+    }
 >()("blockwatcher/Resources") {
   static readonly layer: Layer.Layer<Resources, never, Engine | Storage | Plugins | Egress | Secrets> = Layer.effect(
     Resources,
@@ -263,6 +268,7 @@ const makeResources = Effect.fnUntraced(function* () {
     ...(yield* makeListCommands()),
     ...(yield* makeBackfillCommands),
     ...(yield* makeSinkTrials),
+    ...(yield* makeMonitorQueries()),
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
     monitors: Effect.map(Clock.currentTimeMillis, (now) =>
       [...catalog.monitors.values()].map((entry) => monitorView(engine, entry, now)),

@@ -78,7 +78,8 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
   const resolverOf = (parentType: GraphQLObjectType, field: Field, args: Arguments): ((source: unknown) => unknown) => {
     const type = getNamedType(field.type)
     if (parentType === schema.getMutationType()) return () => foreseen(context, field, args)
-    if (parentType === root && !(type.name in KINDS) && !isIntrospectionType(type)) return () => UNKNOWN
+    const isInMemory = type.name in KINDS || type.name === "MonitorConnection" || isIntrospectionType(type)
+    if (parentType === root && !isInMemory) return () => UNKNOWN
     const { resolve = defaultFieldResolver } = field
     const info = { schema, parentType, fieldName: field.name } as GraphQLResolveInfo
     return (source) => (source === UNKNOWN ? UNKNOWN : resolve(source, args, context, info))

@@ -1,6 +1,7 @@
 import { type Context, Effect } from "effect"
 import type { BackfillView } from "../../core/services/backfills.ts"
 import type { ListSummary } from "../../core/services/lists.ts"
+import type { MonitorPage, MonitorSearch } from "../../core/services/monitor-queries.ts"
 import {
   type MonitorView,
   type NetworkView,
@@ -21,6 +22,7 @@ interface ViewOf {
   readonly routes: RouteView
   readonly silences: SilenceView
   readonly backfills: BackfillView
+  readonly monitorCounts: { readonly id: string; readonly count: number }
 }
 
 export type ViewKind = keyof ViewOf
@@ -40,6 +42,10 @@ export class Views {
   readonly #read = new Map<ViewKind, ById<ViewKind>>()
   #assumed: Array<readonly [ViewKind, View]> = []
   #byNetwork: Map<string, ReadonlyArray<MonitorView>> | undefined
+  readonly #monitors = new Map<string, Promise<MonitorView | undefined>>()
+  /** The monitors that resolvers have asked for in this turn. They are read together. */
+  #batch: { readonly ids: Array<string>; readonly read: Promise<ById<"monitors">> } | undefined
+  readonly #pages = new Map<string, Promise<MonitorPage>>()
 
   constructor(services: Context.Context<Services>) {
     this.#services = services
@@ -53,6 +59,33 @@ export class Views {
     return Promise.allSettled(Array.from(this.#used, (one) => this.#load(one)))
       .then(() => this.#load(kind))
       .then(selected)
+  }
+
+  /** One monitor. Unlike `use`, it does not read the others. */
+  monitor(id: string): MonitorView | undefined | Promise<MonitorView | undefined> {
+    if (this.#read.has("monitors")) return this.use("monitors", (monitors) => monitors.get(id))
+    if (!this.#monitors.has(id)) {
+      this.#batch ??= this.#nextBatch()
+      this.#batch.ids.push(id)
+      this.#monitors.set(
+        id,
+        this.#batch.read.then((monitors) => monitors.get(id)),
+      )
+    }
+    return this.#monitors.get(id)
+  }
+
+  /** A page of monitors. The check of an operation's cost and its execution get the same one. */
+  search(search: MonitorSearch): Promise<MonitorPage> {
+    const key = JSON.stringify(search)
+    const page =
+      this.#pages.get(key) ??
+      run(
+        { services: this.#services },
+        Resources.use((resources) => resources.searchMonitors(search)),
+      )
+    this.#pages.set(key, page)
+    return page
   }
 
   monitorsOf(network: string): ReadonlyArray<MonitorView> | Promise<ReadonlyArray<MonitorView>> {
@@ -77,8 +110,23 @@ export class Views {
   forget(): void {
     this.#reads.clear()
     this.#read.clear()
+    this.#monitors.clear()
+    this.#pages.clear()
     this.#assumed = []
     this.#byNetwork = undefined
+  }
+
+  #nextBatch() {
+    const ids: Array<string> = []
+    const read = Promise.resolve().then(async () => {
+      this.#batch = undefined
+      const found = await run(
+        { services: this.#services },
+        Resources.use((resources) => resources.monitorsById(ids)),
+      )
+      return new Map(found.map((view) => [view.id, view]))
+    })
+    return { ids, read }
   }
 
   #load(kind: ViewKind): Promise<void> {

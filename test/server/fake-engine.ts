@@ -241,6 +241,10 @@ export class FakeEngine {
       Resources.of({
         networks: this.#list(() => this.networks),
         monitors: this.#list(() => this.monitors),
+        monitorsById: (ids) => Effect.sync(() => this.monitors.filter(({ id }) => ids.includes(id))),
+        monitorsWithProblems: Effect.sync(() => this.monitors.filter(({ error, warning }) => error ?? warning)),
+        monitorCounts: Effect.die("counts need a real engine"),
+        searchMonitors: () => Effect.die("a search needs a real engine"),
         sinks: this.#list(() => this.sinks),
         plugins: Effect.succeed([
           { name: "evm-rpc", kind: "source", source: "built in", error: null, eventTime: true, resumable: true },

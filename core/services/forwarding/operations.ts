@@ -124,6 +124,16 @@ export const report = {
   error: Schema.Never,
 }
 
+/** Like `report`, with only some monitors: those with these ids, or those with problems. */
+export const reportMonitors = {
+  ...report,
+  name: "reportMonitors",
+  input: Schema.Struct({
+    networks: Schema.Array(Schema.String),
+    monitors: Schema.Union([Schema.Array(Schema.String), Schema.Literal("with problems")]),
+  }),
+}
+
 /** Applies the stored changes, and restarts a resource if it is FAILED. */
 export const applyChanges = {
   name: "applyChanges",

@@ -1,6 +1,7 @@
 import { Context, Effect, Stream } from "effect"
 import { OwnerSpares, spareHere } from "../backtests.ts"
 import { Engine } from "../engine.ts"
+import { makeMonitorQueries } from "../monitor-queries.ts"
 import { type PutOptions, Resources } from "../resources.ts"
 import { Seeds } from "../seeds.ts"
 import { Forwarder } from "./forwarder.ts"
@@ -65,6 +66,7 @@ export const forwardResources = Effect.gen(function* () {
   const resources = Resources.of({
     networks: Effect.flatMap(local.networks, status.networks),
     monitors: Effect.flatMap(local.monitors, status.monitors),
+    ...(yield* makeMonitorQueries({ withProblems: status.monitorsWithProblems, complete: status.monitors })),
     sinks: Effect.flatMap(local.sinks, status.sinks),
     routes: local.routes,
     silences: local.silences,

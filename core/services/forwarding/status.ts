@@ -1,15 +1,19 @@
 import { Clock, Context, Effect } from "effect"
 import type { Server } from "../../cluster/cluster.ts"
 import { errorsByNetwork } from "../../definitions/monitor-errors.ts"
+import { byId } from "../../definitions/monitor-table.ts"
 import type { MonitorView, NetworkView, SinkView } from "../../definitions/views.ts"
 import { Engine } from "../engine.ts"
 import { type Health, networkHealth, ThisProcessOnly } from "../health.ts"
 import { activityView, monitorView, sinkActivity } from "../views-of.ts"
 import { Forwarder, QUERY_WAIT_MS, SEARCH_EVERY_MS } from "./forwarder.ts"
-import { type NetworkReport, report } from "./operations.ts"
+import { type NetworkReport, report, reportMonitors } from "./operations.ts"
 
 /** Below the default timeout of a Kubernetes probe, so that a frozen server does not get the others restarted. */
 const HEALTH_WAIT_MS = 750
+
+/** The monitors to report on. */
+type Wanted = typeof reportMonitors.input.Type.monitors
 
 type SinkErrors = Map<string, { readonly server: string; readonly error: string | null }>
 
@@ -32,6 +36,11 @@ class Reports {
     }
     addErrors(this.#failedSinks, server, failedSinks)
     addErrors(this.#blockedSinks, server, blockedSinks)
+  }
+
+  /** The reported monitors by id. */
+  monitors() {
+    return new Map([...this.networks.values()].flatMap(({ monitors }) => monitors.map((one) => [one.id, one])))
   }
 
   /** A sink is FAILED or blocked if it is on any server. */
@@ -62,35 +71,47 @@ export const makeStatus = Effect.gen(function* () {
       Effect.match({ onSuccess: ({ owner }) => owner.epoch, onFailure: () => 0 }),
     )
 
-  const ask = forwarder.serve(
-    report,
-    Effect.fnUntraced(function* ({ networks: ids, withMonitors }) {
-      const monitors = Map.groupBy(withMonitors ? catalog.monitors.values() : [], (m) => m.stored.definition.network)
-      const now = yield* Clock.currentTimeMillis
-      const errors = errorsByNetwork(catalog)
-      const networks: Array<typeof NetworkReport.Type> = []
-      for (const id of ids) {
-        const activity = engine.activity(id)
-        if (activity === undefined || activity.state === "STANDBY") continue
-        const views = monitors.get(id)?.map((entry) => monitorView(engine, entry, now)) ?? []
-        const monitorErrors = errors.get(id)
-        networks.push({
-          id,
-          epoch: yield* epochOf(id),
-          activity,
-          monitors: views,
-          ...(monitorErrors && { monitorErrors }),
-        })
-      }
-      const all = sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(sinks.handle(id)) }))
-      const blockedSinks = all.filter(({ state, error }) => state === "RUNNING" && error !== null)
-      const failedSinks = all.filter(({ state }) => state === "FAILED")
-      return { networks, failedSinks, ...(blockedSinks.length > 0 && { blockedSinks }) }
-    }),
+  const reportOn = Effect.fnUntraced(function* (ids: ReadonlyArray<string>, wanted: Wanted) {
+    const now = yield* Clock.currentTimeMillis
+    const withProblems = engine.monitorProblems.at(now)
+    const entries = wanted === "with problems" ? withProblems : wanted.flatMap((id) => catalog.monitors.get(id) ?? [])
+    const monitors = Map.groupBy(entries, ({ stored }) => stored.definition.network)
+    const errors = errorsByNetwork(withProblems)
+    const networks: Array<typeof NetworkReport.Type> = []
+    for (const id of ids) {
+      const activity = engine.activity(id)
+      if (activity === undefined || activity.state === "STANDBY") continue
+      const views = monitors.get(id)?.map((entry) => monitorView(engine, entry, now)) ?? []
+      const monitorErrors = errors.get(id)
+      networks.push({
+        id,
+        epoch: yield* epochOf(id),
+        activity,
+        monitors: views,
+        ...(monitorErrors && { monitorErrors }),
+      })
+    }
+    const all = sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(sinks.handle(id)) }))
+    const blockedSinks = all.filter(({ state, error }) => state === "RUNNING" && error !== null)
+    const failedSinks = all.filter(({ state }) => state === "FAILED")
+    return { networks, failedSinks, ...(blockedSinks.length > 0 && { blockedSinks }) }
+  })
+
+  const askAbout = forwarder.serve(report, ({ networks, withMonitors }) =>
+    reportOn(networks, withMonitors ? [...catalog.monitors.keys()] : []),
   )
+  const askAboutSome = forwarder.serve(reportMonitors, ({ networks, monitors }) => reportOn(networks, monitors))
+
+  const ask = (server: string, networks: ReadonlyArray<string>, monitors: Wanted) =>
+    monitors.length === 0
+      ? askAbout({ server }, { networks, withMonitors: false })
+      : askAboutSome({ server }, { networks, monitors }).pipe(
+          // An earlier release can only report all monitors.
+          Effect.catchTag("Conflict", () => askAbout({ server }, { networks, withMonitors: true })),
+        )
 
   /** Asks every server once, and again for networks that are between two owners. Returns what arrives in time. */
-  const gather = Effect.fnUntraced(function* (ids: Iterable<string>, withMonitors: boolean, waitMs = QUERY_WAIT_MS) {
+  const gather = Effect.fnUntraced(function* (ids: Iterable<string>, monitors: Wanted, waitMs = QUERY_WAIT_MS) {
     const reports = new Reports()
     if (yield* ThisProcessOnly) return reports
     const servers = [forwarder.address, ...(yield* forwarder.reachable)]
@@ -100,8 +121,7 @@ export const makeStatus = Effect.gen(function* () {
     const askAll = (networks: ReadonlyArray<string>) =>
       Effect.forEach(
         servers,
-        (server) =>
-          Effect.ignore(Effect.map(ask({ server }, { networks, withMonitors }), (one) => reports.add(server, one))),
+        (server) => Effect.ignore(Effect.map(ask(server, networks, monitors), (one) => reports.add(server, one))),
         { concurrency: "unbounded", discard: true },
       )
     yield* Effect.gen(function* () {
@@ -117,7 +137,7 @@ export const makeStatus = Effect.gen(function* () {
   return {
     networks: Effect.fnUntraced(function* (local: ReadonlyArray<NetworkView>) {
       const ids = local.map(({ id }) => id)
-      const reports = yield* gather(ids, false)
+      const reports = yield* gather(ids, [])
       return local.map((view): NetworkView => {
         const reported = reports.networks.get(view.id)
         return reported ? { ...view, ...activityView(reported.activity) } : reports.unreported(view)
@@ -125,20 +145,34 @@ export const makeStatus = Effect.gen(function* () {
     }),
 
     monitors: Effect.fnUntraced(function* (local: ReadonlyArray<MonitorView>) {
-      const ids = local.map(({ network }) => network)
-      const { networks } = yield* gather(ids, true)
-      const reported = new Map([...networks.values()].flatMap(({ monitors }) => monitors.map((one) => [one.id, one])))
+      if (local.length === 0) return local
+      const networks = local.map(({ network }) => network)
+      const reported = (yield* gather(
+        networks,
+        local.map(({ id }) => id),
+      )).monitors()
       return local.map((view): MonitorView => {
         const one = reported.get(view.id)
         return one?.revision === view.revision ? { ...view, ...one } : view
       })
     }),
 
+    monitorsWithProblems: Effect.gen(function* () {
+      const reports = yield* gather(catalog.networks.keys(), "with problems")
+      const local = engine.monitorProblems.at(yield* Clock.currentTimeMillis)
+      const unreported = local.filter(({ stored }) => !reports.networks.has(stored.definition.network))
+      const reported = [...reports.monitors().values()].flatMap(({ id, revision, error, warning }) => {
+        const entry = catalog.monitors.get(id)
+        return entry?.stored.revision === revision && (error ?? warning ?? null) !== null ? [entry] : []
+      })
+      return [...unreported, ...reported].toSorted(byId)
+    }),
+
     sinks: (local: ReadonlyArray<SinkView>) =>
-      Effect.map(gather([], false), (reports) => local.map((view) => reports.sink(view))),
+      Effect.map(gather([], []), (reports) => local.map((view) => reports.sink(view))),
 
     health: Effect.fnUntraced(function* (local: Effect.Effect<Health>): Effect.fn.Return<Health> {
-      const gathered = gather(catalog.networks.keys(), false, HEALTH_WAIT_MS)
+      const gathered = gather(catalog.networks.keys(), [], HEALTH_WAIT_MS)
       const [health, reports] = yield* Effect.all([local, gathered], { concurrency: 2 })
       const now = yield* Clock.currentTimeMillis
       return {

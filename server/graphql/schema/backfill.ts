@@ -63,9 +63,8 @@ builder.objectField(MonitorType, "backfill", (t) =>
 )
 
 const monitorOf = ({ id }: BackfillView) =>
-  Resources.use((resources) => resources.monitors).pipe(
-    Effect.flatMap((monitors) => {
-      const monitor = monitors.find((one) => one.id === id)
+  Resources.use((resources) => resources.monitorsById([id])).pipe(
+    Effect.flatMap(([monitor]) => {
       return monitor === undefined
         ? Effect.fail(new NotFound({ resource: `monitor "${id}"` }))
         : Effect.succeed(monitor)

@@ -95,7 +95,7 @@ builder.queryFields((t) => ({
     nullable: true,
     description: "One monitor, or null if it does not exist.",
     args: { id: t.arg.id({ description: "The monitor's id." }) },
-    resolve: (_, { id }, { views }) => views.use("monitors", (monitors) => monitors.get(id)),
+    resolve: (_, { id }, { views }) => views.monitor(id),
   }),
 }))
 

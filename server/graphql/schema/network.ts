@@ -82,6 +82,10 @@ NetworkType.implement({
       description: "The monitors that watch this network.",
       resolve: (network, _, { views }) => views.monitorsOf(network.id),
     }),
+    monitorCount: t.int({
+      description: "The number of monitors that watch this network.",
+      resolve: ({ id }, _, { views }) => views.use("monitorCounts", (counts) => counts.get(id)?.count ?? 0),
+    }),
     deadLetterCount: t.exposeInt("deadLetterCount", {
       description: "The number of dead letters in this network.",
     }),

@@ -125,6 +125,7 @@ describe("a server of another release", () => {
       const supervisor = { tenure: Effect.void, isMoving: () => false } as unknown as Supervisor
       const engine = {
         catalog: new Catalog(() => false),
+        monitorProblems: { at: () => [] } as unknown as Engine["Service"]["monitorProblems"],
         sync: Effect.void,
         supervisor: () => Effect.succeed(supervisor),
       }

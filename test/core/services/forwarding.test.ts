@@ -51,6 +51,7 @@ const setUp = Effect.gen(function* () {
     )
     const engine = Layer.mock(Engine, {
       catalog: new Catalog(() => false),
+      monitorProblems: { at: () => [] } as unknown as Engine["Service"]["monitorProblems"],
       sinks: { all: () => [] } as unknown as SinkRegistry,
       plugins: {} as Engine["Service"]["plugins"],
       messages: {} as Engine["Service"]["messages"],

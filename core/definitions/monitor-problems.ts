@@ -1,0 +1,59 @@
+import { Result } from "effect"
+import type { MonitorEntry } from "./catalog.ts"
+import { errorOf } from "./monitor-errors.ts"
+import { byId } from "./monitor-table.ts"
+import { type Surroundings, warningOf } from "./warnings.ts"
+
+const areSame = (a: ReadonlyArray<unknown>, b: ReadonlyArray<unknown>): boolean =>
+  a.length === b.length && a.every((one, i) => one === b[i])
+
+/** Knows which monitors have an `error` or a `warning` in this process. It works only when asked, on what has changed. */
+export class MonitorProblems {
+  readonly #around: Surroundings
+  readonly #found = new Map<string, MonitorEntry>()
+  /** The problems of these depend on lists, which do not say whom a change concerns. */
+  readonly #withLists = new Set<string>()
+  #ordered: ReadonlyArray<MonitorEntry> | null = null
+  #monitors: ReadonlyArray<MonitorEntry> = []
+  #surroundings: ReadonlyArray<unknown> = []
+
+  constructor(around: Surroundings) {
+    this.#around = around
+  }
+
+  /** The monitors with problems at a time in ms, ordered by id. */
+  at(now: number): ReadonlyArray<MonitorEntry> {
+    for (const id of this.#toCheck(now)) this.#check(id, now)
+    return (this.#ordered ??= [...this.#found.values()].toSorted(byId))
+  }
+
+  #toCheck(now: number): Iterable<string> {
+    const { catalog, sinks, plugins } = this.#around
+    const touched = catalog.monitors.takeTouched()
+    const surroundings = [
+      plugins.version,
+      ...catalog.networks.values(),
+      ...catalog.routes.all.values(),
+      ...catalog.silencesAt(now),
+      ...sinks.all().flatMap(({ definition }) => [definition, sinks.handle(definition.id).runtime?.sink.noDigests]),
+    ]
+    const monitors = catalog.monitors.ordered()
+    // Some of those that were found may be deleted.
+    const found = monitors === this.#monitors ? [] : this.#found.keys()
+    const changed = areSame(surroundings, this.#surroundings) ? touched : catalog.monitors.keys()
+    this.#surroundings = surroundings
+    this.#monitors = monitors
+    return new Set([...changed, ...found, ...this.#withLists])
+  }
+
+  #check(id: string, now: number): void {
+    const entry = this.#around.catalog.monitors.get(id)
+    if (entry && Result.getOrUndefined(entry.active)?.compiled.lists) this.#withLists.add(id)
+    else this.#withLists.delete(id)
+    const found = entry && (errorOf(entry) ?? warningOf(this.#around, entry, now)) !== null ? entry : undefined
+    if (found === this.#found.get(id)) return
+    if (found === undefined) this.#found.delete(id)
+    else this.#found.set(id, found)
+    this.#ordered = null
+  }
+}

@@ -1,0 +1,52 @@
+import { Predicate } from "effect"
+import type { MonitorDefinition } from "../model/resource.ts"
+import type { MonitorEntry } from "./catalog.ts"
+
+const folded = (text: string): string => text.normalize("NFKC").toLowerCase()
+
+const stringsOf = (value: unknown): ReadonlyArray<string> => {
+  if (typeof value === "string") return [value]
+  if (!Predicate.isObjectOrArray(value)) return []
+  return Object.values(value).flatMap(stringsOf)
+}
+
+/** The names in an ABI count only if the selector does not choose among them. */
+const selected = ({ abi, ...selector }: MonitorDefinition["selector"]): ReadonlyArray<string> => {
+  const items = Array.isArray(abi) && !("event" in selector || "function" in selector) ? abi : []
+  return stringsOf([selector, items.map((item) => (Predicate.isObject(item) ? item["name"] : item))])
+}
+
+const texts = new WeakMap<MonitorDefinition, string>()
+
+const textOf = ({ stored: { definition } }: MonitorEntry): string => {
+  const known = texts.get(definition)
+  if (known !== undefined) return known
+  const { id, title = "", labels = {}, selector } = definition
+  const pairs = Object.entries(labels).map(([name, value]) => `${name}=${value}`)
+  const text = folded([id, title, ...pairs, ...selected(selector)].join("\n"))
+  texts.set(definition, text)
+  return text
+}
+
+/** How many results are kept for each set of monitors, so that further pages need no search. */
+const KEPT_RESULTS = 16
+
+interface Searched {
+  readonly texts: ReadonlyArray<string>
+  readonly results: Map<string, ReadonlyArray<MonitorEntry>>
+}
+
+const searched = new WeakMap<ReadonlyArray<MonitorEntry>, Searched>()
+
+/** The monitors that have every word of a text in their id, title, labels or selector, in any case. */
+export const withText = (monitors: ReadonlyArray<MonitorEntry>, text: string): ReadonlyArray<MonitorEntry> => {
+  const words = folded(text).match(/\S+/g)
+  if (words === null) return monitors
+  if (!searched.has(monitors)) searched.set(monitors, { texts: monitors.map(textOf), results: new Map() })
+  const { texts: all, results } = searched.get(monitors)!
+  const key = words.join(" ")
+  const found = results.get(key) ?? monitors.filter((_, i) => words.every((word) => all[i]!.includes(word)))
+  results.set(key, found)
+  if (results.size > KEPT_RESULTS) results.delete(results.keys().next().value!)
+  return found
+}

@@ -1,0 +1,54 @@
+import { Result } from "effect"
+import type { MonitorEntry } from "./catalog.ts"
+
+interface Order {
+  readonly all: ReadonlyArray<MonitorEntry>
+  readonly byNetwork: ReadonlyMap<string, ReadonlyArray<MonitorEntry>>
+}
+
+export const idOf = ({ stored }: MonitorEntry): string => stored.definition.id
+
+export const byId = (a: MonitorEntry, b: MonitorEntry): number => (idOf(a) < idOf(b) ? -1 : 1)
+
+/** The monitors by id. It notes what changes, so that a query need not look at all of them. */
+export class MonitorTable extends Map<string, MonitorEntry> {
+  #order: Order | null = null
+  #touched = new Set<string>()
+
+  override set(id: string, entry: MonitorEntry): this {
+    if (Result.isSuccess(entry.active)) {
+      const { findings, skipped } = entry.active.success.compiled
+      findings.onChange = skipped.onChange = () => this.touch(id)
+    }
+    this.#order = null
+    this.#touched.add(id)
+    return super.set(id, entry)
+  }
+
+  override delete(id: string): boolean {
+    this.#order = null
+    this.#touched.delete(id)
+    return super.delete(id)
+  }
+
+  /** Call it when a monitor's `error` or `warning` may have changed. */
+  touch(id: string): void {
+    if (this.has(id)) this.#touched.add(id)
+  }
+
+  /** The monitors that were put or touched since the last call. Only `MonitorProblems` takes them. */
+  takeTouched(): ReadonlySet<string> {
+    const touched = this.#touched
+    this.#touched = new Set()
+    return touched
+  }
+
+  /** All monitors, or those of a network, ordered by id. It is the same array until a monitor is put or deleted. */
+  ordered(network?: string): ReadonlyArray<MonitorEntry> {
+    if (this.#order === null) {
+      const all = [...this.values()].toSorted(byId)
+      this.#order = { all, byNetwork: Map.groupBy(all, ({ stored }) => stored.definition.network) }
+    }
+    return network === undefined ? this.#order.all : (this.#order.byNetwork.get(network) ?? [])
+  }
+}
