@@ -11,6 +11,8 @@ import { ReorgSchedule } from "../http/graphiql-countdown.ts"
 import { printText } from "../logging/layer.ts"
 import { packageRoot } from "../package.ts"
 import { CommandFailed } from "./client/command-failed.ts"
+import { isFromDotEnv, unloadDotEnv } from "./dot-env.ts"
+import { serveCommand } from "./hints.ts"
 import type { Demo } from "./run-server.ts"
 import { untilSignal } from "./run-main.ts"
 import { loadServer } from "./serve.ts"
@@ -20,6 +22,26 @@ const defaultsWith = (seeds: string): EnvironmentDefaults => ({
   database: { kind: "memory" },
   seedsDir: join(packageRoot, seeds),
 })
+
+/**
+ * A `.env` whose seeds read other nodes, as that of `init`, is for `serve`. With it, the demo would send real alerts,
+ * take the server's port and write to its database.
+ */
+const withoutServersDotEnv = ConfigProvider.layer(
+  Effect.gen(function* () {
+    const current = yield* ConfigProvider.ConfigProvider
+    const directory = process.env["BLOCKWATCHER_SEEDS_DIR"]
+    if (!directory || !isFromDotEnv("BLOCKWATCHER_SEEDS_DIR")) return current
+    const { readSeeds } = yield* Effect.promise(() => import("./offline.ts"))
+    const networks = (yield* readSeeds(directory)).all("network").map(({ input }) => input)
+    if (networks.length === 0 || JSON.stringify(networks).includes(`env:${DEVNET_URLS[0]}`)) return current
+    yield* Effect.logInfo(
+      `the demo ignores .env, because no network in ${directory} reads env:${DEVNET_URLS[0]}; to run those seeds, use ${serveCommand(directory, directory)}`,
+    )
+    unloadDotEnv()
+    return ConfigProvider.fromEnv({ preserveEmptyStrings: true })
+  }),
+)
 
 const flags = {
   simulated: Flag.Boolean("simulated").pipe(
@@ -108,5 +130,11 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
     return yield* runServer(environment, engineLayer(environment), node).pipe(
       Effect.provide(ConfigProvider.layerAdd(offered, { asPrimary: true })),
     )
-  }).pipe(Effect.scoped, Effect.provideService(ReorgSchedule, { dueAt: 0 }), Effect.provide(shortOutput), untilSignal),
+  }).pipe(
+    Effect.scoped,
+    Effect.provideService(ReorgSchedule, { dueAt: 0 }),
+    Effect.provide(shortOutput),
+    Effect.provide(withoutServersDotEnv),
+    untilSignal,
+  ),
 ).pipe(Command.withDescription("Runs the server with a local chain, continuous token transfers and the example seeds."))

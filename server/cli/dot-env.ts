@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs"
+import { join, resolve } from "node:path"
 import { decodeText } from "../decode-text.ts"
 
 /** One assignment, which can span lines if it is quoted, or else any one line. */
@@ -32,15 +33,51 @@ export const parseDotEnv = (content: string) => {
   return { variables, warnings }
 }
 
-/** Adds the variables of `./.env` that are not set yet to the environment. Returns warnings. */
-export const loadDotEnv = (): ReadonlyArray<string> => {
+const readDotEnvIn = (directory: string): ReturnType<typeof parseDotEnv> => {
   try {
-    const { variables, warnings } = parseDotEnv(decodeText(readFileSync(".env")))
-    for (const [name, value] of variables) process.env[name] ??= value
-    return warnings
+    return parseDotEnv(decodeText(readFileSync(join(directory, ".env"))))
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     // A folder of this name is usually a Python environment.
-    return code === "ENOENT" || code === "EISDIR" ? [] : [`.env is ignored: ${message}`]
+    const isAbsent = code === "ENOENT" || code === "EISDIR"
+    return { variables: new Map(), warnings: isAbsent ? [] : [`.env is ignored: ${message}`] }
+  }
+}
+
+const loaded = new Set<string>()
+
+/** Adds the variables of `./.env` that are not set yet to the environment. Returns warnings. */
+export const loadDotEnv = (): ReadonlyArray<string> => {
+  const { variables, warnings } = readDotEnvIn(".")
+  for (const [name, value] of variables) {
+    if (process.env[name] === undefined) loaded.add(name)
+    process.env[name] ??= value
+  }
+  return warnings
+}
+
+export const isFromDotEnv = (name: string): boolean => loaded.has(name)
+
+/** Takes back what `loadDotEnv` added. */
+export const unloadDotEnv = (): void => {
+  for (const name of loaded) delete process.env[name]
+  loaded.clear()
+}
+
+/**
+ * The secrets that were written with a seeds directory: `import` puts a `.env` into it, and `init` one beside it that
+ * names it. Settings are left out, so that somebody else's seeds cannot load plugins or allow private addresses.
+ */
+export const secretsOfSeeds = (directory: string) => {
+  const parent = join(directory, "..")
+  const named = readDotEnvIn(parent).variables.get("BLOCKWATCHER_SEEDS_DIR")
+  const isNamed = named !== undefined && resolve(parent, named) === resolve(directory)
+  const files = (isNamed ? [parent, directory] : [directory])
+    .filter((folder) => resolve(folder) !== resolve("."))
+    .map((folder) => ({ folder, ...readDotEnvIn(folder) }))
+  const entries = files.flatMap(({ variables }) => [...variables])
+  return {
+    secrets: Object.fromEntries(entries.filter(([name]) => !/^(?:BLOCKWATCHER|OTEL)_/.test(name))),
+    warnings: files.flatMap(({ folder, warnings }) => warnings.map((warning) => `in ${folder}, ${warning}`)),
   }
 }

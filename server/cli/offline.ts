@@ -1,10 +1,11 @@
-import { ConfigProvider, Context, Effect, FileSystem, Layer } from "effect"
+import { ConfigProvider, Console, Context, Effect, FileSystem, Layer } from "effect"
 import { readSeedFiles, type Seed } from "../../core/definitions/seeds/read.ts"
 import { NotFound, Resources, Seeds } from "../../core/index.ts"
 import { readEnvironment } from "../environment.ts"
 import { readDirectory } from "../seeds/directory.ts"
 import { refused, refusedSeed } from "./backtest/monitor-file.ts"
 import { CommandFailed } from "./client/command-failed.ts"
+import { secretsOfSeeds } from "./dot-env.ts"
 import { engineLayer } from "./engine.ts"
 
 /* For commands that need no server, and leave the database alone. */
@@ -63,7 +64,9 @@ export const openSeeds = Effect.fnUntraced(function* (directory: string, source 
 /** An engine with only the lists and these networks, so that no other secret is needed. */
 export const resourcesWith = Effect.fnUntraced(function* (seeds: ReadSeeds, networks: Iterable<string>) {
   if (seeds.unread("list").length > 0) return yield* refused(seeds.unread("list"))
-  const engine = yield* offlineEngine
+  const { secrets, warnings } = secretsOfSeeds(seeds.directory)
+  for (const warning of warnings) yield* Console.error(`blockwatcher: ${warning}`)
+  const engine = yield* Effect.provide(offlineEngine, ConfigProvider.layerAdd(ConfigProvider.fromEnvRecord(secrets)))
   const resources = Context.get(engine, Resources)
   yield* Context.get(engine, Seeds).apply(seeds.lists)
   for (const id of networks) {
