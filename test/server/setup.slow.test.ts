@@ -147,6 +147,39 @@ describe("add", () => {
     }),
   )
 
+  it.live("does not count a feed as stale before it existed", () =>
+    Effect.gen(function* () {
+      const { url, protocol } = yield* startProtocolChain
+      const cwd = yield* temporaryFolder
+      yield* writeFiles(cwd, { "seeds/networks/local.json": networkAt(url) })
+      const add = (address: string) => succeeds(cwd, `add ${address} --preset feed-stale --seeds seeds`)
+      assert.match(yield* add(protocol.feed), /feed-stale +1 time in 2 d/)
+      // It never answers, so the monitor would fire at once.
+      assert.match(yield* add(protocol.vault), /feed-stale +1 time in 2 d/)
+    }),
+  )
+
+  it.live("and backtest find the secrets in a .env in or beside the seeds, but take no settings from it", () =>
+    Effect.gen(function* () {
+      const { url, protocol } = yield* startProtocolChain
+      const cwd = yield* temporaryFolder
+      const network = networkAt("env:NODE_URL")
+      yield* writeFiles(cwd, {
+        "imported/.env": `NODE_URL=${url}\nBLOCKWATCHER_PLUGINS_DIR=missing`,
+        "imported/networks/local.json": network,
+        "project/.env": `BLOCKWATCHER_SEEDS_DIR=seeds\nNODE_URL=${url}`,
+        "project/seeds/networks/local.json": network,
+        "project/other/networks/local.json": network,
+      })
+      const add = `add ${protocol.gold} --preset paused --seeds`
+      const [backtest] = /backtest \S+/.exec(yield* succeeds(cwd, `${add} imported`))!
+      const file = globSync("imported/monitors/*", { cwd })[0]
+      assert.include(yield* succeeds(cwd, `${backtest} --last 3d --seeds imported`), "2 matches")
+      assert.include(yield* succeeds(cwd, `backtest ${file} --last 3d --seeds project/seeds`), "2 matches")
+      yield* refuses(cwd, [[`${add} project/other`, /NODE_URL/]])
+    }),
+  )
+
   it.live("does not wait for a node that never serves logs", () =>
     Effect.gen(function* () {
       const { url, protocol } = yield* startProtocolChain
@@ -208,6 +241,36 @@ describe("the demo", () => {
       assert.match(yield* succeeds(cwd, backtest!), /Newest messages/)
       yield* waitUntil("a new monitor runs", () => /monitor \S+-paused now runs/.test(output.stdout))
       assert.strictEqual(yield* stop, 0)
+    }),
+  )
+
+  const startWith = Effect.fnUntraced(function* (node: string) {
+    const cwd = yield* temporaryFolder
+    yield* writeFiles(cwd, {
+      ".env": "BLOCKWATCHER_SEEDS_DIR=mine\nBLOCKWATCHER_DATABASE_URL=sqlite:mine.db\nNODE_URL=http://127.0.0.1:1",
+      "mine/networks/local.json": networkAt(node),
+    })
+    const { output, waitUntil } = yield* launchNode([BIN, "devnet", "--simulated", "--faults", "none"], {
+      cwd,
+      env: ENV,
+    })
+    yield* waitUntil("it is up", () => output.stdout.includes("to stop"))
+    return { text: output.stdout, databases: globSync("*.db", { cwd }) }
+  })
+
+  it.live("leaves the seeds and the database of a real server's .env alone", () =>
+    Effect.gen(function* () {
+      const { text, databases } = yield* startWith("env:NODE_URL")
+      assert.match(text, /the demo ignores \.env[^]*puts the new network devnet/)
+      assert.isEmpty(databases)
+    }),
+  )
+
+  it.live("runs the seeds of .env if they read its chain", () =>
+    Effect.gen(function* () {
+      const { text, databases } = yield* startWith("env:BLOCKWATCHER_DEVNET_URL")
+      assert.include(text, "puts the new network local")
+      assert.deepStrictEqual(databases, ["mine.db"])
     }),
   )
 })

@@ -1,7 +1,8 @@
-import { Clock, Effect, Stream } from "effect"
+import { Clock, Effect, Predicate, Stream } from "effect"
 import { type BacktestProgress, RANGE } from "../../../core/backtest/items.ts"
 import { formatCount, formatDuration } from "../../../core/base/format.ts"
 import type { GeneratedMonitor, Resources } from "../../../core/index.ts"
+import type { JsonObject } from "../../../core/model/fields.ts"
 import { makeProgressLine } from "../backtest/progress.ts"
 import { oneLine } from "../client/table.ts"
 
@@ -28,6 +29,13 @@ export interface Counts {
 
 type Definition = GeneratedMonitor["definition"]
 
+const hasValue = (sample: unknown): boolean =>
+  Predicate.hasProperty(sample, "reads") && Object.values(sample.reads as JsonObject).some(Predicate.isNotNull)
+
+/** Whether it is a sample of a contract that has not answered yet. If it answers later, it did not exist then. */
+const isBeforeFirstAnswer = (event: JsonObject): boolean =>
+  event["kind"] === "state" && !hasValue(event) && !hasValue(event["previous"])
+
 const backtest = Effect.fnUntraced(function* (
   resources: Resources["Service"],
   definitions: ReadonlyArray<Definition>,
@@ -36,6 +44,8 @@ const backtest = Effect.fnUntraced(function* (
 ) {
   const fired = new Map<string, number>()
   const incomplete = new Set<string>()
+  const firedEarly = new Set<string>()
+  const count = (monitor: string, n: number) => fired.set(monitor, (fired.get(monitor) ?? 0) + n)
   let progress!: BacktestProgress
   let emission: string | null = null
   yield* Stream.runForEach(resources.backtest(definitions, { last }), (item) => {
@@ -44,9 +54,13 @@ const backtest = Effect.fnUntraced(function* (
       for (const { id } of definitions) if (id === (item.monitor ?? id)) incomplete.add(id)
       return Effect.void
     }
-    const { monitor, alert } = item.match
-    if (alert?.status !== "resolved" && (item.emission === null || item.emission !== emission))
-      fired.set(monitor, (fired.get(monitor) ?? 0) + 1)
+    const { monitor, alert, event } = item.match
+    if (alert?.status === "resolved") {
+      if (firedEarly.delete(monitor)) count(monitor, -1)
+    } else if (item.emission === null || item.emission !== emission) {
+      count(monitor, 1)
+      if (isBeforeFirstAnswer(event)) firedEarly.add(monitor)
+    }
     ;({ emission } = item)
     return Effect.void
   })
