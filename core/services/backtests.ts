@@ -47,7 +47,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
       Effect.provideService(SpareRequests, spare),
       Effect.provideContext(context),
     )
-  /** While a network's source is not running, one that never reads keeps the limit for all backtests. */
+  /** While a network's source is not running, one that never reads keeps the limit for all that read beside it. */
   const standIns = yield* RcMap.make({
     lookup: (network: NetworkDefinition) =>
       Effect.provideService(build(network, null), Metric.MetricRegistry, new Map()),
@@ -135,7 +135,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
       return run(definitions, range)
     }).pipe(Stream.unwrap)
 
-  return { prepare, run, request }
+  return { sourceBeside, prepare, run, request }
 })
 
 export type Backtests = Effect.Success<ReturnType<typeof makeBacktests>>

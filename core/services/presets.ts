@@ -5,14 +5,12 @@ import { NotFound, Refused } from "../definitions/error.ts"
 import { checksumProblem } from "../model/fields.ts"
 import { firstProblems, type Problem } from "../model/problem.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
-import { buildSource } from "../network/source-runner.ts"
-import type { Egress } from "../plugin/egress.ts"
-import { type SourceError, SourceRefused } from "../plugin/error.ts"
+import { type SourceError, SourceUnavailable } from "../plugin/error.ts"
 import type { Inspection, MonitorDraft, Preset, PresetParameter, PresetValues } from "../plugin/preset.ts"
 import { Plugins } from "../plugin/registry.ts"
-import type { Secrets } from "../plugin/secrets.ts"
+import type { Backtests } from "./backtests.ts"
 
-/* Inspects addresses and generates monitors for them. Nothing is stored, so these functions need no engine. */
+/* Inspects addresses and generates monitors for them. Nothing is stored. */
 
 export interface PresetView extends Pick<Preset, "name" | "description" | "parameters"> {
   /** The source plugin that has it. */
@@ -42,6 +40,7 @@ export interface InspectionView extends Inspection {
   readonly suggestions: ReadonlyArray<Suggestion>
 }
 
+const TIMEOUT_S = 90
 const MAX_ID_LENGTH = 128
 const MAX_VALUE_LENGTH = 10_000
 const MAX_COMMENT_LENGTH = 1_000
@@ -95,27 +94,37 @@ const defaultsOf = ({ parameters }: Preset): PresetValues =>
 const missingIn = ({ parameters }: Preset, values: PresetValues) =>
   parameters.filter(({ name, required }) => required === true && !Object.hasOwn(values, name))
 
+const tooSlow = () =>
+  new SourceUnavailable({
+    reason: `the address could not be read within ${TIMEOUT_S} s: the nodes are slow, or the network needs all of its requests to catch up`,
+  })
+
 /** @param path names the address in a refusal */
-const inspect = Effect.fnUntraced(function* (network: NetworkDefinition, written: string, path: string) {
-  const source = yield* buildSource(network).pipe(
-    Effect.mapError((cause) => new SourceRefused({ reason: cause.reason, cause })),
-  )
+const inspect = Effect.fnUntraced(function* (
+  { sourceBeside }: Backtests,
+  network: NetworkDefinition,
+  written: string,
+  path: string,
+) {
+  const source = yield* sourceBeside(network)
   const refuse = (message: string) => new Refused({ resource: "the address", problems: [{ path, message }] })
   if (source.inspect === undefined)
     return yield* refuse(`network "${network.id}" is read by ${network.module}, which cannot inspect addresses`)
   const format = (yield* Plugins).source(network.module)!.address
   const address = format.parse(written.trim())
-  if (address !== null) return yield* source.inspect(address)
+  if (address !== null)
+    return yield* Effect.timeoutOrElse(source.inspect(address), { duration: TIMEOUT_S * 1000, orElse: tooSlow })
   const fault = checksumProblem(format, written.trim()) ?? `is not an address of ${network.module}`
   return yield* refuse(`'${oneLine(written, 100)}' ${fault}`)
 }, Effect.scoped)
 
-/** Finds out what an address is, with a temporary source, and which presets fit it. */
+/** Finds out what an address is, within the network's limit on requests, and which presets fit it. */
 export const inspectAddress = Effect.fnUntraced(function* (
+  backtests: Backtests,
   network: NetworkDefinition,
   address: string,
-): Effect.fn.Return<InspectionView, Refused | SourceError, Plugins | Egress | Secrets> {
-  const inspection = yield* inspect(network, address, "address")
+): Effect.fn.Return<InspectionView, Refused | SourceError, Plugins> {
+  const inspection = yield* inspect(backtests, network, address, "address")
   const suggestions = (yield* presetsOf(network.module)).flatMap((preset): ReadonlyArray<Suggestion> => {
     const values = defaultsOf(preset)
     if (preset.misfit(inspection, values) !== null) return []
@@ -150,11 +159,12 @@ const readValues = (preset: Preset, written: unknown, problems: Array<Problem>):
 
 /** The monitors of one preset for an inspected address, even if it does not seem to fit. */
 export const generateMonitors = Effect.fnUntraced(function* (
+  backtests: Backtests,
   network: NetworkDefinition,
   inspection: Inspection,
   name: string,
   written: unknown,
-): Effect.fn.Return<ReadonlyArray<GeneratedMonitor>, Refused | NotFound | SourceError, Plugins | Egress | Secrets> {
+): Effect.fn.Return<ReadonlyArray<GeneratedMonitor>, Refused | NotFound | SourceError, Plugins> {
   const presets = yield* presetsOf(network.module)
   const preset = presets.find((one) => one.name === name)
   if (preset === undefined)
@@ -167,7 +177,7 @@ export const generateMonitors = Effect.fnUntraced(function* (
   const inspected: Record<string, Inspection> = {}
   for (const { name: path, type } of preset.parameters) {
     const address = values[path]
-    if (type === "address" && address !== undefined) inspected[path] = yield* inspect(network, address, path)
+    if (type === "address" && address !== undefined) inspected[path] = yield* inspect(backtests, network, address, path)
   }
   const drafts = preset.generate(inspection, values, inspected)
   if ("problems" in drafts) return yield* refuse(drafts.problems)

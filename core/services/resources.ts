@@ -411,11 +411,11 @@ const makeResources = Effect.fnUntraced(function* () {
     presets: Effect.provideContext(listPresets, context),
     inspectAddress: Effect.fn("Resources.inspectAddress")(function* (network, address) {
       const { definition } = yield* known(network)
-      return yield* Effect.provideContext(inspectAddress(definition, address), context)
+      return yield* Effect.provideContext(inspectAddress(backtests, definition, address), context)
     }),
     generateMonitors: Effect.fn("Resources.generateMonitors")(function* (inspection, preset, values = {}) {
       const { definition } = yield* known(inspection.network)
-      return yield* Effect.provideContext(generateMonitors(definition, inspection, preset, values), context)
+      return yield* Effect.provideContext(generateMonitors(backtests, definition, inspection, preset, values), context)
     }),
     message: (match, options) => engine.messages.of([match], { ...options, monitor: tested.get(match) }),
   })

@@ -75,8 +75,10 @@ export const forwardResources = Effect.gen(function* () {
     // It reads with a source of its own, so it needs no owner.
     testMonitor: local.testMonitor,
     presets: local.presets,
-    inspectAddress: local.inspectAddress,
-    generateMonitors: local.generateMonitors,
+    inspectAddress: (network, address) =>
+      Effect.provideService(local.inspectAddress(network, address), OwnerSpares, ownerSpares),
+    generateMonitors: (inspection, preset, values) =>
+      Effect.provideService(local.generateMonitors(inspection, preset, values), OwnerSpares, ownerSpares),
     message: local.message,
     // It runs here, and only asks the owner before each request. So it outlasts a move, and costs the owner no CPU.
     backtest: (monitor, range) =>

@@ -23,8 +23,6 @@ interface Options {
   readonly yes: boolean
 }
 
-const INSPECTION_SECONDS = 90
-
 const failed = (reason: string) => new CommandFailed({ reason })
 
 const onlyNetwork = Effect.fnUntraced(function* (seeds: ReadSeeds) {
@@ -73,13 +71,10 @@ export const runAdd = Effect.fnUntraced(
     const network = Option.getOrNull(options.network) ?? (yield* onlyNetwork(seeds))
     const resources = yield* resourcesWith(seeds, [network])
 
-    const silent = (why: string) => failed(`network ${network}: ${why}; check its node, and try again`)
-    const inspection = yield* resources.inspectAddress(network, addresses[0]!).pipe(
-      Effect.catchTag("SourceUnavailable", ({ reason }) => silent(reason)),
-      Effect.timeoutOrElse({
-        duration: INSPECTION_SECONDS * 1000,
-        orElse: () => silent(`the address could not be read within ${INSPECTION_SECONDS} s`),
-      }),
+    const inspection = yield* Effect.catchTag(
+      resources.inspectAddress(network, addresses[0]!),
+      "SourceUnavailable",
+      ({ reason }) => failed(`network ${network}: ${reason}; check its node, and try again`),
     )
     yield* Console.log([inspection.summary, ...inspection.notes.map((note) => `  Note: ${oneLine(note)}.`)].join("\n"))
 

@@ -189,4 +189,19 @@ describe("a backtest", () => {
       assertWithin(60, times)
     }),
   )
+
+  it.live("shares that limit with inspections", () =>
+    Effect.gen(function* () {
+      const { node, resources } = yield* start(3, { requests_per_second: 20, poll_interval_ms: 200 })
+      node.faults.add({
+        name: "no-code",
+        says: "has only accounts",
+        answer: ({ method }, _, answer) => (method === "eth_getCode" ? { result: "0x" } : answer()),
+      })
+      const times = recordCalls(node)
+      const inspect = (n: number) => resources.inspectAddress("net", addressOf(n))
+      yield* Effect.forEach(numbers(101, 124), inspect, { concurrency: "unbounded" })
+      assertWithin(20, times)
+    }),
+  )
 })
