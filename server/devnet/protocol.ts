@@ -80,6 +80,9 @@ export const deployProtocol = Effect.fnUntraced(function* (wallet: Wallet, first
       10: onGold(other, "transfer", owner, parseEther("10")),
       12: onGold(owner, "setPaused", false),
       15: onGold(other, "approve", vault, maxUint256),
+      // Somebody who waits for a first message would otherwise see none for a minute.
+      19: onGold(owner, "approve", vault, maxUint256),
+      22: onGold(other, "approve", vault, maxUint256),
     }
     yield* events[phase] ?? onGold(owner, "mint", vault, parseEther("1250"))
     if (phase >= STALE.from && phase <= STALE.to) return
