@@ -5,7 +5,7 @@ import type { Seed } from "../../../core/definitions/seeds/read.ts"
 import { seedYaml } from "../../../core/definitions/seeds/write.ts"
 import type { GeneratedMonitor } from "../../../core/index.ts"
 import { refused } from "../backtest/monitor-file.ts"
-import { CommandFailed } from "../client/command-failed.ts"
+import { failed } from "../client/command-failed.ts"
 import { oneLine, table } from "../client/table.ts"
 import { configuredSeeds, serveCommand, shellWord } from "../hints.ts"
 import { writeNewFiles } from "../new-files.ts"
@@ -22,8 +22,6 @@ interface Options {
   readonly set: ReadonlyArray<string>
   readonly yes: boolean
 }
-
-const failed = (reason: string) => new CommandFailed({ reason })
 
 const onlyNetwork = Effect.fnUntraced(function* (seeds: ReadSeeds) {
   if (seeds.unread("network").length > 0) return yield* refused(seeds.unread("network"))

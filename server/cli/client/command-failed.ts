@@ -9,3 +9,5 @@ export class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandF
     return this.reason
   }
 }
+
+export const failed = (reason: string) => new CommandFailed({ reason })

@@ -5,7 +5,7 @@ import { Egress, Secrets, secretsOf } from "../../../core/plugin/index.ts"
 import { isSecretReference } from "../../../core/plugin/secrets.ts"
 import type { RpcFailure } from "../../../plugins/sources/evm-rpc/rpc/errors.ts"
 import { makeTransport } from "../../../plugins/sources/evm-rpc/rpc/transport.ts"
-import { CommandFailed } from "../client/command-failed.ts"
+import { CommandFailed, failed } from "../client/command-failed.ts"
 import type { RecognisedNode } from "./node.ts"
 
 /* All that `init` knows of EVM chains. */
@@ -22,8 +22,6 @@ const MEASURED_BLOCKS = 100
 
 const Quantity = Schema.String.check(Schema.isPattern(/^0x[\da-f]{1,13}$/i))
 const Header = Schema.Struct({ number: Quantity, timestamp: Quantity })
-
-const failed = (reason: string) => new CommandFailed({ reason })
 
 /** Only a public name without a scheme is taken to have TLS. */
 const withScheme = (text: string): string => {

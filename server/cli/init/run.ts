@@ -2,7 +2,7 @@ import { join } from "node:path"
 import { Console, Effect, FileSystem, Layer, Option, References, Schema } from "effect"
 import { NetworkDefinition } from "../../../core/model/resource.ts"
 import { Egress, Secrets } from "../../../core/plugin/index.ts"
-import { CommandFailed } from "../client/command-failed.ts"
+import { failed } from "../client/command-failed.ts"
 import { isServerUp } from "../client/is-up.ts"
 import { table } from "../client/table.ts"
 import { runtimeOptions } from "../engine.ts"
@@ -26,8 +26,6 @@ interface Options {
 }
 
 const SEEDS_DIR = "BLOCKWATCHER_SEEDS_DIR"
-
-const failed = (reason: string) => new CommandFailed({ reason })
 
 const chooseNode = Effect.fnUntraced(function* (url: Option.Option<string>) {
   // The server's own policy, so that a node that works now also works then.

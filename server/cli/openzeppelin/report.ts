@@ -1,11 +1,9 @@
 import { realpathSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 import { oneLine } from "../../../core/base/harmless.ts"
+import { shellWord } from "../hints.ts"
 import type { Output } from "./output.ts"
 import type { Source } from "./read.ts"
-
-const shellWord = (text: string): string =>
-  /^[\w./][\w./@-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 
 /** How to run this program in a folder. `npx` finds it only inside its project. */
 const programIn = (folder: string): string => {
