@@ -38,6 +38,14 @@ export type * from "./backtest/items.ts"
 export type { BacktestRange } from "./backtest/range.ts"
 export { Cluster, type Server } from "./cluster/cluster.ts"
 export type { ClusterOptions } from "./cluster/options.ts"
+export {
+  Activity,
+  type CountRange,
+  type MatchCount,
+  type MatchCountsRequest,
+  type MonitorActivity,
+  type SinkActivity,
+} from "./services/activity.ts"
 export { Blockwatcher, type Health, type RuntimeOptions } from "./services/blockwatcher.ts"
 export {
   type DeadLetter,

@@ -76,7 +76,7 @@ export const sendTest = (runtime: SinkRuntime, item: DeliveryItem): Effect.Effec
 }
 
 export const makeSinkCalls = (sink: string, { owned, receipts }: OfferContext, clock: Clock.Clock): SinkCalls => {
-  const { network, lease, storage, metrics } = owned
+  const { network, lease, storage, metrics, status } = owned
   const handle = owned.sinkHandle(sink)
   /** Keeps a refresh apart from this network's attempts, if the sink has no turns for all networks. */
   const ownTurns = new Turns()
@@ -142,8 +142,10 @@ export const makeSinkCalls = (sink: string, { owned, receipts }: OfferContext, c
     return Effect.flatMap(traced, (failure): Effect.Effect<Delivered | DeliveryError> => {
       if (progress !== undefined) progress.since = null
       if (failure !== null) {
+        status.sinkNotes.failed(sink, clock.currentTimeMillisUnsafe(), failure.reason)
         return isBlocked(failure) ? showBlocked(runtime, failure.reason, failure) : Effect.succeed(failure)
       }
+      status.sinkNotes.delivered(sink, clock.currentTimeMillisUnsafe())
       for (let i = 0; i < count; i++) {
         const { type } = offer.envelopes[i]!.event
         if (type === "digest") metrics.count("digests", 1, { sink })

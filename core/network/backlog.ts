@@ -1,4 +1,6 @@
 import { Clock, Effect } from "effect"
+import type { SinkNotes } from "../ownership/sink-notes.ts"
+import { LARGE_BACKLOG } from "../storage/operations/sink-activity.ts"
 import { Storage } from "../storage/storage.ts"
 import { countOrphans, type Orphans } from "./orphans.ts"
 
@@ -16,22 +18,25 @@ const STEP = 10_000
 /** The interval between counts: `ms`, or `times` the duration of the last count if that is longer. */
 const EVERY = { ms: 5_000, times: 20 }
 
-const countOf = Effect.fnUntraced(function* (network: string, sink: string) {
+const countOf = Effect.fnUntraced(function* (network: string, sink: string, notes: SinkNotes) {
   const storage = yield* Storage
   let deliveries = 0
   let afterSeq = 0
   while (true) {
     const { rows, lastSeq } = yield* storage.countOwed(network, sink, { afterSeq, limit: STEP })
     deliveries += rows
-    if (rows < STEP) return deliveries
-    afterSeq = lastSeq
+    afterSeq = Math.max(afterSeq, lastSeq)
+    if (rows < STEP) break
     yield* Effect.yieldNow
   }
+  if (deliveries >= LARGE_BACKLOG) notes.counted(sink, deliveries, afterSeq)
+  return deliveries
 })
 
 /** Counts each sink's backlog periodically, so that views and health checks stay fast however large it is. */
 export const watchBacklogs = (
   network: string,
+  notes: SinkNotes,
   onCounted: (counts: {
     readonly backlogs: ReadonlyArray<SinkBacklog>
     readonly orphans: ReadonlyArray<Orphans>
@@ -44,7 +49,7 @@ export const watchBacklogs = (
     const backlogs: Array<SinkBacklog> = []
     for (const sink of yield* storage.owedSinks(network)) {
       const since = yield* storage.oldestOwed(network, sink)
-      if (since !== null) backlogs.push({ sink, deliveries: yield* countOf(network, sink), since })
+      if (since !== null) backlogs.push({ sink, deliveries: yield* countOf(network, sink, notes), since })
     }
     onCounted({ backlogs, orphans: yield* countOrphans(network, backlogs) })
     took = (yield* Clock.currentTimeMillis) - startedAt

@@ -332,10 +332,12 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* Effect.forkScoped(watchSourceSecrets)
     yield* Effect.forkScoped(runBackfills)
     yield* Effect.forkScoped(Effect.scoped(refreshAlerts(sinks)))
-    yield* Effect.forkScoped(watchBacklogs(network, (counts) => Object.assign(condition, counts)))
+    yield* Effect.forkScoped(status.sinkNotes.run(owner))
+    yield* Effect.forkScoped(watchBacklogs(network, status.sinkNotes, (counts) => Object.assign(condition, counts)))
     const states = Effect.gen(function* () {
       while (yield* nextState(replays)) continue
       yield* replays.drain(drainMs())
+      yield* status.sinkNotes.flush(owner)
     })
     yield* Effect.raceFirst(states, lease.keep(owner, status))
     if (condition.move !== null && !isFinished) condition.heldBy = describeHolder(condition.move.to)

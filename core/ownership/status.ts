@@ -1,4 +1,5 @@
 import type { Cursor } from "../model/cursor.ts"
+import { SinkNotes } from "./sink-notes.ts"
 
 /** A wait for a sink that accepts no more rows. Times are in ms. */
 export interface SinkWait {
@@ -30,6 +31,7 @@ export class NetworkStatus {
   readonly sinks = new Map<string, string>()
   /** Sinks that the network waits for at this moment. */
   readonly waits = new Map<string, SinkWait>()
+  readonly sinkNotes = new SinkNotes()
 
   /** Clears what the previous pipeline reported. */
   reset(): void {

@@ -63,7 +63,19 @@ export interface Observation {
 /** A monitor's current sinks; null if it was deleted or disabled. */
 export type SinksOf = (monitor: string) => ReadonlyArray<string> | null
 
+/** An event that a monitor's selector found. */
+export interface Sighting {
+  readonly monitor: CompiledMonitor
+  readonly cursor: Cursor
+  readonly time: number | null
+  readonly isHit: boolean
+  /** Its fields, if it is a sample that could be read. */
+  readonly sample: Fields | null
+}
+
 export interface MatchReport {
+  /** In cursor order. */
+  readonly sightings: Array<Sighting>
   readonly matches: Array<NewMatch>
   readonly observations: Array<Observation>
   /** Events that did not decode, one reason each at most. */
@@ -142,7 +154,11 @@ const evaluate = (
 
 const PLAIN: Verdict = {}
 
+const isHitIn = (verdict: Verdict | null): boolean =>
+  verdict !== null && !("path" in verdict) && !("signal" in verdict && ["resolve", "open"].includes(verdict.signal))
+
 export const emptyReport = (): MatchReport => ({
+  sightings: [],
   matches: [],
   observations: [],
   undecodable: [],
@@ -185,6 +201,8 @@ export const matchEvents = (
       const isSample = monitor.samples === true || event.sample === true
       if (isSample) report.sampled.add(monitor.id)
       const verdict = evaluate(monitor, fields, event.time)
+      const sample = isSample && unreadOf(fields) === undefined ? fields : null
+      report.sightings.push({ monitor, cursor: event.cursor, time: event.time, isHit: isHitIn(verdict), sample })
       if (verdict === null) continue
       if ("path" in verdict) {
         report.failures.push({ monitor: monitor.id, cursor: event.cursor, ...verdict })

@@ -217,6 +217,7 @@ export const makePipeline = Effect.fnUntraced(function* (
       yield* settler.end
       yield* Fiber.await(settlerFiber)
       yield* checkpoints.flush
+      yield* processor.storeActivity
       return Option.isSome(delivered)
     }),
   }

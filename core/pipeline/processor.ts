@@ -6,6 +6,7 @@ import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import type { BackfillStep, LateMintInput, NewMatch, StateChanges, Storage } from "../storage/storage.ts"
+import { ActivityCounter } from "./activity.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes, type ForkGone } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
@@ -36,6 +37,8 @@ export interface Processor {
   readonly end: Effect.Effect<void>
   /** Succeeds when everything emitted so far is minted. */
   readonly allMinted: Effect.Effect<void>
+  /** Stores the activity of monitors that waits for its turn. Call it after `run` has ended. */
+  readonly storeActivity: Effect.Effect<void, NetworkFault>
 }
 
 type OnFound = ((matches: number) => void) | undefined
@@ -71,7 +74,7 @@ const QUIET_MS = 250
 /** With this many anchors and records, they are written without waiting. */
 const QUIET_ROWS = 512
 
-/** How often to look for the end of a silence, or for room at a sink, while an alert waits. A timer would miss changes of the clock. */
+/** How often to look for the end of a silence, or for room at a sink, while an alert waits. Activity waits as long. A timer would miss changes of the clock. */
 const WAITING_MS = 500
 
 /** The unwritten progress of batches without matches. */
@@ -98,6 +101,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const report = yield* makeFailureReporter
   const skipped = yield* makeSkippedReporter
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
+  const activity = new ActivityCounter()
   let pending: Pending | null = null
   /** The end of the last matched batch, written or not; null before the first. */
   let position: Cursor | null = null
@@ -135,6 +139,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     // Skip monitors that were edited since matching. Their new revision has not seen a batch yet.
     const effective = seen.filter(({ monitor }) => !isEffective(monitor))
     const checkpoint = matches.length === 0 && tracker.inFlight === 0 ? upTo : null
+    const now = clock.currentTimeMillisUnsafe()
+    activity.countUpTo(upTo, now)
     const minted = yield* storage.mint(owner, {
       upTo,
       anchors,
@@ -145,9 +151,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       offer,
       durable,
       checkpoint,
+      activity: activity.takeForMint(now),
       traceparent: traceparentOf(span),
       effective: effective.map(({ monitor: { id, matchRevision }, from }) => ({ monitor: id, matchRevision, from })),
     })
+    activity.minted(minted.uncounted ?? [], now)
     options.onMinted(upTo)
     if (matches.length > 0) metrics.minted(matches, minted, yield* Clock.currentTimeMillis)
     metrics.silenced(minted)
@@ -273,6 +281,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     let last: Changes = { matches: [] }
     if (alerts.isUsed(monitors)) {
       const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
+      activity.begin(matched.sightings)
       yield* report(matched)
       const { effective } = pending
       const beginOf = (monitor: CompiledMonitor) =>
@@ -282,6 +291,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       yield* reportUndecodable(metrics, matched)
     } else {
       const matched = emptyReport()
+      activity.begin(matched.sightings)
       const match = (events: ReadonlyArray<SourceEvent>) =>
         matchEvents(network, monitors, sinksOf, events, before, matched).matches.splice(0)
       for (const { matches, upTo } of matchInSteps(batch.events, match)) {
@@ -290,6 +300,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       }
       yield* report(matched)
     }
+    activity.countUpTo(batch.upTo, clock.currentTimeMillisUnsafe())
     if (last.matches.length === 0 && last.states === undefined) {
       // At the head, no further batch is due soon, so write at once.
       const atHead = status.head !== null && compareCursors(batch.upTo, status.head) >= 0
@@ -313,6 +324,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const seen = limitToEffective(batch.events.filter(isMinted), monitors, effectiveFrom, batch.reasonIfIgnored)
     yield* skipped.note({ get: currentOf }, seen.skipped)
     const matched = matchEvents(network, monitors, sinksOf, seen.events, null)
+    activity.noteLate(matched.sightings, clock.currentTimeMillisUnsafe())
     yield* report(matched)
     const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))
     const withHash = <A extends { readonly cursor: Cursor }>(found: A) => {
@@ -333,7 +345,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   })
 
   const next = Effect.suspend(() => {
-    if (pending === null && !alerts.isAnyWaiting()) return Effect.asSome(Queue.take(queue))
+    if (pending === null && !alerts.isAnyWaiting() && !activity.isDue) return Effect.asSome(Queue.take(queue))
     const waiting = pending
     return Effect.flatMap(Clock.currentTimeMillis, (now) => {
       const rest = waiting === null ? WAITING_MS : waiting.since + QUIET_MS - now
@@ -370,7 +382,13 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         : processLate(message.batch, message.onFound)
     return inSpan("match", () => matching(message), process)
   }
-  const idle = Effect.andThen(flush, () => (alerts.mayBeDue() ? alerts.resolveEnded : Effect.void))
+  const storeSomeActivity = Effect.suspend(() =>
+    activity.isDue ? storage.mintLate(owner, { anchors: [], matches: [], activity: activity.take() }) : Effect.void,
+  )
+  const idle = flush.pipe(
+    Effect.andThen(storeSomeActivity),
+    Effect.andThen(() => (alerts.mayBeDue() ? alerts.resolveEnded : Effect.void)),
+  )
   const { betweenBatches = Latch.makeUnsafe() } = options
   const handleWhole = (message: Message) => {
     betweenBatches.closeUnsafe()
@@ -406,6 +424,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       Effect.catchTag("Done", () => flush),
     ),
     end: Effect.asVoid(Queue.end(queue)),
+    storeActivity: Effect.asVoid(Effect.repeat(storeSomeActivity, { while: () => activity.isDue })),
     allMinted: Effect.gen(function* () {
       const done = yield* Deferred.make<void>()
       yield* accept({ _tag: "AwaitMinted", done })

@@ -31,6 +31,7 @@ import { Secrets } from "../plugin/secrets.ts"
 import { type Plugin, ServerCount } from "../plugin/sink.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
+import { Activity } from "./activity.ts"
 import { DeadLetters } from "./dead-letters.ts"
 import { Engine } from "./engine.ts"
 import { Feed } from "./feed.ts"
@@ -104,7 +105,7 @@ export class Blockwatcher extends Context.Service<
   static readonly layer = <E, A extends Action = never, E2 = never, R2 = never, S = never>(
     options: RuntimeOptions<E, A, E2, R2, S>,
   ): Layer.Layer<
-    Blockwatcher | Resources | Seeds | Feed | DeadLetters | Actions | EventStore,
+    Blockwatcher | Resources | Seeds | Feed | DeadLetters | Activity | Actions | EventStore,
     E | E2 | EgressPolicyInvalid | DefinitionInvalid | Refused | Conflict | StorageError,
     Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
   > => {
@@ -132,7 +133,7 @@ export class Blockwatcher extends Context.Service<
       Layer.provideMerge(cluster),
       Layer.provideMerge(foundation),
     )
-    const services = Layer.mergeAll(Resources.layer, Seeds.layer, Feed.layer, DeadLetters.layer)
+    const services = Layer.mergeAll(Resources.layer, Seeds.layer, Feed.layer, DeadLetters.layer, Activity.layer)
     const started = Layer.effect(Blockwatcher, start(options)).pipe(Layer.provideMerge(services), Layer.provide(engine))
     const actions = Actions.layer<A>({
       actions: options.actions ?? [],

@@ -37,6 +37,9 @@ const SMALL_TABLES = [
   "feed_trims",
   "backfills",
   "pruned_ranges",
+  "sink_activity",
+  "monitor_activity",
+  "match_counts",
 ]
 
 /**

@@ -19,7 +19,9 @@ import { CounterEntity } from "./entities/rows.ts"
 import { StaleResources, StorageError } from "./error.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
 import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
+import { removeCounts, resetActivity } from "./operations/monitor-activity.ts"
 import { progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
+import { removeSinkNotes } from "./operations/sink-activity.ts"
 import type { ResourceChanges, SeedRecord, Stored, StoredResources } from "./stored.ts"
 
 export interface Transactions<Manager extends EntityManager> {
@@ -97,11 +99,14 @@ const apply = async <Manager extends EntityManager>(
     await removeHits(em, id)
     await endSeries(em, id, "monitor_deleted")
     await removeBackfill(em, id)
+    await resetActivity(em, id)
+    await removeCounts(em, id)
     await em.nativeDelete(MonitorEntity, { id })
   }
   for (const id of changes.deleteSinks ?? []) {
     await removeReceipts(em, id)
     await endBackfillsOfSink(em, id)
+    await removeSinkNotes(em, id)
     await em.nativeDelete(SinkEntity, { id })
   }
   for (const id of changes.deleteNetworks ?? []) {
@@ -119,12 +124,18 @@ const apply = async <Manager extends EntityManager>(
   for (const { definition, revision, matchRevision, effectiveFrom } of changes.putMonitors ?? []) {
     const before = await em.findOne(MonitorEntity, { id: definition.id })
     const isSameRevision = before?.matchRevision === matchRevision
-    if (before !== null && !isSameRevision) await dropHits(em, definition.id)
+    if (before !== null && !isSameRevision) {
+      await dropHits(em, definition.id)
+      await resetActivity(em, definition.id)
+    }
     if (before !== null && !(isSameRevision && definition.enabled)) {
       await endSeries(em, definition.id, definition.enabled ? "monitor_edited" : "monitor_disabled")
       await endBackfill(em, definition.id, `the monitor was ${definition.enabled ? "edited" : "disabled"}`)
     }
-    if (before !== null && before.network !== definition.network) await removeBackfill(em, definition.id)
+    if (before !== null && before.network !== definition.network) {
+      await removeBackfill(em, definition.id)
+      await removeCounts(em, definition.id)
+    }
     // A batch or a rollback may have stored `effectiveFrom` since this process read it. Ignore that value if the monitor
     // was disabled, because it has missed events since.
     const continued = isSameRevision && isEnabled(before.definition) ? before : null

@@ -67,3 +67,15 @@ export const equalities = (first: number, columns: Readonly<Record<string, boole
 
 /** Joins a delivery `d` with its match `m`. */
 export const MATCH_OF = sql`${JOIN} matches m ON m.pk = d.match_pk`
+
+/** The rows `u` of a query: a list parameter for each column, from `$2` on. */
+export const listedRows = (columns: Readonly<Record<string, "bigint" | "text">>): Sql => {
+  const [names, types] = [Object.keys(columns), Object.values(columns)]
+  return {
+    sqlite: `(SELECT ${names.map((name, i) => `$${i + 2} AS ${name}`).join(", ")}) u`,
+    postgres: `unnest(${types.map((type, i) => `$${i + 2}::${type}[]`).join(", ")}) u(${names.join(", ")})`,
+  }
+}
+
+/** The greater of two values, of which either may be null. */
+export const greatestKnown = (a: string, b: string): Sql => sql`coalesce(${GREATEST}(${a}, ${b}), ${a}, ${b})`

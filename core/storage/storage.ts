@@ -10,13 +10,16 @@ import { type DeliveryOperations, deliveryOperations } from "./operations/delive
 import { type FeedOperations, feedOperations } from "./operations/feed.ts"
 import type { ListOperations } from "./operations/lists.ts"
 import { type LookupOperations, lookupOperations } from "./operations/lookups.ts"
+import { type MatchCountOperations, matchCountOperations } from "./operations/match-counts.ts"
 import { type MintOperations, mintOperations } from "./operations/minting.ts"
+import { type MonitorActivityOperations, monitorActivityOperations } from "./operations/monitor-activity.ts"
 import { type NetworkOperations, networkOperations } from "./operations/networks.ts"
 import { type OutboxOperations, outboxOperations } from "./operations/outbox.ts"
 import { type PruneOperations, pruneOperations } from "./operations/pruning.ts"
 import { type ReceiptOperations, receiptOperations } from "./operations/receipts.ts"
 import { type ResourceOperations, resourceOperations } from "./operations/resources.ts"
 import { type RollbackOperations, rollbackOperations } from "./operations/rollback.ts"
+import { type SinkActivityOperations, sinkActivityOperations } from "./operations/sink-activity.ts"
 import type { OrmOptions } from "./orm.ts"
 import type { Database } from "./queries.ts"
 
@@ -33,6 +36,7 @@ export type * from "./operations/outbox.ts"
 export type * from "./operations/pruning.ts"
 export type * from "./operations/receipts.ts"
 export type * from "./operations/rollback.ts"
+export type { SinkNote } from "./operations/sink-activity.ts"
 
 export interface StorageOperations
   extends
@@ -45,6 +49,9 @@ export interface StorageOperations
     ReceiptOperations,
     RollbackOperations,
     PruneOperations,
+    SinkActivityOperations,
+    MonitorActivityOperations,
+    MatchCountOperations,
     DeadLetterOperations,
     OutboxOperations,
     FeedOperations,
@@ -80,6 +87,9 @@ export const sharedOperations = (database: Database) => ({
   ...receiptOperations(database),
   ...rollbackOperations(database),
   ...pruneOperations(database),
+  ...sinkActivityOperations(database),
+  ...monitorActivityOperations(database),
+  ...matchCountOperations(database),
   ...deadLetterOperations(database),
   ...outboxOperations(database),
   ...feedOperations(database),

@@ -1,6 +1,7 @@
 import { type Effect, Layer } from "effect"
 import {
   type Actions,
+  type Activity,
   Blockwatcher,
   type DeadLetters,
   type Feed,
@@ -19,7 +20,7 @@ import { sendHeartbeat } from "../send-heartbeat.ts"
 import { isLoopback } from "../http/guard.ts"
 
 /** The services that the control plane and the seed files need. */
-export type Engine = Resources | Feed | DeadLetters | Actions | Blockwatcher | Seeds
+export type Engine = Resources | Feed | DeadLetters | Activity | Actions | Blockwatcher | Seeds
 
 const storageLayer = (database: Database): RuntimeOptions<OpenError>["storage"] => {
   if (database.kind === "postgres") return layerPostgres(database)

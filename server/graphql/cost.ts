@@ -80,6 +80,7 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
     if (parentType === schema.getMutationType()) return () => foreseen(context, field, args)
     const isInMemory = type.name in KINDS || type.name === "MonitorConnection" || isIntrospectionType(type)
     if (parentType === root && !isInMemory) return () => UNKNOWN
+    if (field.extensions["readsDatabase"] === true) return () => UNKNOWN
     const { resolve = defaultFieldResolver } = field
     const info = { schema, parentType, fieldName: field.name } as GraphQLResolveInfo
     return (source) => (source === UNKNOWN ? UNKNOWN : resolve(source, args, context, info))

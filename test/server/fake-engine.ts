@@ -2,6 +2,7 @@ import { Deferred, Effect, Layer, Stream } from "effect"
 import { Actions } from "../../core/actions/actions.ts"
 import { DeliveryNotFound } from "../../core/actions/error.ts"
 import { renderMessage } from "../../core/message/render.ts"
+import { Activity } from "../../core/services/activity.ts"
 import { Blockwatcher, type Health } from "../../core/services/blockwatcher.ts"
 import { type DeadLetter, DeadLetters } from "../../core/services/dead-letters.ts"
 import { Conflict, InvalidPosition, NotFound, Refused, StalePosition } from "../../core/definitions/error.ts"
@@ -17,6 +18,8 @@ import {
 } from "../../core/services/resources.ts"
 import { defaultRetry } from "../../core/model/policy.ts"
 import { type SeedFile, Seeds } from "../../core/services/seeds.ts"
+import { IDLE_MONITOR } from "../../core/storage/operations/monitor-activity.ts"
+import { IDLE_SINK } from "../../core/storage/operations/sink-activity.ts"
 
 export const network = (fields: Partial<NetworkView> = {}): NetworkView => ({
   id: "devnet",
@@ -362,6 +365,12 @@ export class FakeEngine {
         offerRetractions: () => noSuchThing,
       }),
     ),
+    Layer.mock(Activity, {
+      sinks: (ids) => Effect.succeed(ids.map(() => IDLE_SINK)),
+      monitors: (ids) => Effect.succeed(ids.map(() => IDLE_MONITOR)),
+      matchCounts: () => Effect.succeed([]),
+      matchCountsOf: (ids) => Effect.succeed(ids.map(() => [])),
+    }),
     // It has no actions: they are tested over a real engine.
     Layer.sync(Actions, () =>
       Actions.of({

@@ -94,6 +94,11 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   oldestOwed: [],
   payloads: [],
   countOwed: [],
+  noteSinks: ["noteSinks"],
+  sinkActivity: [],
+  monitorActivity: [],
+  networkCounts: [],
+  monitorCounts: [],
 }
 
 /** Steps that only an operator, a program with actions or a monitor of state, lists or alerts causes. */

@@ -15,6 +15,9 @@ export const NETWORK_TABLES = [
   "receipts",
   "backfills",
   "pruned_ranges",
+  "sink_activity",
+  "monitor_activity",
+  "match_counts",
   "blockwatcher_events",
 ]
 

@@ -11,6 +11,7 @@ import { Receipts } from "./0009-receipts.ts"
 import { Routes } from "./0010-routes.ts"
 import { Silenced } from "./0011-silenced.ts"
 import { Backfills } from "./0012-backfills.ts"
+import { Activity } from "./0013-activity.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -26,6 +27,7 @@ export const migrations = [
   { name: "0010-routes", class: Routes },
   { name: "0011-silenced", class: Silenced },
   { name: "0012-backfills", class: Backfills },
+  { name: "0013-activity", class: Activity },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

@@ -8,6 +8,7 @@ import { amongJson, sql } from "../sql.ts"
 import type { StateChanges } from "./alerts.ts"
 import type { BackfillStep } from "./backfill-step.ts"
 import type { DeliveryRow } from "./deliveries.ts"
+import type { Tallies } from "./monitor-activity.ts"
 
 export interface MintInput extends Partial<EventTerms> {
   /** The end of the batch. */
@@ -28,6 +29,7 @@ export interface MintInput extends Partial<EventTerms> {
   readonly records?: ReadonlyArray<SourceRecord>
   /** Source records to remove, unless they are also in `records`. */
   readonly forget?: ReadonlyArray<RecordId>
+  readonly activity?: Tallies
 }
 
 export interface LateMintInput extends Partial<EventTerms> {
@@ -40,6 +42,7 @@ export interface LateMintInput extends Partial<EventTerms> {
   readonly records?: ReadonlyArray<SourceRecord & { readonly hash: string }>
   /** A step of a backfill. Its matches do not pass the gates, and it has anchors of its own. */
   readonly backfill?: BackfillStep
+  readonly activity?: Tallies
 }
 
 export interface Minted {
@@ -52,6 +55,8 @@ export interface Minted {
   readonly shown: number
   /** Set if the step of a backfill was not stored, because it is outdated or of another fork. */
   readonly isRefused?: true
+  /** The new matches that partial `activity` left out, if there are any. */
+  readonly uncounted?: ReadonlyArray<NewMatch>
 }
 
 export interface MintOperations {

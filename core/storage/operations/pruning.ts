@@ -4,6 +4,7 @@ import type { NetworkRow, Owner } from "../network-row.ts"
 import { all, type Database, type Queries, run, type Write } from "../queries.ts"
 import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"
 import { runningBackfills } from "./backfills.ts"
+import { matchCountSql } from "./match-counts.ts"
 import { notePruned, placesOf } from "./pruned-ranges.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts } from "./receipts.ts"
 
@@ -253,6 +254,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     if (left > 0) remove(yield* removeAnchors(id, bound, left))
     if (left > 0) remove(yield* run(pruneSql.deleteAnswers, id, bound, left))
     if (left > 0) remove(yield* pruneStates(network, bound, left))
+    if (left > 0) remove(yield* run(matchCountSql.deleteCounts, id, now, left))
     if (left <= 0) return true
     const others = [
       yield* sweepHits(id, bound, left, now),

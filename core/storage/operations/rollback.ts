@@ -17,6 +17,7 @@ import {
 import { among, anyOf, indexedBy, sql } from "../sql.ts"
 import { rollBackBackfills } from "./backfills.ts"
 import { letterSql } from "./dead-letters.ts"
+import { subtractCounts } from "./match-counts.ts"
 import { pruneSql } from "./pruning.ts"
 
 /** A pending invalidation. It is stored from the first step of the rollback to the last. */
@@ -170,6 +171,11 @@ function* endMatches(
   const pks = matches.map(([pk]) => pk)
   const positions = matches.map(([, , , shownAt]) => (shownAt === null ? null : position++))
   yield* run(rollbackSql.endMatches, pks, positions)
+  yield* subtractCounts(
+    network.id,
+    pks.filter((_, i) => positions[i] !== null),
+    now,
+  )
 
   // The deliveries of an emission are stored under the cursor of its newest member.
   const cursors = new Map(

@@ -4,11 +4,13 @@ import { statements as receipts } from "../../../core/storage/migrations/0009-re
 import { statements as routes } from "../../../core/storage/migrations/0010-routes.ts"
 import { statements as silenced } from "../../../core/storage/migrations/0011-silenced.ts"
 import { statements as backfills } from "../../../core/storage/migrations/0012-backfills.ts"
+import { statements as activity } from "../../../core/storage/migrations/0013-activity.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
 /** The statements that turn a current database into one with the tables of the last release. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+  ...undo(activity(dialects[database])),
   ...undo(backfills(dialects[database])),
   ...undo(silenced(dialects[database])),
   ...undo(routes(dialects[database])),

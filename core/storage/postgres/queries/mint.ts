@@ -11,6 +11,7 @@ import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 import { storeStates } from "../../operations/alerts.ts"
 import { advanceBackfill } from "../../operations/backfill-step.ts"
+import { type ActivityTerms, countActivity } from "../../operations/monitor-activity.ts"
 import { unsilence } from "../../operations/silenced.ts"
 import { runQueries } from "./runner.ts"
 
@@ -52,8 +53,7 @@ const lives = Effect.fnUntraced(function* (
 })
 
 /** The checkpoint does not wait for late matches, and they are never minted as offered. */
-interface Terms extends RowTerms {
-  readonly late: boolean
+interface Terms extends RowTerms, ActivityTerms {
   /** Whether matches may be stored already, so that each must be looked up. */
   readonly mayExist: boolean
 }
@@ -86,7 +86,10 @@ const insert = Effect.fnUntraced(function* (
   now: number,
 ): Effect.fn.Return<Minted, QueryFailed> {
   const { session, network } = group
-  if (emissions.length === 0) return { rows: [], silenced: [], feedPosition: network.feedPosition, shown: 0 }
+  if (emissions.length === 0) {
+    yield* runQueries(session, countActivity(network.id, terms, { matches: [], events: [] }, now))
+    return { rows: [], silenced: [], feedPosition: network.feedPosition, shown: 0 }
+  }
   const counts = countRows(emissions)
   const take = (name: "match" | "delivery" | "died") =>
     Effect.map(group.take(name, counts[name]), (taken) => {
@@ -127,7 +130,8 @@ const insert = Effect.fnUntraced(function* (
     ...deliveryValues(deliveries),
   ])
   yield* insertsOf(group).addEvents(events, terms, now)
-  return { rows: undelivered, silenced, feedPosition: network.feedPosition, shown: counts.shown }
+  const left = yield* runQueries(session, countActivity(network.id, terms, { matches: minted, events }, now))
+  return { rows: undelivered, silenced, feedPosition: network.feedPosition, shown: counts.shown, ...left }
 })
 
 /** Mints a batch, with its anchors, its records and the monitors that take effect in it. */

@@ -12,12 +12,12 @@ import { type Native, rows } from "../native.ts"
 import { matchColumns, sql } from "./sql.ts"
 import { storeStates } from "../../operations/alerts.ts"
 import { advanceBackfill } from "../../operations/backfill-step.ts"
+import { type ActivityTerms, countActivity } from "../../operations/monitor-activity.ts"
 import { unsilence } from "../../operations/silenced.ts"
 import { makeRunner } from "./runner.ts"
 
 /** The checkpoint does not wait for late matches, and they are never minted as offered. */
-interface Terms extends RowTerms {
-  readonly late: boolean
+interface Terms extends RowTerms, ActivityTerms {
   /** No match of the batch's range is stored yet, so that none need be looked up. */
   readonly fresh: boolean
 }
@@ -118,6 +118,7 @@ export const makeMint = (native: Native) => {
       silenced: minted.silenced,
       feedPosition: network.feedPosition,
       shown: counts.shown,
+      ...runQueries(countActivity(network.id, terms, minted, now)),
     }
   }
 

@@ -1,0 +1,120 @@
+import { Clock, Context, Effect, Layer } from "effect"
+import { NotFound, Refused } from "../definitions/error.ts"
+import { durationMs } from "../model/duration.ts"
+import type { StorageError } from "../storage/error.ts"
+import { DAY_MS, HOUR, MINUTE, startOfPeriod, type Steps } from "../storage/operations/match-counts.ts"
+import { IDLE_MONITOR, type MonitorActivity } from "../storage/operations/monitor-activity.ts"
+import { IDLE_SINK, type SinkActivity } from "../storage/operations/sink-activity.ts"
+import { Storage } from "../storage/storage.ts"
+
+export type { MonitorActivity, SinkActivity }
+
+/** The steps from `since` up to now. */
+export interface CountRange {
+  /** In ms since 1970. It is rounded down to a minute, or to an hour if `step` is whole hours. */
+  readonly since: number
+  /** Whole minutes, such as `5m`, `1h` or `1d`. */
+  readonly step: string
+}
+
+export interface MatchCountsRequest extends CountRange {
+  readonly network?: string | undefined
+  readonly monitor?: string | undefined
+}
+
+/** The matches whose events happened in one step, without those that were retracted. */
+export interface MatchCount {
+  /** The start of the step, in ms since 1970. */
+  readonly time: number
+  readonly count: number
+}
+
+/** The most steps of one range: a day by the minute fits. */
+export const MAX_STEPS = 1_500
+
+/** The most steps of all monitors of one request. */
+const MAX_COUNTS = 100_000
+
+const refuse = (path: keyof CountRange, message: string) =>
+  new Refused({ resource: "the range of counts", problems: [{ path, message }] })
+
+const stepsOf = Effect.fnUntraced(function* ({ since, step }: CountRange, monitors = 1) {
+  const now = yield* Clock.currentTimeMillis
+  const ms = durationMs(step.trim())
+  if (!Number.isSafeInteger(ms) || ms === 0 || ms % MINUTE.ms !== 0 || ms > HOUR.keptDays * DAY_MS) {
+    return yield* refuse("step", `must be whole minutes up to ${HOUR.keptDays} days, such as "5m", "1h" or "1d"`)
+  }
+  if (!Number.isFinite(since)) return yield* refuse("since", "must be a time")
+  const period = ms % HOUR.ms === 0 ? HOUR : MINUTE
+  const start = startOfPeriod(since, period)
+  // Zeros for a time whose counts are gone would claim that nothing happened.
+  if (start < now - (period.keptDays + 1) * DAY_MS) {
+    const [unit, advice] = period === HOUR ? ["hour", ""] : ["minute", ', or a step of whole hours, such as "1h"']
+    return yield* refuse(
+      "since",
+      `counts by the ${unit} are kept for ${period.keptDays} days; use a later time${advice}`,
+    )
+  }
+  const count = Math.max(0, Math.floor((now - start) / ms) + 1)
+  const advice = "use a longer step or a later `since`"
+  if (count > MAX_STEPS) return yield* refuse("step", `gives ${count} steps, and the limit is ${MAX_STEPS}; ${advice}`)
+  if (count * monitors > MAX_COUNTS) {
+    const total = `gives ${count * monitors} steps for ${monitors} monitors, and the limit is ${MAX_COUNTS}`
+    return yield* refuse("step", `${total}; ask for fewer monitors, or ${advice}`)
+  }
+  return { period, start, ms, count } satisfies Steps
+})
+
+const withTimes = ({ start, ms, count }: Steps, counts: ReadonlyArray<number> = []): ReadonlyArray<MatchCount> =>
+  Array.from({ length: count }, (_, i) => ({ time: start + i * ms, count: counts[i] ?? 0 }))
+
+/**
+ * What sinks and monitors have been doing. It reads only the database, so every server of a cluster answers for all. Lists
+ * of results are in the order of their ids, and an unknown id has done nothing.
+ */
+export class Activity extends Context.Service<
+  Activity,
+  {
+    readonly sinks: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<SinkActivity>, StorageError>
+    readonly monitors: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<MonitorActivity>, StorageError>
+    /** Every step of a range, oldest first: for one monitor, one network or all. */
+    readonly matchCounts: (
+      request: MatchCountsRequest,
+    ) => Effect.Effect<ReadonlyArray<MatchCount>, Refused | NotFound | StorageError>
+    /** The same for each of several monitors, in one read. */
+    readonly matchCountsOf: (
+      monitors: ReadonlyArray<string>,
+      range: CountRange,
+    ) => Effect.Effect<ReadonlyArray<ReadonlyArray<MatchCount>>, Refused | StorageError>
+  }
+>()("blockwatcher/Activity") {
+  static readonly layer: Layer.Layer<Activity, never, Storage> = Layer.effect(
+    Activity,
+    Effect.map(Storage, (storage) => ({
+      sinks: (ids) => Effect.map(storage.sinkActivity(), (found) => ids.map((id) => found.get(id) ?? IDLE_SINK)),
+      monitors: (ids) =>
+        Effect.map(storage.monitorActivity(ids), (found) => ids.map((id) => found.get(id) ?? IDLE_MONITOR)),
+
+      matchCounts: Effect.fnUntraced(function* ({ network = null, monitor, ...range }) {
+        const steps = yield* stepsOf(range)
+        const counts = [network, monitor].some((id) => id?.includes("\0"))
+          ? null
+          : monitor === undefined
+            ? yield* storage.networkCounts(network, steps)
+            : (yield* storage.monitorCounts(network, [monitor], steps)).get(monitor)
+        if (counts != null) return withTimes(steps, counts)
+        const names = [
+          monitor === undefined ? [] : `monitor "${monitor}"`,
+          network === null ? [] : `network "${network}"`,
+        ]
+        return yield* new NotFound({ resource: names.flat().join(" of ") })
+      }),
+
+      matchCountsOf: Effect.fnUntraced(function* (monitors, range) {
+        const steps = yield* stepsOf(range, monitors.length)
+        const found = yield* storage.monitorCounts(null, monitors, steps)
+        return monitors.map((id) => withTimes(steps, found.get(id)))
+      }),
+    })),
+  )
+}

@@ -1,0 +1,146 @@
+import { all, type Database, type Queries, type Read, run } from "../queries.ts"
+import { anyOf, indexedBy, listedRows, type Sql, sql } from "../sql.ts"
+
+/** A length of time for which matches are counted together, and how far back these counts reach. */
+export interface Period {
+  readonly ms: number
+  readonly keptDays: number
+}
+
+export const MINUTE: Period = { ms: 60_000, keptDays: 2 }
+export const HOUR: Period = { ms: 3_600_000, keptDays: 90 }
+
+export const DAY_MS = 86_400_000
+
+/** Consecutive steps of equal length. `start` and `ms` are multiples of the period. */
+export interface Steps {
+  readonly period: Period
+  readonly start: number
+  readonly ms: number
+  readonly count: number
+}
+
+export interface MatchCountOperations {
+  /** The matches in each step, on one network or on all. Null if the network does not exist. */
+  readonly networkCounts: (network: string | null, steps: Steps) => Read<ReadonlyArray<number> | null>
+  /** The matches in each step, by monitor. Monitors that do not exist, or not on `network`, are missing. */
+  readonly monitorCounts: (
+    network: string | null,
+    monitors: ReadonlyArray<string>,
+    steps: Steps,
+  ) => Read<ReadonlyMap<string, ReadonlyArray<number>>>
+}
+
+/** The `monitor` of the rows that count a whole network. They keep the matches of deleted monitors. */
+const WHOLE_NETWORK = ""
+
+/** A chain's clock may be this far ahead of the server's. Such matches count in the last step. */
+const AHEAD_MS = HOUR.ms
+
+/**
+ * Sums the rows of each subject by step. A subject without any has one row with a null step.
+ * Parameters: the period, the first start, the end, the step, then those of `subjects`.
+ * @param subjects selects `network` and `monitor`
+ */
+const countsOf = (subjects: Sql): Sql => {
+  const rows = "c.network = t.network AND c.monitor = t.monitor AND c.period_ms = $1 AND c.start >= $2 AND c.start < $3"
+  const join: Sql = {
+    sqlite: `LEFT JOIN match_counts c ON ${rows}`,
+    postgres: `LEFT JOIN LATERAL (SELECT c.start, c.matches FROM match_counts c WHERE ${rows} OFFSET 0) c ON true`,
+  }
+  return sql`SELECT t.monitor, (c.start - CAST($2 AS bigint)) / CAST($4 AS bigint), sum(c.matches)
+    FROM (${subjects}) t ${join} GROUP BY 1, 2`
+}
+
+const EXPIRED = sql`match_counts ${indexedBy("match_counts_kept")} WHERE network = $1 AND kept_until < $2
+  ORDER BY kept_until LIMIT $3`
+
+export const matchCountSql = {
+  addCounts: sql`INSERT INTO match_counts AS c (network, monitor, period_ms, start, matches, kept_until)
+    SELECT $1, u.* FROM ${listedRows({
+      monitor: "text",
+      period_ms: "bigint",
+      start: "bigint",
+      matches: "bigint",
+      kept_until: "bigint",
+    })} WHERE u.monitor = '${WHOLE_NETWORK}' OR (SELECT r.network FROM monitors r WHERE r.id = u.monitor) = $1
+    ON CONFLICT (network, monitor, period_ms, start) DO UPDATE SET matches = c.matches + excluded.matches`,
+  networkCounts: countsOf(
+    sql`SELECT id AS network, CAST('${WHOLE_NETWORK}' AS text) AS monitor FROM networks WHERE id = coalesce($5, id)`,
+  ),
+  monitorCounts: countsOf(
+    sql`SELECT network, id AS monitor FROM monitors WHERE network = coalesce($5, network) AND id ${anyOf("$6", "text")}`,
+  ),
+  timesOfMatches: sql`SELECT monitor, event_time FROM matches WHERE pk ${anyOf("$1")}`,
+  deleteCounts: {
+    sqlite: `DELETE FROM match_counts WHERE (network, monitor, period_ms, start) IN
+      (SELECT network, monitor, period_ms, start FROM ${EXPIRED.sqlite})`,
+    postgres: `DELETE FROM match_counts WHERE ctid = ANY(ARRAY(SELECT ctid FROM ${EXPIRED.postgres}))`,
+  },
+}
+
+export const startOfPeriod = (time: number, { ms }: Period): number => time - (time % ms)
+
+/** A monitor's matches, by the start of their minute. Retractions are negative. */
+export type Minutes = Map<number, number>
+
+export const addTo = (counts: Map<number, number>, start: number, matches: number): void =>
+  void counts.set(start, (counts.get(start) ?? 0) + matches)
+
+/** Adds to the counts of monitors and of their network. Periods that are no longer kept are left out. */
+export function* addCounts(network: string, monitors: ReadonlyMap<string, Minutes>, now: number): Queries<void> {
+  const total: Minutes = new Map()
+  for (const minutes of monitors.values()) for (const [start, matches] of minutes) addTo(total, start, matches)
+  const rows: Array<readonly [monitor: string, periodMs: number, start: number, matches: number, keptUntil: number]> =
+    []
+  for (const period of [MINUTE, HOUR]) {
+    // One more day, so that a plot of all that is kept may start at midnight.
+    const keptMs = (period.keptDays + 1) * DAY_MS
+    for (const [monitor, minutes] of [...monitors, [WHOLE_NETWORK, total] as const]) {
+      const periods = new Map<number, number>()
+      for (const [start, matches] of minutes) addTo(periods, startOfPeriod(start, period), matches)
+      for (const [start, matches] of periods) {
+        if (start + keptMs >= now) rows.push([monitor, period.ms, start, matches, Math.min(start, now) + keptMs])
+      }
+    }
+  }
+  yield* run(matchCountSql.addCounts, network, ...([0, 1, 2, 3, 4] as const).map((i) => rows.map((row) => row[i])))
+}
+
+/** Takes retracted matches out of the counts. */
+export function* subtractCounts(network: string, pks: ReadonlyArray<number>, now: number): Queries<void> {
+  const monitors = new Map<string, Minutes>()
+  for (const [monitor, time] of yield* all<[string, number | null]>(matchCountSql.timesOfMatches, pks)) {
+    if (!monitors.has(monitor)) monitors.set(monitor, new Map())
+    addTo(monitors.get(monitor)!, startOfPeriod(time ?? now, MINUTE), -1)
+  }
+  yield* addCounts(network, monitors, now)
+}
+
+type CountTuple = readonly [monitor: string, step: number | null, matches: number | null]
+
+function* readCounts(
+  statement: Sql,
+  { period, start, ms, count }: Steps,
+  ...subjects: ReadonlyArray<string | null | ReadonlyArray<string>>
+): Queries<ReadonlyMap<string, ReadonlyArray<number>>> {
+  const counts = new Map<string, Array<number>>()
+  const found = yield* all<CountTuple>(statement, period.ms, start, start + count * ms + AHEAD_MS, ms, ...subjects)
+  for (const [monitor, step, matches] of found) {
+    if (!counts.has(monitor)) counts.set(monitor, Array<number>(count).fill(0))
+    // A sum is negative if retracted matches were counted elsewhere: they have no time, or their monitor was replaced.
+    if (step !== null && count > 0) counts.get(monitor)![Math.min(step, count - 1)]! += Math.max(0, matches!)
+  }
+  return counts
+}
+
+export const matchCountOperations = ({ read }: Database): MatchCountOperations => ({
+  networkCounts: (network, steps) =>
+    read("networkCounts", function* () {
+      const counts = (yield* readCounts(matchCountSql.networkCounts, steps, network)).get(WHOLE_NETWORK)
+      return counts ?? (network === null ? Array<number>(steps.count).fill(0) : null)
+    }),
+
+  monitorCounts: (network, monitors, steps) =>
+    read("monitorCounts", () => readCounts(matchCountSql.monitorCounts, steps, network, [...new Set(monitors)])),
+})

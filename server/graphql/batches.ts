@@ -1,0 +1,43 @@
+import type { Effect } from "effect"
+import type { GraphqlContext } from "./builder.ts"
+import type { EngineError } from "./errors.ts"
+import { readPage } from "./run.ts"
+import type { Services } from "./services.ts"
+
+/** The `extensions` of a field that reads the database. The check of an operation's cost does not run its resolver. */
+export const READS_DATABASE = { readsDatabase: true }
+
+interface Batch<A> {
+  readonly ids: Array<string>
+  readonly results: Promise<ReadonlyArray<A>>
+}
+
+/**
+ * Returns a function for resolvers. The ids that one operation asks for in one turn of the event loop, with equal arguments,
+ * are read together. Nothing is cached, so a subscription or a mutation never sees an old result.
+ *
+ * @param read returns a result for each id, in their order
+ */
+export const batched = <A, Args = void>(
+  read: (ids: ReadonlyArray<string>, args: Args) => Effect.Effect<ReadonlyArray<A>, EngineError, Services>,
+) => {
+  const open = new WeakMap<GraphqlContext, Map<string, Batch<A>>>()
+
+  return (context: GraphqlContext, id: string, args: Args): Promise<A> => {
+    const batches = open.get(context) ?? new Map<string, Batch<A>>()
+    open.set(context, batches)
+    const key = JSON.stringify([args])
+    if (!batches.has(key)) {
+      const ids: Array<string> = []
+      const results = new Promise((resolve) => setImmediate(resolve)).then(() => {
+        batches.delete(key)
+        return readPage(context, read(ids, args))
+      })
+      batches.set(key, { ids, results })
+    }
+    const { ids, results } = batches.get(key)!
+    if (ids.at(-1) !== id) ids.push(id)
+    const place = ids.length - 1
+    return results.then((found) => found[place]!)
+  }
+}
