@@ -171,6 +171,14 @@ groups:
           summary: "{{ $labels.instance }} refuses its seed files, and its next start will fail."
           description: "The query refusedSeeds lists the problems."
 
+      - alert: BlockwatcherTokensRefused
+        expr: blockwatcher_trouble_start_time_seconds{cause="tokens_refused"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its tokens file, so a removed token may still be valid."
+          description: "The server's log names the problem. The next start will fail."
+
   # A rule that yields to other alerts waits longer than they do.
   - name: blockwatcher-consequences
     rules:

@@ -1,5 +1,6 @@
-import { ConfigProvider, Effect, FileSystem, Option, type Redacted, Schema } from "effect"
+import { ConfigProvider, Effect, FileSystem, Option, type Redacted, Result, Schema } from "effect"
 import type { ClusterOptions } from "../core/cluster/options.ts"
+import { readTokens } from "./access/tokens-file.ts"
 import { CLUSTER_VARIABLES, readCluster } from "./environment/cluster.ts"
 import { readVariable, type Variable } from "./environment/reader.ts"
 import { isServiceLink } from "./environment/service-links.ts"
@@ -15,6 +16,7 @@ import {
   parseHost,
   parseInteger,
   parseSecretUrl,
+  parseTokensPath,
 } from "./environment/values.ts"
 import { parseOrigins } from "./http/origins.ts"
 import { LOG_VARIABLES, readLogSettings } from "./logging/settings.ts"
@@ -35,6 +37,8 @@ export interface Environment {
   /** In feed items per network. */
   readonly feedRetention: number
   readonly apiToken: Redacted.Redacted | null
+  /** The file of named tokens. It was valid when the environment was read. */
+  readonly tokensFile: string | null
   /** The origins whose pages may call the API. */
   readonly allowedOrigins: ReadonlyArray<string>
   readonly scriptsDir: string | null
@@ -89,7 +93,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
       byDefault,
       shown: (text) => displayed(name, text),
       // Treating an empty token as unset would leave the server open to everyone.
-      mayNotBeEmpty: name === "API_TOKEN",
+      mayNotBeEmpty: name === "API_TOKEN" || name === "TOKENS_FILE",
       onInvalid: () => invalid.add(name),
     })
   }
@@ -116,6 +120,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     journalDepth: yield* read("JOURNAL_DEPTH", parseInteger(1, 1_000_000_000), 1024),
     feedRetention: yield* read("FEED_RETENTION", parseInteger(1, 1_000_000_000), 100_000),
     apiToken: yield* read<Redacted.Redacted | null>("API_TOKEN", parseTokenSetting, null),
+    tokensFile: yield* read<string | null>("TOKENS_FILE", parseTokensPath, null),
     allowedOrigins: yield* read("ALLOWED_ORIGINS", parseOrigins, []),
     scriptsDir: yield* directory("SCRIPTS_DIR", null),
     egressAllow: yield* read<ReadonlyArray<string>>("EGRESS_ALLOW", parseCidrs, []),
@@ -124,7 +129,13 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     tracing: yield* readTracing,
   }
 
-  if (environment.allowedOrigins.length > 0 && environment.apiToken === null) {
+  const { apiToken, tokensFile } = environment
+  if (tokensFile !== null) {
+    const tokens = yield* Effect.result(readTokens(tokensFile))
+    if (Result.isFailure(tokens))
+      problems.push(`${PREFIX}TOKENS_FILE is ${JSON.stringify(tokensFile)}: ${tokens.failure}`)
+  }
+  if (environment.allowedOrigins.length > 0 && apiToken === null && tokensFile === null) {
     problems.push(`${PREFIX}ALLOWED_ORIGINS needs a token: set ${PREFIX}API_TOKEN`)
   }
 

@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
-import { Context, Effect, Layer, type Redacted, Schema } from "effect"
+import { Context, Effect, Layer, Schema } from "effect"
 import { Blockwatcher } from "../core/services/blockwatcher.ts"
 import { DeadLetters } from "../core/services/dead-letters.ts"
-import { ANONYMOUS, API_TOKEN } from "./access/caller.ts"
+import { type AccessOptions, makeAccess } from "./access/access.ts"
 import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH, makeYoga } from "./graphql/yoga.ts"
 import { makeGraphiql, wantsGraphiql } from "./http/graphiql.ts"
@@ -13,7 +13,6 @@ import { metricsBody, METRICS_TYPE } from "./http/metrics.ts"
 import { handleCors } from "./http/origins.ts"
 import { watchEventLoop } from "./http/process-metrics.ts"
 import { sendJson, sendRefusal, sendText } from "./http/reply.ts"
-import { makeApiToken, unauthenticated } from "./http/token.ts"
 import { makeWebSocketEndpoint, type WebSocketEndpoint } from "./http/websocket.ts"
 
 /** The server could not listen. */
@@ -39,12 +38,10 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
   }
 }
 
-export interface GraphqlServerOptions {
+export interface GraphqlServerOptions extends AccessOptions {
   readonly host: string
   /** 0 picks a free port. */
   readonly port: number
-  /** Null lets anyone who can reach the server use it. `file:PATH` follows the token in that file. */
-  readonly token: Redacted.Redacted | null
   /** The origins whose pages may call the API, such as `https://app.example.com`, or `*`. Needs a token. */
   readonly allowedOrigins?: ReadonlyArray<string>
   /** How long in-flight requests may continue once the server closes. */
@@ -70,19 +67,24 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const services = yield* Effect.context<Services | Blockwatcher>()
   const blockwatcher = yield* Blockwatcher
   yield* watchEventLoop
-  const hasToken = options.token !== null
-  const caller = hasToken ? API_TOKEN : ANONYMOUS
+  const access = yield* makeAccess(options)
+  const { hasToken } = access
   const yoga = makeYoga(services)
-  const { check: checkToken, watch: watchToken } = makeApiToken(options.token)
   const { allowedOrigins = [] } = options
   const guardOptions = { loopback: isLoopback(options.host), hasToken, allowedOrigins }
-  const webSocket = makeWebSocketEndpoint({ yoga, services, checkToken, caller, guard: guardOptions })
+  const webSocket = makeWebSocketEndpoint({ yoga, services, access, guard: guardOptions })
   const graphiql = yield* makeGraphiql(hasToken)
 
   const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
     if (wantsGraphiql(request)) return yield* graphiql(request, response)
-    if (!checkToken(request.headers.authorization)) return sendRefusal(response, unauthenticated)
+    const { caller, onRevoked } = yield* access.authenticate(request.headers.authorization)
     if (request.method === "POST" && !isJson(request.headers)) return sendRefusal(response, notJson)
+    if (response.destroyed) return
+    // A query or mutation that has begun may finish, but not one whose body is still to come.
+    const stopWatching = onRevoked(() => {
+      if (!request.complete || isEventStream(response)) response.destroy()
+    })
+    response.once("close", stopWatching)
     return void (yield* Effect.promise(async () => yoga(request, response, { caller })))
   })
 
@@ -97,7 +99,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
       case "/healthz":
         return sendJson(response, 200, healthBody(yield* blockwatcher.health, yield* actionsHealth))
       case "/metrics": {
-        if (!checkToken(request.headers.authorization)) return sendRefusal(response, unauthenticated)
+        yield* access.authenticate(request.headers.authorization)
         return sendText(response, METRICS_TYPE, yield* metricsBody)
       }
       case "/readyz":
@@ -125,9 +127,12 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
     response.once("finish", () => request.resume())
     response.once("close", () => open.delete(response))
     Effect.runForkWith(services)(
-      Effect.catchCause(route(request, response), (cause) =>
-        Effect.logError("a request failed unexpectedly", cause).pipe(
-          Effect.andThen(Effect.sync(() => response.destroy())),
+      route(request, response).pipe(
+        Effect.catch((refusal) => Effect.sync(() => sendRefusal(response, refusal))),
+        Effect.catchCause((cause) =>
+          Effect.logError("a request failed unexpectedly", cause).pipe(
+            Effect.andThen(Effect.sync(() => response.destroy())),
+          ),
         ),
       ),
     )
@@ -137,14 +142,6 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
     if (request.url?.split("?", 1)[0] === GRAPHQL_PATH) return webSocket.upgrade(request, socket, head)
     socket.end("HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\n")
   })
-
-  const endRevokedSubscriptions = () => {
-    webSocket.closeRevoked()
-    for (const response of open) {
-      if (isEventStream(response) && !checkToken(response.req.headers.authorization)) response.destroy()
-    }
-  }
-  yield* Effect.forkScoped(watchToken(endRevokedSubscriptions))
 
   const deadLetters = yield* DeadLetters
   yield* Effect.acquireRelease(listen(server, options), () =>

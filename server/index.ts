@@ -1,2 +1,3 @@
 /** The GraphQL control plane, for programs that embed the runtime and want to serve it. */
+export type { Caller, Scope } from "./access/caller.ts"
 export { GraphqlServer, type GraphqlServerOptions, ListenError } from "./http.ts"

@@ -7,7 +7,7 @@ export type TroubleCause =
   | `sink_${"down" | "slow" | "refusing"}`
   | `database_${"down" | "locked" | "disk_full"}`
   | `log_${"disk_full" | "unwritable"}`
-  | "seeds_refused"
+  | `${"seeds" | "tokens"}_refused`
 
 /** Reports what is wrong with one node, sink or other part, or null if nothing is. Repeating a cause costs nothing. */
 export type SetTrouble = (cause: TroubleCause | null) => void

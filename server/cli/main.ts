@@ -20,6 +20,7 @@ import { rewind } from "./rewind.ts"
 import { runMain } from "./run-main.ts"
 import { check, serve } from "./serve.ts"
 import { testSink } from "./test-sink.ts"
+import { token } from "./token.ts"
 
 // Not through the log: the file can configure the log, and some commands print JSON.
 for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)
@@ -46,6 +47,7 @@ Command.make("blockwatcher").pipe(
     explain,
     backfill,
     plugin,
+    token,
     deadLetters,
     actions,
     testSink,

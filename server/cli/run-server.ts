@@ -49,8 +49,10 @@ const locationOf = (database: Database): string => {
 }
 
 /** Shell code that expands to the token, so that the token itself is not printed. */
-const tokenInShell = (setting: Redacted.Redacted): string =>
-  tokenPath(setting) === null ? "$BLOCKWATCHER_API_TOKEN" : `$(tr -cd '[:graph:]' < "\${BLOCKWATCHER_API_TOKEN#file:}")`
+const tokenInShell = (setting: Redacted.Redacted | null): string =>
+  setting === null || tokenPath(setting) === null
+    ? "$BLOCKWATCHER_API_TOKEN"
+    : `$(tr -cd '[:graph:]' < "\${BLOCKWATCHER_API_TOKEN#file:}")`
 
 /** The chain of the `devnet` command. */
 export interface Demo {
@@ -66,7 +68,11 @@ export const banner = (input: {
   readonly devnet?: Demo
 }): string => {
   const { url, environment, devnet } = input
-  const { apiToken, tracing } = environment
+  const { apiToken, tokensFile, tracing } = environment
+  const access = [
+    ...(apiToken === null ? [] : ["BLOCKWATCHER_API_TOKEN"]),
+    ...(tokensFile === null ? [] : [`the tokens in ${tokensFile}`]),
+  ]
   const lines = [
     "",
     `  blockwatcher is up: open ${url} in a browser`,
@@ -74,7 +80,7 @@ export const banner = (input: {
     "  Its tabs show an overview, live matches, retractions and a new monitor.",
     "  From a script:",
     `    curl ${url} -H 'content-type: application/json' \\`,
-    ...(apiToken === null ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
+    ...(access.length === 0 ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
     `      -d '{"query":"{ networks { id state } }"}'`,
     "",
     ...(devnet?.trial === undefined
@@ -85,8 +91,8 @@ export const banner = (input: {
     ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
     ...(devnet?.trial?.contracts ?? []),
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
-    ...(apiToken === null ? [] : ["  access   by BLOCKWATCHER_API_TOKEN"]),
-    ...(apiToken === null && !isLoopback(environment.host)
+    ...(access.length === 0 ? [] : [`  access   by ${access.join(" and ")}`]),
+    ...(access.length === 0 && !isLoopback(environment.host)
       ? [`  access   OPEN: anyone who can reach ${environment.host} can change everything; set BLOCKWATCHER_API_TOKEN`]
       : []),
     "  to stop  Ctrl-C",
@@ -121,6 +127,7 @@ export const runServer = <E>(
           host: environment.host,
           port: environment.port,
           token: environment.apiToken,
+          tokensFile: environment.tokensFile,
           allowedOrigins: environment.allowedOrigins,
           closeTimeoutMs: environment.drainTimeoutMs * REQUEST_SHARE,
         }).pipe(

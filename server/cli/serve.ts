@@ -41,6 +41,6 @@ export const check = Command.make(
   }),
 ).pipe(
   Command.withDescription(
-    "Validates the BLOCKWATCHER_ and OTEL_ variables and the seed files without starting anything.",
+    "Validates the BLOCKWATCHER_ and OTEL_ variables, the tokens file and the seed files without starting anything.",
   ),
 )

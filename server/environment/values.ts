@@ -59,6 +59,9 @@ export const parseToken = (text: string): Parsed<Redacted.Redacted> =>
         "expected printable ASCII characters without spaces, or the variable unset for a server without a token",
       )
 
+export const parseTokensPath = (text: string): Parsed<string> =>
+  text === "" ? Result.fail("expected the path of a file, or the variable unset") : Result.succeed(text)
+
 export const parseSecretUrl = (text: string): Parsed<Redacted.Redacted<URL>> => {
   const url = URL.parse(text)
   return url !== null && /^https?:$/.test(url.protocol)

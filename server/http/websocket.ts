@@ -1,19 +1,18 @@
 import type { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
-import { Cause, type Context as EffectContext, Effect, Predicate } from "effect"
+import { Cause, type Context as EffectContext, Effect, Predicate, Result } from "effect"
 import { type ExecutionArgs, type ExecutionResult, GraphQLError } from "graphql"
 import { CloseCode, type ConnectionInitMessage, handleProtocols, makeServer, type SubscribePayload } from "graphql-ws"
 import { isAsyncIterable } from "graphql-yoga"
 import { type WebSocket, WebSocketServer } from "ws"
 import { isTooDeep, MAX_NESTING, tooDeep } from "../../core/model/nesting.ts"
-import type { Caller } from "../access/caller.ts"
+import type { Access } from "../access/access.ts"
 import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { refusalOf } from "../graphql/limits.ts"
 import { withSerialised } from "../graphql/serialised.ts"
 import type { Services } from "../graphql/services.ts"
 import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
 import { guard, type GuardOptions } from "./guard.ts"
-import { type TokenCheck, unauthenticated } from "./token.ts"
 
 /** A peer that has not answered by the next ping is disconnected. */
 const PING_INTERVAL_MS = 12_000
@@ -21,8 +20,10 @@ const PING_INTERVAL_MS = 12_000
 interface Extra {
   readonly request: IncomingMessage
   readonly socket: WebSocket
-  /** Whether the connection presented the token. If not, each operation must. */
-  authorized: boolean
+  /** What the connection presented. Without it, each operation must present a token. */
+  authorization?: unknown
+  /** For each session of the connection, the function that stops watching its token. */
+  readonly watched: Map<string, () => void>
 }
 
 interface Operation {
@@ -105,8 +106,6 @@ export interface WebSocketEndpoint {
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
   /** Closes every connection with "going away", which ends its subscriptions. Clients may reconnect. */
   readonly close: () => void
-  /** Closes the connections whose token is no longer valid. */
-  readonly closeRevoked: () => void
   /** Destroys the remaining connections. */
   readonly terminate: () => void
 }
@@ -114,21 +113,24 @@ export interface WebSocketEndpoint {
 export const makeWebSocketEndpoint = (options: {
   readonly yoga: Yoga
   readonly services: EffectContext.Context<Services>
-  readonly checkToken: TokenCheck
-  readonly caller: Caller
+  readonly access: Access
   readonly guard: GuardOptions
 }): WebSocketEndpoint => {
-  const { yoga, services, checkToken } = options
+  const { yoga, services, access } = options
   const log = Effect.runForkWith(services)
   const sockets = new WebSocketServer({ noServer: true, maxPayload: MAX_MESSAGE_BYTES, handleProtocols })
-  /** The first valid `authorization` value of each connection. */
-  const credentials = new WeakMap<WebSocket, unknown>()
 
-  const authorize = (socket: WebSocket, authorization: unknown): boolean => {
-    const isValid = checkToken(authorization)
-    if (isValid && !credentials.has(socket)) credentials.set(socket, authorization)
-    return isValid
-  }
+  /** Finds the caller, and closes the connection once that token is removed or its scope is lowered. */
+  const authenticate = ({ socket, watched }: Extra, authorization: unknown) =>
+    access.authenticate(authorization).pipe(
+      Effect.map(({ caller, key, onRevoked }) => {
+        const end = () => socket.close(CloseCode.Forbidden, "The API token has changed")
+        if (socket.readyState === socket.OPEN && !watched.has(key)) watched.set(key, onRevoked(end))
+        return caller
+      }),
+      Effect.result,
+      Effect.runPromiseWith(services),
+    )
 
   const operations = makeServer<ConnectionInitMessage["payload"], Extra>({
     // The default of 3 s drops clients whenever either side pauses.
@@ -137,20 +139,24 @@ export const makeWebSocketEndpoint = (options: {
     subscribe: (args) => (args.rootValue as Operation).subscribe(args),
     onOperation: ({ extra }, id, _, args, result) =>
       isAsyncIterable<ExecutionResult>(result) ? sendingSerialised(result, id, args, extra) : undefined,
-    onConnect: (context) => {
-      const presented = authorizationIn(context.connectionParams ?? {}) ?? context.extra.request.headers.authorization
-      context.extra.authorized = authorize(context.extra.socket, presented)
-      return context.extra.authorized || presented === undefined
+    onConnect: async ({ connectionParams, extra }) => {
+      extra.authorization = authorizationIn(connectionParams ?? {}) ?? extra.request.headers.authorization
+      if (extra.authorization === undefined) return true
+      const caller = await authenticate(extra, extra.authorization)
+      // Unlike "forbidden", this code does not blame the token.
+      if (Result.isFailure(caller) && caller.failure.status === 503) extra.socket.close(1013, "Try again later")
+      return Result.isSuccess(caller)
     },
-    onSubscribe: async (context, _, payload) => {
+    onSubscribe: async ({ extra }, _, payload) => {
       // GraphiQL has no connection parameters: its headers come with each operation.
-      if (!context.extra.authorized && !authorize(context.extra.socket, authorizationIn(headersOf(payload)))) {
-        return [new GraphQLError(unauthenticated.message, { extensions: { code: unauthenticated.code } })]
+      const caller = await authenticate(extra, extra.authorization ?? authorizationIn(headersOf(payload)))
+      if (Result.isFailure(caller)) {
+        return [new GraphQLError(caller.failure.message, { extensions: { code: caller.failure.code } })]
       }
       try {
         const { schema, execute, subscribe, contextFactory, parse, validate } = yoga.getEnveloped({
           params: payload,
-          caller: options.caller,
+          caller: caller.success,
         })
         const document = parse(payload.query)
         const problems = validate(schema, document)
@@ -187,6 +193,7 @@ export const makeWebSocketEndpoint = (options: {
     // A protocol error (an oversized message, an invalid frame) has already closed the socket.
     socket.on("error", (error) => log(Effect.logDebug("a WebSocket connection failed", error.message)))
 
+    const watched: Extra["watched"] = new Map()
     const closed = operations.opened(
       {
         protocol: socket.protocol,
@@ -204,10 +211,11 @@ export const makeWebSocketEndpoint = (options: {
           })
         },
       },
-      { request, socket, authorized: false },
+      { request, socket, watched },
     )
     socket.once("close", (code, reason) => {
       clearInterval(pings)
+      for (const stopWatching of watched.values()) stopWatching()
       void closed(code, String(reason))
     })
   })
@@ -225,13 +233,6 @@ export const makeWebSocketEndpoint = (options: {
     },
     close: () => {
       for (const socket of sockets.clients) socket.close(1001, "Going away")
-    },
-    closeRevoked: () => {
-      for (const socket of sockets.clients) {
-        if (credentials.has(socket) && !checkToken(credentials.get(socket))) {
-          socket.close(CloseCode.Forbidden, "The API token has changed")
-        }
-      }
     },
     terminate: () => {
       for (const socket of sockets.clients) socket.terminate()

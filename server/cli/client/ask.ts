@@ -59,7 +59,7 @@ const readResult = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
     if (code === "UNAUTHENTICATED") {
       const what = token === null ? "requires a token" : "rejected this token"
       return yield* new CommandFailed({
-        reason: `the server ${what}: set BLOCKWATCHER_API_TOKEN to the one it was started with`,
+        reason: `the server ${what}: set BLOCKWATCHER_API_TOKEN to its API token or one of its named tokens`,
       })
     }
     return yield* new CommandFailed({ reason: code === undefined ? error.message : `${error.message} (${code})` })

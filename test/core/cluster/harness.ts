@@ -134,6 +134,7 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: PostgresClient
       address,
       link,
       database,
+      runtime,
       cluster: Context.get(runtime, Cluster),
       resources: Context.get(runtime, Resources),
       metrics: Effect.provideService(Metric.snapshot, Metric.MetricRegistry, registry),

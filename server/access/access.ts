@@ -1,0 +1,137 @@
+import { Effect, FiberMap, Metric, Redacted, Schema, type Scope } from "effect"
+import { CHECK_SECRETS_EVERY } from "../../core/definitions/secret-files.ts"
+import type { Refusal } from "../http/reply.ts"
+import { ANONYMOUS, type Caller, hasScope, SCOPES } from "./caller.ts"
+import { apiToken, namedTokens, type Tokens } from "./tokens.ts"
+import { sha256 } from "./tokens-file.ts"
+
+/** With none of these, anyone who can reach the server may do everything. */
+export interface AccessOptions {
+  /** An admin token, or null. `file:PATH` follows the token in that file. */
+  readonly token: Redacted.Redacted | null
+  /** The path of a YAML or JSON list of `{ name, scope, token }`. It is read again when it changes. */
+  readonly tokensFile?: string | null | undefined
+  /**
+   * Returns the caller of a bearer token that the server does not know, or null to refuse it. It is asked for each
+   * operation, and twice a second for each token in use, whose subscriptions end when it refuses, fails or lowers the
+   * scope.
+   */
+  readonly authenticate?: ((token: Redacted.Redacted) => Effect.Effect<Caller | null, unknown>) | undefined
+}
+
+export interface Access {
+  /** Whether requests need a token. */
+  readonly hasToken: boolean
+  /** The caller who presents an `authorization` value. */
+  readonly authenticate: (authorization: unknown) => Effect.Effect<Session, Refusal>
+}
+
+export interface Session {
+  readonly caller: Caller
+  /** Equal for sessions of the same token and scope. */
+  readonly key: string
+  /** Calls `end` at every check at which the token is invalid or has a lower scope. Returns a function to stop that. */
+  readonly onRevoked: (end: () => void) => () => void
+}
+
+const UNAUTHENTICATED: Refusal = {
+  status: 401,
+  code: "UNAUTHENTICATED",
+  message:
+    "The API token is missing or wrong: send the header `authorization: Bearer …` (over WebSocket `authorization` in the connection's parameters).",
+}
+
+const UNAVAILABLE: Refusal = {
+  status: 503,
+  code: "UNAVAILABLE",
+  message: "The token could not be checked; try again. The server's log says why.",
+}
+
+/** The longest wait for a program's `authenticate`. */
+const AUTHENTICATE_WAIT = "5 seconds"
+
+const unauthenticated = Metric.counter("blockwatcher_unauthenticated_requests_total", {
+  description: "Requests that were refused because their token was missing or wrong.",
+  incremental: true,
+})
+
+const decodeCaller = Schema.decodeUnknownEffect(
+  Schema.NullOr(Schema.Struct({ name: Schema.NonEmptyString, scope: Schema.Literals(SCOPES) })),
+)
+
+const bearerToken = (authorization: unknown): string | undefined =>
+  typeof authorization === "string" ? /^bearer +(\S.*)$/i.exec(authorization.trim())?.[1]!.trim() : undefined
+
+const OPEN_SESSION: Session = { caller: ANONYMOUS, key: "", onRevoked: () => () => {} }
+
+export const makeAccess = Effect.fnUntraced(function* ({
+  token: setting,
+  tokensFile,
+  authenticate,
+}: AccessOptions): Effect.fn.Return<Access, never, Scope.Scope> {
+  const known: Array<Tokens> = []
+  if (setting !== null) known.push(apiToken(setting))
+  if (tokensFile != null) known.push(yield* namedTokens(tokensFile))
+  if (known.length === 0 && authenticate === undefined) {
+    return { hasToken: false, authenticate: () => Effect.succeed(OPEN_SESSION) }
+  }
+  yield* Metric.update(unauthenticated, 0)
+
+  const callerOf = (token: string): Effect.Effect<Caller | null, Refusal> =>
+    Effect.suspend(() => {
+      const digest = sha256(token)
+      const caller = known.map((tokens) => tokens.callerOf(digest)).find((found) => found !== undefined)
+      if (caller !== undefined || authenticate === undefined) return Effect.succeed(caller ?? null)
+      return Effect.suspend(() => authenticate(Redacted.make(token))).pipe(
+        Effect.flatMap(decodeCaller),
+        Effect.timeout(AUTHENTICATE_WAIT),
+        Effect.catchCause((cause) =>
+          Effect.andThen(Effect.logError("authenticate failed", cause), Effect.fail(UNAVAILABLE)),
+        ),
+      )
+    })
+
+  /** What each token in use has open. */
+  const inUse = new Map<string, Set<{ readonly caller: Caller; readonly end: () => void }>>()
+
+  const sessionOf = (token: string, caller: Caller): Session => ({
+    caller,
+    key: `${caller.scope} ${token}`,
+    onRevoked: (end) => {
+      const use = { caller, end }
+      const uses = inUse.get(token) ?? new Set()
+      inUse.set(token, uses.add(use))
+      return () => {
+        if (uses.delete(use) && uses.size === 0) inUse.delete(token)
+      }
+    },
+  })
+
+  const check = Effect.fnUntraced(function* (token: string) {
+    // What opens during the check may have a newer answer.
+    const uses = [...(inUse.get(token) ?? [])]
+    const now = yield* Effect.orElseSucceed(callerOf(token), () => null)
+    for (const { caller, end } of uses) if (now === null || !hasScope(now, caller.scope)) end()
+  })
+
+  // Each token has a fiber of its own, so that a slow answer delays no other.
+  const checks = yield* FiberMap.make<string>()
+  const reloads = known.flatMap(({ reload }) => (reload === undefined ? [] : [reload]))
+  const watch = Effect.gen(function* () {
+    yield* Effect.sleep(CHECK_SECRETS_EVERY)
+    yield* Effect.all(reloads)
+    for (const token of inUse.keys()) yield* FiberMap.run(checks, token, check(token), { onlyIfMissing: true })
+  })
+  if (reloads.length > 0 || authenticate !== undefined) yield* Effect.forkScoped(Effect.forever(watch))
+
+  return {
+    hasToken: true,
+    authenticate: Effect.fnUntraced(function* (authorization) {
+      const token = bearerToken(authorization)
+      const caller = token === undefined ? null : yield* callerOf(token)
+      if (token !== undefined && caller !== null) return sessionOf(token, caller)
+      yield* Metric.update(unauthenticated, 1)
+      return yield* Effect.fail(UNAUTHENTICATED)
+    }),
+  }
+})

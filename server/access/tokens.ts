@@ -1,0 +1,77 @@
+import { Effect, Equal, Redacted, Result } from "effect"
+import { makeTrouble } from "../../core/plugin/trouble.ts"
+import { currentToken, tokenPath } from "../environment/token-file.ts"
+import { API_TOKEN, type Caller } from "./caller.ts"
+import { type NamedTokens, parseTokens, readTokensText, sha256 } from "./tokens-file.ts"
+
+/** Tokens that the server knows. Only their digests are compared, so the time that it takes reveals no token. */
+export interface Tokens {
+  readonly callerOf: (digest: string) => Caller | undefined
+  /** Reads their file again; absent if they have none. */
+  readonly reload?: Effect.Effect<void>
+}
+
+/** Applies new contents once two reads in a row agree, because the file may still be being written. */
+const whenSettled = <A>(first: A, read: () => A, apply: (contents: A) => Effect.Effect<void>): Effect.Effect<void> => {
+  let [applied, previous] = [first, first]
+  return Effect.suspend(() => {
+    const contents = read()
+    const isSettled = Equal.equals(contents, previous)
+    previous = contents
+    if (!isSettled || Equal.equals(contents, applied)) return Effect.void
+    applied = contents
+    return apply(contents)
+  })
+}
+
+/** The admin token. While its file is missing or invalid, the last token stays valid. */
+export const apiToken = (setting: Redacted.Redacted): Tokens => {
+  const read = () => Result.map(currentToken(setting), (token) => sha256(Redacted.value(token)))
+  const first = read()
+  let current = Result.getOrNull(first)
+  if (tokenPath(setting) === null) return { callerOf: (digest) => (digest === current ? API_TOKEN : undefined) }
+  return {
+    // A client may have read the new token before `reload` has.
+    callerOf: (digest) => (digest === current || digest === Result.getOrNull(read()) ? API_TOKEN : undefined),
+    reload: whenSettled(first, read, (next) => {
+      if (Result.isFailure(next)) return Effect.logWarning(`the API token is unchanged: ${next.failure}`)
+      if (next.success === current) return Effect.void
+      current = next.success
+      return Effect.logInfo("the API token has changed; the old one is no longer valid")
+    }),
+  }
+}
+
+/**
+ * The tokens of a tokens file. To empty or delete it removes them all, as whoever does so expects. A file that is
+ * invalid changes nothing, so that a typo locks nobody out; it is a trouble, because it may hide a removal.
+ */
+export const namedTokens = Effect.fnUntraced(function* (path: string) {
+  const setTrouble = yield* makeTrouble()
+  let current: NamedTokens = new Map()
+
+  const refuse = (message: string) => {
+    setTrouble("tokens_refused")
+    return Effect.logError(message)
+  }
+
+  const apply = Effect.fnUntraced(
+    function* (contents: ReturnType<typeof readTokensText>) {
+      const source = yield* Effect.fromResult(contents)
+      current = yield* parseTokens(path, source ?? "")
+      if (source === null) return yield* refuse(`the tokens file ${path} is missing, so none of its tokens is valid`)
+      setTrouble(null)
+      return yield* Effect.logInfo(`read the tokens file ${path}; valid tokens: ${current.size}`)
+    },
+    Effect.catch((problem) =>
+      refuse(`the tokens file ${path} was refused, so no token was added or removed: ${problem}`),
+    ),
+  )
+
+  const first = readTokensText(path)
+  yield* apply(first)
+  return {
+    callerOf: (digest) => current.get(digest),
+    reload: whenSettled(first, () => readTokensText(path), apply),
+  } satisfies Tokens
+})
