@@ -69,6 +69,7 @@ export type { GeneratedMonitor, InspectionView, PresetView, Suggestion } from ".
 export type { MonitorPage, MonitorSearch } from "./services/monitor-queries.ts"
 export type { RewindOptions } from "./services/rewind.ts"
 export { type PutOptions, Resources } from "./services/resources.ts"
+export type { ApplyOptions, ExportedSeed, SeedPlan } from "./services/seed-folders.ts"
 export { type SeedFile, Seeds } from "./services/seeds.ts"
 export type * from "./definitions/views.ts"
 export * from "./plugin/index.ts"

@@ -13,6 +13,7 @@ import { metricsBody, METRICS_TYPE } from "./http/metrics.ts"
 import { handleCors } from "./http/origins.ts"
 import { watchEventLoop } from "./http/process-metrics.ts"
 import { sendJson, sendRefusal, sendText } from "./http/reply.ts"
+import { isUpload, MAX_UPLOAD_BYTES } from "./http/upload.ts"
 import { makeWebSocketEndpoint, type WebSocketEndpoint } from "./http/websocket.ts"
 
 /** The server could not listen. */
@@ -70,6 +71,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const access = yield* makeAccess(options)
   const { hasToken } = access
   const yoga = makeYoga(services)
+  const uploads = makeYoga(services, MAX_UPLOAD_BYTES)
   const { allowedOrigins = [] } = options
   const guardOptions = { loopback: isLoopback(options.host), hasToken, allowedOrigins }
   const webSocket = makeWebSocketEndpoint({ yoga, services, access, guard: guardOptions })
@@ -85,7 +87,8 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
       if (!request.complete || isEventStream(response)) response.destroy()
     })
     response.once("close", stopWatching)
-    return void (yield* Effect.promise(async () => yoga(request, response, { caller })))
+    const handle = isUpload(request.headers, caller) ? uploads : yoga
+    return void (yield* Effect.promise(async () => handle(request, response, { caller })))
   })
 
   const route = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {

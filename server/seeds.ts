@@ -47,9 +47,10 @@ const filesOf = Effect.fnUntraced(function* ({ files, problems }: SeedsDirectory
 })
 
 /** Reads the directory, and logs the ignored files that are not `known` yet. */
-const read = Effect.fnUntraced(function* (directory: string, known: ReadonlyArray<string>) {
+const read = Effect.fnUntraced(function* (directory: string, known: SeedsDirectory["ignored"]) {
   const content = yield* readDirectory(directory)
-  for (const message of content.ignored) if (!known.includes(message)) yield* Effect.logWarning(message)
+  const logged = new Set(known.map(({ message }) => message))
+  for (const { message } of content.ignored) if (!logged.has(message)) yield* Effect.logWarning(message)
   return content
 })
 

@@ -9,6 +9,7 @@ import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import type { Stored, StoredMonitor } from "../storage/stored.ts"
 import { MonitorTable } from "./monitor-table.ts"
 import { makeRoutes, makeSilences, type Rule, type Silence } from "./routing.ts"
+import { SeedOrigins } from "./seeds/origins.ts"
 
 /** A monitor with its compiled form, or why it does not compile with the plugins of this process. */
 export interface MonitorEntry {
@@ -34,6 +35,7 @@ export class Catalog {
   readonly lists = new Lists()
   readonly routes = makeRoutes()
   readonly silences = makeSilences()
+  readonly seeds = new SeedOrigins()
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
   /** Networks that are being rechecked. Pruning skips them, because their rows show what was delivered. */

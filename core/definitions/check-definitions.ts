@@ -25,6 +25,8 @@ import type { SinkRegistry } from "./sink-registry.ts"
 export interface DefinitionSet extends Partial<Readonly<Record<`${ResourceKind}s`, ReadonlyArray<unknown>>>> {
   /** For the warnings about each of `lists`. */
   readonly listLocators?: ReadonlyArray<Locate>
+  /** Stored monitors that are deleted with this set, and so need not fit it. */
+  readonly deletedMonitors?: ReadonlySet<string>
 }
 
 /** A set that may be stored and run. */
@@ -55,6 +57,7 @@ export interface CurrentDefinitions {
 interface CheckContext extends CurrentDefinitions {
   readonly plugins: Plugins["Service"]
   readonly isStrict: boolean
+  readonly deletedMonitors: ReadonlySet<string>
 }
 
 type Config = Readonly<Record<string, unknown>>
@@ -191,7 +194,8 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   Storage | Plugins | Egress | Secrets
 > {
   const set = { networks: [], monitors: [], sinks: [], lists: [], routes: [], silences: [], listLocators: [], ...given }
-  const context: CheckContext = { catalog, sinks: registry, plugins: yield* Plugins, isStrict }
+  const { deletedMonitors = new Set<string>() } = given
+  const context: CheckContext = { catalog, sinks: registry, plugins: yield* Plugins, isStrict, deletedMonitors }
   const refused: Array<DefinitionProblems> = []
   const networks: Array<Stored<NetworkDefinition>> = []
   const sinks: Array<Stored<SinkDefinition>> = []
@@ -273,7 +277,7 @@ const sourceOf = ({ plugins }: CheckContext, input: unknown): string | null => {
  * those that did not compile are retried, because the change may have fixed them.
  */
 const recompileMonitors = (
-  { catalog, plugins }: CheckContext,
+  { catalog, plugins, deletedMonitors }: CheckContext,
   network: Pick<NetworkDefinition, "id" | "module">,
   put: ReadonlyMap<unknown, number>,
 ): { readonly fitting: ReadonlyArray<MonitorEntry>; readonly problems: ReadonlyArray<Problem> } => {
@@ -283,7 +287,7 @@ const recompileMonitors = (
   const moved = catalog.networks.get(network.id)?.definition.module !== network.module
   for (const entry of plugin === undefined ? [] : catalog.monitorsOf(network.id)) {
     const { definition } = entry.stored
-    if (put.has(definition.id)) continue
+    if (put.has(definition.id) || deletedMonitors.has(definition.id)) continue
     if (!moved && Result.isSuccess(entry.active)) continue
     const active = compileMonitor(plugin!, definition, new MonitorLists(catalog.lists, network.id))
     if (Result.isSuccess(active)) fitting.push({ ...entry, active })

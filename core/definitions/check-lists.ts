@@ -119,7 +119,7 @@ const makeMemberCheck = (catalog: Catalog, changes: ReadonlyArray<ListChange>) =
 
 /** Checks the lists of a set of definitions, and the lists that its monitors use. */
 export const checkLists = Effect.fnUntraced(function* (
-  context: ListContext,
+  context: ListContext & { readonly deletedMonitors: ReadonlySet<string> },
   inputs: ReadonlyArray<unknown>,
   monitors: ReadonlyArray<MonitorEntry>,
   locators: ReadonlyArray<Locate>,
@@ -132,7 +132,9 @@ export const checkLists = Effect.fnUntraced(function* (
   if (inputs.length + users.length === 0) return { changes, ofLists, ofMonitors }
   yield* catalog.lists.sync
   const put = monitors.map((entry) => [entry.stored.definition.id, entry] as const)
-  const usersOf = usersAmong(inputs.length === 0 ? [] : new Map([...catalog.monitors, ...put]).values())
+  const future = new Map(inputs.length === 0 ? [] : [...catalog.monitors, ...put])
+  for (const id of context.deletedMonitors) future.delete(id)
+  const usersOf = usersAmong(future.values())
   const ids = new Set(inputs.map((input) => (Predicate.hasProperty(input, "id") ? input.id : undefined)))
   for (const [index, input] of inputs.entries()) {
     const checked = yield* checkList(context, usersOf, input, locators[index])

@@ -34,7 +34,9 @@ export interface HostSink<R = never> extends Policies {
 /** Distinguishes a host sink from the definition of a plugin's sink. */
 export const isHostSink = (sink: object): sink is HostSink => "deliver" in sink && typeof sink.deliver === "function"
 
-const moduleOf = ({ id }: HostSink): string => `host:${id}`
+const moduleOf = ({ id }: Pick<HostSink, "id">): string => `host:${id}`
+
+export const isHostDefinition = (definition: SinkDefinition): boolean => definition.module === moduleOf(definition)
 
 const DELIVERY_ERRORS: ReadonlyArray<DeliveryError["_tag"]> = ["Transient", "RateLimited", "Permanent", "TooLarge"]
 

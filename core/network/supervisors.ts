@@ -22,7 +22,11 @@ export interface Supervisors {
   /** Applies the current definitions to these networks, and starts the new ones. */
   readonly refresh: (networks: Iterable<string>) => Effect.Effect<void>
   /** Runs a change while the pipelines of these networks are closed, so that none mints or sends the affected rows. */
-  readonly withoutPipeline: <A, E>(networks: ReadonlyArray<string>, change: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  readonly withoutPipeline: <A, E>(
+    networks: ReadonlyArray<string>,
+    change: Effect.Effect<A, E>,
+    options?: { readonly drains: boolean },
+  ) => Effect.Effect<A, E>
   readonly stop: (network: string, ending: Ending) => Effect.Effect<Stopped>
   readonly stopAll: Effect.Effect<void>
   /** Refuses further replays, because the process is about to stop. */
@@ -71,8 +75,11 @@ export const makeSupervisors = (
       return refresh(catalog.networks.keys())
     }),
     refresh,
-    withoutPipeline: (networks, change) =>
-      networks.reduce((inner, network) => all.get(network)?.supervisor.withoutPipeline(inner) ?? inner, change),
+    withoutPipeline: (networks, change, options) =>
+      networks.reduce(
+        (inner, network) => all.get(network)?.supervisor.withoutPipeline(inner, options) ?? inner,
+        change,
+      ),
     stop: Effect.fnUntraced(function* (network: string, ending: Ending) {
       const entry = all.get(network)
       // The network never ran here. The caller checks its rows.

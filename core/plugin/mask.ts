@@ -73,6 +73,27 @@ const mask = (value: unknown, patterns: ReadonlyArray<Path>): unknown => {
 }
 
 /**
+ * Copies a config, replacing each text and number that `maskConfig` hides. Empty text stays, because no reference can
+ * stand for it.
+ */
+export const replaceSecrets = (
+  config: unknown,
+  sensitive: ReadonlyArray<string>,
+  replacement: (path: Path) => string,
+): unknown => {
+  const replace = (value: unknown, patterns: ReadonlyArray<Path>, path: Path): unknown => {
+    if (patterns.length === 0) return value
+    const inner = (element: unknown, key: string) =>
+      replace(element, endsHere(patterns) ? patterns : below(patterns, key), [...path, key])
+    if (Array.isArray(value)) return value.map((element, i) => inner(element, `${i}`))
+    if (isRecord(value)) return mapRecord(value, inner)
+    const isSecret = typeof value === "string" ? value !== "" && maskString(value) !== value : typeof value === "number"
+    return isSecret && endsHere(patterns) ? replacement(path) : value
+  }
+  return replace(config, segments(sensitive), [])
+}
+
+/**
  * Replaces masks in an input with the stored values, so that clients can send back what they were shown. In a list,
  * uses the entry at the same index, or else an unused entry with the same mask. Reports every mask that has no stored
  * value.

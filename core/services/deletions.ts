@@ -3,6 +3,8 @@ import { Cluster } from "../cluster/cluster.ts"
 import { NotOwner, type StaleResources, type StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { ResourceChanges } from "../storage/stored.ts"
+import type { CheckedSet } from "../definitions/check-definitions.ts"
+import type { Deleted } from "../definitions/seeds/prune.ts"
 import type { Catalog } from "../definitions/catalog.ts"
 import { Conflict, type NotFound } from "../definitions/error.ts"
 import { logLostSinks } from "../definitions/rule-warnings.ts"
@@ -12,6 +14,8 @@ import type { Stopped, Supervisors } from "../network/supervisors.ts"
 type Fault = Conflict | NotOwner | StaleResources | StorageError
 
 export type RuleIds = Pick<ResourceChanges, "deleteRoutes" | "deleteSilences">
+
+type Debtor = Parameters<Storage["Service"]["debts"]>[0]
 
 /** The preconditions for deleting a network. */
 export interface NetworkCheck {
@@ -34,10 +38,24 @@ export interface Deletions {
     check: NetworkCheck,
     discard: boolean,
   ) => Effect.Effect<void, Exclude<Fault, StaleResources> | NotFound>
+  /** Fails if deleting these, while a set is put, would drop a delivery, a dead letter or the end of an alert. */
+  readonly requireDeletable: (set: CheckedSet, deleted: Deleted) => Effect.Effect<void, Exclude<Fault, StaleResources>>
+  /**
+   * Runs a change that deletes these, while no pipeline of this process can add to their backlogs. `closed` has the
+   * networks whose pipelines are closed. Call it within `exclusively`.
+   */
+  readonly whileDeletable: <A>(
+    set: CheckedSet,
+    deleted: Deleted,
+    change: (closed: ReadonlyArray<string>) => Effect.Effect<A, Fault>,
+  ) => Effect.Effect<A, Fault>
 }
 
 /** How many alerts are checked for their sinks. With this many or more, every sink is assumed to have some. */
 const ALERTS_CHECKED = 1000
+
+/** How many resources with a backlog one refusal names. */
+const MAX_DEBTORS = 10
 
 const unfinished = (id: string) =>
   Effect.fail(
@@ -70,11 +88,15 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
   const { catalog, sinks, supervisors, change, exclusively, withLock } = options
   const { refresh, withoutPipeline, ownedHere } = supervisors
 
-  /** Whether alerts of changed monitors still wait for the owner to write their resolving matches. */
-  const hasAlertsToResolve = Effect.fnUntraced(function* (by: { readonly network?: string; readonly sink?: string }) {
+  /**
+   * Whether alerts of changed monitors still wait for the owner to write their resolving matches.
+   * @param isEnding whether a monitor is about to change too
+   */
+  const hasAlertsToResolve = Effect.fnUntraced(function* (by: Debtor, isEnding = (_monitor: string) => false) {
     for (const network of by.network === undefined ? catalog.networks.keys() : [by.network]) {
-      for (const { id, endReason } of yield* storage.alertSeries(network)) {
-        const states = endReason === null ? [] : yield* storage.firingKeys(network, id, ALERTS_CHECKED)
+      for (const { id, monitor, endReason } of yield* storage.alertSeries(network)) {
+        const isEnded = endReason !== null || isEnding(monitor)
+        const states = isEnded ? yield* storage.firingKeys(network, id, ALERTS_CHECKED) : []
         if (states.length === ALERTS_CHECKED) return true
         if (states.some(({ firing }) => firing!.sinks.some((sink) => sink === (by.sink ?? sink)))) return true
       }
@@ -82,25 +104,28 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     return false
   })
 
-  /** Fails if there are undelivered deliveries or dead letters, unless `discard` is set. */
-  const requireNoBacklog = Effect.fnUntraced(function* (
-    label: string,
-    by: Parameters<Storage["Service"]["debts"]>[0],
-    discard: boolean,
-  ) {
+  /** What a deletion would drop, in words; null if nothing. */
+  const backlogOf = Effect.fnUntraced(function* (by: Debtor, isEnding?: (monitor: string) => boolean) {
     // Read first, because these alerts turn into a backlog.
-    const hasAlerts = by.monitor === undefined && (yield* hasAlertsToResolve(by))
+    const hasAlerts = by.monitor === undefined && (yield* hasAlertsToResolve(by, isEnding))
     const { owed, dead, actions } = yield* storage.debts(by)
-    if (discard || (owed + dead + actions === 0 && !hasAlerts)) return
     const remaining = [
       ...(hasAlerts ? ["has alerts to resolve"] : []),
       ...(owed > 0 ? [`has a backlog of ${owed} deliveries`] : []),
       ...(dead > 0 ? [`keeps ${dead} dead letters`] : []),
       ...(actions > 0 ? [`has ${actions} unfinished action deliveries`] : []),
     ]
+    return remaining.length === 0 ? null : remaining.join(" and ")
+  })
+
+  /** Fails if there are undelivered deliveries or dead letters, unless `discard` is set. */
+  const requireNoBacklog = Effect.fnUntraced(function* (label: string, by: Debtor, discard: boolean) {
+    const backlog = yield* backlogOf(by)
+    if (discard || backlog === null) return
     const still = by.monitor === undefined ? "" : " (its undelivered retractions are still sent)"
-    const reason = `${label} still ${remaining.join(" and ")}; delete it with discard: true to drop them${still}`
-    return yield* new Conflict({ reason })
+    return yield* new Conflict({
+      reason: `${label} still ${backlog}; delete it with discard: true to drop them${still}`,
+    })
   })
 
   /** Fails while a rollback or retraction is pending, because receivers would be left with orphaned matches. */
@@ -196,5 +221,53 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     )
   }
 
-  return { deleteMonitor, deleteSink, deleteRules, deleteNetwork }
+  const requireDeletable = Effect.fnUntraced(function* (set: CheckedSet, deleted: Deleted) {
+    const ending = new Set(deleted.monitor)
+    for (const { stored } of set.monitors) {
+      const { id, enabled } = stored.definition
+      if (!enabled || catalog.monitors.get(id)?.stored.matchRevision !== stored.matchRevision) ending.add(id)
+    }
+    // Counting for each of thousands of monitors is slow, and usually there is nothing to count.
+    const hasDebts = deleted.monitor.size > 0 && Object.values(yield* storage.debts({})).some((count) => count > 0)
+    const reasons: Array<string> = []
+    for (const kind of ["network", "sink", "monitor"] as const) {
+      for (const id of kind !== "monitor" || hasDebts ? deleted[kind] : []) {
+        const backlog = yield* backlogOf({ [kind]: id }, (monitor) => ending.has(monitor))
+        if (backlog !== null && reasons.push(`${kind} "${id}" still ${backlog}`) === MAX_DEBTORS) break
+      }
+      if (reasons.length === MAX_DEBTORS) break
+    }
+    if (reasons.length > 0) {
+      const advice =
+        "nothing was applied, because pruning drops no match. Let backlogs finish, replay or discard dead letters, " +
+        "and remove a sink or network only after its monitors; or delete these through the API with discard: true"
+      return yield* new Conflict({ reason: [...reasons, advice].join("; ") })
+    }
+    for (const id of deleted.network) {
+      if (catalog.deleting.has(id))
+        return yield* new Conflict({ reason: `network "${id}" is being deleted; try again` })
+      // The deletion fences another owner, but only one in a cluster learns of it before it claims the network again.
+      if (cluster.address === null) yield* ownedHere(id)
+      yield* requireNoRetractions(id)
+    }
+  })
+
+  const whileDeletable: Deletions["whileDeletable"] = Effect.fnUntraced(
+    function* (set, deleted, store) {
+      const networks = [...deleted.network]
+      yield* Effect.forEach(networks, (id) => supervisors.stop(id, "leave"), { concurrency: "unbounded" })
+      const checkpoints = yield* Effect.forEach(networks, lastCheckpoint)
+      const closed = deleted.sink.size > 0 ? supervisors.networks() : []
+      const checked = networks.length + closed.length === 0 ? Effect.void : requireDeletable(set, deleted)
+      const result = yield* withoutPipeline(closed, Effect.andThen(checked, store(closed)))
+      for (const [i, checkpoint] of checkpoints.entries()) {
+        if (checkpoint !== null) yield* logCheckpoint(networks[i]!, checkpoint)
+      }
+      return result
+    },
+    // If the deletion failed, this restarts the networks.
+    (deletion, _, deleted) => Effect.ensuring(deletion, refresh(deleted.network)),
+  )
+
+  return { deleteMonitor, deleteSink, deleteRules, deleteNetwork, requireDeletable, whileDeletable }
 })

@@ -6,7 +6,7 @@ import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
 import { type Backfill, type NewInvalidation, Storage } from "../storage/storage.ts"
-import type { ResourceChanges, SeedRecord, Stored } from "../storage/stored.ts"
+import { deletionsOf, type ResourceChanges, type SeedRecord, type Stored } from "../storage/stored.ts"
 import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
 import { MonitorProblems } from "../definitions/monitor-problems.ts"
@@ -23,6 +23,7 @@ import { repeatForever } from "../base/repeat-forever.ts"
 import { monitorEntry, syncResources } from "../definitions/resource-sync.ts"
 import { logLostSinks } from "../definitions/rule-warnings.ts"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
+import { type Deleted, NOTHING_DELETED } from "../definitions/seeds/prune.ts"
 import { makeSinkPauses } from "../definitions/sink-pauses.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../definitions/sink-registry.ts"
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
@@ -60,6 +61,13 @@ export class Engine extends Context.Service<
       set: CheckedSet,
       seeds: ReadonlyArray<SeedRecord>,
     ) => Effect.Effect<void, StaleResources | StorageError>
+    /** Like `put`, and deletes resources in the same transaction. It drops no backlog. */
+    readonly putAndDelete: (
+      set: CheckedSet,
+      seeds: ReadonlyArray<SeedRecord>,
+      deleted: Deleted,
+    ) => Effect.Effect<void, Conflict | NotOwner | StaleResources | StorageError>
+    readonly requireDeletable: Deletions["requireDeletable"]
     /** Stores changes of lists, and applies them. Call it within `exclusively`. */
     readonly changeLists: (
       changes: Pick<ResourceChanges, "lists" | "deleteLists">,
@@ -141,6 +149,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   }
   catalog.routes.replace(stored.routes)
   catalog.silences.replace(stored.silences)
+  catalog.seeds.replace(yield* storage.seeds)
   yield* logWarnings({ catalog, sinks, plugins })
   /** The version of the resources that the catalog and the sinks reflect. */
   let version = stored.version
@@ -151,6 +160,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       Effect.tap((next) =>
         Effect.sync(() => {
           version = next
+          catalog.seeds.change(changes)
         }),
       ),
     )
@@ -214,15 +224,25 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     )
   })
 
-  const put = Effect.fnUntraced(function* (set: CheckedSet, seeds: ReadonlyArray<SeedRecord>) {
-    if ([...Object.values(set), seeds].every(({ length }) => length === 0)) return
+  /** @param guard runs the change, and tells it whose pipelines are closed already */
+  const put = Effect.fnUntraced(function* <E>(
+    set: CheckedSet,
+    seeds: ReadonlyArray<SeedRecord>,
+    deleted: Deleted,
+    guard: (
+      take: (closed: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<string>, StaleResources | StorageError>,
+    ) => Effect.Effect<ReadonlyArray<string>, E>,
+  ) {
+    const deletes = Object.values(deleted).some(({ size }) => size > 0)
+    if (!deletes && [...Object.values(set), seeds].every(({ length }) => length === 0)) return
     const reopened = yield* Effect.forEach(set.sinks, reopenedBy)
     /** The networks of disabled monitors. A batch that is still being minted must not set their new effectiveFrom. */
     const reenabled = set.monitors.flatMap(({ stored: { definition } }) =>
       catalog.monitors.get(definition.id)?.stored.definition.enabled === false ? [definition.network] : [],
     )
-    const take = Effect.gen(function* () {
+    const take = Effect.fnUntraced(function* (closed: ReadonlyArray<string>) {
       yield* change({
+        ...(deletes && deletionsOf(deleted)),
         putNetworks: set.networks,
         putSinks: set.sinks,
         lists: set.lists,
@@ -239,12 +259,19 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       for (const [i, sink] of set.sinks.entries()) {
         // Build first: that can be slow, and nothing is sent while the pipelines are closed.
         const swapIn = yield* sinks.build(sink)
-        yield* withoutPipeline(reopened[i]!, swapIn)
+        yield* withoutPipeline(
+          reopened[i]!.filter((network) => !closed.includes(network)),
+          swapIn,
+        )
         concerned.push(...catalog.networksOfSink(sink.definition.id))
       }
       // In the same step as the monitors, so that no batch sees a part of the set.
-      const routes = catalog.routes.change(set.routes)
-      const silences = catalog.silences.change(set.silences)
+      const routes = catalog.routes.change(set.routes, [...deleted.route])
+      const silences = catalog.silences.change(set.silences, [...deleted.silence])
+      for (const id of deleted.monitor) {
+        concerned.push(catalog.monitors.get(id)!.stored.definition.network)
+        catalog.monitors.delete(id)
+      }
       for (const monitor of set.monitors) {
         const { id, network } = monitor.stored.definition
         const before = catalog.monitors.get(id)
@@ -256,12 +283,16 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
         )
         concerned.push(network)
       }
+      for (const id of deleted.network) catalog.networks.delete(id)
+      for (const id of deleted.sink) yield* sinks.remove(id)
       yield* logLostSinks(catalog, routes)
       return [...concerned, ...catalog.networksOfRules([...routes, ...silences])]
     })
-    const concerned = yield* [...new Set(reenabled)].reduce(
-      (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
-      take,
+    const concerned = yield* guard((closed) =>
+      [...new Set(reenabled)].reduce(
+        (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
+        take(closed),
+      ),
     )
     yield* logWarnings({ catalog, sinks, plugins }, set)
     yield* refresh(concerned)
@@ -281,7 +312,12 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     const latest = yield* storage.resources
     if (latest.version === version) return
     yield* syncLists
+    catalog.seeds.replace(yield* storage.seeds)
     const failed = failedSinks()
+    const kept = new Set(latest.sinks.map(({ definition }) => definition.id))
+    const usedGoneSinks = sinks
+      .all()
+      .flatMap(({ definition: { id } }) => (kept.has(id) ? [] : catalog.networksOfSink(id)))
     const putSink = (sink: Stored<SinkDefinition>) =>
       Effect.flatMap(sinks.build(sink), (swapIn) =>
         Effect.flatMap(reopenedBy(sink), (networks) => withoutPipeline(networks, swapIn)),
@@ -295,6 +331,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     }
     yield* refresh(concerned)
     yield* refresh(yield* withChangedBackfills)
+    // A sink that was deleted together with its last use may have got matches since.
+    yield* withoutPipeline([...new Set(usedGoneSinks)], Effect.void, { drains: true })
     let reached = latest.version
     for (const id of gone.sinks) {
       // Discard what was minted here after the sink was deleted. `basedOn` protects a sink that was recreated.
@@ -427,7 +465,9 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     journalDepth: journalDepthOf,
     exclusively,
     sync,
-    put,
+    put: (set, seeds) => put(set, seeds, NOTHING_DELETED, (take) => take([])),
+    putAndDelete: (set, seeds, deleted) =>
+      put(set, seeds, deleted, (take) => deletions.whileDeletable(set, deleted, take)),
     changeLists: change,
     changeBackfills: (network, changes) => Effect.andThen(change(changes), refresh([network])),
     retry,

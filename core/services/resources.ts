@@ -39,6 +39,7 @@ import {
 import { makeRecheck, type RecheckRange } from "./recheck/recheck.ts"
 import type { RecheckReport } from "./recheck/report.ts"
 import { makeRewind, type RewindOptions } from "./rewind.ts"
+import { makeSeedFolderCommands, type SeedFolderCommands } from "./seed-folders.ts"
 import { testMonitor } from "./test-monitor.ts"
 import { makeSinkTrials, type SinkTrials } from "./try-sink.ts"
 import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
@@ -89,6 +90,10 @@ export class Resources extends Context.Service<
       readonly pauseSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
       /** Resumes a sink, whatever paused it, or restarts a FAILED one. */
       readonly resumeSink: (id: string) => Effect.Effect<SinkView, Conflict | NotFound | StorageError>
+      readonly applySeeds: SeedFolderCommands["applySeeds"]
+      readonly exportSeeds: SeedFolderCommands["exportSeeds"]
+      readonly exportSeed: SeedFolderCommands["exportSeed"]
+      readonly seedFileOf: SeedFolderCommands["seedFileOf"]
       readonly checkSink: SinkTrials["checkSink"]
       readonly testSink: SinkTrials["testSink"]
       readonly backfills: BackfillCommands["backfills"]
@@ -266,6 +271,7 @@ const makeResources = Effect.fnUntraced(function* () {
 
   return Resources.of({
     ...(yield* makeListCommands()),
+    ...(yield* makeSeedFolderCommands),
     ...(yield* makeBackfillCommands),
     ...(yield* makeSinkTrials),
     ...(yield* makeMonitorQueries()),

@@ -1,18 +1,17 @@
-import { Clock, Context, Effect, Layer, Result } from "effect"
+import { Clock, Context, Effect, Layer } from "effect"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
-import { checkDefinitions } from "../definitions/check-definitions.ts"
-import { type Conflict, Refused } from "../definitions/error.ts"
-import { seedProblem } from "../definitions/seeds/keys.ts"
+import type { Conflict, Refused } from "../definitions/error.ts"
+import { checkSeeds, idOf } from "../definitions/seeds/check.ts"
+import { fileOf, recordsOf } from "../definitions/seeds/origins.ts"
 import { readSeedFiles, type Seed, type SeedFile } from "../definitions/seeds/read.ts"
-import { revisionOf } from "../model/canonical.ts"
-import { firstProblems, type Problem } from "../model/problem.ts"
-import { RESOURCE_KINDS, type ResourceKind } from "../model/resource.ts"
+import { changedKeys, DEFINED_KINDS, type DefinedKind, storedOf } from "../definitions/stored-definitions.ts"
 import { endOf } from "../model/routing.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
+import type { SeedRecord } from "../storage/stored.ts"
 import { Engine } from "./engine.ts"
 
 export type { SeedFile } from "../definitions/seeds/read.ts"
@@ -36,32 +35,20 @@ export class Seeds extends Context.Service<
   )
 }
 
-const refuse = (problems: ReadonlyArray<Problem>) =>
-  new Refused({ resource: "the set of seed files", problems: firstProblems(problems) })
+const recordOf = (seed: Seed): SeedRecord => ({ kind: seed.kind, id: idOf(seed), path: seed.path, hash: seed.hash })
 
 const makeSeeds = Effect.fnUntraced(function* () {
   const engine = yield* Engine
   const storage = yield* Storage
   const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
-  const { catalog, sinks } = engine
-
-  const storedDefinition = (kind: ResourceKind, id: string): object | undefined => {
-    if (kind === "list") return undefined
-    if (kind === "monitor") return catalog.monitors.get(id)?.stored.definition
-    return { network: catalog.networks, sink: sinks, route: catalog.routes.all, silence: catalog.silences.all }[
-      kind
-    ].get(id)?.definition
-  }
+  const origins = engine.catalog.seeds
 
   /** Logs which fields a file changes. Values are omitted because they may be secret. */
-  const logDifference = (seed: Seed, definition: object) => {
-    const id = String(seed.input["id"])
-    const before = storedDefinition(seed.kind, id)
+  const logDifference = (kind: DefinedKind, seed: Seed, definition: object) => {
+    const id = idOf(seed)
+    const before = storedOf(engine, kind, id)
     if (before === undefined) return Effect.logInfo(`${seed.path}: puts the new ${seed.kind} ${id}`)
-    const [was, is] = [new Map(Object.entries(before)), new Map(Object.entries(definition))]
-    const fields = [...new Set([...is.keys(), ...was.keys()])].filter(
-      (field) => revisionOf([is.get(field)]) !== revisionOf([was.get(field)]),
-    )
+    const fields = changedKeys(before.definition, definition)
     return fields.length === 0
       ? Effect.void
       : Effect.logInfo(`${seed.path}: changes ${fields.join(", ")} of the ${seed.kind} ${id}`)
@@ -70,48 +57,22 @@ const makeSeeds = Effect.fnUntraced(function* () {
   let warned = new Set<string>()
 
   const apply = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>, store: boolean) {
-    const { seeds, warnings, ...read } = yield* readSeedFiles(files)
+    const { seeds, warnings, problems } = yield* readSeedFiles(files)
     for (const warning of warnings) if (!warned.has(warning)) yield* Effect.logWarning(warning)
     warned = new Set(warnings)
-    const problems = [...read.problems]
-    const readable = problems.length === 0
-    const applied = new Map((yield* storage.seeds).map(({ kind, id, hash }) => [`${kind} ${id}`, hash]))
-    const changed = seeds.filter(({ kind, input, hash }) => applied.get(`${kind} ${String(input["id"])}`) !== hash)
-    const byKind = Map.groupBy(changed, ({ kind }) => kind)
-    const ofKind = (kind: ResourceKind) => byKind.get(kind) ?? []
-    const inputs = Object.fromEntries(
-      RESOURCE_KINDS.map((kind) => [`${kind}s`, ofKind(kind).map(({ input }) => input)]),
-    )
-    const checked = yield* Effect.provideContext(
-      checkDefinitions(
-        engine,
-        { ...inputs, listLocators: ofKind("list").map(({ locate }) => locate) },
-        { isStrict: false },
-      ),
-      context,
-    )
-    if (Result.isFailure(checked)) {
-      for (const refused of checked.failure) {
-        const { locate } = ofKind(refused.kind)[refused.index]!
-        problems.push(...locate(refused.problems.map((problem) => seedProblem(refused.kind, problem))))
-      }
-      return yield* refuse(problems)
-    }
-    if (!readable) return yield* refuse(problems)
-    if (changed.length === 0) return 0
-    const set = checked.success
-    const losses = ofKind("list").flatMap(({ checkRemoval }, i) => checkRemoval?.(set.lists[i]!.remove) ?? [])
-    if (losses.length > 0) return yield* refuse(losses)
+    const applied = recordsOf(yield* storage.seeds)
+    const changed = seeds.filter((seed) => applied(seed.kind, idOf(seed))?.hash !== seed.hash)
+    const { set, ofKind } = yield* Effect.provideContext(checkSeeds(engine, changed, problems), context)
     yield* Effect.provideContext(checkConflicts(engine, set), context)
     if (!store) return changed.length
     const stored = { ...set, monitors: set.monitors.map((monitor) => monitor.stored) }
     const now = yield* Clock.currentTimeMillis
-    for (const kind of ["network", "sink", "monitor", "route", "silence"] as const) {
+    for (const kind of DEFINED_KINDS) {
       for (const [i, seed] of ofKind(kind).entries()) {
         const { definition } = stored[`${kind}s`][i]!
         yield* "until" in definition && endOf(definition) <= now
           ? Effect.logWarning(`${seed.path}: the silence ${definition.id} expired at ${definition.until}; remove it`)
-          : logDifference(seed, definition)
+          : logDifference(kind, seed, definition)
       }
     }
     for (const [i, { id, add, remove }] of set.lists.entries()) {
@@ -119,10 +80,9 @@ const makeSeeds = Effect.fnUntraced(function* () {
         `${ofKind("list")[i]!.path}: adds ${add.length} and removes ${remove.length} values of the list ${id}`,
       )
     }
-    yield* engine.put(
-      set,
-      changed.map(({ kind, path, hash, input }) => ({ kind, id: String(input["id"]), path, hash })),
-    )
+    const hasMoved = (seed: Seed) => ![null, fileOf(seed.path)].includes(origins.fileOf(seed.kind, idOf(seed)))
+    yield* engine.put(set, [...new Set([...changed, ...seeds.filter(hasMoved)])].map(recordOf))
+    origins.followed = recordsOf(seeds.map(recordOf))
     return changed.length
   })
 

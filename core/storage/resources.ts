@@ -2,7 +2,13 @@ import type { EntityManager, LockMode } from "@mikro-orm/core"
 import { Clock, Effect, Result, type Schema } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { type Problem, under } from "../model/problem.ts"
-import { MonitorDefinition, NetworkDefinition, type ResourceKind, SinkDefinition } from "../model/resource.ts"
+import {
+  MonitorDefinition,
+  NetworkDefinition,
+  RESOURCE_KINDS,
+  type ResourceKind,
+  SinkDefinition,
+} from "../model/resource.ts"
 import { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { endSeries } from "./operations/alerts.ts"
@@ -22,7 +28,7 @@ import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from ".
 import { removeCounts, resetActivity } from "./operations/monitor-activity.ts"
 import { progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
 import { removeSinkNotes } from "./operations/sink-activity.ts"
-import type { ResourceChanges, SeedRecord, Stored, StoredResources } from "./stored.ts"
+import { deletedIds, type ResourceChanges, type SeedRecord, type Stored, type StoredResources } from "./stored.ts"
 
 export interface Transactions<Manager extends EntityManager> {
   /** Reads from a consistent snapshot. */
@@ -154,6 +160,9 @@ const apply = async <Manager extends EntityManager>(
   for (const monitor of changes.cancelBackfills ?? []) await endBackfill(em, monitor, null)
   for (const backfill of changes.startBackfills ?? []) await startBackfill(em, backfill, now)
   await changeLists(em, changes)
+  for (const kind of RESOURCE_KINDS) {
+    for (const id of deletedIds(changes, kind)) await em.nativeUpdate(SeedEntity, { kind, id }, { path: "" })
+  }
   for (const seed of changes.seeds ?? []) await em.upsert(SeedEntity, { ...seed })
 }
 

@@ -47,11 +47,13 @@ export interface StoredResources {
   readonly version: number
 }
 
-/** The hash of the seed file that was last applied to a resource. */
+/** The seed that was last applied to a resource. */
 export interface SeedRecord {
   readonly kind: ResourceKind
   readonly id: string
+  /** Empty once the resource is deleted. */
   readonly path: string
+  /** That of the seed in the directory that servers follow; empty if there was none. */
   readonly hash: string
 }
 
@@ -85,3 +87,19 @@ export interface ResourceChanges {
   /** Drops the backlog and dead letters of sinks or monitors. Pending rows are cancelled, and the others discarded. */
   readonly discard?: ReadonlyArray<{ readonly sink: string } | { readonly monitor: string }>
 }
+
+const DELETIONS = {
+  network: "deleteNetworks",
+  monitor: "deleteMonitors",
+  sink: "deleteSinks",
+  list: "deleteLists",
+  route: "deleteRoutes",
+  silence: "deleteSilences",
+} as const
+
+export const deletedIds = (changes: ResourceChanges, kind: ResourceKind): ReadonlyArray<string> =>
+  changes[DELETIONS[kind]] ?? []
+
+/** The changes that delete resources of several kinds. */
+export const deletionsOf = (ids: Readonly<Record<ResourceKind, ReadonlySet<string>>>): ResourceChanges =>
+  Object.fromEntries(Object.entries(ids).map(([kind, some]) => [DELETIONS[kind as ResourceKind], [...some]]))

@@ -4,6 +4,7 @@ import { CliOutput, Command } from "effect/cli"
 import { version } from "../package.ts"
 import { actions } from "./actions.ts"
 import { add } from "./add.ts"
+import { apply } from "./apply.ts"
 import { backfill } from "./backfill.ts"
 import { backtest } from "./backtest.ts"
 import { deadLetters } from "./dead-letters.ts"
@@ -11,6 +12,7 @@ import { devnet } from "./devnet.ts"
 import { loadDotEnv } from "./dot-env.ts"
 import { importCommand } from "./import.ts"
 import { explain } from "./explain.ts"
+import { exportCommand } from "./export.ts"
 import { init } from "./init.ts"
 import { loggingLayer } from "./logging.ts"
 import { backup, downgrade, restore, vacuum } from "./maintenance.ts"
@@ -42,6 +44,8 @@ Command.make("blockwatcher").pipe(
     serve,
     devnet,
     check,
+    exportCommand,
+    apply,
     backtest,
     importCommand,
     explain,

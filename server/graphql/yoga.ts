@@ -49,9 +49,9 @@ const refuseInvalidJson: Plugin = {
 }
 
 /** Yoga's message for a long request does not name the limit. */
-const withSizeLimit = (error: GraphQLError): GraphQLError =>
+const withSizeLimit = (error: GraphQLError, maxBytes: number): GraphQLError =>
   error.extensions["code"] === "REQUEST_ENTITY_TOO_LARGE"
-    ? new GraphQLError(`The request is larger than ${MAX_MESSAGE_BYTES} bytes, which is the limit.`, {
+    ? new GraphQLError(`The request is larger than ${maxBytes} bytes, which is the limit.`, {
         extensions: error.extensions,
       })
     : error
@@ -69,7 +69,7 @@ const contextOf = (
 }
 
 /** GraphQL over HTTP; `getEnveloped` also serves the WebSocket, so that limits and masking are the same on both. */
-export const makeYoga = (services: Context.Context<Services>): Yoga => {
+export const makeYoga = (services: Context.Context<Services>, maxBytes = MAX_MESSAGE_BYTES): Yoga => {
   const shared = new SharedResults()
   return createYoga<Authenticated, GraphqlContext>({
     schema,
@@ -78,7 +78,7 @@ export const makeYoga = (services: Context.Context<Services>): Yoga => {
     plugins: [ignoreUnknownProperties, refuseInvalidJson, shapeLimits(), limits(), hideInput, serialisedOverSse],
     maskedErrors: {
       maskError: (error) => {
-        if (isExpected(error)) return withSizeLimit(withoutInput(error))
+        if (isExpected(error)) return withSizeLimit(withoutInput(error), maxBytes)
         const masked = maskDefect(Cause.die(error))
         Effect.runForkWith(services)(masked.log)
         return masked.error
@@ -89,7 +89,7 @@ export const makeYoga = (services: Context.Context<Services>): Yoga => {
       documentCache: new DocumentCache(),
       errorCache: { get: () => undefined, set: () => {} },
     },
-    maxRequestBodySize: MAX_MESSAGE_BYTES,
+    maxRequestBodySize: maxBytes,
     // http.ts serves GraphiQL and health checks, and refuses cross-site requests.
     graphiql: false,
     landingPage: false,

@@ -11,6 +11,13 @@ const FOLDERS = new Map(RESOURCE_KINDS.map((kind): [string, ResourceKind] => [`$
 /** Hidden names are skipped silently, except `.json` files that are not from macOS (`._`), Kubernetes (`..`) or Emacs (`.#`). */
 const isHidden = (name: string): boolean => (isJsonSeed({ path: name }) ? /^\.[_.#]/.test(name) : name.startsWith("."))
 
+/** A file or folder that is not a seed file. */
+interface Ignored {
+  readonly path: string
+  /** It includes the path. */
+  readonly message: string
+}
+
 /** @param abiFiles the locations of files that are neither seeds nor stray */
 const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyArray<string>) {
   const fileSystem = yield* FileSystem.FileSystem
@@ -18,17 +25,22 @@ const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyA
   const holdsAbi = (path: string) => abiFiles.some((file) => (file + sep).startsWith(resolve(directory, path) + sep))
   const found: Array<Omit<SeedFile, "text"> & { readonly location: string }> = []
   const problems: Array<Problem> = []
-  const ignored = (yield* Effect.orElseSucceed(fileSystem.readDirectory(directory), () => []))
+  const present = yield* Effect.orElseSucceed(fileSystem.readDirectory(directory), (): Array<string> => [])
+  const ignored: Array<Ignored> = present
     .filter((name) => !FOLDERS.has(name) && !name.startsWith(".") && !holdsAbi(name))
-    .map((name) => `${name} in ${directory} is not read: seeds belong in ${[...FOLDERS.keys()].join("/, ")}/`)
+    .map((path) => ({
+      path,
+      message: `${path} in ${directory} is not read: seeds belong in ${[...FOLDERS.keys()].join("/, ")}/`,
+    }))
+  const ignore = (path: string, reason: string) => ignored.push({ path, message: `${path} is ignored: ${reason}` })
   for (const [folder, kind] of FOLDERS) {
     const names = yield* fileSystem.readDirectory(join(directory, folder)).pipe(
       Effect.catchTag("PlatformError", (error) => {
         // An earlier release did not read these names, so one may be any file.
-        if (isRuleKind(kind) && error.reason._tag === "BadResource")
-          ignored.push(`${folder} is ignored: it is not a folder`)
+        if (isRuleKind(kind) && error.reason._tag === "BadResource") ignore(folder, "it is not a folder")
         else if (error.reason._tag !== "NotFound")
           problems.push({ path: folder, message: `cannot be read: ${error.message}` })
+        else if (present.includes(folder)) ignore(folder, "it is a link to nothing")
         return Effect.succeed([])
       }),
     )
@@ -38,7 +50,7 @@ const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyA
       if (holdsAbi(path)) continue
       if (/\.(jsonc?|ya?ml)$/i.test(name) || isLinesSeed({ kind, path }))
         found.push({ kind, path, location: join(directory, path) })
-      else ignored.push(`${path} is ignored: seeds are ${types} files directly in ${folder}/`)
+      else ignore(path, `seeds are ${types} files directly in ${folder}/`)
     }
   }
   return { found, problems, ignored }
@@ -49,8 +61,7 @@ export interface SeedsDirectory {
   readonly files: ReadonlyArray<SeedFile>
   /** One for each file or folder that cannot be read. */
   readonly problems: ReadonlyArray<Problem>
-  /** A message for each file or folder that is not a seed file. */
-  readonly ignored: ReadonlyArray<string>
+  readonly ignored: ReadonlyArray<Ignored>
   /** The locations of the files that monitors name as their `abi`. */
   readonly abiFiles: ReadonlyArray<string>
 }

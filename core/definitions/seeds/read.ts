@@ -37,6 +37,8 @@ export interface ReadSeeds {
   readonly seeds: ReadonlyArray<Seed>
   readonly problems: ReadonlyArray<Problem>
   readonly warnings: ReadonlyArray<string>
+  /** The paths of the files that are not read as seeds. Each has a warning. */
+  readonly ignored: ReadonlyArray<string>
 }
 
 /** Every `.json` file must be a seed. Files of the other types may belong to tools, like `kustomization.yaml`. */
@@ -59,7 +61,7 @@ export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<S
   const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
   const read = yield* Effect.forEach(files, (file) => {
     const large = sizeProblem(file, file.text.length)
-    if (large !== null) return Effect.succeed<ReadSeeds>({ seeds: [], problems: [large], warnings: [] })
+    if (large !== null) return Effect.succeed<ReadSeeds>({ seeds: [], problems: [large], warnings: [], ignored: [] })
     if (isLinesSeed(file)) return readLines(file)
     // Some deployments generate their JSON from YAML in the same folder.
     const generated = file.path.replace(/\.\w+$/, ".json")
@@ -72,6 +74,7 @@ export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<S
     seeds,
     problems: [...read.flatMap(({ problems }) => problems), ...duplicates(seeds)],
     warnings: read.flatMap(({ warnings }) => warnings),
+    ignored: read.flatMap((one) => one.ignored),
   }
 })
 
@@ -79,6 +82,7 @@ const ignored = ({ path }: SeedFile, reason: string): ReadSeeds => ({
   seeds: [],
   problems: [],
   warnings: [`${path} is ignored: ${reason}`],
+  ignored: [path],
 })
 
 /** A list that has only values is named after its file. */
@@ -99,6 +103,7 @@ const readLines = Effect.fnUntraced(function* ({ kind, path, text }: SeedFile): 
     seeds: [{ kind, path, hash: digest.digest("hex"), input: { id: idOfFile(path), values }, locate, checkRemoval }],
     problems: under(path, errors),
     warnings: warnings.map((warning) => `${path}: ${warning}`),
+    ignored: [],
   }
 })
 
@@ -159,6 +164,7 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
     seeds,
     problems,
     warnings: firstProblems(warnings.map(inFile)).map(({ message }) => `${file.path}: ${message}`),
+    ignored: [],
   }
 })
 

@@ -111,6 +111,11 @@ export const forwardResources = Effect.gen(function* () {
     resumeSink: (id) => completeSink(change(local.resumeSink(id))),
     putList: (input, options) => change(local.putList(input, options)),
     changeList: (id, edit) => change(local.changeList(id, edit)),
+    applySeeds: (files, options) =>
+      options?.dryRun === true ? local.applySeeds(files, options) : change(local.applySeeds(files, options)),
+    exportSeeds: local.exportSeeds,
+    exportSeed: local.exportSeed,
+    seedFileOf: local.seedFileOf,
     deleteList: (id) => change(local.deleteList(id)),
     deleteSink: (id, options) => change(local.deleteSink(id, options)),
     deleteNetwork: (id, options = {}) => change(deleteNetwork(id, options)),

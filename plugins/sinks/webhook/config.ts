@@ -3,6 +3,7 @@ import {
   fieldProblems,
   headersSchema,
   isBrokenReference,
+  isSecretReference,
   parseHttpUrl,
   PluginRefused,
   resolveField,
@@ -13,7 +14,10 @@ import { RateLimit, resolveTarget, valueOf } from "../../shared/http.ts"
 import { signingKey } from "./signature.ts"
 
 const HttpUrl = Schema.String.check(
-  Schema.makeFilter((text) => parseHttpUrl(text) !== null || "this is not an absolute http:// or https:// URL"),
+  Schema.makeFilter(
+    (text) =>
+      parseHttpUrl(text) !== null || isSecretReference(text) || "this is not an absolute http:// or https:// URL",
+  ),
 )
 
 /** A config cannot override the headers that identify or sign a delivery. */
@@ -32,7 +36,7 @@ const BodySecret = Schema.String.check(
 const MAX_TIMEOUT_MS = 600_000
 
 /**
- * Set either `url` or `url_secret`. Header values may be secret references. `timeout_ms` limits one attempt.
+ * Set either `url` or `url_secret`. `url` and header values may be secret references. `timeout_ms` limits one attempt.
  * `body_template` replaces the canonical JSON, and reads `body_secrets` (values or references) as `secrets.NAME`.
  * `signing_secrets` are references to Standard Webhooks secrets.
  */
@@ -61,7 +65,8 @@ export type WebhookConfig = typeof WebhookConfig.Type
 
 /** Resolves all references of a config, and reports all problems together. What is `hidden` must never be shown. */
 export const resolveConfig = Effect.fnUntraced(function* (config: WebhookConfig) {
-  const { problems, target } = yield* resolveTarget("url_secret", config.url_secret ?? config.url ?? "", config.headers)
+  const key = config.url === undefined ? "url_secret" : "url"
+  const { problems, target } = yield* resolveTarget(key, config[key] ?? "", config.headers)
   const signing = yield* Effect.forEach(config.signing_secrets, (reference, index) =>
     resolveField(`signing_secrets.${index}`, reference, (value) =>
       signingKey(value) === null ? "it is not a Standard Webhooks secret; write whsec_ and base64" : null,

@@ -3,6 +3,7 @@ import { Effect, Redacted, Schema, Stream } from "effect"
 import { Sse } from "effect/encoding"
 import { HttpClient, HttpClientRequest } from "effect/http"
 import { rootCause } from "../../../core/base/error-text.ts"
+import { Problem } from "../../../core/model/problem.ts"
 import type { Address } from "./address.ts"
 import { CommandFailed } from "./command-failed.ts"
 
@@ -12,7 +13,12 @@ const Answer = Schema.Struct({
     Schema.Array(
       Schema.Struct({
         message: Schema.String,
-        extensions: Schema.optionalKey(Schema.Struct({ code: Schema.optionalKey(Schema.String) })),
+        extensions: Schema.optionalKey(
+          Schema.Struct({
+            code: Schema.optionalKey(Schema.String),
+            problems: Schema.optionalKey(Schema.Array(Problem)),
+          }),
+        ),
       }),
     ),
   ),
@@ -62,7 +68,10 @@ const readResult = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
         reason: `the server ${what}: set BLOCKWATCHER_API_TOKEN to its API token or one of its named tokens`,
       })
     }
-    return yield* new CommandFailed({ reason: code === undefined ? error.message : `${error.message} (${code})` })
+    return yield* new CommandFailed({
+      reason: code === undefined ? error.message : `${error.message} (${code})`,
+      ...error.extensions,
+    })
   }
   return yield* Schema.decodeUnknownEffect(shape)(answer.data).pipe(
     Effect.mapError(
@@ -77,8 +86,9 @@ export const ask = <S extends Schema.Codec<any, any>>(
   address: Address,
   operation: Request,
   shape: S,
+  headers: Readonly<Record<string, string>> = {},
 ): Effect.Effect<S["Type"], CommandFailed> =>
-  HttpClient.execute(requestOf(address, operation)).pipe(
+  HttpClient.execute(HttpClientRequest.setHeaders(requestOf(address, operation), headers)).pipe(
     Effect.flatMap(({ status, text }) => Effect.map(text, (body) => ({ status, body }))),
     Effect.provide(NodeHttpClient.layerUndici),
     Effect.mapError(noAnswer(address.url)),

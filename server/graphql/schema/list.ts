@@ -12,7 +12,7 @@ const PAGE = 1000
 const refuse = (path: string, message: string) =>
   toGraphQLError(new Refused({ resource: "the page", problems: [{ path, message }] }))
 
-const ListType = builder.objectRef<ListSummary>("List").implement({
+export const ListType = builder.objectRef<ListSummary>("List").implement({
   description: "A set of values that monitors share. Hex is case-insensitive.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "Its user-defined name." }),

@@ -39,7 +39,7 @@ const MatcherInput = builder.inputType("MatcherInput", {
   }),
 })
 
-const RouteType = builder.objectRef<RouteView>("Route").implement({
+export const RouteType = builder.objectRef<RouteView>("Route").implement({
   description: "Adds sinks to every monitor that it selects. Routes have no order.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "Its user-defined name." }),
@@ -54,7 +54,7 @@ const RouteType = builder.objectRef<RouteView>("Route").implement({
   }),
 })
 
-const SilenceType = builder.objectRef<SilenceView>("Silence").implement({
+export const SilenceType = builder.objectRef<SilenceView>("Silence").implement({
   description: "Keeps the matches of some monitors from destinations for a while. They are still in the feed.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "Its user-defined name." }),

@@ -1,0 +1,45 @@
+import { Effect, Result } from "effect"
+import { firstProblems, type Problem } from "../../model/problem.ts"
+import { RESOURCE_KINDS, type ResourceKind } from "../../model/resource.ts"
+import { checkDefinitions, type CurrentDefinitions } from "../check-definitions.ts"
+import { Refused } from "../error.ts"
+import { seedProblem } from "./keys.ts"
+import type { Seed } from "./read.ts"
+
+export const refuseSeeds = (problems: ReadonlyArray<Problem>) =>
+  new Refused({ resource: "the set of seed files", problems: firstProblems(problems) })
+
+export const idOf = ({ input }: Seed): string => String(input["id"])
+
+/**
+ * Validates seeds as one set, whose definitions have the order of the seeds. Each problem names its file.
+ *
+ * @param known the problems that reading the files found, which are reported with the others
+ * @param deletedMonitors those that are deleted in the same transaction
+ */
+export const checkSeeds = Effect.fnUntraced(function* (
+  current: CurrentDefinitions,
+  seeds: ReadonlyArray<Seed>,
+  known: ReadonlyArray<Problem>,
+  deletedMonitors: ReadonlySet<string> = new Set(),
+) {
+  const byKind = Map.groupBy(seeds, ({ kind }) => kind)
+  const ofKind = (kind: ResourceKind) => byKind.get(kind) ?? []
+  const inputs = Object.fromEntries(RESOURCE_KINDS.map((kind) => [`${kind}s`, ofKind(kind).map(({ input }) => input)]))
+  const checked = yield* checkDefinitions(
+    current,
+    { ...inputs, listLocators: ofKind("list").map(({ locate }) => locate), deletedMonitors },
+    { isStrict: false },
+  )
+  if (Result.isFailure(checked)) {
+    const found = checked.failure.flatMap(({ kind, index, problems }) =>
+      ofKind(kind)[index]!.locate(problems.map((problem) => seedProblem(kind, problem))),
+    )
+    return yield* refuseSeeds([...known, ...found])
+  }
+  if (known.length > 0) return yield* refuseSeeds(known)
+  const set = checked.success
+  const losses = ofKind("list").flatMap(({ checkRemoval }, i) => checkRemoval?.(set.lists[i]!.remove) ?? [])
+  if (losses.length > 0) return yield* refuseSeeds(losses)
+  return { set, ofKind }
+})

@@ -1,0 +1,67 @@
+import { isDeepStrictEqual } from "node:util"
+import { revisionOf } from "../../model/canonical.ts"
+import { defaultRetry } from "../../model/policy.ts"
+import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../../model/resource.ts"
+import { replaceSecrets } from "../../plugin/mask.ts"
+import type { Plugins } from "../../plugin/registry.ts"
+import type { DefinedKind, Definition } from "../stored-definitions.ts"
+
+/** A variable that stands for a literal secret. */
+export interface SecretVariable {
+  readonly name: string
+  /** Where the secret is in its definition, such as `config.url`. */
+  readonly path: string
+}
+
+/** A definition that is safe to show, and equal to the stored one once its variables are set. */
+export interface ExportedSeed {
+  readonly kind: ResourceKind
+  readonly id: string
+  /** In camelCase, without the keys that have their defaults. */
+  readonly definition: Readonly<Record<string, unknown>>
+  readonly variables: ReadonlyArray<SecretVariable>
+}
+
+const DEFAULTS: Readonly<Record<string, unknown>> = { enabled: true, retry: defaultRetry, concurrency: 1 }
+
+/** @param defaults those that depend on the resource */
+export const withoutDefaults = (definition: Definition, defaults: typeof DEFAULTS = {}): Record<string, unknown> =>
+  Object.fromEntries(
+    Object.entries(definition).filter(
+      ([key, value]) => value !== null && !isDeepStrictEqual(value, defaults[key] ?? DEFAULTS[key]),
+    ),
+  )
+
+const upperSnake = (text: string): string => text.replaceAll(/[^A-Za-z0-9]+/g, "_").toUpperCase()
+
+/** Ids such as `a-b`, `a_b` and `A.b` must not share a variable, or one receiver would get another's secret. */
+const prefixOf = (kind: ResourceKind, id: string): string =>
+  upperSnake(/^[a-z0-9]+(-[a-z0-9]+)*$/.test(id) ? `${kind}_${id}` : `${kind}_${id}_${revisionOf(id).slice(0, 8)}`)
+
+export const exportDefinition = (
+  plugins: Plugins["Service"],
+  kind: DefinedKind,
+  definition: Definition,
+): ExportedSeed => {
+  const { id } = definition
+  if (kind !== "network" && kind !== "sink") return { kind, id, definition: withoutDefaults(definition), variables: [] }
+  const { module, config } = definition as NetworkDefinition | SinkDefinition
+  const plugin = kind === "sink" ? plugins.sink(module) : plugins.source(module)
+  const variables = new Map<string, SecretVariable>()
+  const referenceFor = (path: ReadonlyArray<string>) => {
+    const stem = `${prefixOf(kind, id)}__${upperSnake(path.join("_"))}`
+    let name = stem
+    for (let n = 2; variables.has(name); n++) name = `${stem}_${n}`
+    variables.set(name, { name, path: ["config", ...path].join(".") })
+    return `env:${name}`
+  }
+  // Without the plugin, any field may be a secret, and the default buffer is unknown.
+  const safe = replaceSecrets(config, plugin?.sensitive ?? ["*"], referenceFor)
+  const defaults = plugin?.kind === "sink" ? { buffer: plugin.destination === true ? "DURABLE" : "MEMORY" } : {}
+  return {
+    kind,
+    id,
+    definition: { ...withoutDefaults(definition, defaults), config: safe },
+    variables: [...variables.values()],
+  }
+}

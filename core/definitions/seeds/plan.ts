@@ -1,0 +1,251 @@
+import { isDeepStrictEqual } from "node:util"
+import { Clock, Effect, Predicate, Result, type Schema } from "effect"
+import { firstFew } from "../../base/text.ts"
+import { inTurns } from "../../lists/changes.ts"
+import type { List } from "../../lists/list.ts"
+import { revisionOf } from "../../model/canonical.ts"
+import { type Problem, problemText } from "../../model/problem.ts"
+import {
+  MonitorDefinition,
+  NetworkDefinition,
+  RESOURCE_KINDS,
+  type ResourceKind,
+  SinkDefinition,
+} from "../../model/resource.ts"
+import { endOf, RouteDefinition, SilenceDefinition } from "../../model/routing.ts"
+import { decodeConfig } from "../../plugin/decode-config.ts"
+import type { ListChange } from "../../storage/operations/lists.ts"
+import { Storage } from "../../storage/storage.ts"
+import type { SeedRecord, Stored } from "../../storage/stored.ts"
+import { checkConflicts } from "../check-conflicts.ts"
+import type { CheckedSet, CurrentDefinitions } from "../check-definitions.ts"
+import { changedKeys, DEFINED_KINDS, type DefinedKind, type Definition, storedOf } from "../stored-definitions.ts"
+import { checkSeeds, idOf, refuseSeeds } from "./check.ts"
+import { toSeed } from "./keys.ts"
+import { fileOf, recordsOf } from "./origins.ts"
+import { type Deleted, ignoredWhilePruning, mayHoldSeeds, prunedBy, type PruneOptions, usesOfDeleted } from "./prune.ts"
+import type { ReadSeeds, Seed } from "./read.ts"
+
+/** How a list's members change. */
+export interface ValueCounts {
+  readonly added: number
+  readonly removed: number
+  /** Members that came from the API, and that the file can remove from now on. */
+  readonly adopted: number
+}
+
+/** What happens to one resource. It has no values, because they may be secret. */
+export interface SeedChange {
+  readonly kind: ResourceKind
+  readonly id: string
+  readonly action: "CREATE" | "CHANGE" | "DELETE"
+  /** The keys that change, as seed files write them: `predicate`, `config.url`. */
+  readonly keys: ReadonlyArray<string>
+  /** Null unless it is a list. */
+  readonly values: ValueCounts | null
+}
+
+/** The difference between seed files and the stored resources. */
+export interface SeedPlan {
+  /** Two plans have the same id if they make the same changes to the same revisions. */
+  readonly id: string
+  readonly changes: ReadonlyArray<SeedChange>
+  /** How many resources are already as their seeds define them. */
+  readonly unchanged: number
+  readonly warnings: ReadonlyArray<string>
+}
+
+const SCHEMAS: Readonly<Record<DefinedKind, Schema.Codec<Definition, any>>> = {
+  network: NetworkDefinition,
+  sink: SinkDefinition,
+  monitor: MonitorDefinition,
+  route: RouteDefinition,
+  silence: SilenceDefinition,
+}
+
+/** Far cheaper than a check, which compiles. It may miss an equal definition, such as one with masks. */
+const isStored = (current: CurrentDefinitions, seed: Seed): boolean => {
+  const { kind, input } = seed
+  const stored = kind === "list" ? undefined : storedOf(current, kind, idOf(seed))
+  if (kind === "list" || stored === undefined) return false
+  const isDurable = kind === "sink" && current.catalog.isDestination(idOf(seed))
+  const decoded = decodeConfig(SCHEMAS[kind], isDurable ? { buffer: "DURABLE", ...input } : input)
+  return Result.isSuccess(decoded) && isDeepStrictEqual(decoded.success, stored.definition)
+}
+
+/** Two levels deep. The keys further down in a config may be part of a secret. */
+const changedPaths = (before: object, after: object): ReadonlyArray<string> => {
+  const [was, is] = [toSeed(before), toSeed(after)]
+  return changedKeys(was, is).flatMap((key) => {
+    const [old, fresh] = [was[key], is[key]]
+    if (!Predicate.isObject(old) || !Predicate.isObject(fresh)) return [key]
+    return changedKeys(old, fresh).map((inner) => `${key}.${inner}`)
+  })
+}
+
+const countValues = Effect.fnUntraced(function* (list: List | undefined, { add, remove }: ListChange) {
+  const isMember = (value: string) => list?.isMember(list.values.indexOf(value)) === true
+  const counts = { added: 0, removed: 0, adopted: 0 }
+  const seen = new Set<string>()
+  yield* inTurns(add, (value) => {
+    if (seen.size < seen.add(value).size) counts[isMember(value) ? "adopted" : "added"]++
+  })
+  yield* inTurns(remove, (value) => void (counts.removed += Number(isMember(value))))
+  return counts
+})
+
+/** A change, and what it is based on and leads to. */
+type Step = readonly [SeedChange, unknown]
+
+const stepsOf = Effect.fnUntraced(function* (current: CurrentDefinitions, set: CheckedSet, deleted: Deleted) {
+  const { lists } = current.catalog
+  const steps: Array<Step> = []
+  const put = { ...set, monitors: set.monitors.map(({ stored }) => stored) }
+  for (const kind of DEFINED_KINDS) {
+    yield* inTurns<Stored<Definition>>(put[`${kind}s`], ({ definition, revision }) => {
+      const { id } = definition
+      const before = storedOf(current, kind, id)
+      const keys = before === undefined ? [] : changedPaths(before.definition, definition)
+      if (before !== undefined && keys.length === 0) return
+      steps.push([{ kind, id, action: before ? "CHANGE" : "CREATE", keys, values: null }, [before?.revision, revision]])
+    })
+  }
+  for (const change of set.lists) {
+    const { id, isNew, add, remove } = change
+    const values = yield* countValues(lists.all.get(id), change)
+    if (!isNew && values.added + values.removed + values.adopted === 0) continue
+    // Not its revision: a list of deposit addresses changes all the time.
+    steps.push([{ kind: "list", id, action: isNew ? "CREATE" : "CHANGE", keys: [], values }, [add, remove]])
+  }
+  for (const kind of RESOURCE_KINDS) {
+    for (const id of deleted[kind]) {
+      const list = kind === "list" ? lists.all.get(id)! : null
+      const values = list && { added: 0, removed: list.count, adopted: 0 }
+      const { revision } = kind === "list" ? list! : storedOf(current, kind, id)!
+      steps.push([{ kind, id, action: "DELETE", keys: [], values }, revision])
+    }
+  }
+  return steps
+})
+
+/** Without what is stored already. The monitors of a changed network stay, because they were compiled for it. */
+const withoutStored = (current: CurrentDefinitions, set: CheckedSet): CheckedSet => {
+  const differs = (kind: DefinedKind) => (one: Stored<Definition>) => {
+    const stored = storedOf(current, kind, one.definition.id)
+    return stored === undefined || revisionOf(stored.definition) !== one.revision
+  }
+  const networks = set.networks.filter(differs("network"))
+  const changed = new Set(networks.map(({ definition }) => definition.id))
+  return {
+    networks,
+    sinks: set.sinks.filter(differs("sink")),
+    monitors: set.monitors.filter(({ stored }) => changed.has(stored.definition.network) || differs("monitor")(stored)),
+    lists: set.lists.filter(({ isNew, add, remove }) => isNew || add.length + remove.length > 0),
+    routes: set.routes.filter(differs("route")),
+    silences: set.silences.filter(differs("silence")),
+  }
+}
+
+/**
+ * A record's hash belongs to the seeds that servers follow, for which these changes are edits like any other. Only a
+ * pruned resource that they do not define loses it, so that restoring its file brings it back.
+ */
+const recordsFor = Effect.fnUntraced(function* (
+  { catalog: { seeds: origins } }: CurrentDefinitions,
+  seeds: ReadonlyArray<Seed>,
+  deleted: Deleted,
+) {
+  const recordOf = recordsOf(yield* (yield* Storage).seeds)
+  const records: Array<SeedRecord> = []
+  for (const seed of seeds) {
+    const [{ kind, path }, id] = [seed, idOf(seed)]
+    if (origins.fileOf(kind, id) !== fileOf(path))
+      records.push({ kind, id, path, hash: recordOf(kind, id)?.hash ?? "" })
+  }
+  for (const kind of RESOURCE_KINDS) {
+    for (const id of deleted[kind]) {
+      if (recordOf(kind, id)?.hash && !origins.followed(kind, id)) records.push({ kind, id, path: "", hash: "" })
+    }
+  }
+  return records
+})
+
+const followedWarnings = (
+  { catalog }: CurrentDefinitions,
+  seeds: ReadonlyArray<Seed>,
+  changes: ReadonlyArray<SeedChange>,
+): ReadonlyArray<string> => {
+  const seedOf = recordsOf(seeds.map((seed) => ({ ...seed, id: idOf(seed) })))
+  const paths = changes.flatMap(({ kind, id }) => {
+    const followed = catalog.seeds.followed(kind, id)
+    return followed === undefined || followed.hash === seedOf(kind, id)?.hash ? [] : [followed.path]
+  })
+  if (paths.length === 0) return []
+  const names = firstFew(paths, 10)
+  return [`the server's own seeds define some of these differently, and win again when their files change: ${names}`]
+}
+
+/** Compares seeds with the stored resources, and checks everything but backlogs. Stores nothing. */
+export const planSeeds = Effect.fnUntraced(function* (
+  current: CurrentDefinitions,
+  read: ReadSeeds,
+  options: PruneOptions,
+) {
+  const { catalog } = current
+  if ((options.prune || options.pruneLists) && read.seeds.length + read.problems.length === 0) {
+    return yield* refuseSeeds([{ path: "", message: "there are no seeds, so pruning would delete everything" }])
+  }
+  yield* catalog.lists.sync
+  const now = yield* Clock.currentTimeMillis
+  const { deleted, warnings: kept } = prunedBy(current, read.seeds, options, now)
+  const warnings = [...read.warnings, ...kept]
+  const deletes = Object.values(deleted).some(({ size }) => size > 0)
+
+  // A list that passes its check has only tolerated problems located.
+  const withWarnings = (seed: Seed): Seed => ({
+    ...seed,
+    locate: (problems) => {
+      const located = seed.locate(problems)
+      warnings.push(...located.map(problemText))
+      return located
+    },
+  })
+  const unchecked: Array<Seed> = []
+  yield* inTurns(read.seeds, (seed) => {
+    if (!isStored(current, seed)) unchecked.push(seed.kind === "list" ? withWarnings(seed) : seed)
+  })
+  const { set: checked, ofKind } = yield* checkSeeds(current, unchecked, read.problems, deleted.monitor)
+  for (const [i, { locate }] of ofKind("monitor").entries()) {
+    const { tolerated = [] } = Result.getOrThrow(checked.monitors[i]!.active).compiled
+    warnings.push(...locate(tolerated).map(problemText))
+  }
+
+  // An expired silence still ends a stored one.
+  const expired = new Set<string>()
+  for (const [i, { definition }] of checked.silences.entries()) {
+    if (endOf(definition) > now) continue
+    warnings.push(`${ofKind("silence")[i]!.path}: the silence expired at ${definition.until}; remove it`)
+    const stored = catalog.silences.all.get(definition.id)
+    if (stored === undefined || endOf(stored.definition) <= now) expired.add(definition.id)
+  }
+  const silences = checked.silences.filter(({ definition }) => !expired.has(definition.id))
+  const set = withoutStored(current, { ...checked, silences })
+  const seeds = read.seeds.filter((seed) => seed.kind !== "silence" || !expired.has(idOf(seed)))
+
+  const problems: ReadonlyArray<Problem> = [
+    ...(deletes ? read.ignored.filter(mayHoldSeeds).map(ignoredWhilePruning) : []),
+    ...usesOfDeleted(current, set, deleted, now),
+  ]
+  if (problems.length > 0) return yield* refuseSeeds(problems)
+  yield* checkConflicts(current, set)
+
+  const steps = yield* stepsOf(current, set, deleted)
+  const changes = steps.map(([change]) => change)
+  const plan: SeedPlan = {
+    id: revisionOf(steps),
+    changes,
+    unchanged: seeds.length - changes.filter(({ action }) => action !== "DELETE").length,
+    warnings: [...warnings, ...followedWarnings(current, seeds, changes)],
+  }
+  return { plan, set, deleted, records: yield* recordsFor(current, seeds, deleted) }
+})

@@ -1,0 +1,111 @@
+import { firstFew } from "../../base/text.ts"
+import type { Problem } from "../../model/problem.ts"
+import { RESOURCE_KINDS, type ResourceKind } from "../../model/resource.ts"
+import { OUTBOX_SINK } from "../../storage/events.ts"
+import type { CheckedSet, CurrentDefinitions } from "../check-definitions.ts"
+import { usersAmong } from "../check-lists.ts"
+import { isHostDefinition } from "../host-sink.ts"
+import type { Rule } from "../routing.ts"
+import { storedIds } from "../stored-definitions.ts"
+import { idOf } from "./check.ts"
+import type { Seed } from "./read.ts"
+
+/** The ids of resources that are deleted together. */
+export type Deleted = Readonly<Record<ResourceKind, ReadonlySet<string>>>
+
+const deletedBy = (idsOf: (kind: ResourceKind) => ReadonlySet<string>) =>
+  Object.fromEntries(RESOURCE_KINDS.map((kind) => [kind, idsOf(kind)])) as Deleted
+
+export const NOTHING_DELETED = deletedBy(() => new Set())
+
+export interface PruneOptions {
+  /** Deletes the resources that the files lack, except lists. */
+  readonly prune?: boolean
+  /** Deletes the lists that the files lack. */
+  readonly pruneLists?: boolean
+}
+
+const MAX_NAMES = 10
+
+/** What pruning deletes, and a warning about each kind of resource that it keeps although the seeds lack it. */
+export const prunedBy = (
+  current: CurrentDefinitions,
+  seeds: ReadonlyArray<Seed>,
+  { prune = false, pruneLists = false }: PruneOptions,
+  now: number,
+): { readonly deleted: Deleted; readonly warnings: ReadonlyArray<string> } => {
+  const { catalog, sinks } = current
+  const reasonToKeep = (kind: ResourceKind, id: string): string | null => {
+    if (kind === "list") return pruneLists ? null : "lists are pruned only on request (--prune-lists)"
+    // Otherwise a deployment would wake whoever silenced an alert.
+    if (kind === "silence") return catalog.seeds.fileOf(kind, id) === null ? "no seed file defined them" : null
+    if (kind !== "sink") return null
+    const { definition } = sinks.get(id)!
+    return definition.module === OUTBOX_SINK || isHostDefinition(definition)
+      ? "they belong to an embedding program"
+      : null
+  }
+  const warnings: Array<string> = []
+  const deletedOf = (kind: ResourceKind): ReadonlySet<string> => {
+    if (!prune && !(pruneLists && kind === "list")) return new Set()
+    const defined = new Set(seeds.filter((seed) => seed.kind === kind).map(idOf))
+    const lacking = storedIds(current, kind, now).filter((id) => !defined.has(id))
+    const byReason = Map.groupBy(lacking, (id) => reasonToKeep(kind, id))
+    for (const [reason, ids] of byReason) {
+      if (reason !== null) warnings.push(`these ${kind}s stay, because ${reason}: ${firstFew(ids, MAX_NAMES)}`)
+    }
+    return new Set(byReason.get(null))
+  }
+  return { deleted: deletedBy(deletedOf), warnings }
+}
+
+/** A problem for each deleted resource that is still used once a set is stored. */
+export const usesOfDeleted = (
+  { catalog }: CurrentDefinitions,
+  set: CheckedSet,
+  deleted: Deleted,
+  now: number,
+): ReadonlyArray<Problem> => {
+  if (deleted.network.size + deleted.sink.size + deleted.list.size === 0) return []
+  const remaining = <A>(kind: ResourceKind, all: ReadonlyArray<A>, idIn: (one: A) => string): ReadonlyArray<A> =>
+    [...new Map(all.map((one) => [idIn(one), one]))].flatMap(([id, one]) => (deleted[kind].has(id) ? [] : [one]))
+  const monitors = remaining(
+    "monitor",
+    [...catalog.monitors.values(), ...set.monitors],
+    ({ stored }) => stored.definition.id,
+  )
+  const uses: Array<{ readonly used: string; readonly user: string }> = []
+  const note = (user: string, kind: ResourceKind, ids: ReadonlyArray<string> = []) => {
+    for (const id of ids) if (deleted[kind].has(id)) uses.push({ used: `${kind} "${id}"`, user })
+  }
+  for (const { id, network, sinks } of monitors.map(({ stored }) => stored.definition)) {
+    note(`monitor ${id}`, "network", [network])
+    note(`monitor ${id}`, "sink", sinks)
+  }
+  const rules = {
+    route: [...catalog.routes.all.values(), ...set.routes],
+    silence: [...catalog.silencesAt(now), ...set.silences],
+  }
+  for (const kind of ["route", "silence"] as const) {
+    const all = rules[kind].map(({ definition }): Rule => definition)
+    for (const { id, sinks } of remaining(kind, all, (rule) => rule.id)) note(`${kind} ${id}`, "sink", sinks)
+  }
+  const usersOf = usersAmong(monitors)
+  for (const list of deleted.list) for (const id of usersOf(list).monitors) note(`monitor ${id}`, "list", [list])
+  return [...Map.groupBy(uses, ({ used }) => used)].map(([used, same]) => {
+    const users = firstFew(
+      same.map(({ user }) => user),
+      MAX_NAMES,
+    )
+    return { path: "", message: `${used} cannot be pruned: it is used by ${users}; add its file, or stop using it` }
+  })
+}
+
+/** Whether an ignored file or folder may have been meant as seeds. Pruning would then delete what it defines. */
+export const mayHoldSeeds = (path: string): boolean =>
+  !/\.md$|(^|\/)(readme|licen[cs]e|codeowners|kustomization)(\.\w+)?$|(^|\/)(thumbs\.db|desktop\.ini)$/i.test(path)
+
+export const ignoredWhilePruning = (path: string): Problem => ({
+  path,
+  message: "is ignored, so pruning may delete what it defines; correct it, or move it out of the folder",
+})

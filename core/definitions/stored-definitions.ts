@@ -1,0 +1,46 @@
+import { revisionOf } from "../model/canonical.ts"
+import type { ResourceKind } from "../model/resource.ts"
+import type { Stored } from "../storage/stored.ts"
+import type { CurrentDefinitions } from "./check-definitions.ts"
+
+/** Lists have members instead of a definition. */
+export type DefinedKind = Exclude<ResourceKind, "list">
+
+/** Each refers only to those before it. */
+export const DEFINED_KINDS = ["network", "sink", "monitor", "route", "silence"] as const satisfies Array<DefinedKind>
+
+export type Definition = { readonly id: string }
+
+const mapOf = ({ catalog }: CurrentDefinitions, kind: "network" | "route" | "silence") =>
+  kind === "network" ? catalog.networks : catalog[`${kind}s`].all
+
+/** A silence may have expired. */
+export const storedOf = (
+  current: CurrentDefinitions,
+  kind: DefinedKind,
+  id: string,
+): Stored<Definition> | undefined => {
+  if (kind === "monitor") return current.catalog.monitors.get(id)?.stored
+  return kind === "sink" ? current.sinks.get(id) : mapOf(current, kind).get(id)
+}
+
+/** Sorted, and without the silences that have expired at a time in ms. */
+export const storedIds = ({ catalog, sinks }: CurrentDefinitions, kind: ResourceKind, now: number): Array<string> => {
+  const ids = {
+    network: () => catalog.networks.keys(),
+    sink: () => sinks.all().map(({ definition }) => definition.id),
+    monitor: () => catalog.monitors.keys(),
+    list: () => catalog.lists.all.keys(),
+    route: () => catalog.routes.all.keys(),
+    silence: () => catalog.silencesAt(now).map(({ definition }) => definition.id),
+  }
+  return [...ids[kind]()].toSorted()
+}
+
+/** The keys whose values differ. */
+export const changedKeys = (before: object, after: object): ReadonlyArray<string> => {
+  const [was, is] = [new Map(Object.entries(before)), new Map(Object.entries(after))]
+  return [...new Set([...is.keys(), ...was.keys()])].filter(
+    (key) => revisionOf([is.get(key)]) !== revisionOf([was.get(key)]),
+  )
+}

@@ -1,0 +1,51 @@
+import { Effect, FileSystem } from "effect"
+import { firstProblems, type Problem, problemText } from "../../../core/model/problem.ts"
+import { tooLarge } from "../../../core/model/resource.ts"
+import { MAX_UPLOAD_BYTES } from "../../http/upload.ts"
+import { readDirectory } from "../../seeds/directory.ts"
+import { CommandFailed } from "../client/command-failed.ts"
+import { oneLine } from "../client/table.ts"
+
+export const refused = (directory: string, problems: ReadonlyArray<Problem>) =>
+  new CommandFailed({
+    reason: [
+      `${directory} was refused, and nothing was changed:`,
+      ...firstProblems(problems).map((problem) => `  ${oneLine(problemText(problem))}`),
+    ].join("\n"),
+  })
+
+/** Room for the operation and its other variables. */
+const RESERVED_BYTES = 10_000
+
+/** Reads a seeds directory as the variables of `applySeeds`. Each ABI is sent once, however many monitors name it. */
+export const readFolder = Effect.fnUntraced(function* (directory: string) {
+  yield* (yield* FileSystem.FileSystem).readDirectory(directory).pipe(
+    Effect.mapError((cause) => {
+      const why = cause.reason._tag === "NotFound" ? "it does not exist" : cause.message
+      return new CommandFailed({ cause, reason: `cannot read the directory ${directory}: ${why}` })
+    }),
+  )
+  const { files, ignored, ...read } = yield* readDirectory(directory)
+  const problems = [...read.problems]
+  const abis = new Map<string, unknown>()
+  for (const file of files) {
+    for (const [path, abi] of Object.entries(file.abis ?? {})) {
+      if ("abi" in abi) abis.set(path, abi.abi)
+      else problems.push({ path: file.path, message: `its ABI file ${JSON.stringify(path)} ${abi.problem}` })
+    }
+  }
+  if (problems.length > 0) return yield* refused(directory, problems)
+  const content = {
+    files: files.map(({ kind, path, text }) => ({ kind: kind.toUpperCase(), path, text })),
+    abis: Object.fromEntries(abis),
+  }
+  const bytes = [...content.files, content.abis].reduce(
+    (sum, part) => sum + Buffer.byteLength(JSON.stringify(part)) + 1,
+    RESERVED_BYTES,
+  )
+  if (bytes > MAX_UPLOAD_BYTES) {
+    const message = `it ${tooLarge(MAX_UPLOAD_BYTES)}; move its longest lists to the server's own seeds directory`
+    return yield* refused(directory, [{ path: "", message }])
+  }
+  return { content, ignored }
+})

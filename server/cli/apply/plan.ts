@@ -1,0 +1,69 @@
+import { Schema } from "effect"
+import { formatCount } from "../../../core/base/format.ts"
+import { operation } from "../client/command.ts"
+import { oneLine } from "../client/table.ts"
+import { colour } from "../colours.ts"
+
+const Plan = Schema.Struct({
+  id: Schema.String,
+  changes: Schema.Array(
+    Schema.Struct({
+      kind: Schema.String,
+      id: Schema.String,
+      action: Schema.Literals(["CREATE", "CHANGE", "DELETE"]),
+      keys: Schema.Array(Schema.String),
+      values: Schema.NullOr(Schema.Struct({ added: Schema.Int, removed: Schema.Int, adopted: Schema.Int })),
+    }),
+  ),
+  unchanged: Schema.Int,
+  warnings: Schema.Array(Schema.String),
+})
+export type Plan = typeof Plan.Type
+type Change = Plan["changes"][number]
+
+export const APPLY = operation(
+  `mutation ($files: [SeedFileInput!]!, $abis: JSON, $prune: Boolean, $pruneLists: Boolean, $dryRun: Boolean, $ifPlan: ID) {
+    applySeeds(files: $files, abis: $abis, prune: $prune, pruneLists: $pruneLists, dryRun: $dryRun, ifPlan: $ifPlan) {
+      id changes { kind id action keys values { added removed adopted } } unchanged warnings
+    }
+  }`,
+  Schema.Struct({ applySeeds: Plan }),
+)
+
+const ACTIONS = {
+  CREATE: { sign: "+", style: colour.good, planned: "to create", done: "created" },
+  CHANGE: { sign: "~", style: colour.warning, planned: "to change", done: "changed" },
+  DELETE: { sign: "-", style: colour.bad, planned: "to delete", done: "deleted" },
+}
+
+export const countOf = ({ changes }: Plan, action: Change["action"]): number =>
+  changes.filter((change) => change.action === action).length
+
+const part = (verb: string, count: number, rest = "") =>
+  count === 0 ? [] : [`${verb} ${formatCount(count)} ${count === 1 ? "value" : "values"}${rest}`]
+
+const detailsOf = ({ keys, values }: Change): ReadonlyArray<string> => {
+  if (values === null) return keys
+  return [
+    ...part("adds", values.added),
+    ...part("removes", values.removed),
+    ...part("takes over", values.adopted, " from the API"),
+  ]
+}
+
+/** A line for each change and each warning. */
+export const planLines = ({ changes, warnings }: Plan): ReadonlyArray<string> => [
+  ...changes.map((change) => {
+    const { sign, style } = ACTIONS[change.action]
+    const details = detailsOf(change).join(", ")
+    return style(oneLine(`${sign} ${change.kind.toLowerCase()} ${change.id}`)) + (details && oneLine(`: ${details}`))
+  }),
+  ...warnings.map((warning) => `${colour.warning("warning")}: ${oneLine(warning)}`),
+]
+
+export const summaryOf = (plan: Plan, tense: "planned" | "done"): string => {
+  const counts = (["CREATE", "CHANGE", "DELETE"] as const)
+    .filter((action) => countOf(plan, action) > 0)
+    .map((action) => `${formatCount(countOf(plan, action))} ${ACTIONS[action][tense]}`)
+  return colour.heading(`${counts.join(", ") || "nothing to change"}, ${formatCount(plan.unchanged)} unchanged`)
+}

@@ -1,0 +1,101 @@
+import { join } from "node:path"
+import { Effect, FileSystem, Option, Schema } from "effect"
+import { formatCount } from "../../../core/base/format.ts"
+import type { ExportedSeed } from "../../../core/definitions/seeds/export.ts"
+import { RESOURCE_KINDS, ResourceId } from "../../../core/model/resource.ts"
+import { readDirectory } from "../../seeds/directory.ts"
+import { CommandFailed } from "../client/command-failed.ts"
+import { operation, print, send } from "../client/command.ts"
+import { table } from "../client/table.ts"
+import { colour } from "../colours.ts"
+import { writeNewFiles } from "../new-files.ts"
+import { filesOf } from "./files.ts"
+
+type Url = Option.Option<string>
+
+/** Kinds and ids become paths, so they are checked. */
+const Seed = Schema.Struct({
+  kind: Schema.Literals(RESOURCE_KINDS.map((kind) => kind.toUpperCase())),
+  id: ResourceId,
+  definition: Schema.Record(Schema.String, Schema.Unknown),
+  variables: Schema.Array(Schema.Struct({ name: Schema.String, path: Schema.String })),
+})
+
+const SEEDS = operation(
+  `query ($after: String) { exportSeeds(after: $after) { seeds { kind id definition variables { name path } } next } }`,
+  Schema.Struct({ exportSeeds: Schema.Struct({ seeds: Schema.Array(Seed), next: Schema.NullOr(Schema.String) }) }),
+)
+
+const LISTS = operation(`{ lists { id } }`, Schema.Struct({ lists: Schema.Array(Schema.Struct({ id: ResourceId })) }))
+
+const PAGE = 10_000
+
+const VALUES = operation(
+  `query ($id: ID!, $after: String) { list(id: $id) { values(first: ${PAGE}, after: $after) } }`,
+  Schema.Struct({ list: Schema.NullOr(Schema.Struct({ values: Schema.Array(Schema.String) })) }),
+)
+
+const readDefinitions = Effect.fnUntraced(function* (url: Url) {
+  const pages: Array<ReadonlyArray<typeof Seed.Type>> = []
+  let after = Option.none<string>()
+  do {
+    const page: typeof SEEDS.shape.Type = yield* send(url, SEEDS, { after })
+    pages.push(page.exportSeeds.seeds)
+    after = Option.fromNullOr(page.exportSeeds.next)
+  } while (Option.isSome(after))
+  return pages.flat().map((seed) => ({ ...seed, kind: seed.kind.toLowerCase() }) as ExportedSeed)
+})
+
+/** Values keep their order, so a list that changes meanwhile loses none of those that stay. */
+const readList = Effect.fnUntraced(function* (url: Url, id: string) {
+  const values: Array<string> = []
+  while (true) {
+    const { list } = yield* send(url, VALUES, { id: Option.some(id), after: Option.fromUndefinedOr(values.at(-1)) })
+    if (list === null) return yield* new CommandFailed({ reason: `list ${id} was deleted meanwhile; export again` })
+    values.push(...list.values)
+    if (list.values.length < PAGE)
+      return { kind: "list", id, definition: { id, values }, variables: [] } as ExportedSeed
+  }
+})
+
+export const runExport = Effect.fnUntraced(function* (options: {
+  readonly url: Url
+  readonly json: boolean
+  readonly directory: string
+}) {
+  const { url, json, directory } = options
+  // Old files would bring back deleted resources, or define one twice.
+  const [present] = (yield* readDirectory(directory)).files
+  if (present !== undefined) {
+    const reason = `${join(directory, present.path)} exists already, so nothing was written; export to a directory without seeds`
+    return yield* new CommandFailed({ reason })
+  }
+  const definitions = yield* readDefinitions(url)
+  const { lists } = yield* send(url, LISTS, {})
+  const seeds = [...definitions, ...(yield* Effect.forEach(lists, ({ id }) => readList(url, id)))]
+  const files = yield* filesOf(seeds)
+  yield* (yield* FileSystem.FileSystem)
+    .makeDirectory(directory, { recursive: true })
+    .pipe(
+      Effect.mapError(
+        (cause) => new CommandFailed({ cause, reason: `cannot write to ${directory}: ${cause.message}` }),
+      ),
+    )
+  yield* writeNewFiles(directory, files)
+
+  const variables = seeds.flatMap(({ kind, id, variables: own }) => own.map((variable) => ({ ...variable, kind, id })))
+  const counts = [...Map.groupBy(seeds, ({ kind }) => kind)].map(
+    ([kind, { length }]) => `${formatCount(length)} ${kind}${length === 1 ? "" : "s"}`,
+  )
+  const secrets = [
+    "",
+    colour.warning("Secrets were not exported. Set these variables on the server to which you apply the seeds:"),
+    table(
+      ["VARIABLE", "SECRET"].map((text) => [text, colour.heading] as const),
+      variables.map(({ name, kind, id, path }) => [name, `${path} of ${kind} ${id}`]),
+    ),
+  ]
+  const written = seeds.map(({ kind, id }, i) => ({ kind, id, path: files[i]!.path }))
+  const lines = [`wrote ${counts.join(", ") || "no seeds"} to ${directory}`, ...(variables.length > 0 ? secrets : [])]
+  yield* print(json, { directory, files: written, variables }, lines.join("\n"))
+})
