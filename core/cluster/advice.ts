@@ -19,8 +19,6 @@ export interface LocalNetwork {
   readonly isOwned: () => boolean
   /** Whether the server is stopping or the network is being deleted. */
   readonly isEnding: () => boolean
-  /** Whether a move would interrupt an operator's request. */
-  readonly isBusy: () => boolean
   /** Why it cannot run properly on this server, as far as that is known without running it. */
   readonly obstacle: () => string | null
   readonly fitness: () => number

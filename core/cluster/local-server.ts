@@ -109,7 +109,7 @@ export const makeLocalServer = Effect.fnUntraced(function* (holder: string, leas
     networks: [...entries.values()].flatMap((entry) => {
       const { id, load, local, pinned } = entry
       if (local.isEnding()) return []
-      return { id, load, fitness: local.fitness(), pinned: pinned || local.isBusy() }
+      return { id, load, fitness: local.fitness(), pinned }
     }),
   })
 

@@ -38,8 +38,6 @@ export class Catalog {
   readonly seeds = new SeedOrigins()
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
-  /** Networks that are being rechecked. Pruning skips them, because their rows show what was delivered. */
-  readonly rechecking = new Set<string>()
   /** Asked each time, because a sink's module or its plugin may change. */
   readonly isDestination: (sink: string) => boolean
 

@@ -48,7 +48,6 @@ import { makeReplays, type Replays } from "../replays/replays.ts"
 import type { StandbyProgress } from "../storage/cluster/leases.ts"
 import { describeHolder } from "../storage/holder.ts"
 import { type DeliveryRow, type Invalidation, type Owner, Storage } from "../storage/storage.ts"
-import { runBackfills } from "./backfill/backfills.ts"
 import { watchBacklogs } from "./backlog.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
 import { makeLocalNetwork } from "./local-network.ts"
@@ -57,6 +56,7 @@ import type { NetworkCondition } from "./network-condition.ts"
 import { type PipelineRun, withPipelineRun } from "./pipeline-run.ts"
 import { prunePeriodically } from "./pruning.ts"
 import { refreshAlerts } from "./refresh-alerts.ts"
+import { runRereads } from "./rereads/rereads.ts"
 import { RestartDelay } from "./restart-delay.ts"
 import { describeRollback, makeRollback, storeInvalidation } from "./rollback.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
@@ -330,7 +330,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* deliverOutboxBacklog
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, parseAddress))
     yield* Effect.forkScoped(watchSourceSecrets)
-    yield* Effect.forkScoped(runBackfills)
+    yield* Effect.forkScoped(runRereads)
     yield* Effect.forkScoped(Effect.scoped(refreshAlerts(sinks)))
     yield* Effect.forkScoped(status.sinkNotes.run(owner))
     yield* Effect.forkScoped(watchBacklogs(network, status.sinkNotes, (counts) => Object.assign(condition, counts)))

@@ -41,7 +41,6 @@ export const makeLocalNetwork = Effect.fnUntraced(function* (isOwned: () => bool
   return {
     isOwned,
     isEnding: () => condition.ending !== null,
-    isBusy: () => catalog.rechecking.has(network),
     obstacle: () => check().obstacle,
     fitness: () => (check().fitness > FITNESS.failed && hasFailed() ? FITNESS.failed : check().fitness),
     work: () => ({

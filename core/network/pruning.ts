@@ -9,16 +9,13 @@ const PRUNE_ROWS = 500
 /** Prunes the journal, the feed and finished actions every ten seconds, in small transactions. */
 export const prunePeriodically = (
   owner: Owner,
-  /** Read before each transaction; null while nothing may be pruned. */
-  kept: () => Omit<PruneInput, "limit"> | null,
+  /** Read before each transaction. */
+  kept: () => Omit<PruneInput, "limit">,
   parseAddress: ParseAddress,
 ): Effect.Effect<void, never, Storage> => {
-  const pruneAll: Effect.Effect<void, NetworkFault, Storage> = Storage.use((storage) => {
-    const bounds = kept()
-    return bounds === null
-      ? Effect.succeed(false)
-      : storage.prune(owner, { ...bounds, parseAddress, limit: PRUNE_ROWS })
-  }).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
+  const pruneAll: Effect.Effect<void, NetworkFault, Storage> = Storage.use((storage) =>
+    storage.prune(owner, { ...kept(), parseAddress, limit: PRUNE_ROWS }),
+  ).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
   return Effect.sleep("10 seconds").pipe(
     Effect.andThen(pruneAll),
     Effect.catchTag("StorageError", (error) => Effect.logWarning(`pruning is postponed: ${error.message}`)),

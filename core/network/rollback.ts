@@ -54,6 +54,7 @@ export const makeRollback = Effect.fnUntraced(function* (
     if (result.gap !== null) metrics.count("journalGap", 1)
     if (!result.moved) metrics.count("checkpointKept", 1)
     yield* report(invalidation, result, journalDepth)
+    for (const warning of result.warnings ?? []) yield* Effect.logWarning(warning)
     return true
   })
 

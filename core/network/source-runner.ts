@@ -234,6 +234,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   const run: SourceRun<unknown> = {
     resume,
     interests: Effect.sync(() => interests.current),
+    awaited: Effect.sync(() => condition.awaited.filter((id) => catalog.monitors.get(id)?.effectiveFrom === null)),
     emit: (batch) => Effect.andThen(showsReading, pipeline.emit(batch)),
     late: pipeline.late,
     head: (head) =>

@@ -19,8 +19,8 @@ export interface SupervisorOptions {
   readonly messages: Messages
   readonly drainTimeoutMs: number
   readonly journalDepth: () => number
-  /** What pruning must keep; null while nothing may be pruned. */
-  readonly retention: () => Omit<PruneInput, "limit"> | null
+  /** What pruning must keep. */
+  readonly retention: () => Omit<PruneInput, "limit">
   /** Reloads where the network's monitors took effect. Runs after a claim and after a rollback. */
   readonly reloadMonitors: Effect.Effect<void, StorageError>
   /** Applies the changes of other processes. It may wait for the network's mailbox to be read. */

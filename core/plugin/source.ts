@@ -192,6 +192,11 @@ export interface SourceRun<Selector> {
   readonly resume: Resume
   /** The current interests. Read them again for each batch that you fetch. */
   readonly interests: Effect.Effect<InterestSet<Selector>>
+  /**
+   * The ids of interests that have not taken effect, while a backfill waits for that. A source with nothing to read should
+   * emit an empty batch for them.
+   */
+  readonly awaited?: Effect.Effect<ReadonlyArray<string>>
   /** Stores what cannot be read again later, so that a restart or a replay emits the same events. */
   readonly answers?: Answers
   /** Emits the next batch. Waits while the pipeline is full. */

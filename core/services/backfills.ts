@@ -2,10 +2,11 @@ import { Effect, Result } from "effect"
 import type { MonitorEntry } from "../definitions/catalog.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { type Problem, problemsText } from "../model/problem.ts"
-import { couldRepeat } from "../network/backfill/reasons.ts"
+import { couldRepeat } from "../network/rereads/backfill/reasons.ts"
 import type { StorageError } from "../storage/error.ts"
-import { type Backfill, type BackfillFindings, Storage } from "../storage/storage.ts"
+import { type Backfill, Storage } from "../storage/storage.ts"
 import { Engine } from "./engine.ts"
+import { type RereadView, viewOfReread } from "./reread-view.ts"
 
 export interface BackfillOptions {
   /** The first primary (block). It may be before the network's start. */
@@ -14,25 +15,8 @@ export interface BackfillOptions {
   readonly sinks?: ReadonlyArray<string>
 }
 
-/** The newest backfill of a monitor. */
-export interface BackfillView extends BackfillFindings {
-  /** The monitor's id. */
-  readonly id: string
-  readonly state: "RUNNING" | "DONE" | "CANCELLED" | "FAILED"
-  readonly sinks: ReadonlyArray<string>
-  readonly from: number
-  /** The last primary; null until it has begun. */
-  readonly to: number | null
-  /** All matches before this primary are stored. */
-  readonly next: number
-  /** How many matches it has added to the feed, or given to a sink that lacked them. */
-  readonly matches: number
-  /** Why it failed, or that it could not read some primaries. */
-  readonly error: string | null
-}
-
 export interface BackfillCommands {
-  readonly backfills: Effect.Effect<ReadonlyArray<BackfillView>, StorageError>
+  readonly backfills: Effect.Effect<ReadonlyArray<RereadView>, StorageError>
   /**
    * Starts a durable job that delivers a monitor's matches from before its `effectiveFrom`, with their normal ids. Returns
    * once it is stored; watch `backfills` for its progress.
@@ -40,26 +24,16 @@ export interface BackfillCommands {
   readonly backfillMonitor: (
     id: string,
     options: BackfillOptions,
-  ) => Effect.Effect<BackfillView, Refused | Conflict | NotFound | StorageError>
+  ) => Effect.Effect<RereadView, Refused | Conflict | NotFound | StorageError>
   /** Stops a running backfill. The matches that it has stored are still delivered. */
-  readonly cancelBackfill: (id: string) => Effect.Effect<BackfillView, Conflict | NotFound | StorageError>
-}
-
-const STATES = { running: "RUNNING", done: "DONE", cancelled: "CANCELLED", failed: "FAILED" } as const
-
-const errorOf = ({ state, reason, findings: { skipped } }: Backfill): string | null => {
-  if (state === "failed") return reason
-  const [first] = skipped
-  if (first === undefined) return null
-  const more = skipped.length > 1 ? ` and ${skipped.length - 1} more ranges` : ""
-  return `matches may be missing: blocks ${first.from} to ${first.to}${more} could not be read: ${first.reason}`
+  readonly cancelBackfill: (id: string) => Effect.Effect<RereadView, Conflict | NotFound | StorageError>
 }
 
 /** A backfill ends where its monitor takes effect, so it cannot begin before that. */
 const waitOf = (job: Backfill, monitor: MonitorEntry | undefined): string | null => {
   if (job.state !== "running") return null
   if (job.to !== null || monitor?.effectiveFrom !== null) return job.findings.waitingFor
-  return `the monitor has not taken effect yet (${monitor.waitsFor ?? "waiting for a new block"})`
+  return `the monitor has not taken effect yet (${monitor.waitsFor ?? "waiting for its network"})`
 }
 
 export const makeBackfillCommands = Effect.gen(function* () {
@@ -67,16 +41,8 @@ export const makeBackfillCommands = Effect.gen(function* () {
   const storage = yield* Storage
   const { catalog, plugins } = engine
 
-  const viewOf = (job: Backfill): BackfillView => ({
-    id: job.monitor,
-    state: STATES[job.state],
-    sinks: job.sinks,
-    from: job.from,
-    to: job.to?.primary ?? null,
-    next: job.next,
-    matches: job.matches,
-    error: errorOf(job),
-    ...job.findings,
+  const viewOf = (job: Backfill): RereadView => ({
+    ...viewOfReread(job),
     waitingFor: waitOf(job, catalog.monitors.get(job.monitor)),
   })
 
@@ -87,8 +53,11 @@ export const makeBackfillCommands = Effect.gen(function* () {
       return entry === undefined ? Effect.fail(missing()) : Effect.succeed(entry)
     })
 
+  const jobsOf = (networks: ReadonlyArray<string>) =>
+    Effect.map(storage.rereads(networks), (jobs) => jobs.filter((job) => job.recheck === null))
+
   const jobOf = (network: string, id: string) =>
-    Effect.map(storage.backfills([network]), (jobs) => jobs.find(({ monitor }) => monitor === id))
+    Effect.map(jobsOf([network]), (jobs) => jobs.find(({ monitor }) => monitor === id))
 
   /** Another server may have deleted the monitor since. */
   const stored = (network: string, id: string) =>
@@ -129,8 +98,8 @@ export const makeBackfillCommands = Effect.gen(function* () {
     const sinks = [...new Set(options.sinks)]
     const pruned = sinks.length === 0 ? null : yield* storage.prunedWithin(network, id, { from, to: last })
     if (pruned !== null) return yield* refuse(couldRepeat(pruned))
-    const job = { network, monitor: id, revision: monitor.matchRevision, sinks, from }
-    yield* engine.changeBackfills(network, { startBackfills: [job] })
+    const job = { network, monitor: id, revision: monitor.matchRevision, sinks, from, to: null, recheck: null }
+    yield* engine.changeRereads(network, { startRereads: [job] })
     const receivers = sinks.length === 0 ? "the feed only" : sinks.join(", ")
     yield* Effect.logInfo(`monitor ${id} is backfilled from block ${from} on request, for ${receivers}`)
     return yield* stored(network, id)
@@ -141,15 +110,13 @@ export const makeBackfillCommands = Effect.gen(function* () {
     const job = yield* jobOf(network, id)
     if (job === undefined) return yield* new Conflict({ reason: `monitor "${id}" has no backfill` })
     if (job.state !== "running") return viewOf(job)
-    yield* engine.changeBackfills(network, { cancelBackfills: [id] })
+    yield* engine.changeRereads(network, { cancelRereads: [job] })
     yield* Effect.logInfo(`the backfill of monitor ${id} is cancelled on request`)
     return yield* stored(network, id)
   })
 
   return {
-    backfills: Effect.suspend(() =>
-      Effect.map(storage.backfills([...catalog.networks.keys()]), (jobs) => jobs.map(viewOf)),
-    ),
+    backfills: Effect.suspend(() => Effect.map(jobsOf([...catalog.networks.keys()]), (jobs) => jobs.map(viewOf))),
     backfillMonitor: Effect.fn("Resources.backfillMonitor")((id: string, options: BackfillOptions) =>
       engine.exclusively(start(id, options)),
     ),

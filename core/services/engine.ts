@@ -5,7 +5,7 @@ import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
-import { type Backfill, type NewInvalidation, Storage } from "../storage/storage.ts"
+import { type NewInvalidation, type Reread, Storage } from "../storage/storage.ts"
 import { deletionsOf, type ResourceChanges, type SeedRecord, type Stored } from "../storage/stored.ts"
 import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
@@ -72,10 +72,10 @@ export class Engine extends Context.Service<
     readonly changeLists: (
       changes: Pick<ResourceChanges, "lists" | "deleteLists">,
     ) => Effect.Effect<unknown, StaleResources | StorageError>
-    /** Stores the start or cancellation of a backfill of a network. Call it within `exclusively`. */
-    readonly changeBackfills: (
+    /** Stores the start or cancellation of a reread of a network. Call it within `exclusively`. */
+    readonly changeRereads: (
       network: string,
-      changes: Pick<ResourceChanges, "startBackfills" | "cancelBackfills">,
+      changes: Pick<ResourceChanges, "startRereads" | "cancelRereads">,
     ) => Effect.Effect<void, StaleResources | StorageError>
     /** Restarts a FAILED resource with its current definition. */
     readonly retry: (kind: ResourceKind, id: string) => Effect.Effect<void>
@@ -112,7 +112,7 @@ const SYNC_EVERY = "1 second"
 /** How long to wait for fibers that still run after the drain. */
 const CLOSE_MS = 2_000
 
-const versionOf = ({ monitor, run, state }: Backfill): string => `${monitor} ${run} ${state}`
+const versionOf = ({ network, monitor, run, state }: Reread): string => `${network} ${monitor} ${run} ${state}`
 
 const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const storage = yield* Storage
@@ -197,15 +197,12 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       reloadMonitors: loadMonitorProgress((id) => id === network),
       sync: Effect.suspend((): Effect.Effect<void, Conflict | StorageError> => sync),
       onGone: (sink, reason) => pauses.gone(sink, reason),
-      retention: () =>
-        catalog.rechecking.has(network)
-          ? null
-          : {
-              journalDepth: journalDepthOf(network),
-              keepFrom: catalog.lists.keepFrom(network),
-              feedRetention: settings.feedRetention,
-              actionRetention: settings.actionRetentionMs,
-            },
+      retention: () => ({
+        journalDepth: journalDepthOf(network),
+        keepFrom: catalog.lists.keepFrom(network),
+        feedRetention: settings.feedRetention,
+        actionRetention: settings.actionRetentionMs,
+      }),
     }).pipe(Scope.provide(own), Effect.provideContext(context)),
   )
   const { refresh, withoutPipeline, isHeldByOther } = supervisors
@@ -298,12 +295,12 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     yield* refresh(concerned)
   })
 
-  let seenBackfills: ReadonlySet<string> = new Set()
-  /** The networks with a backfill that was started or cancelled since the last call. */
-  const withChangedBackfills = Effect.gen(function* () {
-    const jobs = (yield* storage.backfills([...catalog.networks.keys()])).filter(({ state }) => state !== "done")
-    const changed = jobs.filter((job) => !seenBackfills.has(versionOf(job)))
-    seenBackfills = new Set(jobs.map(versionOf))
+  let seenRereads: ReadonlySet<string> = new Set()
+  /** The networks with a reread that was started or cancelled since the last call. */
+  const withChangedRereads = Effect.gen(function* () {
+    const jobs = (yield* storage.rereads([...catalog.networks.keys()])).filter(({ state }) => state !== "done")
+    const changed = jobs.filter((job) => !seenRereads.has(versionOf(job)))
+    seenRereads = new Set(jobs.map(versionOf))
     return changed.map(({ network }) => network)
   })
 
@@ -330,7 +327,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       catalog.networks.delete(id)
     }
     yield* refresh(concerned)
-    yield* refresh(yield* withChangedBackfills)
+    yield* refresh(yield* withChangedRereads)
     // A sink that was deleted together with its last use may have got matches since.
     yield* withoutPipeline([...new Set(usedGoneSinks)], Effect.void, { drains: true })
     let reached = latest.version
@@ -469,7 +466,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     putAndDelete: (set, seeds, deleted) =>
       put(set, seeds, deleted, (take) => deletions.whileDeletable(set, deleted, take)),
     changeLists: change,
-    changeBackfills: (network, changes) => Effect.andThen(change(changes), refresh([network])),
+    changeRereads: (network, changes) => Effect.andThen(change(changes), refresh([network])),
     retry,
     ...deletions,
     pauseSink,

@@ -36,8 +36,7 @@ import {
   listPresets,
   type PresetView,
 } from "./presets.ts"
-import { makeRecheck, type RecheckRange } from "./recheck/recheck.ts"
-import type { RecheckReport } from "./recheck/report.ts"
+import { makeRecheckCommands, type RecheckCommands } from "./rechecks.ts"
 import { makeRewind, type RewindOptions } from "./rewind.ts"
 import { makeSeedFolderCommands, type SeedFolderCommands } from "./seed-folders.ts"
 import { testMonitor } from "./test-monitor.ts"
@@ -109,11 +108,9 @@ export class Resources extends Context.Service<
        * with `moveStart`, or if the node has lost its chain.
        */
       readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
-      /** Reads a range again and delivers missed matches. Nothing is repeated or retracted. Returns when it is done. */
-      readonly recheckNetwork: (
-        id: string,
-        range: RecheckRange,
-      ) => Effect.Effect<RecheckReport, Refused | Conflict | NotFound | NotOwner | StorageError>
+      readonly rechecks: RecheckCommands["rechecks"]
+      readonly recheckNetwork: RecheckCommands["recheckNetwork"]
+      readonly cancelRecheck: RecheckCommands["cancelRecheck"]
       /**
        * Runs a monitor over past blocks, with its gate; nothing is stored or sent. `monitor` is a definition, the id of a
        * stored one, or an array of these, which then share one read of their network.
@@ -163,7 +160,6 @@ const makeResources = Effect.fnUntraced(function* () {
   const plugins = yield* Plugins
   const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
   const rewind = yield* makeRewind()
-  const recheck = yield* makeRecheck()
   const backtests = yield* makeBacktests()
   const { catalog, sinks } = engine
   const check = (set: DefinitionSet) =>
@@ -273,6 +269,7 @@ const makeResources = Effect.fnUntraced(function* () {
     ...(yield* makeListCommands()),
     ...(yield* makeSeedFolderCommands),
     ...(yield* makeBackfillCommands),
+    ...(yield* makeRecheckCommands),
     ...(yield* makeSinkTrials),
     ...(yield* makeMonitorQueries()),
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
@@ -382,10 +379,6 @@ const makeResources = Effect.fnUntraced(function* () {
       const stored = yield* known(id)
       yield* rewind(stored.definition, to, options)
       return yield* networkOf(stored)
-    }),
-    recheckNetwork: Effect.fn("Resources.recheckNetwork")(function* (id, range) {
-      yield* known(id)
-      return yield* recheck(id, range)
     }),
     backtest: (monitor, range) =>
       Stream.mapArray(backtests.request(monitor, range), (items) => {

@@ -53,6 +53,8 @@ export interface RolledBack {
    * value is the highest primary that the checkpoint ever reached, from which the journal depth counts.
    */
   readonly gap: number | null
+  /** Set if sinks of backfills may lack matches now. */
+  readonly warnings?: ReadonlyArray<string>
 }
 
 /** A network's row in `pipelines`, with the rules for claims, progress and rollbacks that both databases share. */

@@ -35,7 +35,7 @@ const SMALL_TABLES = [
   "dead_letter_counts",
   "invalidations",
   "feed_trims",
-  "backfills",
+  "rereads",
   "pruned_ranges",
   "sink_activity",
   "monitor_activity",

@@ -12,7 +12,7 @@ import {
 import { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { endSeries } from "./operations/alerts.ts"
-import { endBackfill, endBackfillsOfSink, removeBackfill, startBackfill } from "./operations/backfills.ts"
+import { cancelReread, endBackfill, endBackfillsOfSink, removeBackfill, startReread } from "./operations/rereads.ts"
 import {
   MonitorEntity,
   NetworkEntity,
@@ -157,8 +157,8 @@ const apply = async <Manager extends EntityManager>(
       skipped: continued?.skipped ?? null,
     })
   }
-  for (const monitor of changes.cancelBackfills ?? []) await endBackfill(em, monitor, null)
-  for (const backfill of changes.startBackfills ?? []) await startBackfill(em, backfill, now)
+  for (const job of changes.cancelRereads ?? []) await cancelReread(em, job)
+  for (const job of changes.startRereads ?? []) await startReread(em, job, now)
   await changeLists(em, changes)
   for (const kind of RESOURCE_KINDS) {
     for (const id of deletedIds(changes, kind)) await em.nativeUpdate(SeedEntity, { kind, id }, { path: "" })

@@ -3,7 +3,6 @@ import { Context, type Effect, type Scope } from "effect"
 import { alertOperations, type AlertOperations } from "./operations/alerts.ts"
 import type { StorageError } from "./error.ts"
 import { type AnswerOperations, answerOperations } from "./operations/answers.ts"
-import { type BackfillOperations, backfillOperations } from "./operations/backfills.ts"
 import type { ClusterStorage } from "./operations/cluster.ts"
 import { type DeadLetterOperations, deadLetterOperations } from "./operations/dead-letters.ts"
 import { type DeliveryOperations, deliveryOperations } from "./operations/deliveries.ts"
@@ -17,6 +16,7 @@ import { type NetworkOperations, networkOperations } from "./operations/networks
 import { type OutboxOperations, outboxOperations } from "./operations/outbox.ts"
 import { type PruneOperations, pruneOperations } from "./operations/pruning.ts"
 import { type ReceiptOperations, receiptOperations } from "./operations/receipts.ts"
+import { type RereadOperations, rereadOperations } from "./operations/rereads.ts"
 import { type ResourceOperations, resourceOperations } from "./operations/resources.ts"
 import { type RollbackOperations, rollbackOperations } from "./operations/rollback.ts"
 import { type SinkActivityOperations, sinkActivityOperations } from "./operations/sink-activity.ts"
@@ -27,7 +27,6 @@ export type { NewMatch } from "../gates/emission.ts"
 export type { History, Lease, NetworkProgress, Owner, RolledBack } from "./network-row.ts"
 export type * from "./operations/alerts.ts"
 export type * from "./operations/backfill-step.ts"
-export type * from "./operations/backfills.ts"
 export type * from "./operations/deliveries.ts"
 export type * from "./operations/lookups.ts"
 export type * from "./operations/minting.ts"
@@ -35,6 +34,7 @@ export type * from "./operations/networks.ts"
 export type * from "./operations/outbox.ts"
 export type * from "./operations/pruning.ts"
 export type * from "./operations/receipts.ts"
+export type * from "./operations/rereads.ts"
 export type * from "./operations/rollback.ts"
 export type { SinkNote } from "./operations/sink-activity.ts"
 
@@ -44,7 +44,7 @@ export interface StorageOperations
     MintOperations,
     AlertOperations,
     AnswerOperations,
-    BackfillOperations,
+    RereadOperations,
     DeliveryOperations,
     ReceiptOperations,
     RollbackOperations,
@@ -82,7 +82,7 @@ export const sharedOperations = (database: Database) => ({
   ...mintOperations(database),
   ...alertOperations(database),
   ...answerOperations(database),
-  ...backfillOperations(database),
+  ...rereadOperations(database),
   ...deliveryOperations(database),
   ...receiptOperations(database),
   ...rollbackOperations(database),

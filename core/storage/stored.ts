@@ -2,7 +2,7 @@ import type { Cursor } from "../model/cursor.ts"
 import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
 import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Skipped } from "../plugin/source.ts"
-import type { NewBackfill } from "./operations/backfills.ts"
+import type { NewReread, RereadId } from "./operations/rereads.ts"
 import type { ListChange } from "./operations/lists.ts"
 
 export interface Stored<D> {
@@ -80,10 +80,9 @@ export interface ResourceChanges {
   readonly lists?: ReadonlyArray<ListChange>
   readonly deleteLists?: ReadonlyArray<string>
   readonly seeds?: ReadonlyArray<SeedRecord>
-  /** Each replaces its monitor's last backfill. */
-  readonly startBackfills?: ReadonlyArray<NewBackfill>
-  /** By monitor. */
-  readonly cancelBackfills?: ReadonlyArray<string>
+  /** Each replaces the last one with its id. */
+  readonly startRereads?: ReadonlyArray<NewReread>
+  readonly cancelRereads?: ReadonlyArray<RereadId>
   /** Drops the backlog and dead letters of sinks or monitors. Pending rows are cancelled, and the others discarded. */
   readonly discard?: ReadonlyArray<{ readonly sink: string } | { readonly monitor: string }>
 }

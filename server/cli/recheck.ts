@@ -1,5 +1,6 @@
 import { Effect, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
+import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, operation, print, send } from "./client/command.ts"
 import { table } from "./client/table.ts"
@@ -25,6 +26,38 @@ const RECHECK = operation(
   }),
 )
 
+const Job = Schema.Struct({
+  ...range,
+  state: Schema.String,
+  next: Schema.String,
+  matches: Schema.Int,
+  waitingFor: Schema.NullOr(Schema.String),
+})
+
+const JOB = "state from to next matches waitingFor"
+
+const CANCEL = operation(
+  `mutation ($id: ID!) { cancelRecheck(id: $id) { ${JOB} } }`,
+  Schema.Struct({ cancelRecheck: Job }),
+)
+
+const SHOW = operation(
+  `query ($id: ID!) { network(id: $id) { recheck { ${JOB} } } }`,
+  Schema.Struct({ network: Schema.NullOr(Schema.Struct({ recheck: Schema.NullOr(Job) })) }),
+)
+
+/** Shows the progress of the running recheck until it is interrupted. The mutation reports what goes wrong. */
+const showProgress = Effect.fnUntraced(function* (url: Option.Option<string>, id: Option.Option<string>) {
+  const line = yield* makeProgressLine
+  const show = Effect.flatMap(send(url, SHOW, { id }), ({ network }) => {
+    const job = network?.recheck
+    if (job?.state !== "RUNNING") return Effect.void
+    const from = Number(job.from)
+    return line.show({ ...job, scanned: Number(job.next) - from, total: Number(job.to) - from + 1 })
+  })
+  return yield* show.pipe(Effect.ignore, Effect.delay("500 millis"), Effect.forever)
+}, Effect.scoped)
+
 const BEFORE_EFFECT =
   "A monitor is not checked in blocks from before it was created or last changed. To match those, backfill the monitor."
 
@@ -39,9 +72,20 @@ export const recheck = Command.make(
     last: optionalInt("last", "How many of the most recently read blocks to check. Give this or --from."),
     from: optionalInt("from", "The first block."),
     to: optionalInt("to", "With --from: the last block; by default the last one read."),
+    cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running recheck."), Flag.withDefault(false)),
   },
-  Effect.fnUntraced(function* ({ url, json, network, ...blocks }) {
-    const { recheckNetwork: report } = yield* send(url, RECHECK, { id: Option.some(network), ...blocks })
+  Effect.fnUntraced(function* ({ url, json, network, cancel, ...blocks }) {
+    const id = Option.some(network)
+    if (cancel) {
+      if (Object.values(blocks).some(Option.isSome)) {
+        return yield* new CommandFailed({ reason: "give either blocks or --cancel" })
+      }
+      const { cancelRecheck: job } = yield* send(url, CANCEL, { id })
+      const text = `${job.state.toLowerCase()} before block ${job.next}: ${job.matches} missed matches found`
+      return yield* print(json, job, text)
+    }
+    const recheckRange = send(url, RECHECK, { id, ...blocks })
+    const { recheckNetwork: report } = yield* Effect.raceFirst(recheckRange, showProgress(url, id))
     const summary = `blocks ${report.from} to ${report.to}: ${report.checked} checked, ${report.found} missed matches found${report.found > 0 ? " and queued for delivery" : ""}`
     const starts = report.monitors.map(({ id, checkedFrom }) => [id, checkedFrom ?? "not checked"])
     const rows = report.unchecked.map(({ from, to, monitor, reason }) => [`${from} to ${to}`, monitor ?? "*", reason])
@@ -54,4 +98,8 @@ export const recheck = Command.make(
     yield* print(json, report, parts.join("\n\n"))
     if (rows.length > 0) return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })
   }),
-).pipe(Command.withDescription("Makes a running server read blocks again, with receipts, and deliver missed matches."))
+).pipe(
+  Command.withDescription(
+    "Makes a running server read blocks again, with receipts, and deliver missed matches. It goes on if this command is interrupted.",
+  ),
+)

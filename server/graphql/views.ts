@@ -1,7 +1,7 @@
 import { type Context, Effect } from "effect"
-import type { BackfillView } from "../../core/services/backfills.ts"
 import type { ListSummary } from "../../core/services/lists.ts"
 import type { MonitorPage, MonitorSearch } from "../../core/services/monitor-queries.ts"
+import type { RereadView } from "../../core/services/reread-view.ts"
 import {
   type MonitorView,
   type NetworkView,
@@ -21,8 +21,9 @@ interface ViewOf {
   readonly lists: ListSummary
   readonly routes: RouteView
   readonly silences: SilenceView
-  readonly backfills: BackfillView
   readonly monitorCounts: { readonly id: string; readonly count: number }
+  readonly backfills: RereadView
+  readonly rechecks: RereadView
 }
 
 export type ViewKind = keyof ViewOf

@@ -304,6 +304,8 @@ export class FakeEngine {
         inspectAddress: () => Effect.die("an inspection needs a real engine"),
         generateMonitors: () => Effect.die("presets need a real engine"),
         message: (one) => Effect.sync(() => renderMessage([one], {})),
+        rechecks: Effect.succeed([]),
+        cancelRecheck: () => Effect.die("a recheck needs a real engine"),
         backfills: Effect.succeed([]),
         backfillMonitor: () => Effect.die("a backfill needs a real engine"),
         cancelBackfill: () => Effect.die("a backfill needs a real engine"),

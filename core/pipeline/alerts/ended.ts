@@ -34,6 +34,7 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
     while (true) {
       const firing = yield* storage.firingKeys(network, series.id, MINT)
       if (firing.length === 0) break
+      // The others cannot wait: the monitor may fire for the same key again, and that must come after the resolution.
       const room = series.endReason === "backfill_ended" ? yield* roomFor(firing) : MINT
       isUnfinished ||= room === 0
       if (room === 0) break

@@ -93,6 +93,8 @@ export const forwardResources = Effect.gen(function* () {
     backfills: local.backfills,
     backfillMonitor: (id, options) => change(local.backfillMonitor(id, options)),
     cancelBackfill: (id) => change(local.cancelBackfill(id)),
+    rechecks: local.rechecks,
+    cancelRecheck: (id) => change(local.cancelRecheck(id)),
     checkSink: local.checkSink,
     testSink: local.testSink,
     putNetwork: (input, options) =>

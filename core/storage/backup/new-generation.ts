@@ -53,8 +53,8 @@ export const markRestored = (native: Native, network: string): void => {
   // No reset covers what these have delivered since, because it is before the network's cursor.
   native
     .prepare(
-      `UPDATE backfills SET state = 'failed', reason = 'the database was restored, and its sinks may have got later matches'
-      WHERE network = ? AND state = 'running' AND sinks <> '[]'`,
+      `UPDATE rereads SET state = 'failed', reason = 'the database was restored, and its sinks may have got later matches'
+      WHERE network = ? AND state = 'running' AND (sinks <> '[]' OR recheck IS NOT NULL)`,
     )
     .run(network)
   native.prepare("DELETE FROM source_records WHERE network = ? AND record_key = ?").run(network, RESET_RECORD)

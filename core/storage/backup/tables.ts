@@ -13,7 +13,7 @@ export const NETWORK_TABLES = [
   "matches",
   "deliveries",
   "receipts",
-  "backfills",
+  "rereads",
   "pruned_ranges",
   "sink_activity",
   "monitor_activity",

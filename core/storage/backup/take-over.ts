@@ -81,8 +81,8 @@ export const takeOver = (native: Native): TakenOver => {
   native.exec(`UPDATE main.alert_series SET end_reason = 'monitor_edited' WHERE end_reason IS NULL
     AND (monitor, revision) NOT IN (SELECT id, match_revision FROM main.monitors
       WHERE json_valid(definition) AND definition ->> 'enabled')`)
-  native.exec(`UPDATE main.backfills SET state = 'failed', reason = 'a restore changed the monitor' WHERE state = 'running'
-    AND (network, monitor, revision) NOT IN (SELECT network, id, match_revision FROM main.monitors
+  native.exec(`UPDATE main.rereads SET state = 'failed', reason = 'a restore changed the monitor' WHERE state = 'running'
+    AND recheck IS NULL AND (network, monitor, revision) NOT IN (SELECT network, id, match_revision FROM main.monitors
       WHERE json_valid(definition) AND definition ->> 'enabled')`)
   native.exec("INSERT OR IGNORE INTO main.seeds SELECT * FROM replaced.seeds")
   return {

@@ -10,7 +10,7 @@ import { Causes } from "./0008-causes.ts"
 import { Receipts } from "./0009-receipts.ts"
 import { Routes } from "./0010-routes.ts"
 import { Silenced } from "./0011-silenced.ts"
-import { Backfills } from "./0012-backfills.ts"
+import { Rereads } from "./0012-rereads.ts"
 import { Activity } from "./0013-activity.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
@@ -26,7 +26,7 @@ export const migrations = [
   { name: "0009-receipts", class: Receipts },
   { name: "0010-routes", class: Routes },
   { name: "0011-silenced", class: Silenced },
-  { name: "0012-backfills", class: Backfills },
+  { name: "0012-rereads", class: Rereads },
   { name: "0013-activity", class: Activity },
 ]
 

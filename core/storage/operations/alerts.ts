@@ -9,7 +9,7 @@ import type { NetworkRow, Owner } from "../network-row.ts"
 import { execute } from "../orm.ts"
 import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
 import { among, indexedBy, ROW_ID, type Sql, sql } from "../sql.ts"
-import { runningBackfills } from "./backfills.ts"
+import { runningBackfills } from "./rereads.ts"
 
 export interface NewSeries {
   readonly monitor: string

@@ -6,8 +6,8 @@ import { cursorOf, type NetworkRow } from "../network-row.ts"
 import { all, type Queries, run } from "../queries.ts"
 import { anyOf, insertedRows, sql } from "../sql.ts"
 import { addSeries, type KeyState, newestStates, readSeries, storeStates } from "./alerts.ts"
-import { type Backfill, type BackfillFindings, runningBackfills, updateBackfill } from "./backfills.ts"
 import { pruneSql } from "./pruning.ts"
+import { type Backfill, type RereadFindings, runningBackfills, updateReread } from "./rereads.ts"
 import { type MatchDeliveryTuple, rollbackSql } from "./rollback.ts"
 
 /** A match that has passed the backfill's own gate. */
@@ -22,7 +22,7 @@ export interface BackfillStep extends Pick<Backfill, "monitor" | "run" | "next" 
   readonly emissions: ReadonlyArray<ReadonlyArray<BackfilledMatch>>
   /** The hashes of what it has read within the journal. They must agree with the stored ones, and are stored too. */
   readonly anchors: ReadonlyArray<Anchor>
-  readonly findings: BackfillFindings
+  readonly findings: RereadFindings
 }
 
 export const backfillStepSql = {
@@ -219,6 +219,6 @@ export function* advanceBackfill(network: NetworkRow, step: BackfillStep): Queri
   const findings = { ...step.findings, problems: [...new Set([noted, step.findings.problems].flat())] }
   const series = yield* trackAlerts(job, found.flat(), emissions)
   const matches = emissions.reduce((sum, { members }) => sum + members.length, job.matches)
-  yield* updateBackfill({ ...job, state, reason, to, next: Math.max(job.next, step.next), matches, series, findings })
+  yield* updateReread({ ...job, state, reason, to, next: Math.max(job.next, step.next), matches, series, findings })
   return emissions
 }

@@ -3,10 +3,10 @@ import { alertSql, type ParseAddress, pruneStates } from "./alerts.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
 import { all, type Database, type Queries, run, type Write } from "../queries.ts"
 import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"
-import { runningBackfills } from "./backfills.ts"
 import { matchCountSql } from "./match-counts.ts"
 import { notePruned, placesOf } from "./pruned-ranges.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts } from "./receipts.ts"
+import { type Reread, runningRereads } from "./rereads.ts"
 
 export interface PruneInput {
   /** In primaries. */
@@ -165,11 +165,19 @@ function* removeAnchors(network: string, bound: number, limit: number): Queries<
   return keep === undefined ? 0 : yield* run(pruneSql.deleteAnchors, network, keep[0], limit)
 }
 
+/** A running recheck extends the journal back to where it was, and to the blocks that it has yet to read. */
+const heldFrom = ({ recheck, next }: Reread): number =>
+  recheck === null ? Infinity : Math.min(next, recheck.plan?.journalFrom ?? 0)
+
 /** Leaves out the deliveries that show a running backfill who has got a match. They are only those of its range. */
-function* unneededByBackfills(network: string, rows: ReadonlyArray<SweptTuple>): Queries<ReadonlyArray<SweptTuple>> {
+function* unneededByBackfills(
+  network: string,
+  jobs: ReadonlyArray<Reread>,
+  rows: ReadonlyArray<SweptTuple>,
+): Queries<ReadonlyArray<SweptTuple>> {
   if (rows.length === 0) return rows
   const neededFrom = new Map<string, number>()
-  for (const { monitor, revision, from, next } of yield* runningBackfills(network)) {
+  for (const { monitor, revision, from, next } of jobs.filter(({ recheck }) => recheck === null)) {
     const [stored] = yield* all<[definition: string]>(alertSql.monitor, network, monitor, revision)
     // A gate may hold a match that the backfill has passed, and emit it later.
     const isGated = stored !== undefined && (JSON.parse(stored[0]) as MonitorDefinition).gate != null
@@ -190,9 +198,15 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   const receipts = makeSweep<SweptReceipt>(receiptSql.sweepReceipts)
 
   /** Removes finished deliveries, and the matches that nothing else refers to. */
-  function* sweepDeliveries(network: string, bound: number, limit: number, now: number): Queries<Swept> {
+  function* sweepDeliveries(
+    network: string,
+    jobs: ReadonlyArray<Reread>,
+    bound: number,
+    limit: number,
+    now: number,
+  ): Queries<Swept> {
     const swept = yield* deliveries(network, bound, limit, now, {
-      narrow: (rows) => unneededByBackfills(network, rows),
+      narrow: (rows) => unneededByBackfills(network, jobs, rows),
     })
     const seqs = swept.over.map(([, , seq]) => seq)
     const pks = [...new Set(swept.over.map(([, matchPk]) => matchPk))]
@@ -239,8 +253,9 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   function* prune(network: NetworkRow, input: PruneInput, now: number): Queries<boolean> {
     const { id, checkpoint, feedPosition } = network
     if (checkpoint === null) return false
-    const bound = Math.min(checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity)
-    const swept = yield* sweepDeliveries(id, bound, input.limit, now)
+    const jobs = yield* runningRereads(id)
+    const bound = Math.min(checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity, ...jobs.map(heldFrom))
+    const swept = yield* sweepDeliveries(id, jobs, bound, input.limit, now)
     if (swept.over.length > 0) network.sweep(bound)
     let left = input.limit - swept.scanned
     let removed = swept.over.length

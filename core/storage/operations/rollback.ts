@@ -15,7 +15,7 @@ import {
   type Writes,
 } from "../queries.ts"
 import { among, anyOf, indexedBy, sql } from "../sql.ts"
-import { rollBackBackfills } from "./backfills.ts"
+import { rollBackBackfills } from "./backfill-rollback.ts"
 import { letterSql } from "./dead-letters.ts"
 import { subtractCounts } from "./match-counts.ts"
 import { pruneSql } from "./pruning.ts"
@@ -280,11 +280,11 @@ function* finishRollback(
   yield* run(rollbackSql.deleteAnchorsAfter, network.id, from.primary)
   yield* run(rollbackSql.deleteRecordsAfter, network.id, from.primary, from.secondary)
   yield* run(rollbackSql.lowerEffective, network.id, target.primary, target.secondary)
-  yield* rollBackBackfills(network.id, from, target)
+  const warnings = yield* rollBackBackfills(network.id, from, target)
   // Only hits that were found late, after the retraction steps, remain.
   yield* rollBackGates(network.id, from, Number.MAX_SAFE_INTEGER)
   yield* run(rollbackSql.deleteInvalidation, network.id)
-  return Result.succeed(result)
+  return Result.succeed({ ...result, ...(warnings.length > 0 && { warnings }) })
 }
 
 export const rollbackOperations = ({ read, write, storable }: Database): RollbackOperations => {

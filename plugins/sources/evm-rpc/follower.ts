@@ -180,6 +180,7 @@ export class Follower {
     // Not while catching up: the ranges that were read ahead may have an older version of the interests.
     if (this.deferrals.hasFinished && !this.#isDeep) yield* this.#emitRecords([])
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
+    if (this.#next > target && this.#ahead.isEmpty) yield* this.#emitForAwaited()
     const deepEnd = Math.min(target, latest.number - nearBlocks(this.#config))
     const read: Reading<Step> =
       this.#next > target
@@ -252,6 +253,18 @@ export class Follower {
     this.#sampler.track(routing)
     const { version, pending } = routing
     yield* this.#emit({ events: [], upTo: this.#cursor, resume: [], interests: version, pending, records }, "all")
+  })
+
+  /** Puts the monitors into effect whose backfill would otherwise wait for the next block. */
+  readonly #emitForAwaited = Effect.fnUntraced(function* (this: Follower) {
+    const awaited = yield* this.#run.awaited ?? Effect.succeed([])
+    if (awaited.length === 0) return
+    const routing = yield* this.#routing
+    this.#sampler.track(routing)
+    // The clock of an absence must not start before its first sample.
+    for (const id of awaited) if (routing.interests.get(id)?.mustBeOnTime !== true) this.#sampler.stopPending(id)
+    const pending = this.#sampler.withPending(routing.pending)
+    if (awaited.some((id) => routing.interests.has(id) && !pending.has(id))) yield* this.#emitRecords([])
   })
 
   /**

@@ -1,4 +1,4 @@
-import type { RecheckedMonitor, RecheckReport, UncheckedRange } from "../../../core/services/recheck/report.ts"
+import type { RecheckedMonitor, RecheckReport, UncheckedRange } from "../../../core/network/rereads/recheck/report.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
@@ -57,7 +57,7 @@ mutation("recheckNetwork", {
   type: RecheckReportType,
   description:
     "Reads blocks again, audits their logs against the receipts, and delivers missed matches as late matches. " +
-    "Nothing is repeated or retracted. Returns when it is done. CONFLICT unless the network is running.",
+    "Nothing is repeated or retracted. Returns when it is done, and goes on without the request. CONFLICT unless the network is running.",
   args: {
     id: arg.id({ description: "The network's id." }),
     last: arg.int({

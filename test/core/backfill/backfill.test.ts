@@ -1,13 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Latch } from "effect"
+import { Effect, Fiber, Latch } from "effect"
 import { layerSqlite, type SinkEvent } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
-import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
+import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { receiver, valueOf, waitForWords } from "../../support/host-sinks.ts"
 import { waitFor } from "../../support/wait.ts"
-import { backtest } from "../backtest/support.ts"
+import { backtest, transfers } from "../backtest/support.ts"
 import { DATABASES, newPath, onNewPostgres, onSqlite } from "../storage/backup/databases.ts"
-import { makeWorld, numbers, paying, plus, stopping } from "./support.ts"
+import { holdReceipts, makeWorld, numbers, paying, plus, stopping } from "./support.ts"
 
 const inMemory = { storage: layerSqlite({ path: ":memory:" }) }
 
@@ -191,14 +191,94 @@ describe("a backfill", () => {
     }),
   )
 
-  it.live("says that it waits for its monitor's first sample, and begins with that", () =>
+  it.live("of a new monitor ends without a new block, where the live matches begin", () =>
     Effect.gen(function* () {
-      const selector = { kind: "state", every: 50, reads: { x: { balance: addressOf(7) } } }
-      const world = yield* makeWorld(inMemory, { monitor: { selector }, sinks: [receiver("live").sink] })
+      const [live, past] = [receiver("live"), receiver("past")]
+      const world = yield* makeWorld(inMemory, { monitor: { sinks: [] }, sinks: [live.sink, past.sink] })
+      yield* world.edit({ predicate: "args.value > 0", sinks: ["live"] })
+      assert.deepInclude(yield* world.backfill({ from: 1, sinks: ["past"] }), { state: "DONE", to: 40 })
+      world.chain.mine(2, paying)
+      yield* waitForWords(live, plus(41, 42))
+      assert.sameMembers([...past.words()], plus(1, 40))
+    }),
+  )
+
+  const sampled = (every: number) => ({ kind: "state", every, reads: { x: { balance: addressOf(7) } } })
+
+  it.live("takes the samples of the past, also before its monitor's first live one", () =>
+    Effect.gen(function* () {
+      const world = yield* makeWorld(inMemory, { sinks: [receiver("live").sink] })
+      yield* world.edit({ selector: sampled(15), sinks: [] })
+      assert.deepInclude(yield* world.backfill({ from: 1 }), { state: "DONE", to: 40, matches: 2, error: null })
+      world.chain.mine(10, paying)
+      yield* world.isCurrent
+      const samples = (yield* world.feed).filter(({ event }) => event["kind"] === "state")
+      const { matches } = yield* backtest(world.resources(), "m", { from: 1, to: 50 })
+      assert.deepStrictEqual(
+        samples.map(({ id, cursor }) => [cursor.primary, id]),
+        [15, 30, 45].map((block, i) => [block, matches[i]!.match.id]),
+      )
+    }),
+  )
+
+  it.live("says that it waits for the first sample of an absence, and begins with that", () =>
+    Effect.gen(function* () {
+      const monitor = { selector: sampled(50), gate: { type: "absence", window: "1h" } }
+      const world = yield* makeWorld(inMemory, { monitor, sinks: [receiver("live").sink] })
       const { waitingFor } = yield* world.resources().backfillMonitor("m", { from: 1 })
       assert.strictEqual(waitingFor, "the monitor has not taken effect yet (waiting for the first sample)")
       world.chain.mine(10, paying)
       assert.deepInclude(yield* world.ended, { state: "DONE", to: 49, waitingFor: null })
+    }),
+  )
+
+  it.live("matches the past with the members that lists have now", () =>
+    Effect.gen(function* () {
+      const past = receiver("past")
+      const chain = new SimulatedChain().mine(40, (block) => [transfer(1, 2, 100 + (block % 10), block)])
+      const world = yield* makeWorld(inMemory, { chain, sinks: [receiver("live").sink, past.sink] })
+      yield* world.resources().putList({ id: "wallets", values: [addressOf(101), addressOf(102)] })
+      yield* world.edit({ predicate: 'args.to in list("wallets")' })
+      yield* world.resources().changeList("wallets", { add: [addressOf(103)], remove: [addressOf(101)] })
+      yield* world.backfill({ from: 10, sinks: ["past"] })
+      assert.deepStrictEqual(past.words(), ["+12", "+13", "+22", "+23", "+32", "+33"])
+    }),
+  )
+
+  it.live("is not repeated by a recheck of its blocks", () =>
+    Effect.gen(function* () {
+      const [live, past] = [receiver("live"), receiver("past")]
+      const world = yield* makeWorld(inMemory, { sinks: [live.sink, past.sink] })
+      const resources = world.resources()
+      yield* resources.putMonitor({ ...transfers, id: "new", sinks: ["live"] })
+      yield* resources.backfillMonitor("new", { from: 25, sinks: ["past"] })
+      yield* world.ended
+      assert.deepInclude(yield* resources.recheckNetwork("net", { from: 1 }), {
+        found: 0,
+        monitors: [
+          { id: "m", checkedFrom: 31 },
+          { id: "new", checkedFrom: null },
+        ],
+      })
+      assert.deepStrictEqual([past.words(), live.words()], [plus(25, 40), plus(31, 40)])
+      assert.lengthOf(yield* resources.backfills, 1)
+    }),
+  )
+
+  it.live("ends with its network, as does a recheck", () =>
+    Effect.gen(function* () {
+      const past = stopping("past", 1)
+      const world = yield* makeWorld(inMemory, { sinks: [receiver("live").sink, past.sink] })
+      const resources = world.resources()
+      yield* resources.backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* past.stopped
+      const { isHeld } = holdReceipts(world.node)
+      const recheck = yield* Effect.forkChild(refusal(resources.recheckNetwork("net", { from: 1 })))
+      yield* isHeld
+      yield* resources.deleteMonitor("m", { discard: true })
+      yield* resources.deleteNetwork("net", { discard: true })
+      assert.match(yield* Fiber.join(recheck), /^Conflict: /)
+      assert.isEmpty(yield* world.storage().rereads(["net"]))
     }),
   )
 

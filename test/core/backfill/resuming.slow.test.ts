@@ -119,4 +119,34 @@ describe("a backfill that is interrupted", () => {
       assert.deepStrictEqual([past.words(), live.words().slice(20)], [plus(1, 20), plus(21, 40)])
     }),
   )
+
+  it.live("names the sinks that a rewind leaves without matches, and how to deliver those", () =>
+    Effect.gen(function* () {
+      const [live, past] = [receiver("live"), receiver("past")]
+      const world = yield* makeWorld(yield* newSqlite, { monitor: { sinks: [] }, sinks: [live.sink, past.sink] })
+      yield* world.edit({ predicate: "args.value > 0", sinks: ["live"] })
+      yield* world.backfill({ from: 38, sinks: ["past", "live"] })
+      yield* world.resources().rewindNetwork("net", { primary: 38, secondary: 2 ** 31 - 1 })
+      const { problems } = yield* waitFor("its end has moved", world.job, ({ to }) => to === 38)
+      assert.match(problems.join(), /from 39 on, and their new matches may not reach past; .*disable and enable/)
+      yield* waitFor("the live sink has them again", Effect.sync(live.words), (words) => words.length === 7)
+      yield* world.isCurrent
+      yield* world.edit({ predicate: "args.value > 0", sinks: ["live"], enabled: false })
+      yield* world.edit({ predicate: "args.value > 0", sinks: ["live"] })
+      yield* world.backfill({ from: 39, sinks: ["past"] })
+      assert.deepStrictEqual(past.words().slice(5), plus(39, 40))
+    }),
+  )
+
+  it.live("names the sinks of an earlier one, which a reorganisation leaves without matches", () =>
+    Effect.gen(function* () {
+      const sinks = ["live", "first", "second"].map((id) => receiver(id).sink)
+      const world = yield* makeWorld(yield* newSqlite, { chain: new SimulatedChain().mine(31, paying), sinks })
+      yield* world.backfill({ from: 29, sinks: ["first"] })
+      yield* world.backfill({ from: 29, sinks: ["second"] })
+      world.chain.reorg(2, { length: 3, logs: (block) => paying(100 + block) })
+      const { problems } = yield* waitFor("it says so", world.job, (job) => job.problems.length > 0)
+      assert.match(problems.join(), /from 30 on, and their new matches may not reach first;/)
+    }),
+  )
 })

@@ -25,6 +25,24 @@ export const stopping = (id: string, at: number) => {
   return { ...sink, stopped, open: latch.open }
 }
 
+/** Leaves the requests for receipts unanswered, from the n-th on, so that a recheck stands still. */
+export const holdReceipts = (node: Effect.Success<ReturnType<typeof simulatedNode>>, from = 1) => {
+  let calls = 0
+  let isOpen = false
+  node.misbehave({
+    name: "holds-receipts",
+    says: "does not answer requests for receipts",
+    respond: (batch) => {
+      const count = batch.filter(({ method }) => method === "eth_getBlockReceipts").length
+      return !isOpen && count > 0 && (calls += count) >= from ? "hang" : undefined
+    },
+  })
+  return {
+    isHeld: waitUntil("it waits for receipts", () => calls >= from),
+    open: Effect.sync(() => void (isOpen = true)),
+  }
+}
+
 /**
  * A chain of 40 blocks, each with a transfer of its number. The network starts at block 31, and its monitor `m` sends to
  * the sink `live`.

@@ -150,7 +150,7 @@ describe("a recheck", () => {
     }),
   )
 
-  it.live("continues after a reorganisation, and refuses a second one meanwhile", () =>
+  it.live("continues after a reorganisation, and meanwhile lets only the same request wait for it", () =>
     Effect.gen(function* () {
       const chain = blocks(5).mine(3)
       const { node, recheck, receives } = yield* setUp(chain, [2])
@@ -167,8 +167,10 @@ describe("a recheck", () => {
       const first = yield* Effect.forkChild(recheck({ from: 1, to: 5 }))
       yield* waitUntil("it waits for receipts", () => isHeld)
       assert.include((yield* Effect.flip(recheck({ last: 1 }))).message, "another recheck is running")
+      yield* Fiber.interrupt(first)
+      const again = yield* Effect.forkChild(recheck({ from: 1, to: 5 }), { startImmediately: true })
       chain.reorg(2, { length: 3 })
-      assert.deepInclude(yield* Fiber.join(first), { checked: 5, found: 1 })
+      assert.deepInclude(yield* Fiber.join(again), { checked: 5, found: 1 })
       yield* receives("all:21")
     }),
   )

@@ -3,7 +3,7 @@ import { statements as causes } from "../../../core/storage/migrations/0008-caus
 import { statements as receipts } from "../../../core/storage/migrations/0009-receipts.ts"
 import { statements as routes } from "../../../core/storage/migrations/0010-routes.ts"
 import { statements as silenced } from "../../../core/storage/migrations/0011-silenced.ts"
-import { statements as backfills } from "../../../core/storage/migrations/0012-backfills.ts"
+import { statements as rereads } from "../../../core/storage/migrations/0012-rereads.ts"
 import { statements as activity } from "../../../core/storage/migrations/0013-activity.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
@@ -11,7 +11,7 @@ import { undo } from "../../../core/storage/migrations/undo.ts"
 /** The statements that turn a current database into one with the tables of the last release. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
   ...undo(activity(dialects[database])),
-  ...undo(backfills(dialects[database])),
+  ...undo(rereads(dialects[database])),
   ...undo(silenced(dialects[database])),
   ...undo(routes(dialects[database])),
   ...undo(receipts(dialects[database])),

@@ -6,9 +6,9 @@ const resumesLate: Mutant = {
   needsBackfills: true,
   about: new Set(["Crash"]),
   shows: /the backfill of .* lost/,
-  storage: ({ backfills }) => ({
-    backfills: (networks) =>
-      Effect.map(backfills(networks), (jobs) =>
+  storage: ({ rereads }) => ({
+    rereads: (networks) =>
+      Effect.map(rereads(networks), (jobs) =>
         jobs.map((job) => (job.next > job.from ? { ...job, next: job.next + 1 } : job)),
       ),
   }),

@@ -126,11 +126,11 @@ const releaseRows = async (
 const release = async (em: EntityManager, changes: ResourceChanges, now: number): Promise<void> => {
   const { discard = [], putMonitors = [], deleteMonitors = [], deleteNetworks = [] } = changes
   const definitions = putMonitors.map(({ definition }) => definition)
-  const monitors = [...definitions.map(({ id }) => id), ...deleteMonitors, ...(changes.cancelBackfills ?? [])]
+  const monitors = [...definitions.map(({ id }) => id), ...deleteMonitors]
   const named = [
     ...definitions.map(({ network }) => network),
     ...deleteNetworks,
-    ...(changes.startBackfills ?? []).map(({ network }) => network),
+    ...[...(changes.startRereads ?? []), ...(changes.cancelRereads ?? [])].map(({ network }) => network),
     ...(changes.lists ?? []).flatMap(({ networks }) => networks),
     ...(monitors.length > 0 ? await networksOf(em, monitors) : []),
   ]

@@ -134,6 +134,11 @@ export class RangesAhead {
     this.#greatest = chain.spareCalls(MAX_IN_FLIGHT)
   }
 
+  /** Whether no range is read ahead. Such a range may have an older version of the interests. */
+  get isEmpty(): boolean {
+    return this.#pieces.length === 0
+  }
+
   /**
    * Returns the range that begins at `from`, and requests later ones up to `to`. After a failure, the next call reads
    * the same range again and keeps the later ones. Ranges requested before a factory was followed are dropped, because

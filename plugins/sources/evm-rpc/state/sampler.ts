@@ -111,6 +111,12 @@ export class Sampler {
     return waiting.length === 0 ? pending : new Map([...waiting, ...pending])
   }
 
+  /** Lets an interest take effect before its first sample. */
+  stopPending(id: string): void {
+    const progress = this.#progress.get(id)
+    if (progress !== undefined) progress.isPending = false
+  }
+
   /** The fork that ends in these linked headers, with the earlier ones that were seen, back to the parent of `from`. */
   forkOf(from: number, headers: ReadonlyArray<Header>): Fork {
     const seen = this.#headers

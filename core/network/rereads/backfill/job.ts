@@ -1,26 +1,22 @@
-import { Cause, Clock, Effect, Exit, Metric, Result, Stream } from "effect"
-import { runBacktest } from "../../backtest/run.ts"
-import { backoff } from "../../base/backoff.ts"
-import { errorText } from "../../base/error-text.ts"
-import { compileMonitor } from "../../definitions/compile-monitor.ts"
-import { Conflict } from "../../definitions/error.ts"
-import { MonitorLists } from "../../lists/monitor-lists.ts"
-import { type Cursor, formatCursor } from "../../model/cursor.ts"
-import { problemsText } from "../../model/problem.ts"
-import { OwnedNetwork } from "../../ownership/owned-network.ts"
-import { SourceRefused, SourceUnavailable } from "../../plugin/error.ts"
-import { Plugins } from "../../plugin/registry.ts"
-import { type Source, SpareRequests } from "../../plugin/source.ts"
-import type { Backfill } from "../../storage/storage.ts"
-import { buildSource } from "../source-runner.ts"
-import { SupervisedNetwork } from "../supervised-network.ts"
+import { Clock, Effect, Metric, Result, Stream } from "effect"
+import { runBacktest } from "../../../backtest/run.ts"
+import { compileMonitor } from "../../../definitions/compile-monitor.ts"
+import { Conflict } from "../../../definitions/error.ts"
+import { MonitorLists } from "../../../lists/monitor-lists.ts"
+import { type Cursor, formatCursor } from "../../../model/cursor.ts"
+import { problemsText } from "../../../model/problem.ts"
+import { OwnedNetwork } from "../../../ownership/owned-network.ts"
+import { SourceRefused, SourceUnavailable } from "../../../plugin/error.ts"
+import { Plugins } from "../../../plugin/registry.ts"
+import { type Source, SpareRequests } from "../../../plugin/source.ts"
+import type { Backfill } from "../../../storage/storage.ts"
+import { buildSource } from "../../source-runner.ts"
+import { SupervisedNetwork } from "../../supervised-network.ts"
+import { PROGRESS_MS } from "../steps.ts"
 import { ForkProof } from "./fork-proof.ts"
 import { Pieces, withOwnResolutions } from "./pieces.ts"
 import { couldRepeat } from "./reasons.ts"
 import { makeStepper, type Stepper, untilRunning } from "./stepper.ts"
-
-/** How often progress without matches is stored. */
-const PROGRESS_MS = 500
 
 /** The monitor as the backfill runs it. This process may not have applied the change that stored it. */
 const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }: Backfill) {
@@ -113,39 +109,17 @@ const readRest = Effect.fnUntraced(function* (job: Backfill, to: Cursor, stepper
   yield* Effect.logInfo("the backfill is done")
 })
 
-/** One attempt, from what is stored. Returns whether another is needed. */
-const attempt = Effect.fnUntraced(function* ({ network, monitor, run }: Backfill) {
-  const { storage } = yield* OwnedNetwork
+/** Continues a backfill from what is stored. It is still running afterwards if it has to wait. */
+export const attemptBackfill = Effect.fnUntraced(function* (job: Backfill) {
+  const { network, storage } = yield* OwnedNetwork
   yield* untilRunning((yield* SupervisedNetwork).condition)
-  const job = (yield* storage.backfills([network])).find((one) => one.monitor === monitor)
-  if (job?.run !== run || job.state !== "running") return false
-  const to = (yield* storage.monitorProgress([network])).find(({ id }) => id === monitor)?.effectiveFrom ?? null
-  if (to === null) return true
+  const to = (yield* storage.monitorProgress([network])).find(({ id }) => id === job.monitor)?.effectiveFrom ?? null
+  if (to === null) return
   const stepper = yield* makeStepper(job, to)
-  return yield* readRest(job, to, stepper).pipe(
-    Effect.as(false),
+  yield* readRest(job, to, stepper).pipe(
     Effect.catchTag("SourceRefused", ({ reason }) =>
-      Effect.as(
-        Effect.andThen(stepper.end("failed", reason), Effect.logError(`the backfill failed: ${reason}`)),
-        false,
-      ),
+      Effect.andThen(stepper.end("failed", reason), Effect.logError(`the backfill failed: ${reason}`)),
     ),
-    Effect.catchTag(["Conflict", "Refused", "SourceUnavailable"], ({ message }) =>
-      Effect.as(stepper.show(message), true),
-    ),
-    Effect.catchTag("StepRefused", () => Effect.succeed(true)),
+    Effect.catchTag(["Conflict", "Refused", "SourceUnavailable"], ({ message }) => stepper.show(message)),
   )
 })
-
-/** Runs a backfill until it has ended, or until its run is no longer the stored one. */
-export const runJob = (job: Backfill) =>
-  Effect.gen(function* () {
-    for (let attempts = 1; ; attempts++) {
-      const exit = yield* Effect.exit(attempt(job))
-      if (Exit.isSuccess(exit) && !exit.value) return
-      if (Exit.isFailure(exit)) {
-        yield* Effect.logWarning(`the backfill stopped: ${errorText(Cause.squash(exit.cause))}; it starts again`)
-      }
-      yield* Effect.sleep(backoff(50, 5_000, attempts))
-    }
-  }).pipe(Effect.annotateLogs({ monitor: job.monitor }))

@@ -1,10 +1,10 @@
 import { Effect, Metric, Stream } from "effect"
-import { Conflict } from "../../definitions/error.ts"
-import type { Cursor } from "../../model/cursor.ts"
-import { OwnedNetwork } from "../../ownership/owned-network.ts"
-import { SourceUnavailable } from "../../plugin/error.ts"
-import type { Anchor, Source } from "../../plugin/source.ts"
-import { SupervisedNetwork } from "../supervised-network.ts"
+import { Conflict } from "../../../definitions/error.ts"
+import type { Cursor } from "../../../model/cursor.ts"
+import { OwnedNetwork } from "../../../ownership/owned-network.ts"
+import { SourceUnavailable } from "../../../plugin/error.ts"
+import type { Anchor, Source } from "../../../plugin/source.ts"
+import { SupervisedNetwork } from "../../supervised-network.ts"
 import type { Stepper } from "./stepper.ts"
 
 /**

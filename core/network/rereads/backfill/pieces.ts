@@ -1,12 +1,12 @@
 import { hash } from "node:crypto"
 import { Effect } from "effect"
-import type { BacktestMatch, BacktestProgress } from "../../backtest/items.ts"
-import { newestOf } from "../../gates/emission.ts"
-import { type Cursor, isAfter } from "../../model/cursor.ts"
-import { encodePayload, type Match } from "../../model/sink-event.ts"
-import { OwnedNetwork } from "../../ownership/owned-network.ts"
-import { MINT } from "../../pipeline/chunks.ts"
-import type { Backfill, BackfilledMatch, BackfillStep, UnreadRange } from "../../storage/storage.ts"
+import type { BacktestMatch, BacktestProgress } from "../../../backtest/items.ts"
+import { newestOf } from "../../../gates/emission.ts"
+import { type Cursor, isAfter } from "../../../model/cursor.ts"
+import { encodePayload, type Match } from "../../../model/sink-event.ts"
+import { OwnedNetwork } from "../../../ownership/owned-network.ts"
+import { MINT } from "../../../pipeline/chunks.ts"
+import type { Backfill, BackfilledMatch, BackfillStep, UnreadRange } from "../../../storage/storage.ts"
 
 type Emissions = BackfillStep["emissions"]
 
@@ -65,7 +65,7 @@ export class Pieces {
     this.#problems = [...new Set([...this.#job.findings.problems, ...problems])].slice(0, MAX_PROBLEMS)
   }
 
-  skip({ from, to, reason }: UnreadRange): void {
+  skip({ from, to, reason }: Omit<UnreadRange, "monitor">): void {
     const merged: Array<UnreadRange> = []
     for (const range of [...this.#skipped, { from, to, reason }].toSorted((a, b) => a.from - b.from)) {
       const last = merged.at(-1)

@@ -1,3 +1,5 @@
+import type { Recheck, RecheckPlan, UnreadRange } from "../../../storage/storage.ts"
+
 /** Primaries (blocks) in which matches may still be missing after a recheck. */
 export interface UncheckedRange {
   readonly from: number
@@ -35,19 +37,34 @@ export class RecheckProgress {
   readonly to: number
   /** The first primary that is still to be read. */
   next: number
-  found = 0
-  /** Whether the source discovered records, such as contracts of a factory, that its run does not know. */
-  hasNewRecords = false
-  readonly #unchecked: Array<UncheckedRange> = []
+  found: number
+  plan: RecheckPlan | null
+  hasNewRecords: boolean
+  waitingFor: string | null
+  readonly #stored: Recheck
+  readonly #unchecked: Array<UnreadRange>
 
-  constructor(from: number, to: number) {
-    this.from = from
-    this.to = to
-    this.next = from
+  constructor(job: Recheck) {
+    this.from = job.from
+    this.to = job.to.primary
+    this.next = job.next
+    this.found = job.matches
+    this.plan = job.recheck.plan
+    this.hasNewRecords = job.recheck.hasNewRecords
+    this.waitingFor = job.findings.waitingFor
+    this.#stored = job
+    this.#unchecked = [...job.findings.skipped]
+  }
+
+  /** The job with this progress. */
+  get job(): Recheck {
+    const { next, found: matches, plan, hasNewRecords, waitingFor } = this
+    const findings = { ...this.#stored.findings, skipped: [...this.#unchecked], waitingFor }
+    return { ...this.#stored, next, matches, findings, recheck: { ...this.#stored.recheck, plan, hasNewRecords } }
   }
 
   /** Adjacent ranges become one if their reasons differ only in numbers, as in "no block 7" and "no block 8". */
-  addUnchecked(range: UncheckedRange): void {
+  addUnchecked(range: UnreadRange): void {
     if (range.from > range.to) return
     const last = this.#unchecked.at(-1)
     const continues =
@@ -60,25 +77,27 @@ export class RecheckProgress {
 
   /** Moves past `to`. With a `problem`, the primaries up to it count as unchecked. */
   advance(to: number, problem: string | null): void {
-    if (problem !== null) this.addUnchecked({ from: this.next, to, monitor: null, reason: problem })
+    if (problem !== null) this.addUnchecked({ from: this.next, to, reason: problem })
     this.next = to + 1
   }
 
   /** Whether a finished recheck read all of a range for a monitor. */
   hasChecked(monitor: string, { from, to }: Pick<UncheckedRange, "from" | "to">): boolean {
-    const overlaps = (gap: UncheckedRange) => (gap.monitor ?? monitor) === monitor && gap.from <= to && gap.to >= from
+    const overlaps = (gap: UnreadRange) => (gap.monitor ?? monitor) === monitor && gap.from <= to && gap.to >= from
     return from >= this.from && to <= this.to && !this.#unchecked.some(overlaps)
   }
 
   get report(): RecheckReport {
     const { from, to, found } = this
-    const unchecked = this.#unchecked.toSorted((a, b) => a.from - b.from)
+    const unchecked = this.#unchecked
+      .map(({ monitor = null, ...range }) => ({ ...range, monitor }))
+      .toSorted((a, b) => a.from - b.from)
     let checked = 0
     let at = from
     for (const range of [...unchecked, { from: to + 1, to }]) {
       checked += Math.max(0, Math.min(range.from, to + 1) - at)
       at = Math.max(at, range.to + 1)
     }
-    return { from, to, checked, found, unchecked }
+    return { from, to, checked, found, unchecked, monitors: this.plan?.monitors ?? [] }
   }
 }

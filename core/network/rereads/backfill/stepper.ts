@@ -1,15 +1,13 @@
-import { Clock, Data, Effect } from "effect"
-import { backoff } from "../../base/backoff.ts"
-import type { Cursor } from "../../model/cursor.ts"
-import { OwnedNetwork } from "../../ownership/owned-network.ts"
-import type { Pipeline } from "../../pipeline/pipeline.ts"
-import type { StorageError } from "../../storage/error.ts"
-import type { Backfill, BackfillStep } from "../../storage/storage.ts"
-import type { NetworkCondition } from "../network-condition.ts"
-import { SupervisedNetwork } from "../supervised-network.ts"
-
-/** Storage did not take a step: the backfill or its monitor has changed, or it has read another fork than the network. */
-export class StepRefused extends Data.TaggedError("StepRefused") {}
+import { Clock, Effect } from "effect"
+import { backoff } from "../../../base/backoff.ts"
+import type { Cursor } from "../../../model/cursor.ts"
+import { OwnedNetwork } from "../../../ownership/owned-network.ts"
+import type { Pipeline } from "../../../pipeline/pipeline.ts"
+import type { StorageError } from "../../../storage/error.ts"
+import type { Backfill, BackfillStep } from "../../../storage/storage.ts"
+import type { NetworkCondition } from "../../network-condition.ts"
+import { SupervisedNetwork } from "../../supervised-network.ts"
+import { StepRefused } from "../steps.ts"
 
 /** With this many undelivered rows, a sink is busy with live matches. */
 const BUSY = 64

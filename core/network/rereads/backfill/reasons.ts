@@ -1,4 +1,4 @@
-import type { PrimaryRange } from "../../storage/operations/pruned-ranges.ts"
+import type { PrimaryRange } from "../../../storage/operations/pruned-ranges.ts"
 
 /** Why a backfill with sinks must not include blocks whose rows are pruned. */
 export const couldRepeat = ({ from, to }: PrimaryRange): string =>

@@ -1,37 +1,42 @@
 import { Effect } from "effect"
 import { NotFound } from "../../../core/definitions/error.ts"
-import type { BackfillView } from "../../../core/services/backfills.ts"
+import type { RereadView } from "../../../core/services/reread-view.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { arg, mutation } from "../mutation.ts"
-import { MonitorType } from "./refs.ts"
+import { MonitorType, NetworkType } from "./refs.ts"
 
-const BackfillStateType = builder.enumType("BackfillState", {
-  description: "Whether a backfill runs, or how it has ended.",
+const RereadStateType = builder.enumType("RereadState", {
+  description: "Whether a reread runs, or how it has ended.",
   values: {
     RUNNING: { description: "It reads whenever its network does." },
-    DONE: { description: "It has reached `effectiveFrom`. Check `error` for blocks that it could not read." },
-    CANCELLED: { description: "`cancelBackfill` has stopped it." },
+    DONE: { description: "It has reached its end. Check `error` for blocks that it could not read." },
+    CANCELLED: { description: "`cancelBackfill` or `cancelRecheck` has stopped it." },
     FAILED: { description: "It has ended early; `error` says why." },
   } as const,
 })
 
-const BackfillGapType = builder.objectRef<BackfillView["skipped"][number]>("BackfillGap").implement({
-  description: "Blocks that a backfill could not read, so that matches may be missing.",
+const RereadGapType = builder.objectRef<RereadView["skipped"][number]>("RereadGap").implement({
+  description: "Blocks that a reread could not read, so that matches may be missing.",
   fields: (t) => ({
     from: t.expose("from", { type: "BigInt", description: "The first of these blocks." }),
     to: t.expose("to", { type: "BigInt", description: "The last of these blocks." }),
+    monitor: t.exposeID("monitor", { nullable: true, description: "Set if it concerns one monitor of a recheck." }),
     reason: t.exposeString("reason", { description: "Why the first could not be read." }),
   }),
 })
 
-const BackfillType = builder.objectRef<BackfillView>("Backfill").implement({
-  description: "A job that delivers a monitor's matches from before its `effectiveFrom`.",
+const RereadType = builder.objectRef<RereadView>("Reread").implement({
+  description: "A durable job that reads old blocks: the backfill of a monitor, or the recheck of a network.",
   fields: (t) => ({
-    state: t.expose("state", { type: BackfillStateType, description: "Whether it runs." }),
-    sinks: t.idList({ description: "The sinks that get its matches.", resolve: ({ sinks }) => [...sinks] }),
+    state: t.expose("state", { type: RereadStateType, description: "Whether it runs." }),
+    sinks: t.idList({ description: "The sinks that get a backfill's matches.", resolve: ({ sinks }) => [...sinks] }),
     from: t.expose("from", { type: "BigInt", description: "The first block." }),
-    to: t.expose("to", { type: "BigInt", nullable: true, description: "The last block; null until it has begun." }),
+    to: t.expose("to", {
+      type: "BigInt",
+      nullable: true,
+      description: "The last block; null until a backfill has begun.",
+    }),
     next: t.expose("next", { type: "BigInt", description: "All matches before this block are stored." }),
     matches: t.exposeInt("matches", {
       description: "How many matches it has added to the feed, or given to a sink that lacked them.",
@@ -42,7 +47,7 @@ const BackfillType = builder.objectRef<BackfillView>("Backfill").implement({
     }),
     error: t.exposeString("error", { nullable: true, description: "Why it failed, or that it skipped blocks." }),
     skipped: t.field({
-      type: [BackfillGapType],
+      type: [RereadGapType],
       description: "The blocks that it could not read.",
       resolve: ({ skipped }) => [...skipped],
     }),
@@ -55,14 +60,23 @@ const BackfillType = builder.objectRef<BackfillView>("Backfill").implement({
 
 builder.objectField(MonitorType, "backfill", (t) =>
   t.field({
-    type: BackfillType,
+    type: RereadType,
     nullable: true,
     description: "Its newest backfill, also when that has ended.",
     resolve: ({ id }, _, { views }) => views.use("backfills", (backfills) => backfills.get(id)),
   }),
 )
 
-const monitorOf = ({ id }: BackfillView) =>
+builder.objectField(NetworkType, "recheck", (t) =>
+  t.field({
+    type: RereadType,
+    nullable: true,
+    description: "Its newest recheck, also when that has ended.",
+    resolve: ({ id }, _, { views }) => views.use("rechecks", (rechecks) => rechecks.get(id)),
+  }),
+)
+
+const monitorOf = ({ id }: RereadView) =>
   Resources.use((resources) => resources.monitorsById([id])).pipe(
     Effect.flatMap(([monitor]) => {
       return monitor === undefined
@@ -98,4 +112,12 @@ mutation("cancelBackfill", {
   description: "Stops a monitor's backfill. The matches that it has stored are still delivered.",
   args: { id: arg.id({ description: "The monitor's id." }) },
   resolve: ({ id }) => Resources.use((resources) => resources.cancelBackfill(id)).pipe(Effect.flatMap(monitorOf)),
+})
+
+mutation("cancelRecheck", {
+  scope: "operate",
+  type: RereadType,
+  description: "Stops a network's recheck. The matches that it has stored are still delivered.",
+  args: { id: arg.id({ description: "The network's id." }) },
+  resolve: ({ id }) => Resources.use((resources) => resources.cancelRecheck(id)),
 })

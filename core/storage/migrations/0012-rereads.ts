@@ -2,9 +2,9 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** See operations/backfills.ts and operations/pruned-ranges.ts. */
+/** See operations/rereads.ts and operations/pruned-ranges.ts. */
 export const statements: Statements = ({ text }) => [
-  `create table backfills (
+  `create table rereads (
     network ${text} not null,
     monitor ${text} not null,
     revision ${text} not null,
@@ -19,6 +19,8 @@ export const statements: Statements = ({ text }) => [
     matches bigint not null,
     series bigint,
     findings ${text} not null,
+    recheck ${text},
+    earlier_sinks ${text} not null,
     primary key (network, monitor)
   )`,
   `create table pruned_ranges (
@@ -43,8 +45,8 @@ const PRUNED_BEFORE = [
     where t.kind = 'match' and p.start_primary is not null and p.high_primary is not null`,
 ]
 
-/** Adds backfills, and the record of pruned matches that keeps them from delivering one twice. */
-export class Backfills extends Migration {
+/** Adds rereads, and the record of pruned matches that keeps a backfill from delivering one twice. */
+export class Rereads extends Migration {
   override up(): void {
     for (const statement of [...statements(dialectOf(this.driver)), ...PRUNED_BEFORE]) this.addSql(statement)
   }

@@ -1,0 +1,217 @@
+/*
+ * A reread is a stored job that reads old blocks: the backfill of a monitor, or the recheck of a network. Only the newest
+ * of each is kept.
+ */
+import type { EntityManager } from "@mikro-orm/core"
+import type { Cursor } from "../../model/cursor.ts"
+import { cursorOf, type Owner } from "../network-row.ts"
+import { execute, select } from "../orm.ts"
+import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
+import { amongJson, sql } from "../sql.ts"
+import { type PrimaryRange, prunedWithin } from "./pruned-ranges.ts"
+
+export interface RereadId {
+  readonly network: string
+  /** Empty for a recheck, which concerns all monitors. */
+  readonly monitor: string
+}
+
+export interface UnreadRange extends PrimaryRange {
+  /** Set if it concerns only one monitor of a recheck. */
+  readonly monitor?: string
+  readonly reason: string
+}
+
+export interface RereadFindings {
+  /** Primaries that could not be read, so that matches may be missing. */
+  readonly skipped: ReadonlyArray<UnreadRange>
+  /** Other reasons why matches may be missing, such as a predicate that failed. */
+  readonly problems: ReadonlyArray<string>
+  /** Why it does not advance. */
+  readonly waitingFor: string | null
+}
+
+/** What a recheck decides in its first step, when nothing more can be pruned. */
+export interface RecheckPlan {
+  /** Where the journal began. */
+  readonly journalFrom: number
+  /** The enabled monitors, each with the first primary that is read for it; null if none is. */
+  readonly monitors: ReadonlyArray<{ readonly id: string; readonly checkedFrom: number | null }>
+}
+
+export interface RecheckState {
+  /** Identifies the request, so that a repeated one can wait for the same job. */
+  readonly request: string
+  readonly plan: RecheckPlan | null
+  /** Whether the source discovered records, such as contracts of a factory, that its run did not know. */
+  readonly hasNewRecords: boolean
+}
+
+export interface NewReread extends RereadId {
+  /** The `matchRevision` of a backfill's monitor. */
+  readonly revision: string
+  /** The sinks of a backfill. */
+  readonly sinks: ReadonlyArray<string>
+  /** The first primary. */
+  readonly from: number
+  /** Where it ends. For a backfill, that is its monitor's `effectiveFrom`, and null until its first step. */
+  readonly to: Cursor | null
+  readonly recheck: RecheckState | null
+}
+
+interface StoredReread extends NewReread {
+  /** Rises when the job is replaced, or a backfill is rolled back. What an earlier run has read is refused. */
+  readonly run: number
+  readonly state: "running" | "done" | "cancelled" | "failed"
+  /** Why it failed. For a backfill that is done: why it could not read its blocks again. */
+  readonly reason: string | null
+  /** All matches before this primary are minted. */
+  readonly next: number
+  readonly matches: number
+  /** Holds the alerts that a backfill has opened. */
+  readonly series: number | null
+  readonly findings: RereadFindings
+  /** The sinks of the backfills that it has replaced. */
+  readonly earlierSinks: ReadonlyArray<string>
+}
+
+export interface Backfill extends StoredReread {
+  readonly recheck: null
+}
+
+export interface Recheck extends StoredReread {
+  readonly to: Cursor
+  readonly recheck: RecheckState
+}
+
+export type Reread = Backfill | Recheck
+
+export interface RereadOperations {
+  readonly rereads: (networks: ReadonlyArray<string>) => Read<ReadonlyArray<Reread>>
+  /** Stores the progress of a recheck. Returns false if it was cancelled or replaced. */
+  readonly advanceRecheck: (owner: Owner, recheck: Recheck) => Write<boolean>
+  /** The part of a range in which a monitor's deliveries or feed items may be pruned; null if none are. */
+  readonly prunedWithin: (network: string, monitor: string, range: PrimaryRange) => Read<PrimaryRange | null>
+}
+
+const NO_FINDINGS: RereadFindings = { skipped: [], problems: [], waitingFor: null }
+
+export const rereadSql = {
+  rereads: sql`SELECT network, monitor, revision, sinks, from_primary, run, state, reason, next_primary,
+    to_primary, to_secondary, matches, series, findings, recheck, earlier_sinks
+    FROM rereads WHERE network ${amongJson("$1")}`,
+  updateReread: sql`UPDATE rereads SET run = $3, state = $4, reason = $5, next_primary = $6, to_primary = $7,
+    to_secondary = $8, matches = $9, series = $10, findings = $11, recheck = $12 WHERE network = $1 AND monitor = $2`,
+}
+
+type RereadTuple = readonly [
+  network: string,
+  monitor: string,
+  revision: string,
+  sinks: string,
+  from: number,
+  run: number,
+  state: Reread["state"],
+  reason: string | null,
+  next: number,
+  toPrimary: number | null,
+  toSecondary: number | null,
+  matches: number,
+  series: number | null,
+  findings: string,
+  recheck: string | null,
+  earlierSinks: string,
+]
+
+const decode = (tuple: RereadTuple): Reread => {
+  const [network, monitor, revision, sinks, from, run, state, reason, next, primary, secondary, ...rest] = tuple
+  const [matches, series, findings, recheck, earlier] = rest
+  const progress = { run, state, reason, next, to: cursorOf(primary, secondary), matches, series }
+  const parsed = { sinks: JSON.parse(sinks), findings: JSON.parse(findings), recheck: recheck && JSON.parse(recheck) }
+  return { network, monitor, revision, from, ...progress, ...parsed, earlierSinks: JSON.parse(earlier) }
+}
+
+export function* readRereads(...networks: ReadonlyArray<string>): Queries<ReadonlyArray<Reread>> {
+  return (yield* all<RereadTuple>(rereadSql.rereads, JSON.stringify(networks))).map(decode)
+}
+
+export function* runningRereads(network: string): Queries<ReadonlyArray<Reread>> {
+  return (yield* readRereads(network)).filter(({ state }) => state === "running")
+}
+
+export function* runningBackfills(network: string): Queries<ReadonlyArray<Backfill>> {
+  return (yield* runningRereads(network)).filter((job) => job.recheck === null)
+}
+
+export function* updateReread({ network, monitor, to, findings, recheck, ...job }: Reread): Queries<void> {
+  const progress = [job.run, job.state, job.reason, job.next, to?.primary ?? null, to?.secondary ?? null, job.matches]
+  const texts = [JSON.stringify(findings), recheck && JSON.stringify(recheck)]
+  yield* run(rereadSql.updateReread, network, monitor, ...progress, job.series, ...texts)
+}
+
+export const rereadOperations = ({ read, write }: Database): RereadOperations => ({
+  rereads: (networks) => read("rereads", () => readRereads(...networks)),
+  advanceRecheck: (owner, job) =>
+    write("advanceRecheck", owner, function* ({ id }) {
+      const isCurrent = (yield* runningRereads(id)).some((one) => one.recheck !== null && one.run === job.run)
+      if (isCurrent) yield* updateReread(job)
+      return isCurrent
+    }),
+  prunedWithin: (...input) => read("prunedWithin", () => prunedWithin(...input)),
+})
+
+// The following run within a change of resources, which any server may make.
+
+const OF_JOB = "network = ? AND monitor = ?"
+
+const OF_MONITOR = "network = (SELECT network FROM monitors WHERE id = ?) AND monitor = ?"
+
+export const startReread = async (em: EntityManager, job: NewReread, now: number): Promise<void> => {
+  const { network, monitor, revision, sinks, from, to, recheck } = job
+  const [last] = await select(em, `SELECT run, sinks, earlier_sinks FROM rereads WHERE ${OF_JOB}`, network, monitor)
+  await execute(em, `DELETE FROM rereads WHERE ${OF_JOB}`, network, monitor)
+  const earlier = last === undefined ? [] : [last["earlier_sinks"], last["sinks"]].flatMap((list) => JSON.parse(list))
+  // The time tells it from the backfill of a deleted monitor, which an owner may still be reading.
+  const run = Math.max(Math.floor(now), Number(last?.["run"] ?? 0) + 1)
+  await execute(
+    em,
+    `INSERT INTO rereads (network, monitor, revision, sinks, from_primary, run, state, next_primary,
+      to_primary, to_secondary, matches, findings, recheck, earlier_sinks)
+      VALUES (?, ?, ?, ?, ?, ?, 'running', ?, ?, ?, 0, ?, ?, ?)`,
+    network,
+    monitor,
+    revision,
+    JSON.stringify(sinks),
+    from,
+    run,
+    from,
+    to?.primary ?? null,
+    to?.secondary ?? null,
+    JSON.stringify(NO_FINDINGS),
+    recheck && JSON.stringify(recheck),
+    JSON.stringify([...new Set(earlier)]),
+  )
+}
+
+export const cancelReread = (em: EntityManager, { network, monitor }: RereadId): Promise<unknown> =>
+  execute(em, `UPDATE rereads SET state = 'cancelled' WHERE ${OF_JOB} AND state = 'running'`, network, monitor)
+
+export const removeBackfill = (em: EntityManager, monitor: string): Promise<unknown> =>
+  execute(em, `DELETE FROM rereads WHERE ${OF_MONITOR}`, monitor, monitor)
+
+/** Fails a monitor's running backfill. One that is done only keeps the reason. */
+export const endBackfill = (em: EntityManager, monitor: string, reason: string): Promise<unknown> =>
+  execute(
+    em,
+    `UPDATE rereads SET state = CASE state WHEN 'running' THEN 'failed' ELSE state END, reason = coalesce(reason, ?)
+      WHERE ${OF_MONITOR} AND state IN ('running', 'done')`,
+    reason,
+    monitor,
+    monitor,
+  )
+
+export const endBackfillsOfSink = async (em: EntityManager, sink: string): Promise<void> => {
+  for (const { monitor, sinks } of await select(em, "SELECT monitor, sinks FROM rereads")) {
+    if (JSON.parse(sinks).includes(sink)) await endBackfill(em, monitor, `its sink "${sink}" was deleted`)
+  }
+}
