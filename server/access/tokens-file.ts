@@ -30,7 +30,7 @@ export const readTokensText = (path: string): Result.Result<string | null, strin
 const RESERVED_NAMES = new Set([ANONYMOUS.name, API_TOKEN.name])
 
 const text = (pattern: RegExp) => Schema.is(Schema.String.check(Schema.isPattern(pattern)))
-const isName = text(/^[\p{L}\p{N}][\p{L}\p{N} ._@+-]{0,127}$/u)
+const isName = text(/^[\p{L}\p{N}][\p{L}\p{M}\p{N} ._@+-]{0,127}$/u)
 const isToken = text(/^[\x21-\x7e]+$/)
 const isDigest = text(/^[0-9a-f]{64}$/i)
 
