@@ -59,7 +59,16 @@ export { defaultSettings, type EngineSettings } from "./services/settings.ts"
 export { Conflict, InvalidPosition, NotFound, NotReplayable, Refused, StalePosition } from "./definitions/error.ts"
 export type { Explanation, Verdict } from "./explain/explanation.ts"
 export type { ExplainRequest } from "./services/explain.ts"
-export { Feed, type FeedItem, type FeedRequest, type MatchPage } from "./services/feed.ts"
+export {
+  type AlertPage,
+  type AlertsRequest,
+  Feed,
+  type FeedItem,
+  type FeedRequest,
+  type FoundMatch,
+  type MatchesRequest,
+  type MatchPage,
+} from "./services/feed.ts"
 export type { HostSink } from "./definitions/host-sink.ts"
 export type { BackfillOptions } from "./services/backfills.ts"
 export type { RereadView } from "./services/reread-view.ts"

@@ -1,4 +1,6 @@
 import { Result } from "effect"
+import type { Severity } from "../model/message.ts"
+import { severityOf } from "../model/resource.ts"
 import type { MonitorEntry } from "./catalog.ts"
 
 interface Order {
@@ -13,6 +15,7 @@ export const byId = (a: MonitorEntry, b: MonitorEntry): number => (idOf(a) < idO
 /** The monitors by id. It notes what changes, so that a query need not look at all of them. */
 export class MonitorTable extends Map<string, MonitorEntry> {
   #order: Order | null = null
+  #bySeverity: ReadonlyMap<string, ReadonlyArray<string>> | null = null
   #touched = new Set<string>()
 
   override set(id: string, entry: MonitorEntry): this {
@@ -20,13 +23,13 @@ export class MonitorTable extends Map<string, MonitorEntry> {
       const { findings, skipped } = entry.active.success.compiled
       findings.onChange = skipped.onChange = () => this.touch(id)
     }
-    this.#order = null
+    this.#order = this.#bySeverity = null
     this.#touched.add(id)
     return super.set(id, entry)
   }
 
   override delete(id: string): boolean {
-    this.#order = null
+    this.#order = this.#bySeverity = null
     this.#touched.delete(id)
     return super.delete(id)
   }
@@ -50,5 +53,19 @@ export class MonitorTable extends Map<string, MonitorEntry> {
       this.#order = { all, byNetwork: Map.groupBy(all, ({ stored }) => stored.definition.network) }
     }
     return network === undefined ? this.#order.all : (this.#order.byNetwork.get(network) ?? [])
+  }
+
+  /** Null if the network has no such monitor. */
+  severityOf(network: string, id: string): Severity | null {
+    const definition = this.get(id)?.stored.definition
+    return definition?.network === network ? severityOf(definition) : null
+  }
+
+  idsWith(network: string, severity: Severity): ReadonlyArray<string> {
+    this.#bySeverity ??= Map.groupBy(this.keys(), (id) => {
+      const { definition } = this.get(id)!.stored
+      return `${severityOf(definition)} ${definition.network}`
+    })
+    return this.#bySeverity.get(`${severity} ${network}`) ?? []
   }
 }

@@ -44,7 +44,7 @@ export const explainStored = Effect.fnUntraced(function* (
   isKnownToFail = false,
 ) {
   const { definition, compiled, sinks } = monitor
-  const deliveries = yield* (yield* Storage).matchDeliveries({ network: definition.network, cursor, id, life })
+  const [deliveries = []] = yield* (yield* Storage).matchDeliveries([{ network: definition.network, cursor, id, life }])
   const match: Match = JSON.parse(payload)
   const hasFailed = isKnownToFail || deliveries.some(({ reason }) => FAILURE.test(reason ?? ""))
   const others = sinks.filter((sink) => !deliveries.some((delivery) => delivery.sink === sink))

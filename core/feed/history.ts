@@ -1,94 +1,156 @@
 import { Effect } from "effect"
-import type { FeedPage, MatchItem } from "../storage/feed-item.ts"
-import { Storage } from "../storage/storage.ts"
 import { InvalidPosition } from "../definitions/error.ts"
+import type { MonitorTable } from "../definitions/monitor-table.ts"
+import { type MatchKey, type MatchRow, Storage } from "../storage/storage.ts"
 import type { MatchesRequest, MatchPage } from "./item.ts"
-import { MAX_PAGE_SIZE, PageSize, sizeOf } from "./page-size.ts"
-import { aheadOf, decodePosition, encodePosition, type ItemFilter, newestOf, OLDEST, staleness } from "./position.ts"
+import { MatchSearch } from "./match-search.ts"
+import { clampPage, MAX_PAGE, MAX_PAGE_SIZE, PageSize } from "./page-size.ts"
+import {
+  aheadOf,
+  decodePosition,
+  encodePosition,
+  itemFilter,
+  newestOf,
+  OLDEST,
+  type Positions,
+  positionsBefore,
+  staleness,
+} from "./position.ts"
 import { awaitSlice } from "./time-slices.ts"
 import { matchView } from "./view.ts"
 
-const MAX_PAGE = 1000
+interface Found {
+  readonly network: string
+  readonly key: MatchKey
+}
 
-/** The positions that one query may cover. After a rewind, it may have to skip a retracted match at each of them. */
-const SPAN = 2048
-
-/** Reads up to `limit` unretracted matches in short steps. It stops early once it has a full page and one more. */
-const readUnretracted = Effect.fnUntraced(function* (page: Omit<FeedPage, "kinds"> & { readonly upTo: number }) {
+/** Reads the rows of a page. It ends early if they are large, and leaves out what was pruned meanwhile. */
+const readRows = Effect.fnUntraced(function* (found: ReadonlyArray<Found>, limit: number) {
   const storage = yield* Storage
-  const size = new PageSize(MAX_PAGE, sizeOf)
-  const found: Array<MatchItem> = []
+  const size = new PageSize<MatchRow>(MAX_PAGE, ({ payload }) => payload.length)
+  const page: Array<Found & { readonly row: MatchRow }> = []
   let payload = 0
-  for (let { after } = page; after < page.upTo && found.length < page.limit;) {
+  for (let next = 0; next < Math.min(found.length, limit);) {
     yield* awaitSlice
-    const upTo = Math.min(after + SPAN, page.upTo)
-    const limit = Math.min(size.limit, page.limit - found.length)
-    const items = yield* storage.feedPage({ ...page, kinds: ["match"], standing: true, after, upTo, limit })
-    size.adaptTo(items)
-    found.push(...items.filter((item) => item.kind === "match"))
-    for (const item of items) payload += sizeOf(item)
-    if (items.length > 0 && payload - sizeOf(items.at(-1)!) >= MAX_PAGE_SIZE) break
-    after = items.length === limit ? items.at(-1)!.position : upTo
-    if (items.length > 0 || after === page.upTo) continue
-    // An index skips what was pruned or belongs to other monitors.
-    const [next] = yield* storage.feedPage({ ...page, kinds: ["match"], after, limit: 1 })
-    after = next === undefined ? page.upTo : next.position - 1
+    const step = found.slice(next, Math.min(next + size.limit, limit))
+    const rows = yield* storage.matchRows(step.map(({ key }) => key.pk))
+    const byPk = new Map(rows.map((row) => [row.pk, row]))
+    size.adaptTo(rows)
+    next += step.length
+    for (const one of step) {
+      if (payload >= MAX_PAGE_SIZE) return { page, hasMore: true }
+      const row = byPk.get(one.key.pk)
+      if (row === undefined) continue
+      page.push({ ...one, row })
+      payload += row.payload.length
+    }
   }
-  return found
+  return { page, hasMore: found.length > limit }
 })
 
-/**
- * A page of the feed's unretracted matches, ordered by network id and then oldest first. The first page records the
- * newest positions, and later pages stop there.
- */
-export const matchesPage = Effect.fn("Feed.matches")(function* (request: MatchesRequest) {
+const itemOf = (cursor: string, { key, row }: Found & { readonly row: MatchRow }): MatchPage["items"][number] => ({
+  cursor,
+  match: matchView(row),
+  life: row.life,
+  retracted: key.isRetracted,
+})
+
+/** The positions that a request covers. */
+interface Extent {
+  readonly after: Positions
+  readonly upTo: Positions
+}
+
+const searchesOf = (request: MatchesRequest, monitors: MonitorTable, { after, upTo }: Extent, expected: number) =>
+  Array.from(upTo)
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .map(([network, end]) => {
+      const range = { network, after: after.get(network) ?? 0, upTo: end, newestFirst: request.last !== undefined }
+      return new MatchSearch(range, request, monitors, expected)
+    })
+
+/** The oldest matches, network by network. The first page records the newest positions, and later pages stop there. */
+const firstPage = Effect.fnUntraced(function* (request: MatchesRequest, monitors: MonitorTable, extent: Extent) {
+  const limit = clampPage(request.first)
+  const found: Array<Found> = []
+  for (const search of searchesOf(request, monitors, extent, limit + 1)) {
+    while (found.length <= limit) {
+      if (search.head === undefined) yield* search.seek
+      if (search.head === undefined) break
+      found.push({ network: search.network, key: search.take() })
+    }
+  }
+  const { page, hasMore } = yield* readRows(found, limit)
+  const positions = new Map(extent.after)
+  const passNetworks = (before?: string) => {
+    for (const [network, end] of extent.upTo)
+      if ((before === undefined || network < before) && end > (positions.get(network) ?? 0)) positions.set(network, end)
+  }
+  const items: Array<MatchPage["items"][number]> = []
+  for (const [network, ofNetwork] of Map.groupBy(page, (one) => one.network)) {
+    passNetworks(network)
+    for (const one of ofNetwork) {
+      yield* awaitSlice
+      positions.set(network, one.key.position)
+      items.push(itemOf(encodePosition(request.network, positions, extent.upTo, network), one))
+    }
+  }
+  if (!hasMore) passNetworks()
+  const endCursor = (hasMore ? items.at(-1)?.cursor : undefined) ?? encodePosition(request.network, positions)
+  return { items, hasNextPage: hasMore, hasPreviousPage: false, endCursor } satisfies MatchPage
+})
+
+/** Rows are numbered as they are stored, which orders the matches that have no time. */
+const isNewer = (a: MatchKey, b: MatchKey): boolean =>
+  a.time === null || b.time === null || a.time === b.time ? a.pk > b.pk : a.time > b.time
+
+/** The newest matches. Each network keeps the order of its feed, and networks are merged by event time. */
+const lastPage = Effect.fnUntraced(function* (request: MatchesRequest, monitors: MonitorTable, extent: Extent) {
+  const limit = clampPage(request.last)
+  const found: Array<Found> = []
+  const searches = searchesOf(request, monitors, extent, Math.ceil(limit / extent.upTo.size) + 1)
+  for (const search of searches) yield* search.seek
+  while (true) {
+    const open = searches.filter(({ head }) => head !== undefined)
+    if (open.length === 0) break
+    const newest = open.reduce((a, b) => (isNewer(b.head!, a.head!) ? b : a))
+    if (found.push({ network: newest.network, key: newest.take() }) > limit) break
+    if (newest.head === undefined) yield* newest.seek
+  }
+  const { page, hasMore } = yield* readRows(found, limit)
+  const positions = new Map(extent.upTo)
+  const items: Array<MatchPage["items"][number]> = []
+  for (const one of page) {
+    yield* awaitSlice
+    positions.set(one.network, one.key.position)
+    items.push(itemOf(encodePosition(request.network, positions, undefined, one.network), one))
+    positions.set(one.network, one.key.position - 1)
+  }
+  const hasNextPage = request.before != null
+  const endCursor = (hasNextPage ? items[0]?.cursor : undefined) ?? encodePosition(request.network, extent.upTo)
+  return { items: items.toReversed(), hasNextPage, hasPreviousPage: hasMore, endCursor } satisfies MatchPage
+})
+
+/** A page of the feed's matches. */
+export const matchesPage = Effect.fn("Feed.matches")(function* (request: MatchesRequest, monitors: MonitorTable) {
   const storage = yield* Storage
-  const { network, monitor } = request
-  const first = Math.max(1, Math.min(request.first, MAX_PAGE))
-  const token = decodePosition(request.after ?? OLDEST, network)
-  if (token instanceof InvalidPosition) return yield* token
-  const before = yield* storage.feedStates(network)
-  const ahead = aheadOf(token.positions, before)
+  const { network } = request
+  const after = decodePosition(request.after ?? OLDEST, network)
+  if (after instanceof InvalidPosition) return yield* after
+  const before = request.before == null ? null : decodePosition(request.before, network)
+  if (before instanceof InvalidPosition) return yield* before
+  const ends = yield* storage.feedEnds(network)
+  const ahead = aheadOf(after.positions, ends) ?? (before && aheadOf(before.positions, ends))
   if (ahead !== null) return yield* ahead
 
-  const bound = token.bound ?? newestOf(before)
-  const positions = new Map(token.positions)
-  const items: Array<MatchPage["items"][number]> = []
-  let payload = 0
-  let hasNextPage = false
-  for (const [id, upTo] of Array.from(bound).toSorted(([a], [b]) => (a < b ? -1 : 1))) {
-    const after = positions.get(id) ?? 0
-    if (after >= upTo) continue
-    const stored = yield* readUnretracted({
-      network: id,
-      after,
-      upTo,
-      limit: first - items.length + 1,
-      ...(monitor === undefined ? {} : { monitor }),
-    })
-    for (const item of stored) {
-      if (items.length === first || payload >= MAX_PAGE_SIZE) {
-        hasNextPage = true
-        break
-      }
-      yield* awaitSlice
-      payload += sizeOf(item)
-      positions.set(id, item.position)
-      items.push({ cursor: encodePosition(network, positions, bound), match: matchView(item) })
-    }
-    if (hasNextPage) break
-    positions.set(id, upTo)
-  }
+  const isLast = request.last !== undefined
+  const upTo = before === null ? ((isLast ? null : after.bound) ?? newestOf(ends)) : positionsBefore(before)
+  const page = yield* (isLast ? lastPage : firstPage)(request, monitors, { after: after.positions, upTo })
 
-  if (token.positions.size > 0) {
-    const filter: ItemFilter = {
-      kinds: ["match"],
-      ...(network === undefined ? {} : { network }),
-      ...(monitor === undefined ? {} : { monitor }),
-    }
-    const stale = staleness(token.positions, filter, yield* storage.feedStates(network))
+  if (after.positions.size > 0) {
+    const filter = itemFilter(request, ["match"], monitors)
+    const stale = staleness(after.positions, filter, yield* storage.feedStates(network, after.positions))
     if (stale !== null) return yield* stale
   }
-  const endCursor = hasNextPage ? items.at(-1)!.cursor : encodePosition(network, positions)
-  return { items, hasNextPage, endCursor } satisfies MatchPage
+  return page
 })

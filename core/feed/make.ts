@@ -1,12 +1,24 @@
 import { Effect, Stream } from "effect"
-import { Storage } from "../storage/storage.ts"
-import { InvalidPosition } from "../definitions/error.ts"
+import type { StorageError } from "../storage/error.ts"
+import { type MatchReference, Storage } from "../storage/storage.ts"
+import type { Catalog } from "../definitions/catalog.ts"
+import { type Conflict, InvalidPosition } from "../definitions/error.ts"
 import { checkpointPull } from "./checkpoints.ts"
 import { matchesPage } from "./history.ts"
 import { FeedHub } from "./hub.ts"
-import type { FeedRequest, MatchesRequest, MatchRetracted } from "./item.ts"
+import type { AlertsRequest, FeedRequest, MatchesRequest, MatchFilter, MatchRetracted } from "./item.ts"
 import { LiveLog } from "./live-log.ts"
-import { aheadOf, decodePosition, type ItemFilter, newestOf, type Positions, staleness } from "./position.ts"
+import { deliveriesOf, findMatch, silencesOf } from "./lookups.ts"
+import { alertsPage } from "./open-alerts.ts"
+import {
+  aheadOf,
+  decodePosition,
+  type ItemFilter,
+  itemFilter,
+  newestOf,
+  type Positions,
+  staleness,
+} from "./position.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"
@@ -21,8 +33,14 @@ export interface FeedLimits {
 
 export const defaultLimits: FeedLimits = { log: 4096, page: 256 }
 
+/** This process's copy of the resources, and the way to bring it up to date. */
+export interface Definitions {
+  readonly catalog: Catalog
+  readonly sync: Effect.Effect<void, Conflict | StorageError>
+}
+
 /** Builds the feed; its shared reader runs in the scope. */
-export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
+export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catalog, sync }: Definitions) {
   const storage = yield* Storage
   const withStorage = Effect.provideService(Storage, storage)
   const { announcements } = yield* FeedHub
@@ -30,7 +48,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
   const shared = { withStorage, log, pages: new RecentPages(), tokens: new RecentTokens() }
   let checkpointReaders = 0
 
-  for (const { network, position } of yield* storage.feedStates()) announcements.shown(network, position)
+  for (const { network, position } of yield* storage.feedEnds()) announcements.shown(network, position)
   log.skipTo(announcements.newest)
   yield* Effect.forkScoped(runReader(announcements, log, limits.page))
   yield* storage.feedGrowth.pipe(
@@ -38,6 +56,10 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
     Effect.forkScoped,
   )
   yield* Effect.forkScoped(runPoller(announcements, () => log.subscribers + checkpointReaders > 0))
+
+  /** Another server may just have changed a monitor's severity. */
+  const syncFor = ({ severity }: MatchFilter) =>
+    severity === undefined ? Effect.void : Effect.catchTag(sync, "Conflict", () => Effect.void)
 
   /** Where a subscription begins, or why it cannot. */
   const startOf = Effect.fnUntraced(function* (after: string | null, filter: ItemFilter) {
@@ -52,15 +74,12 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
   })
 
   const open = Effect.fn("Feed.open")(function* (request: FeedRequest) {
-    const { network, monitor } = request
-    const filter: ItemFilter = {
-      kinds: [
-        ...(request.kinds.includes("MatchEmitted") ? (["match"] as const) : []),
-        ...(request.kinds.includes("MatchRetracted") ? (["retracted"] as const) : []),
-      ],
-      ...(network === undefined ? {} : { network }),
-      ...(monitor === undefined ? {} : { monitor }),
-    }
+    yield* syncFor(request)
+    const kinds = [
+      ...(request.kinds.includes("MatchEmitted") ? (["match"] as const) : []),
+      ...(request.kinds.includes("MatchRetracted") ? (["retracted"] as const) : []),
+    ]
+    const filter = itemFilter(request, kinds, catalog.monitors)
     const accepted: Acceptance = {
       checkpointsAfter: request.kinds.includes("CheckpointAdvanced") ? announcements.version : null,
       positions: yield* startOf(request.after, filter),
@@ -97,5 +116,15 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits) {
   const retractedMatch = (item: MatchRetracted) =>
     Effect.map(storage.retractedMatch(item), (stored) => stored && matchView(stored))
 
-  return { open, checkpoints, retractedMatch, matches: (request: MatchesRequest) => withStorage(matchesPage(request)) }
+  return {
+    open,
+    checkpoints,
+    retractedMatch,
+    matches: (request: MatchesRequest) =>
+      withStorage(Effect.andThen(syncFor(request), matchesPage(request, catalog.monitors))),
+    match: (id: string) => withStorage(findMatch(id)),
+    alerts: (request: AlertsRequest) => withStorage(alertsPage(request)),
+    deliveries: (matches: ReadonlyArray<MatchReference>) => withStorage(deliveriesOf(matches)),
+    silences: (monitor: string) => silencesOf(catalog, monitor),
+  }
 })

@@ -6,6 +6,11 @@ export const STEP_SIZE = 64 * 1024
 /** A page of a query ends once it has this much payload, because its response is serialised in one step. */
 export const MAX_PAGE_SIZE = 2_000_000
 
+/** The most items on a page of a query. */
+export const MAX_PAGE = 1000
+
+export const clampPage = (items = 50): number => Math.max(1, Math.min(items, MAX_PAGE))
+
 const FIRST_PAGE = 16
 
 export const sizeOf = (item: StoredFeedItem): number => (item.kind === "match" ? item.payload.length : 0)

@@ -1,5 +1,8 @@
-import type { FeedState } from "../storage/feed-item.ts"
+import { Struct } from "effect"
+import type { FeedEnd, FeedState } from "../storage/feed-item.ts"
 import { InvalidPosition, StalePosition } from "../definitions/error.ts"
+import type { MonitorTable } from "../definitions/monitor-table.ts"
+import type { MatchFilter } from "./item.ts"
 
 /** The last position read in each network. An absent network is read from its oldest item. */
 export type Positions = ReadonlyMap<string, number>
@@ -9,6 +12,8 @@ export interface Token {
   readonly positions: Positions
   /** Only in page cursors: where paging ends. */
   readonly bound: Positions | null
+  /** The network of the item that it points at, if it says so. */
+  readonly item?: string
 }
 
 const VERSION = 1
@@ -17,9 +22,15 @@ const VERSION = 1
 export const OLDEST = "0"
 
 /** Encodes a token. It is valid only with the same `network` argument (undefined: all networks). */
-export const encodePosition = (network: string | undefined, positions: Positions, bound?: Positions): string => {
+export const encodePosition = (
+  network: string | undefined,
+  positions: Positions,
+  bound?: Positions,
+  item?: string,
+): string => {
   const parts: Array<unknown> = [VERSION, network ?? null, Object.fromEntries(positions)]
-  if (bound !== undefined) parts.push(Object.fromEntries(bound))
+  if (item !== undefined && positions.size > 1) parts.push(bound === undefined ? null : Object.fromEntries(bound), item)
+  else if (bound !== undefined) parts.push(Object.fromEntries(bound))
   return Buffer.from(JSON.stringify(parts)).toString("base64url")
 }
 
@@ -43,8 +54,17 @@ export const decodePosition = (text: string, network: string | undefined): Token
         `this position was made for ${scopeName(token.network)}, but the request names ${scopeName(network ?? null)}: ` +
         "use it with the network argument that it came from",
     })
-  return { positions: token.positions, bound: token.bound }
+  return Struct.omit(token, ["network"])
 }
+
+/** The positions that come before the item of a token. */
+export const positionsBefore = ({ positions, item }: Token): Positions =>
+  new Map(
+    Array.from(positions, ([network, position]) => [
+      network,
+      network === item || positions.size === 1 ? Math.max(0, position - 1) : position,
+    ]),
+  )
 
 const scopeName = (network: string | null): string => (network === null ? "all networks" : `network '${network}'`)
 
@@ -59,11 +79,13 @@ const parseParts = (text: string): ReadonlyArray<unknown> | null => {
 }
 
 const parseToken = (parts: ReadonlyArray<unknown>): (Token & { readonly network: string | null }) | null => {
-  const [, network, named, bounded] = parts
+  const [, network, named, bounded, item] = parts
   const positions = parsePositions(named)
-  const bound = bounded === undefined ? null : parsePositions(bounded)
-  if (positions === null || (bounded !== undefined && bound === null) || parts.length > 4) return null
-  return network === null || typeof network === "string" ? { network, positions, bound } : null
+  const bound = parsePositions(bounded)
+  if (positions === null || (network !== null && typeof network !== "string")) return null
+  if (parts.length === 3 || (parts.length === 4 && bound !== null)) return { network, positions, bound }
+  const isOfItem = parts.length === 5 && typeof item === "string" && positions.has(item)
+  return isOfItem && (bounded === null || bound !== null) ? { network, positions, bound, item } : null
 }
 
 const parsePositions = (json: unknown): Positions | null => {
@@ -75,11 +97,11 @@ const parsePositions = (json: unknown): Positions | null => {
 }
 
 /** The newest position of each network. */
-export const newestOf = (states: ReadonlyArray<FeedState>): Map<string, number> =>
+export const newestOf = (states: ReadonlyArray<FeedEnd>): Map<string, number> =>
   new Map(states.map((state) => [state.network, state.position]))
 
 /** Refuses positions beyond the end of the feed, which must come from another database. */
-export const aheadOf = (positions: Positions, states: ReadonlyArray<FeedState>): InvalidPosition | null => {
+export const aheadOf = (positions: Positions, states: ReadonlyArray<FeedEnd>): InvalidPosition | null => {
   const state = states.find(({ network, position }) => (positions.get(network) ?? 0) > position)
   return state === undefined
     ? null
@@ -95,7 +117,25 @@ export interface ItemFilter {
   readonly network?: string
   readonly monitor?: string
   readonly kinds: ReadonlyArray<"match" | "retracted">
+  readonly selects?: (network: string, monitor: string) => boolean
 }
+
+/** An unknown monitor passes every severity: it may be new on another server, or its deletion may resolve its alerts. */
+export const itemFilter = (
+  { network, monitor, severity }: MatchFilter,
+  kinds: ItemFilter["kinds"],
+  monitors: MonitorTable,
+): ItemFilter => ({
+  kinds,
+  ...(network !== undefined && { network }),
+  ...(monitor !== undefined && { monitor }),
+  ...(severity !== undefined && {
+    selects: (ofNetwork, id) => {
+      const known = monitors.severityOf(ofNetwork, id)
+      return known === null || severity.includes(known)
+    },
+  }),
+})
 
 /**
  * Returns an error if a position is from before a restore, or an item that passes the filter was trimmed after it. The
@@ -126,4 +166,5 @@ export const wouldShow = (
 ): boolean =>
   (filter.network === undefined || filter.network === network) &&
   (filter.monitor === undefined || filter.monitor === item.monitor) &&
-  filter.kinds.includes(item.kind)
+  filter.kinds.includes(item.kind) &&
+  (filter.selects?.(network, item.monitor) ?? true)

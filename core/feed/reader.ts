@@ -63,7 +63,7 @@ export const runPoller = (announcements: Announcements, wanted: () => boolean): 
   Effect.gen(function* () {
     const storage = yield* Storage
     yield* Effect.sleep("1 second")
-    for (const { network, position } of yield* storage.feedStates()) {
+    for (const { network, position } of yield* storage.feedEnds()) {
       announcements.shown(network, position)
       if (!wanted()) continue
       const pipeline = yield* storage.pipeline(network)

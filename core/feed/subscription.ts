@@ -142,7 +142,7 @@ export class Subscription {
       })
       if (after !== undefined) {
         // Checked after reading the page, so that a concurrent trim cannot go unnoticed.
-        const stale = staleness(this.#positions, this.#filter, yield* storage.feedStates(network))
+        const stale = staleness(this.#positions, this.#filter, yield* storage.feedStates(network, this.#positions))
         if (stale !== null) return yield* stale
       }
       this.#pageSize.adaptTo(page.map((item) => item.stored))

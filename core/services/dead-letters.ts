@@ -9,7 +9,7 @@ import {
   noReplay,
 } from "../storage/dead-letter.ts"
 import { Storage } from "../storage/storage.ts"
-import { deadLetterCursor, deadLetterId, parseDeadLetterCursor, parseDeadLetterId } from "./dead-letter-id.ts"
+import { deadLetterCursor, deadLetterId, parseDeadLetterCursor, parseDeadLetterId } from "../storage/dead-letter-id.ts"
 import { Engine } from "./engine.ts"
 import { Conflict, InvalidPosition, NotFound, NotReplayable } from "../definitions/error.ts"
 import { MAX_PAGE_SIZE } from "../feed/page-size.ts"

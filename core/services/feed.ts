@@ -1,10 +1,21 @@
-import { Context, type Effect, Layer, type Stream } from "effect"
+import { Context, Effect, Layer, type Stream } from "effect"
 import type { StorageError } from "../storage/error.ts"
-import { Storage } from "../storage/storage.ts"
+import { type MatchDelivery, type MatchReference, Storage } from "../storage/storage.ts"
 import type { InvalidPosition, StalePosition } from "../definitions/error.ts"
 import type { FeedHub } from "../feed/hub.ts"
-import type { FeedItem, FeedRequest, MatchesRequest, MatchPage, MatchRetracted } from "../feed/item.ts"
+import type {
+  AlertPage,
+  AlertsRequest,
+  FeedItem,
+  FeedRequest,
+  FoundMatch,
+  HoldingSilence,
+  MatchesRequest,
+  MatchPage,
+  MatchRetracted,
+} from "../feed/item.ts"
 import { defaultLimits, makeFeed } from "../feed/make.ts"
+import { Engine } from "./engine.ts"
 import type { CheckpointView, MatchView } from "./resources.ts"
 
 export type * from "../feed/item.ts"
@@ -27,14 +38,27 @@ export class Feed extends Context.Service<
     readonly checkpoints: (network?: string) => Stream.Stream<CheckpointView, StorageError>
     /** The match that a retraction undid; null if it is no longer stored. */
     readonly retractedMatch: (item: MatchRetracted) => Effect.Effect<MatchView | null, StorageError>
-    /** The retained matches that were not retracted, ordered by network and then oldest first. */
+    /**
+     * The retained matches, oldest first. With `first` they are ordered by network, and with `last` the networks are
+     * merged by event time.
+     */
     readonly matches: (
       request: MatchesRequest,
     ) => Effect.Effect<MatchPage, StalePosition | InvalidPosition | StorageError>
+    /** The newest life of a match; null if it is no longer stored. */
+    readonly match: (id: string) => Effect.Effect<FoundMatch | null, StorageError>
+    /** The firing matches of open alerts, ordered by network and then oldest first. They outlast the feed. */
+    readonly alerts: (request: AlertsRequest) => Effect.Effect<AlertPage, InvalidPosition | StorageError>
+    /** What became of each match at its sinks, as far as that is still stored. */
+    readonly deliveries: (
+      matches: ReadonlyArray<MatchReference>,
+    ) => Effect.Effect<ReadonlyArray<ReadonlyArray<MatchDelivery>>, StorageError>
+    /** The silences that hold for a monitor now. Each of its destinations is under the one that ends last. */
+    readonly silences: (monitor: string) => Effect.Effect<ReadonlyArray<HoldingSilence>>
   }
 >()("blockwatcher/Feed") {
-  static readonly layer: Layer.Layer<Feed, StorageError, Storage | FeedHub> = Layer.effect(
+  static readonly layer: Layer.Layer<Feed, StorageError, Storage | FeedHub | Engine> = Layer.effect(
     Feed,
-    makeFeed(defaultLimits),
+    Effect.flatMap(Engine, (engine) => makeFeed(defaultLimits, engine)),
   )
 }

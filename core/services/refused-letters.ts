@@ -4,7 +4,7 @@ import { repeatForever } from "../base/repeat-forever.ts"
 import type { SinkSecret } from "../sinks/sink-secret.ts"
 import type { DeadLetterRow } from "../storage/dead-letter.ts"
 import { Storage } from "../storage/storage.ts"
-import { deadLetterId } from "./dead-letter-id.ts"
+import { deadLetterId } from "../storage/dead-letter-id.ts"
 import { DeadLetters } from "./dead-letters.ts"
 import { Engine } from "./engine.ts"
 

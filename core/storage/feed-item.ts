@@ -8,8 +8,6 @@ export interface FeedPage {
   readonly after: number
   readonly upTo?: number
   readonly limit: number
-  /** Leave out retracted matches. */
-  readonly standing?: boolean
 }
 
 export interface MatchItem {
@@ -38,10 +36,14 @@ export interface RetractedItem {
 
 export type StoredFeedItem = MatchItem | RetractedItem
 
-/** A network's newest feed position, and the newest trimmed position per monitor and kind. */
-export interface FeedState {
+/** A network's newest feed position. */
+export interface FeedEnd {
   readonly network: string
   readonly position: number
+}
+
+/** With the newest trimmed position per monitor and kind. */
+export interface FeedState extends FeedEnd {
   /** Set after a restore: lower positions belong to earlier generations. */
   readonly firstPosition?: number
   readonly trims: ReadonlyArray<{

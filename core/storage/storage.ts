@@ -10,9 +10,11 @@ import { type FeedOperations, feedOperations } from "./operations/feed.ts"
 import type { ListOperations } from "./operations/lists.ts"
 import { type LookupOperations, lookupOperations } from "./operations/lookups.ts"
 import { type MatchCountOperations, matchCountOperations } from "./operations/match-counts.ts"
+import { type MatchSearchOperations, matchSearchOperations } from "./operations/match-search.ts"
 import { type MintOperations, mintOperations } from "./operations/minting.ts"
 import { type MonitorActivityOperations, monitorActivityOperations } from "./operations/monitor-activity.ts"
 import { type NetworkOperations, networkOperations } from "./operations/networks.ts"
+import { type OpenAlertOperations, openAlertOperations } from "./operations/open-alerts.ts"
 import { type OutboxOperations, outboxOperations } from "./operations/outbox.ts"
 import { type PruneOperations, pruneOperations } from "./operations/pruning.ts"
 import { type ReceiptOperations, receiptOperations } from "./operations/receipts.ts"
@@ -29,8 +31,10 @@ export type * from "./operations/alerts.ts"
 export type * from "./operations/backfill-step.ts"
 export type * from "./operations/deliveries.ts"
 export type * from "./operations/lookups.ts"
+export type * from "./operations/match-search.ts"
 export type * from "./operations/minting.ts"
 export type * from "./operations/networks.ts"
+export type * from "./operations/open-alerts.ts"
 export type * from "./operations/outbox.ts"
 export type * from "./operations/pruning.ts"
 export type * from "./operations/receipts.ts"
@@ -56,6 +60,8 @@ export interface StorageOperations
     OutboxOperations,
     FeedOperations,
     LookupOperations,
+    MatchSearchOperations,
+    OpenAlertOperations,
     ListOperations,
     ResourceOperations {
   readonly database: "sqlite" | "postgres"
@@ -94,5 +100,7 @@ export const sharedOperations = (database: Database) => ({
   ...outboxOperations(database),
   ...feedOperations(database),
   ...lookupOperations(database),
+  ...matchSearchOperations(database),
+  ...openAlertOperations(database),
   ...resourceOperations(database),
 })

@@ -50,8 +50,9 @@ type Selection = ReadonlyMap<string, ReadonlyArray<FieldNode>>
 
 /** The length of an unknown list. The size of a page is an argument of the field that contains its `edges`. */
 const assumedLength = ({ name }: Field, args: Arguments, outer: Arguments): number => {
-  const [{ first }, max] = name === "edges" ? [outer, MAX_PAGE] : [args, MAX_LIST_PAGE]
-  return first === undefined ? ASSUMED.items : Math.max(0, Math.min(Number(first ?? MAX_PAGE), max))
+  const [{ first, last }, max] = name === "edges" ? [outer, MAX_PAGE] : [args, MAX_LIST_PAGE]
+  const size = last ?? first
+  return size === undefined ? ASSUMED.items : Math.max(0, Math.min(Number(size ?? MAX_PAGE), max))
 }
 
 /** The result of a mutation, as far as its arguments tell. Later fields of the operation see what it stores. */

@@ -42,10 +42,10 @@ export const MAX_PAGE = 1000
 export const MAX_LIST_PAGE = 10_000
 
 /** The size of a page. Throws INVALID outside 1 to 1000; null means the default. */
-export const pageSize = (first: number | null | undefined): number => {
+export const pageSize = (first: number | null | undefined, path = "first"): number => {
   const size = first ?? 50
   if (size >= 1 && size <= MAX_PAGE) return size
-  throw invalid([{ path: "first", message: `is ${size}; a page holds 1 to ${MAX_PAGE} items` }])
+  throw invalid([{ path, message: `is ${size}; a page holds 1 to ${MAX_PAGE} items` }])
 }
 
 /** Throws INVALID for a block number that is negative or not a safe integer. */

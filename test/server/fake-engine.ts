@@ -335,6 +335,10 @@ export class FakeEngine {
             )
           }),
         retractedMatch: () => Effect.succeed(null),
+        match: () => Effect.succeed(null),
+        alerts: () => Effect.succeed({ items: [], hasNextPage: false, endCursor: null, totalCount: 0 }),
+        deliveries: (matches) => Effect.succeed(matches.map(() => [])),
+        silences: () => Effect.succeed([]),
         checkpoints: (id) =>
           Stream.filter(this.#follow(this.checkpoints, 0), (view) => id === undefined || view.network === id),
         matches: (request) =>
@@ -342,7 +346,8 @@ export class FakeEngine {
             this.calls.push({ name: "matches", input: request })
             const items = this.items.filter((item) => item._tag === "MatchEmitted").slice(0, request.first)
             return {
-              items: items.map((item) => ({ cursor: item.position, match: item.match })),
+              items: items.map((item) => ({ cursor: item.position, match: item.match, retracted: false })),
+              hasPreviousPage: false,
               hasNextPage: items.length < this.items.length,
               endCursor: items.at(-1)?.position ?? "p0",
             }

@@ -7,6 +7,7 @@ import { isRuleMonitor } from "./rules/matches.ts"
 import { CHANGING, type GateSetup, type MonitorSetup, NETWORK } from "./setup.ts"
 import { waitAsItFalls } from "./waits.ts"
 import type { World } from "./world.ts"
+import { standingPage } from "../core/storage/standing.ts"
 
 /**
  * How long a runtime may find no omitted log while a node is healthy, in real ms. A recovered node may still be
@@ -40,7 +41,7 @@ interface Item {
 const readItems = Effect.fnUntraced(function* ({ storage }: Life) {
   const items: Array<Item> = []
   for (let after = 0; ;) {
-    const page = yield* storage!.feedPage({ network: NETWORK, kinds: ["match"], standing: true, after, limit: 1000 })
+    const page = yield* standingPage(storage!, { network: NETWORK, after, limit: 1000 })
     for (const item of page) {
       if (item.kind !== "match" || isRuleMonitor(item.monitor)) continue
       const { event } = JSON.parse(item.payload)

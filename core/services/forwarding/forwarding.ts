@@ -1,7 +1,7 @@
 import { Context, Effect, FiberMap, Queue, RcMap, Scope, Stream } from "effect"
 import { Actions } from "../../actions/actions.ts"
 import type { DeliveryChange } from "../../actions/views.ts"
-import { parseDeadLetterId } from "../dead-letter-id.ts"
+import { parseDeadLetterId } from "../../storage/dead-letter-id.ts"
 import { DeadLetters } from "../dead-letters.ts"
 import { Engine } from "../engine.ts"
 import type { Health } from "../health.ts"

@@ -1,8 +1,8 @@
 import type { Stream } from "effect"
-import type { FeedPage, FeedState, MatchItem, RetractedItem, StoredFeedItem } from "../feed-item.ts"
+import type { FeedEnd, FeedPage, FeedState, MatchItem, RetractedItem, StoredFeedItem } from "../feed-item.ts"
 import { firstNumber } from "../generation.ts"
 import { all, type Database, type Queries, type Read } from "../queries.ts"
-import { anyOf, indexedBy, sql } from "../sql.ts"
+import { indexedBy, sql } from "../sql.ts"
 
 export interface FeedOperations {
   /** A page of one network's feed, in position order. */
@@ -13,8 +13,10 @@ export interface FeedOperations {
   ) => Read<Pick<MatchItem, "cursor" | "time" | "payload"> | null>
   /** Emits the newest position after any process commits feed items. Best effort, and only on PostgreSQL. */
   readonly feedGrowth: Stream.Stream<{ readonly network: string; readonly position: number }>
-  /** The feed state of one network or of all, without deleted ones. */
-  readonly feedStates: (network?: string) => Read<ReadonlyArray<FeedState>>
+  /** The newest position of one network or of all, without deleted ones. */
+  readonly feedEnds: (network?: string) => Read<ReadonlyArray<FeedEnd>>
+  /** The same with their trims. With `after`, only with the trims after these positions. */
+  readonly feedStates: (network?: string, after?: ReadonlyMap<string, number>) => Read<ReadonlyArray<FeedState>>
 }
 
 const MATCH_COLUMNS = "position, life, emission, late, id, monitor, primary_pos, secondary_pos, event_time, payload"
@@ -47,9 +49,9 @@ type TrimTuple = readonly [network: string, monitor: string, kind: "match" | "re
 
 export const feedSql = {
   feedMatches: sql`SELECT ${MATCH_COLUMNS} FROM matches
-    WHERE network = $1 AND position > $2 AND position <= $3 AND ended <= $4 ORDER BY position LIMIT $5`,
+    WHERE network = $1 AND position > $2 AND position <= $3 ORDER BY position LIMIT $4`,
   feedMatchesOf: sql`SELECT ${MATCH_COLUMNS} FROM matches ${indexedBy("matches_monitor_position")}
-    WHERE network = $1 AND monitor = $6 AND position > $2 AND position <= $3 AND ended <= $4 ORDER BY position LIMIT $5`,
+    WHERE network = $1 AND monitor = $5 AND position > $2 AND position <= $3 ORDER BY position LIMIT $4`,
   feedRetracted: sql`SELECT ${RETRACTED_COLUMNS} FROM matches
     WHERE network = $1 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
   feedRetractedOf: sql`SELECT ${RETRACTED_COLUMNS} FROM matches ${indexedBy("matches_monitor_ended")}
@@ -58,12 +60,16 @@ export const feedSql = {
     WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4 AND life = $5`,
   feedState: sql`SELECT network, feed_position FROM pipelines WHERE network = $1 AND deleted = 0`,
   feedStates: sql`SELECT network, feed_position FROM pipelines WHERE deleted = 0 ORDER BY network`,
-  trims: sql`SELECT network, monitor, kind, position FROM feed_trims WHERE network ${anyOf("$1", "text")}`,
+  trims: {
+    sqlite: `SELECT network, monitor, kind, position FROM feed_trims WHERE network = $1 AND position > $2`,
+    postgres: `SELECT t.* FROM unnest($1::text[], $2::bigint[]) u(network, position) CROSS JOIN LATERAL (
+      SELECT network, monitor, kind, position FROM feed_trims WHERE network = u.network AND position > u.position OFFSET 0) t`,
+  },
 }
 
 function* matchItems(page: FeedPage): Queries<ReadonlyArray<MatchItem>> {
   const { network, monitor, after, upTo = Number.MAX_SAFE_INTEGER, limit } = page
-  const values = [network, after, upTo, page.standing === true ? 0 : 1, limit]
+  const values = [network, after, upTo, limit]
   const found =
     monitor === undefined
       ? yield* all<MatchTuple>(feedSql.feedMatches, ...values)
@@ -100,6 +106,14 @@ function* retractedItems(page: FeedPage): Queries<ReadonlyArray<RetractedItem>> 
   }))
 }
 
+function* endsOf(network: string | undefined): Queries<ReadonlyArray<FeedEnd>> {
+  const ends =
+    network === undefined
+      ? yield* all<[string, number]>(feedSql.feedStates)
+      : yield* all<[string, number]>(feedSql.feedState, network)
+  return ends.map(([id, position]) => ({ network: id, position }))
+}
+
 export const feedOperations = ({ read, generation }: Database): Omit<FeedOperations, "feedGrowth"> => ({
   feedPage: (page) =>
     read("feedPage", function* () {
@@ -116,15 +130,15 @@ export const feedOperations = ({ read, generation }: Database): Omit<FeedOperati
       return found === undefined ? null : { cursor, time: found[0], payload: found[1] }
     }),
 
-  feedStates: (network) =>
+  feedEnds: (network) => read("feedEnds", () => endsOf(network)),
+
+  feedStates: (network, after) =>
     read("feedStates", function* () {
-      const states =
-        network === undefined
-          ? yield* all<[string, number]>(feedSql.feedStates)
-          : yield* all<[string, number]>(feedSql.feedState, network)
-      const networks = states.map(([id]) => id)
-      const trims = Map.groupBy(yield* all<TrimTuple>(feedSql.trims, networks), ([id]) => id)
-      return states.map(([id, position]) => ({
+      const ends = yield* endsOf(network)
+      const networks = ends.map((end) => end.network)
+      const positions = networks.map((id) => (after === undefined ? 0 : (after.get(id) ?? Number.MAX_SAFE_INTEGER)))
+      const trims = Map.groupBy(yield* all<TrimTuple>(feedSql.trims, networks, positions), ([id]) => id)
+      return ends.map(({ network: id, position }) => ({
         network: id,
         position,
         trims: (trims.get(id) ?? []).map(([, monitor, kind, trimmed]) => ({ monitor, kind, position: trimmed })),

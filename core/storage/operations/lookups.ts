@@ -1,6 +1,7 @@
 /* What became of one event: its matches, their deliveries, and the rows of its gate. */
 import type { GateHit } from "../../gates/evaluation.ts"
 import type { Cursor } from "../../model/cursor.ts"
+import { deadLetterId } from "../dead-letter-id.ts"
 import { type HitTuple, storedHit } from "../gate-rows.ts"
 import { all, type Database, type Read } from "../queries.ts"
 import { indexedBy, sql, unindexed } from "../sql.ts"
@@ -18,14 +19,32 @@ export interface StoredMatch {
 
 export type DeliveryState = "WAITING" | "DELIVERED" | "DEAD" | "SILENCED" | "RETRACTED"
 
-/** What became of a match at one sink. */
-export interface MatchDelivery {
-  readonly sink: string
+/** What became of one event at one sink. */
+export interface DeliveryProgress {
   readonly state: DeliveryState
   /** As far as they are stored, which may be only with the outcome. */
   readonly attempts: number
   /** Why it is dead, or how far its retraction is. */
   readonly reason: string | null
+  /** When it got its outcome, in ms since 1970. */
+  readonly settledAt: number | null
+}
+
+/** What became of a match at one sink. */
+export interface MatchDelivery extends DeliveryProgress {
+  readonly sink: string
+  /** The id of its dead letter, while it is one. */
+  readonly deadLetter: string | null
+  /** Null unless the match is retracted and the sink may have got it. */
+  readonly retraction: DeliveryProgress | null
+}
+
+/** One life of a match, by default the newest. */
+export interface MatchReference {
+  readonly network: string
+  readonly cursor: Cursor
+  readonly id: string
+  readonly life?: number | undefined
 }
 
 export interface StoredHit extends GateHit {
@@ -38,13 +57,10 @@ export interface LookupOperations {
   readonly matchesAt: (network: string, monitor: string, primary: number) => Read<ReadonlyArray<StoredMatch>>
   /** A monitor's retracted matches that are in the feed, the last retracted first. */
   readonly lastRetracted: (network: string, monitor: string, limit: number) => Read<ReadonlyArray<StoredMatch>>
-  /** The deliveries of one life of a match, by default the newest. Those that are pruned are left out. */
-  readonly matchDeliveries: (match: {
-    readonly network: string
-    readonly cursor: Cursor
-    readonly id: string
-    readonly life?: number
-  }) => Read<ReadonlyArray<MatchDelivery>>
+  /** The deliveries of each match, with one query for all. Those that are pruned are left out. */
+  readonly matchDeliveries: (
+    matches: ReadonlyArray<MatchReference>,
+  ) => Read<ReadonlyArray<ReadonlyArray<MatchDelivery>>>
   /** Finished deliveries before this primary may be pruned; null if none ever was. */
   readonly prunedBefore: (network: string) => Read<number | null>
   /** A key's hits with event times `from` to `to`, in no order: the newest `limit` of the held and of the consumed. */
@@ -59,18 +75,39 @@ const MATCH = "id, life, primary_pos, secondary_pos, revision, ended, payload"
 
 type MatchTuple = readonly [string, number, number, number, string, 0 | 1, string]
 
-type DeliveryTuple = readonly [sink: string, kind: string, state: string, attempts: number, reason: string | null]
+type DeliveryTuple = readonly [
+  index: number,
+  ended: 0 | 1,
+  sink: string,
+  kind: string,
+  state: string,
+  attempts: number,
+  reason: string | null,
+  settledAt: number | null,
+  seq: number,
+]
+
+const DELIVERY = "d.sink, d.kind, d.state, d.attempts, d.reason, d.settled_at, d.seq"
 
 export const lookupSql = {
   matchesAt: sql`SELECT ${MATCH} FROM matches ${indexedBy("matches_identity")}
     WHERE network = $1 AND primary_pos = $3 AND ${unindexed("monitor")} = $2 ORDER BY secondary_pos, id, life`,
   lastRetracted: sql`SELECT ${MATCH} FROM matches ${indexedBy("matches_monitor_ended")}
     WHERE network = $1 AND monitor = $2 AND ended_position > 0 ORDER BY ended_position DESC LIMIT $3`,
-  rowOfMatch: sql`SELECT pk, coalesce(kept_primary, primary_pos), ended FROM matches
-    WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4 AND life BETWEEN $5 AND $6
-    ORDER BY life DESC LIMIT 1`,
-  matchDeliveries: sql`SELECT sink, kind, state, attempts, reason FROM deliveries ${indexedBy("deliveries_journal")}
-    WHERE network = $1 AND primary_pos = $2 AND match_pk = $3 ORDER BY seq`,
+  matchDeliveries: {
+    sqlite: `SELECT $7, m.ended, ${DELIVERY} FROM matches m CROSS JOIN deliveries d INDEXED BY deliveries_journal
+      WHERE m.pk = (SELECT pk FROM matches WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4
+        AND life BETWEEN $5 AND $6 ORDER BY life DESC LIMIT 1)
+      AND d.network = $1 AND d.primary_pos = coalesce(m.kept_primary, m.primary_pos) AND d.match_pk = m.pk ORDER BY d.seq`,
+    postgres: `SELECT u.index, m.ended, d.*
+      FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[], $7::bigint[])
+        u(network, p, s, id, first, last, index)
+      CROSS JOIN LATERAL (SELECT pk, coalesce(kept_primary, primary_pos) AS p, ended FROM matches
+        WHERE network = u.network AND primary_pos = u.p AND secondary_pos = u.s AND id = u.id
+        AND life BETWEEN u.first AND u.last ORDER BY life DESC LIMIT 1) m
+      CROSS JOIN LATERAL (SELECT ${DELIVERY} FROM deliveries d
+        WHERE d.network = u.network AND d.primary_pos = m.p AND d.match_pk = m.pk ORDER BY d.seq OFFSET 0) d`,
+  },
   prunedBefore: sql`SELECT swept_primary FROM pipelines WHERE network = $1`,
   hitsOfKey: sql`SELECT kept_primary, kept_secondary, pk, id, primary_pos, secondary_pos, event_time, amount
     FROM gate_hits ${indexedBy("gate_hits_session")}
@@ -87,25 +124,29 @@ const storedMatch = ([id, life, primary, secondary, revision, ended, payload]: M
   payload,
 })
 
-const outcomeOf = ([, , state, , reason]: DeliveryTuple): Pick<MatchDelivery, "state" | "reason"> => {
-  if (state === "pending" || state === "offered") return { state: "WAITING", reason: null }
-  if (state === "delivered") return { state: "DELIVERED", reason: null }
-  if (state === "silenced") return { state: "SILENCED", reason: null }
-  return { state: "DEAD", reason: state === "dead" ? reason : `discarded${reason === null ? "" : ` after ${reason}`}` }
+const progressOf = ([, , , , state, attempts, reason, settledAt]: DeliveryTuple): DeliveryProgress => {
+  const progress = { attempts, reason: null, settledAt }
+  if (state === "pending" || state === "offered") return { ...progress, state: "WAITING" }
+  if (state === "delivered") return { ...progress, state: "DELIVERED" }
+  if (state === "silenced") return { ...progress, state: "SILENCED" }
+  if (state === "dead") return { ...progress, state: "DEAD", reason }
+  return { ...progress, state: "DEAD", reason: `discarded${reason === null ? "" : ` after ${reason}`}` }
 }
 
 /** @param rows of one sink, oldest first */
-const deliveryOf = (rows: ReadonlyArray<DeliveryTuple>, isRetracted: boolean): MatchDelivery => {
-  const row = rows.findLast(([, kind]) => kind === "match") ?? rows[0]!
-  const [sink, , , attempts] = row
-  const outcome = outcomeOf(row)
-  if (!isRetracted || outcome.state === "SILENCED") return { sink, attempts, ...outcome }
-  const retraction = rows.findLast(([, kind]) => kind === "retracted")
-  if (retraction === undefined)
-    return { sink, attempts, state: "RETRACTED", reason: row[2] === "cancelled" ? "it was never sent" : null }
-  const { state, reason } = outcomeOf(retraction)
+const deliveryOf = (network: string, rows: ReadonlyArray<DeliveryTuple>): MatchDelivery => {
+  const row = rows.findLast(([, , , kind]) => kind === "match") ?? rows[0]!
+  const [, ended, sink, , stored, , , , seq] = row
+  const deadLetter = stored === "dead" ? deadLetterId({ network, seq }) : null
+  const delivery = { sink, ...progressOf(row), deadLetter, retraction: null }
+  if (ended === 0 || delivery.state === "SILENCED") return delivery
+  const retracted = rows.findLast(([, , , kind]) => kind === "retracted")
+  if (retracted === undefined)
+    return { ...delivery, state: "RETRACTED", reason: stored === "cancelled" ? "it was never sent" : null }
+  const retraction = progressOf(retracted)
+  const { state, reason } = retraction
   const progress = `the retraction is ${state.toLowerCase()}${reason === null ? "" : `: ${reason}`}`
-  return { sink, attempts, state: "RETRACTED", reason: progress }
+  return { ...delivery, state: "RETRACTED", reason: progress, retraction }
 }
 
 export const lookupOperations = ({ read }: Database): LookupOperations => ({
@@ -119,14 +160,24 @@ export const lookupOperations = ({ read }: Database): LookupOperations => ({
       return (yield* all<MatchTuple>(lookupSql.lastRetracted, network, monitor, limit)).map(storedMatch)
     }),
 
-  matchDeliveries: ({ network, cursor, id, life }) =>
+  matchDeliveries: (matches) =>
     read("matchDeliveries", function* () {
-      const values = [network, cursor.primary, cursor.secondary, id, life ?? 0, life ?? Number.MAX_SAFE_INTEGER]
-      const [match] = yield* all<[pk: number, primary: number, ended: 0 | 1]>(lookupSql.rowOfMatch, ...values)
-      if (match === undefined) return []
-      const [pk, primary, ended] = match
-      const rows = yield* all<DeliveryTuple>(lookupSql.matchDeliveries, network, primary, pk)
-      return Array.from(Map.groupBy(rows, ([sink]) => sink).values(), (ofSink) => deliveryOf(ofSink, ended === 1))
+      const rows = yield* all<DeliveryTuple>(
+        lookupSql.matchDeliveries,
+        matches.map(({ network }) => network),
+        matches.map(({ cursor }) => cursor.primary),
+        matches.map(({ cursor }) => cursor.secondary),
+        matches.map(({ id }) => id),
+        matches.map(({ life }) => life ?? 0),
+        matches.map(({ life }) => life ?? Number.MAX_SAFE_INTEGER),
+        [...matches.keys()],
+      )
+      const byMatch = Map.groupBy(rows, ([index]) => index)
+      return matches.map(({ network }, i) =>
+        Array.from(Map.groupBy(byMatch.get(i) ?? [], ([, , sink]) => sink).values(), (ofSink) =>
+          deliveryOf(network, ofSink),
+        ),
+      )
     }),
 
   prunedBefore: (network) =>

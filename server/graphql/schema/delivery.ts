@@ -1,4 +1,4 @@
-import type { MatchDelivery } from "../../../core/storage/storage.ts"
+import type { DeliveryProgress, MatchDelivery } from "../../../core/storage/storage.ts"
 import { builder } from "../builder.ts"
 
 const DeliveryState = builder.enumType("DeliveryState", {
@@ -12,6 +12,16 @@ const DeliveryState = builder.enumType("DeliveryState", {
   } as const,
 })
 
+const RetractionType = builder.objectRef<DeliveryProgress>("Retraction").implement({
+  description: "The retraction of one match at one sink.",
+  fields: (t) => ({
+    state: t.expose("state", { type: DeliveryState, description: "WAITING, DELIVERED or DEAD." }),
+    attempts: t.exposeInt("attempts", { description: "How many attempts are stored." }),
+    reason: t.exposeString("reason", { nullable: true, description: "Why it is dead." }),
+    settledAt: t.expose("settledAt", { type: "DateTime", nullable: true, description: "When it got its outcome." }),
+  }),
+})
+
 export const DeliveryType = builder.objectRef<MatchDelivery>("Delivery").implement({
   description: "One match for one sink.",
   fields: (t) => ({
@@ -19,5 +29,15 @@ export const DeliveryType = builder.objectRef<MatchDelivery>("Delivery").impleme
     state: t.expose("state", { type: DeliveryState, description: "What became of it." }),
     attempts: t.exposeInt("attempts", { description: "How many attempts are stored. It may lag while it waits." }),
     reason: t.exposeString("reason", { nullable: true, description: "Why it is dead, or how far its retraction is." }),
+    settledAt: t.expose("settledAt", { type: "DateTime", nullable: true, description: "When it got its outcome." }),
+    deadLetter: t.exposeID("deadLetter", {
+      nullable: true,
+      description: "The id of its dead letter, while it is one.",
+    }),
+    retraction: t.expose("retraction", {
+      type: RetractionType,
+      nullable: true,
+      description: "Null unless the match is retracted and the sink may have got it.",
+    }),
   }),
 })

@@ -1,4 +1,5 @@
 import { Effect, Stream } from "effect"
+import type { Severity } from "../../../core/model/message.ts"
 import {
   type CheckpointAdvanced,
   Feed,
@@ -14,7 +15,8 @@ import { subscribe } from "../run.ts"
 import type { SharedEvent } from "../shared-results.ts"
 import { CheckpointType, CursorType } from "./cursor.ts"
 import { MatchType } from "./match.ts"
-import { MessageType, readMessage } from "./message.ts"
+import { MessageType, readDetail } from "./message.ts"
+import { severities, SeverityType } from "./severity.ts"
 
 const FeedItemType = builder.interfaceRef<FeedItem>("FeedItem").implement({
   description: "One item of the feed: the durable, ordered log of matches and retractions.",
@@ -29,7 +31,7 @@ const MatchEmittedType = builder.objectRef<MatchEmitted>("MatchEmitted").impleme
   description: "A match was found.",
   interfaces: [FeedItemType],
   fields: (t) => ({
-    match: t.field({ type: MatchType, description: "The match.", resolve: (item) => item.match }),
+    match: t.field({ type: MatchType, description: "The match.", resolve: ({ match, life }) => ({ ...match, life }) }),
     life: t.exposeInt("life", {
       description: "Starts at 1, and rises each time a retracted match becomes canonical again.",
     }),
@@ -60,7 +62,7 @@ const MatchRetractedType = builder.objectRef<MatchRetracted>("MatchRetracted").i
       nullable: true,
       description: "The match's message, marked as retracted. Null if the match is no longer stored.",
       extensions: NOT_SHARED,
-      resolve: (item, _, context, info) => readMessage(context, info, retractionMessage(item)),
+      resolve: (item, _, context, info) => readDetail(context, info, retractionMessage(item)),
     }),
   }),
 })
@@ -92,14 +94,29 @@ const subscribeToFeed = async <A extends SharedEvent>(
 ): Promise<AsyncIterable<A>> => (context.subscription.items = await subscribe(context, open))
 
 const openFeed = (
-  { network, monitor, after }: { readonly [Name in "network" | "monitor" | "after"]?: string | null | undefined },
+  {
+    network,
+    monitor,
+    severity,
+    after,
+  }: { readonly [Name in "network" | "monitor" | "after"]?: string | null | undefined } & {
+    readonly severity?: ReadonlyArray<Severity> | null | undefined
+  },
   kinds: ReadonlyArray<FeedItem["_tag"]>,
-) => Feed.use((feed) => feed.open({ ...defined({ network, monitor }), kinds, after: after ?? null }))
+) => {
+  const filter = defined({ network, monitor, severity: severities(severity) })
+  return Feed.use((feed) => feed.open({ ...filter, kinds, after: after ?? null }))
+}
 
 builder.subscriptionFields((t) => {
   const filter = {
     network: t.arg.id({ required: false, description: "Only items of this network." }),
     monitor: t.arg.id({ required: false, description: "Only items of this monitor." }),
+    severity: t.arg({
+      type: [SeverityType],
+      required: false,
+      description: "Only items of monitors that have one of these severities now, or that are deleted.",
+    }),
     after: t.arg.string({ required: false, description: AFTER }),
   }
   return {

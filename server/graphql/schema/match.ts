@@ -1,16 +1,16 @@
 import type { Alert } from "../../../core/model/sink-event.ts"
-import { Feed, type MatchPage } from "../../../core/services/feed.ts"
+import { Feed, type HoldingSilence } from "../../../core/services/feed.ts"
 import { type MatchView, Resources } from "../../../core/services/resources.ts"
+import type { MatchDelivery } from "../../../core/storage/storage.ts"
 import { builder } from "../builder.ts"
-import { blockNumber, defined, pageSize, toDefinition } from "../input.ts"
-import { pacedList } from "../paced.ts"
+import { blockNumber, toDefinition } from "../input.ts"
 import { NOT_SHARED } from "../projection.ts"
 import { readPage } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { CursorType } from "./cursor.ts"
-import { MessageType, readMessage } from "./message.ts"
+import { DeliveryType } from "./delivery.ts"
+import { MessageType, readDetail } from "./message.ts"
 import { MonitorInput } from "./monitor.ts"
-import { PageInfoType } from "./page-info.ts"
 
 const AlertStatusType = builder.enumType("AlertStatus", {
   description: "Whether a match begins or ends an alert.",
@@ -39,7 +39,25 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
   }),
 })
 
-export const MatchType = builder.objectRef<MatchView>("Match").implement({
+const HoldingSilenceType = builder.objectRef<HoldingSilence>("HoldingSilence").implement({
+  description: "A silence that holds for a monitor now.",
+  fields: (t) => ({
+    id: t.exposeID("id", { description: "The silence's id." }),
+    until: t.expose("until", { type: "DateTime", description: "When it ends." }),
+    sinks: t.exposeIDList("sinks", {
+      description: "The monitor's destinations that no other silence holds for longer.",
+    }),
+  }),
+})
+
+export interface MatchNode extends MatchView {
+  readonly life?: number | undefined
+  readonly retracted?: boolean
+  /** Set in a page, which reads the deliveries of all its matches at once. */
+  readonly deliveries?: () => Promise<ReadonlyArray<MatchDelivery>>
+}
+
+export const MatchType = builder.objectRef<MatchNode>("Match").implement({
   description: "A monitor's hit that passed its gate.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "Deterministic: matching the same event again gives the same id." }),
@@ -63,59 +81,45 @@ export const MatchType = builder.objectRef<MatchView>("Match").implement({
       description: "The match as people read it, with the definitions as they are now.",
       extensions: NOT_SHARED,
       resolve: (match, _, context, info) =>
-        readMessage(
+        readDetail(
           context,
           info,
-          Resources.use((resources) => resources.message(match)),
+          Resources.use((resources) => resources.message(match, { retracted: match.retracted === true })),
+        ),
+    }),
+    retracted: t.boolean({
+      description: "Whether it no longer holds. False in a subscription, where the retraction is a later item.",
+      resolve: ({ retracted = false }) => retracted,
+    }),
+    deliveries: t.field({
+      type: [DeliveryType],
+      description: "What became of it at each sink, as far as that is still stored.",
+      extensions: NOT_SHARED,
+      resolve: async (match, _, context, info) => {
+        if (match.deliveries !== undefined) return match.deliveries()
+        const [deliveries] = await readDetail(
+          context,
+          info,
+          Feed.use((feed) => feed.deliveries([match])),
+        )
+        return deliveries!
+      },
+    }),
+    silences: t.field({
+      type: [HoldingSilenceType],
+      description: "The silences that keep its monitor's matches from destinations now.",
+      extensions: NOT_SHARED,
+      resolve: ({ monitor }, _, context, info) =>
+        readDetail(
+          context,
+          info,
+          Feed.use((feed) => feed.silences(monitor)),
         ),
     }),
   }),
 })
 
-const MatchEdgeType = builder.objectRef<MatchPage["items"][number]>("MatchEdge").implement({
-  description: "A match in a page.",
-  fields: (t) => ({
-    cursor: t.exposeString("cursor", { description: "Its feed position. Pass it as `after` to continue from there." }),
-    node: t.field({ type: MatchType, description: "The match.", resolve: (edge) => edge.match }),
-  }),
-})
-
-const MatchConnectionType = builder.objectRef<MatchPage>("MatchConnection").implement({
-  description: "A page of matches.",
-  fields: (t) => ({
-    edges: t.field({
-      type: [MatchEdgeType],
-      description: "Oldest first.",
-      resolve: (page, _, context) => pacedList(context, page.items),
-    }),
-    pageInfo: t.field({
-      type: PageInfoType,
-      description: "Where the page ends. Subscribe with the last page's `endCursor` to continue without a gap.",
-      resolve: (page) => ({ ...page, startCursor: page.items[0]?.cursor ?? null }),
-    }),
-  }),
-})
-
 builder.queryFields((t) => ({
-  matches: t.field({
-    type: MatchConnectionType,
-    description:
-      "The matches that are still in the feed and not retracted, oldest first. Matches found after the first " +
-      "page was read are not included in later pages.",
-    args: {
-      network: t.arg.id({ required: false, description: "Only matches of this network." }),
-      monitor: t.arg.id({ required: false, description: "Only matches of this monitor." }),
-      first: t.arg.int({ required: false, defaultValue: 50, description: "The page size, 1 to 1000." }),
-      after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
-    },
-    resolve: (_, { network, monitor, first, after }, context) => {
-      const size = pageSize(first)
-      return readPage(
-        context,
-        Feed.use((feed) => feed.matches({ ...defined({ network, monitor }), first: size, after: after ?? null })),
-      )
-    },
-  }),
   testMonitor: t.field({
     extensions: needs("operate"),
     type: [MatchType],

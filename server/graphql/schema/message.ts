@@ -56,9 +56,9 @@ export const MessageType = builder.objectRef<Message>("Message").implement({
   }),
 })
 
-/** Renders a message. Those of a query count towards the size of its result; a subscription has no total. */
-export const readMessage = <A>(
+/** Reads a detail of a match. Those of a query count towards the size of its result; a subscription has no total. */
+export const readDetail = <A>(
   context: GraphqlContext,
   { operation }: GraphQLResolveInfo,
-  message: Effect.Effect<A, EngineError, Services>,
-): Promise<A> => (operation.operation === OperationTypeNode.SUBSCRIPTION ? run : readPage)(context, message)
+  detail: Effect.Effect<A, EngineError, Services>,
+): Promise<A> => (operation.operation === OperationTypeNode.SUBSCRIPTION ? run : readPage)(context, detail)

@@ -2,6 +2,7 @@ import { builder } from "../builder.ts"
 
 interface PageInfoShape {
   readonly hasNextPage: boolean
+  readonly hasPreviousPage?: boolean
   readonly startCursor: string | null
   readonly endCursor: string | null
 }
@@ -11,8 +12,8 @@ export const PageInfoType = builder.objectRef<PageInfoShape>("PageInfo").impleme
   fields: (t) => ({
     hasNextPage: t.exposeBoolean("hasNextPage", { description: "Whether more items follow." }),
     hasPreviousPage: t.boolean({
-      description: "Always false, as the Relay specification allows for lists that only page forward.",
-      resolve: () => false,
+      description: "Whether items come before a page that was read with `last`. Otherwise false, as Relay allows.",
+      resolve: ({ hasPreviousPage = false }) => hasPreviousPage,
     }),
     startCursor: t.exposeString("startCursor", {
       nullable: true,

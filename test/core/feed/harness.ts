@@ -1,5 +1,6 @@
 import { Effect, Layer, Stream } from "effect"
 import { Feed, type FeedItem, type FeedRequest } from "../../../core/services/feed.ts"
+import { Catalog } from "../../../core/definitions/catalog.ts"
 import { FeedHub } from "../../../core/feed/hub.ts"
 import { type FeedLimits, makeFeed } from "../../../core/feed/make.ts"
 import type { Storage } from "../../../core/storage/storage.ts"
@@ -8,8 +9,15 @@ export const everything: FeedRequest["kinds"] = ["MatchEmitted", "MatchRetracted
 export const items: FeedRequest["kinds"] = ["MatchEmitted", "MatchRetracted"]
 
 /** The feed over a storage, with a log and pages of these sizes. */
-export const feedLayer = <E>(storage: Layer.Layer<Storage, E>, limits: FeedLimits) =>
-  Layer.effect(Feed, makeFeed(limits)).pipe(Layer.provideMerge(FeedHub.layer), Layer.provide(storage))
+export const feedLayer = <E>(
+  storage: Layer.Layer<Storage, E>,
+  limits: FeedLimits,
+  catalog = new Catalog(() => false),
+) =>
+  Layer.effect(Feed, makeFeed(limits, { catalog, sync: Effect.void })).pipe(
+    Layer.provideMerge(FeedHub.layer),
+    Layer.provide(storage),
+  )
 
 /** The next `count` items of a subscription. */
 export const take = (request: FeedRequest, count: number) =>

@@ -2,7 +2,7 @@ import { Effect, Layer, Stream } from "effect"
 import type { Cursor } from "../../../core/model/cursor.ts"
 import { encodePayload } from "../../../core/model/sink-event.ts"
 import { StorageError } from "../../../core/storage/error.ts"
-import type { FeedState, StoredFeedItem } from "../../../core/storage/feed-item.ts"
+import type { FeedState, MatchItem, StoredFeedItem } from "../../../core/storage/feed-item.ts"
 import { type NetworkProgress, Storage } from "../../../core/storage/storage.ts"
 import type { Written } from "./follow.ts"
 
@@ -15,6 +15,8 @@ export class FeedTable implements Written {
   readonly trims = new Map<string, Array<{ monitor: string; kind: Kind; position: number }>>()
   readonly newest = new Map<string, number>()
   readonly checkpoints = new Map<string, { cursor: Cursor; at: number }>()
+  /** By their `pk`. */
+  readonly #matches: Array<MatchItem> = []
   /** Runs before a page is read. */
   beforePage: () => void = () => {}
   /** While set, reads fail with it. */
@@ -37,6 +39,7 @@ export class FeedTable implements Written {
         ? { ...common, kind, emission: null, late: false, time: 1000 + position, payload }
         : { ...common, kind }
     this.#of(network).push(item)
+    if (item.kind === "match") this.#matches.push(item)
     return position
   }
 
@@ -70,17 +73,34 @@ export class FeedTable implements Written {
   readonly layer: Layer.Layer<Storage> = Layer.mock(Storage, {
     database: "sqlite",
     generation: 0,
-    feedPage: ({ network, monitor, kinds, after, upTo, limit, standing }) =>
+    feedPage: ({ network, monitor, kinds, after, upTo, limit }) =>
       this.#read(() => {
         this.pages++
         this.beforePage()
+        return this.#of(network)
+          .filter((item) => item.position > after && item.position <= (upTo ?? Number.MAX_SAFE_INTEGER))
+          .filter((item) => kinds.includes(item.kind) && (monitor === undefined || item.monitor === monitor))
+          .slice(0, limit)
+      }),
+    matchKeys: ({ network, after, upTo }, limit, monitors) =>
+      this.#read(() => {
         const all = this.#of(network)
         const ended = new Set(all.filter((item) => item.kind === "retracted").map((item) => item.matchId))
         return all
-          .filter((item) => item.position > after && item.position <= (upTo ?? Number.MAX_SAFE_INTEGER))
-          .filter((item) => kinds.includes(item.kind) && (monitor === undefined || item.monitor === monitor))
-          .filter((item) => standing !== true || !ended.has(item.matchId))
+          .filter((item) => item.kind === "match")
+          .filter(
+            ({ position, monitor }) => position > after && position <= upTo && (monitors?.includes(monitor) ?? true),
+          )
           .slice(0, limit)
+          .map((item) => ({ ...item, pk: this.#matches.indexOf(item), isRetracted: ended.has(item.matchId) }))
+      }),
+    matchRows: (pks) => this.#read(() => pks.map((pk) => ({ ...this.#matches[pk]!, pk, isRetracted: false }))),
+    feedEnds: (network) =>
+      this.#read(() => {
+        this.states++
+        return Array.from(this.newest, ([id, position]) => ({ network: id, position })).filter(
+          (end) => network === undefined || end.network === network,
+        )
       }),
     feedGrowth: Stream.never,
     feedStates: (network) =>

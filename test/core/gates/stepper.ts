@@ -18,6 +18,7 @@ import { NotOwner } from "../../../core/storage/error.ts"
 import { Storage } from "../../../core/storage/storage.ts"
 import { lease } from "../storage/builders.ts"
 import { type Reading, TimedChain } from "./chain.ts"
+import { standingPage } from "../storage/standing.ts"
 
 /**
  * A network's processor on the real storage, driven step by step, so that a test decides where batches end and after
@@ -133,9 +134,8 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       while (yield* storage.prune(owner, { journalDepth, feedRetention: 1e9, actionRetention: 0, limit: 20 }));
     }),
     /** The matches that are not retracted, in the order of the feed. */
-    matches: Effect.map(
-      storage.feedPage({ network, kinds: ["match"], after: 0, limit: 100_000, standing: true }),
-      (items) => items.flatMap((item) => (item.kind === "match" ? [matchView(item)] : [])),
+    matches: Effect.map(standingPage(storage, { network, after: 0, limit: 100_000 }), (items) =>
+      items.flatMap((item) => (item.kind === "match" ? [matchView(item)] : [])),
     ),
   }
 })

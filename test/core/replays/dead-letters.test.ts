@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Blockwatcher } from "../../../core/services/blockwatcher.ts"
-import { parseDeadLetterId } from "../../../core/services/dead-letter-id.ts"
+import { parseDeadLetterId } from "../../../core/storage/dead-letter-id.ts"
 import { DeadLetters, type DeadLettersRequest } from "../../../core/services/dead-letters.ts"
 import { Feed } from "../../../core/services/feed.ts"
 import { encodePayload } from "../../../core/model/sink-event.ts"

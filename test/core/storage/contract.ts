@@ -18,6 +18,7 @@ import { records } from "./contract/records.ts"
 import { resources } from "./contract/resources.ts"
 import { retracting } from "./contract/retracting.ts"
 import { rewinding } from "./contract/rewinding.ts"
+import { searches } from "./contract/searches.ts"
 import { settling } from "./contract/settling.ts"
 import { takenBack } from "./contract/taken-back.ts"
 import { testWith } from "./contract/steps.ts"
@@ -32,6 +33,7 @@ const parts = {
   settling,
   letters,
   feed,
+  searches,
   retracting,
   deadRetractions,
   takenBack,

@@ -13,7 +13,7 @@ export const feed = (test: Test): void => {
         batch([1, 2, 3, 4].map((n) => match(at(n), n % 2 === 0 ? { monitor: "even", time: null } : {}))),
       )
       const positions = (page: { after: number; limit: number; upTo?: number; monitor?: string }) =>
-        Effect.map(storage.feedPage({ network: "net", kinds: ["match"], standing: true, ...page }), (items) =>
+        Effect.map(storage.feedPage({ network: "net", kinds: ["match"], ...page }), (items) =>
           items.map(({ position }) => position),
         )
       assert.deepStrictEqual(yield* positions({ after: 0, limit: 3 }), [1, 2, 3])

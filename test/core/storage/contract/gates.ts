@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import type { Gate } from "../../../../core/model/policy.ts"
 import type { DeliveryRow, NewMatch } from "../../../../core/storage/storage.ts"
 import { at, batch, hit, late, match, monitor, network } from "../builders.ts"
+import { standingPage } from "../standing.ts"
 import { all, claim, everything, retractAll, settleAll, started, rollBack, type Test } from "./steps.ts"
 
 const threshold = (count: number, windowMs = 10): Gate => ({ type: "threshold", count, windowMs, by: null })
@@ -28,7 +29,7 @@ const digests = (rows: ReadonlyArray<DeliveryRow>) =>
 
 /** The part of the contract about gates. */
 export const gates = (test: Test): void => {
-  const standing = { network: "net", ...everything, standing: true }
+  const standing = { network: "net", ...everything }
   const mintEach = Effect.fnUntraced(function* (
     { storage, owner }: Effect.Success<ReturnType<typeof watched>>,
     matches: ReadonlyArray<NewMatch>,
@@ -52,7 +53,7 @@ export const gates = (test: Test): void => {
           ["m-4-0", "m-5-0", "m-6-0"],
         ])
         assert.deepStrictEqual(yield* run.storage.owed("net", "log", all), rows)
-        const shown = yield* run.storage.feedPage(standing)
+        const shown = yield* standingPage(run.storage, standing)
         assert.deepStrictEqual(
           shown.map((item) => item.kind === "match" && [item.matchId, item.emission]),
           rows.map(({ matchId, digest }) => [matchId, digest]),
@@ -118,7 +119,7 @@ export const gates = (test: Test): void => {
       yield* storage.mint(owner, batch([hitAt(threshold(2), 1)]))
       const broken = match(at(3), { payload: null as unknown as string })
       yield* Effect.flip(storage.mint(owner, batch([hitAt(threshold(2), 2), broken])))
-      assert.deepStrictEqual(yield* storage.feedPage(standing), [])
+      assert.deepStrictEqual(yield* standingPage(storage, standing), [])
       const { rows } = yield* storage.mint(owner, batch([hitAt(threshold(2), 2)]))
       assert.deepStrictEqual(digests(rows), [["m-1-0", "m-2-0"]])
     }))
@@ -168,10 +169,7 @@ export const gates = (test: Test): void => {
           retractions.map(({ kind, matchId }) => [kind, matchId]).toSorted(),
           [1, 2, 3].map((n) => ["retracted", `m-${n}-0`]),
         )
-        assert.deepStrictEqual(
-          yield* storage.feedPage(standing),
-          (yield* storage.feedPage(standing)).filter(({ kind }) => kind !== "match"),
-        )
+        assert.isEmpty(yield* standingPage(storage, standing))
         const after = yield* storage.mint(owner, batch(next.map((n) => hitAt(threshold(3), n))))
         assert.deepStrictEqual(digests(after.rows), expected)
         assert.deepStrictEqual(
@@ -240,7 +238,7 @@ export const gates = (test: Test): void => {
       yield* put("r1")
       const next = yield* storage.mint(owner, batch([hitAt(threshold(2), 4)]))
       assert.deepStrictEqual(next.rows, [])
-      assert.lengthOf(yield* storage.feedPage(standing), 2)
+      assert.lengthOf(yield* standingPage(storage, standing), 2)
       // Survivors of what the present revision did not emit are not held again.
       yield* put("r2")
       yield* rollBack(owner, at(1))

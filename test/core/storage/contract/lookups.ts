@@ -15,8 +15,8 @@ export const lookups = (test: Test): void => {
       yield* settleAll(owner, to("done"))
       yield* settleAll(owner, to("dead"), "permanent: HTTP 400")
       const states = (life?: number) =>
-        Effect.map(storage.matchDeliveries({ network: "net", ...one, ...(life !== undefined && { life }) }), (all) =>
-          Object.fromEntries(all.map(({ sink, state, reason }) => [sink, [state, reason]])),
+        Effect.map(storage.matchDeliveries([{ network: "net", ...one, life }]), ([all]) =>
+          Object.fromEntries(all!.map(({ sink, state, reason }) => [sink, [state, reason]])),
         )
       assert.deepStrictEqual(yield* states(), {
         done: ["DELIVERED", null],
@@ -60,6 +60,6 @@ export const lookups = (test: Test): void => {
           [3, null],
         ],
       )
-      assert.lengthOf(yield* storage.matchDeliveries({ network: "net", ...first! }), 1)
+      assert.lengthOf((yield* storage.matchDeliveries([{ network: "net", ...first! }]))[0]!, 1)
     }))
 }

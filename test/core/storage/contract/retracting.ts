@@ -4,6 +4,7 @@ import { TestClock } from "effect/testing"
 import { encodePayload } from "../../../../core/model/sink-event.ts"
 import type { DeliveryRow } from "../../../../core/storage/storage.ts"
 import { at, batch, late, match, sink } from "../builders.ts"
+import { standingPage } from "../standing.ts"
 import { all, claim, deliveredRange, everything, retractAll, settleAll, started, type Test } from "./steps.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
@@ -265,13 +266,7 @@ export const retracting = (test: Test): void => {
         steps.reduce((sum, { matches }) => sum + matches, 0),
         7,
       )
-      const standing = yield* storage.feedPage({
-        network: "net",
-        kinds: ["match"],
-        after: 0,
-        limit: 99,
-        standing: true,
-      })
+      const standing = yield* standingPage(storage, { network: "net", after: 0, limit: 99 })
       assert.deepStrictEqual(standing, [])
     }))
 

@@ -1,6 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { at, batch, match } from "../builders.ts"
+import { standingPage } from "../standing.ts"
 import { all, everything, settleAll, started, rollBack, type Test } from "./steps.ts"
 
 const seen = (items: ReadonlyArray<{ readonly kind: string; readonly position: number }>) =>
@@ -36,10 +37,7 @@ export const takenBack = (test: Test): void => {
       const { storage, page } = yield* withOneTakenBack()
       assert.deepStrictEqual(seen(yield* storage.feedPage(page)), ["match 1", "match 2", "match 3", "retracted 4"])
       assert.deepStrictEqual(seen(yield* storage.feedPage({ ...page, after: 2, limit: 1 })), ["match 3"])
-      assert.deepStrictEqual(seen(yield* storage.feedPage({ ...page, kinds: ["match"], standing: true })), [
-        "match 1",
-        "match 2",
-      ])
+      assert.deepStrictEqual(seen(yield* standingPage(storage, page)), ["match 1", "match 2"])
       assert.deepStrictEqual(yield* storage.feedPage({ ...page, monitor: "mints" }), [])
       const [retraction] = yield* storage.feedPage({ ...page, monitor: "transfers", after: 3 })
       assert.deepStrictEqual(retraction, {

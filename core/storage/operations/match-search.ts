@@ -1,0 +1,194 @@
+/* Finds stored matches by position, monitor, time and id. A search reads keys first, and payloads only for its result. */
+import type { Cursor } from "../../model/cursor.ts"
+import { all, type Database, type Queries, type Read } from "../queries.ts"
+import { anyOf, FENCE, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
+
+/** A network's feed positions with `after` < position <= `upTo`, and the end from which they are read. */
+export interface PositionRange {
+  readonly network: string
+  readonly after: number
+  readonly upTo: number
+  readonly newestFirst: boolean
+}
+
+/** What a search needs to know about a match in the feed. */
+export interface MatchKey {
+  readonly pk: number
+  readonly position: number
+  readonly monitor: string
+  readonly time: number | null
+  readonly isRetracted: boolean
+}
+
+/** One life of a match. */
+export interface MatchRow {
+  readonly pk: number
+  readonly life: number
+  readonly isRetracted: boolean
+  readonly cursor: Cursor
+  readonly time: number | null
+  readonly payload: string
+}
+
+export interface MatchSearchOperations {
+  /** The first `limit` matches of a range, or of these monitors in it. Each monitor costs a lookup. */
+  readonly matchKeys: (
+    range: PositionRange,
+    limit: number,
+    monitors?: ReadonlyArray<string>,
+  ) => Read<ReadonlyArray<MatchKey>>
+  /** The position of a range's first match with `since` <= event time < `until`, or null. */
+  readonly positionInPeriod: (range: PositionRange, since: number, until: number) => Read<number | null>
+  /** The rows that still exist, in no order. */
+  readonly matchRows: (pks: ReadonlyArray<number>) => Read<ReadonlyArray<MatchRow>>
+  /** The newest stored life of a match, also if it has left the feed. */
+  readonly matchById: (id: string) => Read<MatchRow | null>
+}
+
+/** As in the indexes `matches_id` and `matches_time`. */
+const ID_SPAN = "16384"
+const TIME_SPAN = "8192"
+
+const KEY = "pk, position, monitor, event_time, ended"
+const ROW = "pk, life, ended, primary_pos, secondary_pos, event_time, payload"
+
+type KeyTuple = readonly [pk: number, position: number, monitor: string, time: number | null, ended: 0 | 1]
+type RowTuple = readonly [number, number, 0 | 1, number, number, number | null, string]
+
+type Order = "ASC" | "DESC"
+
+const IN_RANGE = "network = $1 AND position > $2 AND position <= $3"
+
+const keys = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedBy("matches_position")}
+  WHERE ${IN_RANGE} ORDER BY position ${order} LIMIT $4`
+
+const ofMonitor = (columns: string, monitor: string, order: Order) =>
+  sql`SELECT ${columns} FROM matches ${indexedBy("matches_monitor_position")}
+    WHERE ${IN_RANGE} AND monitor = ${monitor} ORDER BY position ${order} LIMIT $4`
+
+const positionsOfEach = (order: Order): Sql => ({
+  sqlite: ofMonitor("position, monitor", "$5", order).sqlite,
+  postgres: `SELECT n.* FROM unnest($5::text[]) u(id)
+    CROSS JOIN LATERAL (${ofMonitor("position, monitor", "u.id", order).postgres}) n`,
+})
+
+/** Steps from span to span, past the gaps that pruning and restores leave, and asks each for the period. */
+const inPeriod = (order: Order): Sql => {
+  const spanOfFirst = (where: string) => sql`(SELECT position FROM matches ${indexedBy("matches_position")}
+    WHERE ${where} ORDER BY position ${order} LIMIT 1) / ${TIME_SPAN}`
+  const beyond =
+    order === "ASC"
+      ? `network = $1 AND position >= (n + 1) * ${TIME_SPAN} AND position <= $3`
+      : `network = $1 AND position > $2 AND position < n * ${TIME_SPAN}`
+  const position = unindexed("position")
+  return sql`WITH RECURSIVE spans(n) AS (
+      SELECT ${spanOfFirst(IN_RANGE)} UNION ALL SELECT ${spanOfFirst(beyond)} FROM spans WHERE n IS NOT NULL)
+    SELECT found FROM (SELECT (SELECT ${order === "ASC" ? "min" : "max"}(${position}) FROM matches ${indexedBy("matches_time")}
+      WHERE network = $1 AND position IS NOT NULL AND position / ${TIME_SPAN} = n AND event_time >= $4 AND event_time < $5
+      AND ${position} > $2 AND ${position} <= $3) AS found FROM spans ${FENCE}) f
+    WHERE found IS NOT NULL LIMIT 1`
+}
+
+const SPANS_OF_ROWS = `WITH RECURSIVE spans(n) AS (
+  SELECT (SELECT pk FROM matches WHERE pk >= 0 ORDER BY pk DESC LIMIT 1) / ${ID_SPAN} UNION ALL
+  SELECT (SELECT pk FROM matches WHERE pk < n * ${ID_SPAN} ORDER BY pk DESC LIMIT 1) / ${ID_SPAN} FROM spans WHERE n IS NOT NULL)`
+
+const HAS_ID = `pk / ${ID_SPAN} = n AND substr(id, 1, 8) = substr($1, 1, 8)`
+
+export const matchSearchSql = {
+  oldestKeys: keys("ASC"),
+  newestKeys: keys("DESC"),
+  oldestKeysOf: ofMonitor(KEY, "$5", "ASC"),
+  newestKeysOf: ofMonitor(KEY, "$5", "DESC"),
+  oldestPositions: positionsOfEach("ASC"),
+  newestPositions: positionsOfEach("DESC"),
+  keysAt: {
+    sqlite: `SELECT ${KEY} FROM matches INDEXED BY matches_position WHERE network = $1 AND position = $2`,
+    postgres: `SELECT n.* FROM unnest($2::bigint[]) u(at) CROSS JOIN LATERAL (SELECT ${KEY} FROM matches
+      WHERE network = $1 AND position BETWEEN u.at AND u.at ORDER BY position LIMIT 1) n`,
+  },
+  oldestInPeriod: inPeriod("ASC"),
+  newestInPeriod: inPeriod("DESC"),
+  matchRows: sql`SELECT ${ROW} FROM matches WHERE pk ${anyOf("$1")}`,
+  matchById: {
+    sqlite: `${SPANS_OF_ROWS} SELECT ${ROW} FROM spans CROSS JOIN matches INDEXED BY matches_id
+      WHERE ${HAS_ID} AND id = $1 ORDER BY life DESC LIMIT 1`,
+    postgres: `${SPANS_OF_ROWS} SELECT ${ROW} FROM spans CROSS JOIN LATERAL (SELECT id, ${ROW} FROM matches WHERE ${HAS_ID} OFFSET 0) m
+      WHERE id = $1 ORDER BY life DESC LIMIT 1`,
+  },
+}
+
+const toKey = ([pk, position, monitor, time, ended]: KeyTuple): MatchKey => ({
+  pk,
+  position,
+  monitor,
+  time,
+  isRetracted: ended === 1,
+})
+
+const toRow = ([pk, life, ended, primary, secondary, time, payload]: RowTuple): MatchRow => ({
+  pk,
+  life,
+  isRetracted: ended === 1,
+  cursor: { primary, secondary },
+  time,
+  payload,
+})
+
+/** Only the `limit` monitors whose first matches come first can have a part in the result. */
+function* keysOfSeveral(
+  range: PositionRange,
+  limit: number,
+  monitors: ReadonlyArray<string>,
+): Queries<Array<KeyTuple>> {
+  const { network, newestFirst } = range
+  const sign = newestFirst ? -1 : 1
+  function* firstOf({ after, upTo }: PositionRange, ids: ReadonlyArray<string>, each: number) {
+    const statement = newestFirst ? matchSearchSql.newestPositions : matchSearchSql.oldestPositions
+    const found = yield* all<[position: number, monitor: string]>(statement, network, after, upTo, each, ids)
+    return found.toSorted(([a], [b]) => sign * (a - b)).slice(0, limit)
+  }
+  const heads = yield* firstOf(range, monitors, 1)
+  const end = heads[limit - 1]?.[0]
+  const narrowed = end === undefined ? range : { ...range, ...(newestFirst ? { after: end - 1 } : { upTo: end }) }
+  const leading = heads.map(([, monitor]) => monitor)
+  const positions = (yield* firstOf(narrowed, leading, limit)).map(([position]) => position)
+  const found = yield* all<KeyTuple>(matchSearchSql.keysAt, network, positions)
+  return found.toSorted(([, a], [, b]) => sign * (a - b))
+}
+
+function* keysOf(
+  range: PositionRange,
+  limit: number,
+  monitors?: ReadonlyArray<string>,
+): Queries<ReadonlyArray<KeyTuple>> {
+  const { network, after, upTo, newestFirst } = range
+  const { oldestKeys, newestKeys, oldestKeysOf, newestKeysOf } = matchSearchSql
+  if (monitors === undefined) return yield* all(newestFirst ? newestKeys : oldestKeys, network, after, upTo, limit)
+  if (monitors.length !== 1) return yield* keysOfSeveral(range, limit, monitors)
+  return yield* all(newestFirst ? newestKeysOf : oldestKeysOf, network, after, upTo, limit, monitors[0]!)
+}
+
+export const matchSearchOperations = ({ read, storable }: Database): MatchSearchOperations => ({
+  matchKeys: (range, limit, monitors) =>
+    read("matchKeys", function* () {
+      return (yield* keysOf(range, limit, monitors?.map(storable))).map(toKey)
+    }),
+
+  positionInPeriod: ({ network, after, upTo, newestFirst }, since, until) =>
+    read("positionInPeriod", function* () {
+      const statement = newestFirst ? matchSearchSql.newestInPeriod : matchSearchSql.oldestInPeriod
+      return (yield* all<[number]>(statement, network, after, upTo, since, until))[0]?.[0] ?? null
+    }),
+
+  matchRows: (pks) =>
+    read("matchRows", function* () {
+      return (yield* all<RowTuple>(matchSearchSql.matchRows, pks)).map(toRow)
+    }),
+
+  matchById: (id) =>
+    read("matchById", function* () {
+      const [found] = yield* all<RowTuple>(matchSearchSql.matchById, storable(id))
+      return found === undefined ? null : toRow(found)
+    }),
+})

@@ -1,0 +1,120 @@
+/* The alerts that are firing, read from the states of their gates, which outlast the feed. Backfills open none. */
+import type { Cursor } from "../../model/cursor.ts"
+import { all, type Database, type Queries, type Read } from "../queries.ts"
+import { FENCE, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
+import type { Firing } from "./alerts.ts"
+
+export interface AlertFilter {
+  readonly network?: string
+  readonly monitor?: string
+}
+
+/** The order of open alerts. */
+export type AlertPlace = readonly [network: string, primary: number, secondary: number, series: number, key: string]
+
+export interface OpenAlert extends Pick<Firing, "alert" | "event" | "time"> {
+  readonly place: AlertPlace
+  readonly network: string
+  readonly monitor: string
+  readonly cursor: Cursor
+}
+
+export interface OpenAlertOperations {
+  /** A page of open alerts, ordered by network and then by cursor. */
+  readonly openAlerts: (filter: AlertFilter, after: AlertPlace | null, limit: number) => Read<ReadonlyArray<OpenAlert>>
+  readonly openAlertCount: (filter: AlertFilter) => Read<number>
+  /** Searches all open alerts, so ask `matchById` first. */
+  readonly openAlert: (id: string) => Read<OpenAlert | null>
+}
+
+const PLACE = "s.network, s.primary_pos, s.secondary_pos, s.series, s.gate_key"
+const IS_LIVE = "coalesce(a.end_reason, '') <> 'backfill_ended'"
+const MONITOR = `(SELECT a.monitor FROM alert_series a WHERE a.network = s.network AND a.series = s.series AND ${IS_LIVE})`
+
+/** `$1` and `$2` are the first and the last network. */
+const firing = (where: string) =>
+  sql`FROM alert_states s ${indexedBy("alert_states_open")}
+    WHERE s.status = 'firing' AND s.expires IS NULL AND ${where} AND s.network <= $2`
+
+/** The firing states `s` of the series `a` that pass a condition. */
+const firingIn = (index: string, where: Sql): Sql => {
+  const isOfSeries = "s.network = a.network AND s.series = a.series AND s.status = 'firing'"
+  return {
+    sqlite: `FROM alert_series a INDEXED BY ${index} CROSS JOIN alert_states s INDEXED BY alert_states_firing
+      WHERE ${where.sqlite} AND ${isOfSeries}`,
+    postgres: `FROM (SELECT * FROM alert_series a WHERE ${where.postgres} OFFSET 0) a CROSS JOIN LATERAL (
+      SELECT ${PLACE}, s.firing FROM alert_states s WHERE s.network = a.network AND s.status = 'firing'
+      AND s.series BETWEEN a.series AND a.series ORDER BY s.series, s.primary_pos OFFSET 0) s WHERE true`,
+  }
+}
+
+const OF_MONITOR = firingIn(
+  "alert_series_monitor",
+  sql`a.monitor = $3 AND ${unindexed("a.network")} BETWEEN $1 AND $2 AND ${IS_LIVE}`,
+)
+
+const OF_BACKFILLS = firingIn(
+  "alert_series_backfill",
+  sql`a.end_reason = 'backfill_ended' AND a.network BETWEEN $1 AND $2`,
+)
+
+export const openAlertSql = {
+  openAlerts: sql`SELECT ${PLACE}, ${MONITOR}, s.firing ${firing(`(${PLACE}) > ($1, $3, $4, $5, $6)`)}
+    AND ${MONITOR} IS NOT NULL ORDER BY ${PLACE} LIMIT $7`,
+  openAlertsOf: sql`SELECT ${PLACE}, a.monitor, s.firing ${OF_MONITOR} AND (${PLACE}) > ($1, $4, $5, $6, $7)
+    ORDER BY ${PLACE} LIMIT $8`,
+  openAlertCount: sql`SELECT (SELECT count(*) FROM (SELECT 1 ${firing("s.network >= $1")} ${FENCE}) f)
+    - (SELECT count(*) ${OF_BACKFILLS})`,
+  openAlertCountOf: sql`SELECT count(*) ${OF_MONITOR}`,
+  openAlert: sql`SELECT ${PLACE}, ${MONITOR}, s.firing ${firing("s.network >= $1")} AND s.firing LIKE $3
+    AND ${MONITOR} IS NOT NULL ORDER BY ${PLACE}`,
+}
+
+type AlertTuple = readonly [...AlertPlace, monitor: string, firing: string]
+
+const toOpenAlert = ([network, primary, secondary, series, key, monitor, json]: AlertTuple): OpenAlert => {
+  const { alert, event, time }: Firing = JSON.parse(json)
+  const place = [network, primary, secondary, series, key] as const
+  return { place, network, monitor, cursor: { primary, secondary }, alert, event, time }
+}
+
+/** Every network's id is between these. */
+const ALL_NETWORKS = ["", "\u{10ffff}"] as const
+
+export const openAlertOperations = ({ read, storable }: Database): OpenAlertOperations => {
+  const networksOf = ({ network }: AlertFilter) =>
+    network === undefined ? ALL_NETWORKS : ([storable(network), storable(network)] as const)
+
+  function* page(filter: AlertFilter, after: AlertPlace | null, limit: number): Queries<ReadonlyArray<AlertTuple>> {
+    const [first, last] = networksOf(filter)
+    const [network, primary, secondary, series, key] =
+      after !== null && after[0] >= first ? after : [first, Number.MIN_SAFE_INTEGER, 0, 0, ""]
+    const rest = [primary, secondary, series, storable(key), limit]
+    return filter.monitor === undefined
+      ? yield* all(openAlertSql.openAlerts, storable(network), last, ...rest)
+      : yield* all(openAlertSql.openAlertsOf, storable(network), last, storable(filter.monitor), ...rest)
+  }
+
+  return {
+    openAlerts: (filter, after, limit) =>
+      read("openAlerts", function* () {
+        return (yield* page(filter, after, limit)).map(toOpenAlert)
+      }),
+
+    openAlertCount: (filter) =>
+      read("openAlertCount", function* () {
+        const [row] =
+          filter.monitor === undefined
+            ? yield* all<[number]>(openAlertSql.openAlertCount, ...networksOf(filter))
+            : yield* all<[number]>(openAlertSql.openAlertCountOf, ...networksOf(filter), storable(filter.monitor))
+        return row![0]
+      }),
+
+    openAlert: (id) =>
+      read("openAlert", function* () {
+        if (!/^[\da-z-]{1,64}$/.test(id)) return null
+        const found = yield* all<AlertTuple>(openAlertSql.openAlert, ...ALL_NETWORKS, `%"id":"${id}"%`)
+        return found.map(toOpenAlert).find(({ alert }) => alert.id === id) ?? null
+      }),
+  }
+}

@@ -1,0 +1,146 @@
+import { assert } from "@effect/vitest"
+import { Effect, Result } from "effect"
+import { MonitorTable } from "../../../../core/definitions/monitor-table.ts"
+import { matchesPage } from "../../../../core/feed/history.ts"
+import type { MatchFilter, MatchPage } from "../../../../core/feed/item.ts"
+import { findMatch } from "../../../../core/feed/lookups.ts"
+import { alertsPage } from "../../../../core/feed/open-alerts.ts"
+import type { Severity } from "../../../../core/model/message.ts"
+import type { KeyState } from "../../../../core/storage/storage.ts"
+import { at, batch, match, monitor, network } from "../builders.ts"
+import { rollBack, started, type Test } from "./steps.ts"
+
+const SEVERITIES: Record<string, Severity> = { busy: "info", rare: "critical", rarer: "critical", once: "warning" }
+
+const monitors = new MonitorTable()
+for (const [id, severity] of Object.entries(SEVERITIES)) {
+  const stored = monitor(id, { severity })
+  monitors.set(id, { stored, active: Result.fail([]), effectiveFrom: null, waitsFor: null, error: null })
+}
+
+const monitorAt = (n: number): string => {
+  if (n === 3) return "once"
+  if (n % 1777 === 0) return "rarer"
+  return n % 500 === 0 ? "rare" : n % 999 === 0 ? "deleted" : "busy"
+}
+
+/** Some have no time, and some are found long after it. */
+const timeAt = (n: number): number | null => (n % 1300 === 0 ? null : n % 4001 === 0 ? 5 : n)
+
+const idsOf = ({ items }: Pick<MatchPage, "items">) => items.map((item) => item.match.id)
+
+const firing = (series: number, key: string, primary: number): KeyState => ({
+  series,
+  key,
+  cursor: at(primary),
+  seen: at(primary),
+  since: 1000,
+  opened: null,
+  until: null,
+  firing: { alert: { status: "firing", key, since: 1, id: `alert-${key}` }, event: { key }, time: 1000, sinks: [] },
+})
+
+/** The part of the contract about finding matches and open alerts. */
+export const searches = (test: Test): void => {
+  test("every filter finds what a scan of the feed finds, from both ends", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      // More than one span of each index.
+      const all = Array.from({ length: 17_000 }, (_, i) =>
+        match(at(i + 1), { id: `${i + 1}-m`, monitor: monitorAt(i + 1), time: timeAt(i + 1), sinks: [] }),
+      )
+      yield* storage.mint(owner, batch(all))
+      yield* rollBack(owner, at(16_950))
+      const filters: ReadonlyArray<MatchFilter> = [
+        { since: 16_940 },
+        { since: 16_940, includeRetracted: true },
+        { until: 12 },
+        { since: 8185, until: 8200 },
+        { since: 20_000 },
+        { monitor: "rare", since: 3000, until: 9001 },
+        { monitor: "rare", severity: ["info"] },
+        { severity: ["critical"] },
+        { severity: ["warning"] },
+        { severity: ["critical", "warning"], until: 9000 },
+        { severity: ["info"], since: 990, until: 1010 },
+      ]
+      for (const filter of filters) {
+        const { since, until, severity } = filter
+        const expected = all
+          .filter(({ cursor }) => filter.includeRetracted === true || cursor.primary <= 16_950)
+          .filter(({ monitor: id }) => (filter.monitor ?? id) === id && (severity?.includes(SEVERITIES[id]!) ?? true))
+          .filter(
+            ({ time }) =>
+              (since === undefined || (time ?? -1) >= since) && (until === undefined || (time ?? until) < until),
+          )
+          .map(({ id }) => id)
+        let page: MatchPage = yield* matchesPage({ ...filter, first: 7 }, monitors)
+        const forward = idsOf(page)
+        while (page.hasNextPage) {
+          page = yield* matchesPage({ ...filter, first: 7, after: page.endCursor }, monitors)
+          forward.push(...idsOf(page))
+        }
+        page = yield* matchesPage({ ...filter, last: 7 }, monitors)
+        const backward = idsOf(page)
+        while (page.hasPreviousPage) {
+          page = yield* matchesPage({ ...filter, last: 7, before: page.items[0]!.cursor }, monitors)
+          backward.unshift(...idsOf(page))
+        }
+        assert.deepStrictEqual({ forward, backward }, { forward: expected, backward: expected }, JSON.stringify(filter))
+      }
+      const found = yield* Effect.forEach(["1-m", " 17000-M ", "17001-m", "%", "\0"], findMatch)
+      assert.deepStrictEqual(
+        found.map((one) => one && [one.match.id, one.retracted]),
+        [["1-m", false], ["17000-m", true], null, null, null],
+      )
+    }))
+
+  test("the newest matches of several networks are merged by time, and every cursor divides them", () =>
+    Effect.gen(function* () {
+      for (const [id, times] of Object.entries({ a: [1, 4, 5, 9], b: [2, 3, 8], c: [6, 7], empty: [] })) {
+        const { storage, owner } = yield* started(id)
+        yield* storage.mint(owner, batch(times.map((time) => match(at(time), { id: `${time}`, time }))))
+      }
+      const read = (request: Parameters<typeof matchesPage>[0]) =>
+        Effect.map(matchesPage(request, monitors), (page) => idsOf(page).join(""))
+      for (const [page, order] of [
+        [yield* matchesPage({ last: 50 }, monitors), "123456789"],
+        [yield* matchesPage({ first: 50 }, monitors), "145923867"],
+      ] as const) {
+        assert.strictEqual(idsOf(page).join(""), order)
+        const size = order === "123456789" ? { last: 50 } : { first: 50 }
+        for (const [i, { cursor }] of page.items.entries()) {
+          assert.strictEqual(yield* read({ ...size, before: cursor }), order.slice(0, i))
+          assert.strictEqual(yield* read({ ...size, after: cursor }), order.slice(i + 1))
+        }
+      }
+      assert.strictEqual(yield* read({ first: 1, last: 3 }), "789")
+    }))
+
+  test("open alerts are listed and counted without their matches", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      yield* storage.change({ putNetworks: [network("net")], putMonitors: [monitor("low"), monitor("high")] })
+      const [low, high] = yield* Effect.forEach(["low", "high"], (id) =>
+        storage.startSeries(owner, { monitor: id, revision: "r1", expectsKeys: false }),
+      )
+      const put = [firing(low!.id, "b", 5), firing(low!.id, "a", 5), firing(high!.id, "c", 4)]
+      const waiting = { ...firing(high!.id, "d", 3), firing: null }
+      yield* storage.mint(owner, batch([], { upTo: at(9), states: { put: [...put, waiting], remove: [] } }))
+      const keysOf = Effect.fnUntraced(function* (filter: { network?: string; monitor?: string }) {
+        const keys: Array<string> = []
+        for (let after: string | null = null, more = true; more;) {
+          const page: Effect.Success<ReturnType<typeof alertsPage>> = yield* alertsPage({ ...filter, first: 1, after })
+          keys.push(...page.items.map((item) => `${item.match.alert!.key}/${page.totalCount}`))
+          ;[after, more] = [page.endCursor, page.hasNextPage]
+        }
+        return keys
+      })
+      assert.deepStrictEqual(yield* keysOf({}), ["c/3", "a/3", "b/3"])
+      assert.deepStrictEqual(yield* keysOf({ network: "net", monitor: "low" }), ["a/2", "b/2"])
+      assert.deepStrictEqual(yield* keysOf({ network: "other" }), [])
+      assert.deepStrictEqual(yield* keysOf({ network: "other", monitor: "low" }), [])
+      assert.deepInclude((yield* findMatch("alert-c"))!.match, { monitor: "high", cursor: at(4), event: { key: "c" } })
+      assert.strictEqual((yield* Effect.flip(alertsPage({ after: "nonsense" })))._tag, "InvalidPosition")
+    }))
+}
