@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process"
 import { mkdtemp, rm, stat } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -44,6 +45,7 @@ const WORKLOADS = [
   "statements",
   "statements-postgres",
   "dead-letters",
+  "queries",
   "latency",
   "few-monitors",
   "many-monitors",
@@ -262,6 +264,9 @@ try {
   if (isChosen("dead-letters")) {
     console.error(`dead letters: ${LETTERS.join(" and ")}`)
     console.log(reportLetters((await letters()).times, LETTERS))
+  }
+  if (isChosen("queries")) {
+    execFileSync(process.execPath, [join(import.meta.dirname, "queries.ts")], { stdio: "inherit" })
   }
   if (isChosen("actions")) {
     console.error("deliveries to actions")

@@ -1,6 +1,5 @@
 import { Clock, Effect } from "effect"
 import type { SinkNotes } from "../ownership/sink-notes.ts"
-import { LARGE_BACKLOG } from "../storage/operations/sink-activity.ts"
 import { Storage } from "../storage/storage.ts"
 import { countOrphans, type Orphans } from "./orphans.ts"
 
@@ -29,7 +28,7 @@ const countOf = Effect.fnUntraced(function* (network: string, sink: string, note
     if (rows < STEP) break
     yield* Effect.yieldNow
   }
-  if (deliveries >= LARGE_BACKLOG) notes.counted(sink, deliveries, afterSeq)
+  notes.counted(sink, deliveries, afterSeq)
   return deliveries
 })
 

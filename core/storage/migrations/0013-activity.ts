@@ -41,7 +41,7 @@ export const statements: Statements = ({ text, keyed, updated }) => [
 const DAY_MS = 86_400_000
 
 /** The counts start with the matches that the feed still has. */
-const countStored = (now: number) => [
+export const countStored = (now: number) => [
   `insert into monitor_activity (network, monitor, events, hits, matches, event_at, match_at)
     select m.network, m.monitor, count(*), count(*), count(*), max(m.event_time), max(m.event_time)
     from matches m where m.position is not null

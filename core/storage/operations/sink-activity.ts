@@ -3,7 +3,6 @@ import type { Owner } from "../network-row.ts"
 import { execute } from "../orm.ts"
 import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
 import { indexedBy, listedRows, sql } from "../sql.ts"
-import { deliverySql } from "./deliveries.ts"
 
 /** What waits for a sink and how its attempts ended, on all networks. Times are in ms since 1970. */
 export interface SinkActivity {
@@ -43,16 +42,19 @@ export interface SinkActivityOperations {
   readonly sinkActivity: () => Read<ReadonlyMap<string, SinkActivity>>
 }
 
-/** A network's backlog of this size is not counted for each reader. They start from its owner's last count. */
-export const LARGE_BACKLOG = 1_000
+/**
+ * A network's backlog of this size is not counted for each reader. Readers start from its owner's last count, unless all
+ * those rows have gone.
+ */
+const LARGE_BACKLOG = "1000"
 
 /** The most rows that a reader counts beyond those. */
-const NEW_ROWS = 50_000
+const NEW_ROWS = "50000"
 
 const waitingOf = (network: string) =>
   sql`deliveries d ${indexedBy("deliveries_owed")} WHERE d.network = ${network} AND d.settled_at IS NULL`
 
-const OF_PAIR = sql`${waitingOf("o.network")} AND d.sink = o.sink ORDER BY d.seq`
+const OF_PAIR = sql`${waitingOf("o.network")} AND d.sink = o.sink`
 
 const NOTED = ["delivered_at", "failed_at", "failure", "failing", "counted", "counted_seq"]
 
@@ -69,30 +71,29 @@ export const sinkActivitySql = {
     })} WHERE EXISTS (SELECT 1 FROM sinks WHERE id = u.sink)
     ON CONFLICT (network, sink) DO UPDATE SET
     ${NOTED.map((column) => `${column} = coalesce(excluded.${column}, a.${column})`).join(", ")}`,
-  sinkNotes: sql`SELECT network, sink, ${NOTED.join(", ")} FROM sink_activity`,
+  sinkNotes: sql`SELECT sink, delivered_at, failed_at, failure, failing FROM sink_activity`,
   // Skips from sink to sink in the index, so networks and sinks without a backlog cost almost nothing.
   backlogs: sql`WITH RECURSIVE owed (network, sink) AS (
       SELECT p.network, (SELECT d.sink FROM ${waitingOf("p.network")} ORDER BY d.sink LIMIT 1) FROM pipelines p
       UNION ALL
       SELECT o.network, (SELECT d.sink FROM ${waitingOf("o.network")} AND d.sink > o.sink ORDER BY d.sink LIMIT 1)
       FROM owed o WHERE o.sink IS NOT NULL)
-    SELECT o.network, o.sink, (SELECT count(*) FROM (SELECT 1 FROM ${OF_PAIR} LIMIT ${`${LARGE_BACKLOG}`}) n),
-      (SELECT d.seq FROM ${OF_PAIR} LIMIT 1), (SELECT d.created_at FROM ${OF_PAIR} LIMIT 1)
-    FROM owed o WHERE o.sink IS NOT NULL`,
+    SELECT o.sink, (SELECT d.created_at FROM ${OF_PAIR} ORDER BY d.seq LIMIT 1), coalesce(a.counted, 0) + (SELECT count(*)
+      FROM (SELECT 1 FROM ${OF_PAIR} AND d.seq > coalesce(a.counted_seq, 0) ORDER BY d.seq LIMIT ${NEW_ROWS}) n)
+    FROM owed o LEFT JOIN sink_activity a ON a.network = o.network AND a.sink = o.sink AND a.counted >= ${LARGE_BACKLOG}
+      AND a.counted_seq >= (SELECT d.seq FROM ${OF_PAIR} ORDER BY d.seq LIMIT 1)
+    WHERE o.sink IS NOT NULL`,
 }
 
 type NoteTuple = readonly [
-  network: string,
   sink: string,
   deliveredAt: number | null,
   failedAt: number | null,
   failure: string | null,
   failing: number | null,
-  counted: number | null,
-  countedSeq: number | null,
 ]
 
-type BacklogTuple = readonly [network: string, sink: string, rows: number, oldestSeq: number, oldestAt: number]
+type BacklogTuple = readonly [sink: string, oldestAt: number, rows: number]
 
 export function* putSinkNotes(network: string, bySink: ReadonlyMap<string, SinkNote>): Queries<void> {
   const notes = [...bySink.values()]
@@ -115,7 +116,7 @@ export const removeSinkNotes = (em: EntityManager, sink: string): Promise<unknow
 const isLater = (time: number | null, than: number | null): boolean => time !== null && time >= (than ?? 0)
 
 /** Adds the attempts of one more network. */
-const withAttempts = (known: SinkActivity, [, , deliveredAt, failedAt, failure, failing]: NoteTuple): SinkActivity => {
+const withAttempts = (known: SinkActivity, [, deliveredAt, failedAt, failure, failing]: NoteTuple): SinkActivity => {
   const lastAttemptAt = Math.max(known.lastDeliveredAt ?? 0, known.lastFailureAt ?? 0)
   return {
     ...known,
@@ -123,14 +124,6 @@ const withAttempts = (known: SinkActivity, [, , deliveredAt, failedAt, failure, 
     ...(isLater(failedAt, known.lastFailureAt) && { lastFailure: failure, lastFailureAt: failedAt }),
     ...(isLater(failing === 1 ? failedAt : deliveredAt, lastAttemptAt) && { isFailing: failing === 1 }),
   }
-}
-
-/** The owner's last count, unless all its rows have gone since, plus the newer rows. */
-function* largeBacklog([network, sink, , oldestSeq]: BacklogTuple, notes: ReadonlyArray<NoteTuple>): Queries<number> {
-  const note = notes.find((one) => one[0] === network && one[1] === sink && (one[7] ?? 0) >= oldestSeq)
-  const [rows, afterSeq] = [note?.[6] ?? 0, note?.[7] ?? 0]
-  const [newer] = yield* all<[rows: number]>(deliverySql.countOwed, network, sink, afterSeq, NEW_ROWS)
-  return Math.max(LARGE_BACKLOG, rows + newer![0])
 }
 
 export const sinkActivityOperations = ({ read, write, storable }: Database): SinkActivityOperations => {
@@ -146,14 +139,14 @@ export const sinkActivityOperations = ({ read, write, storable }: Database): Sin
     sinkActivity: () =>
       read("sinkActivity", function* () {
         const sinks = new Map<string, SinkActivity>()
-        const notes = yield* all<NoteTuple>(sinkActivitySql.sinkNotes)
-        for (const note of notes) sinks.set(note[1], withAttempts(sinks.get(note[1]) ?? IDLE_SINK, note))
-        for (const backlog of yield* all<BacklogTuple>(sinkActivitySql.backlogs)) {
-          const [, sink, rows, , oldestAt] = backlog
+        for (const note of yield* all<NoteTuple>(sinkActivitySql.sinkNotes)) {
+          sinks.set(note[0], withAttempts(sinks.get(note[0]) ?? IDLE_SINK, note))
+        }
+        for (const [sink, oldestAt, rows] of yield* all<BacklogTuple>(sinkActivitySql.backlogs)) {
           const known = sinks.get(sink) ?? IDLE_SINK
           sinks.set(sink, {
             ...known,
-            backlog: known.backlog + (rows < LARGE_BACKLOG ? rows : yield* largeBacklog(backlog, notes)),
+            backlog: known.backlog + rows,
             oldestWaitingAt: Math.min(known.oldestWaitingAt ?? oldestAt, oldestAt),
           })
         }

@@ -1,0 +1,71 @@
+import { Context, Effect, Layer, References } from "effect"
+import { Blockwatcher } from "../core/index.ts"
+import webhook from "../plugins/sinks/webhook/index.ts"
+import evmRpc from "../plugins/sources/evm-rpc/index.ts"
+import { GraphqlServer } from "../server/http.ts"
+import { graphqlData } from "../test/support/graphql.ts"
+import { type Filled, fillPostgres, fillSqlite, type Size, SINCE } from "./queries-database.ts"
+
+/**
+ * Times GraphQL queries over HTTP on a small and a large database. No network runs, so nothing else uses the database.
+ *
+ * `node bench/queries.ts [sqlite|postgres] [MONITORS] [WORD]` uses only one database, a smaller large size, or the queries
+ * whose name has the word.
+ */
+
+const PLOT = `since: "${new Date(SINCE).toISOString()}"`
+const ACTIVITY = "activity { events hits matches lastEventAt lastMatchAt lastSample }"
+
+/** Each must have a result of the same size in both databases. See queries-database.ts for what they hold. */
+const QUERIES: Readonly<Record<string, string>> = {
+  "sinks with backlog": "{ sinks { id backlog oldestWaitingAt lastDeliveredAt lastFailure } }",
+  "activity of a monitor": `{ monitor(id: "monitor-7") { ${ACTIVITY} } }`,
+  "activity and plots of 50 monitors": `{ searchMonitors(first: 50) { edges { node { ${ACTIVITY} matchCounts(${PLOT}, step: "1h") { count } } } } }`,
+  "matchCounts of all": `{ matchCounts(${PLOT}, step: "1h") { time count } }`,
+  "matchCounts of all, by minutes": `{ matchCounts(${PLOT}, step: "15m") { time count } }`,
+  "matchCounts of a network": `{ matchCounts(network: "net-1", ${PLOT}, step: "15m") { time count } }`,
+  "matchCounts of a monitor": `{ matchCounts(monitor: "monitor-7", ${PLOT}, step: "15m") { time count } }`,
+}
+
+const WARM_UP = 20
+const ROUNDS = 41
+const LIMIT = 2
+
+const fills = { sqlite: fillSqlite, postgres: fillPostgres }
+const words = process.argv.slice(2)
+const databases = Object.entries(fills).filter(([name]) => words.includes(name) || !words.some((word) => word in fills))
+const monitors = Number(words.find((word) => /^\d+$/.test(word)) ?? 10_000)
+const only = words.find((word) => !(word in fills) && !/^\d+$/.test(word)) ?? ""
+const SIZES: ReadonlyArray<Size> = [100, monitors].map((count) => ({ monitors: count, matches: 100 * count }))
+
+const serve = Effect.fnUntraced(function* ({ storage }: Filled) {
+  const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 }).pipe(
+    Layer.provide(Blockwatcher.layer({ storage, plugins: [evmRpc, webhook], startAfter: Effect.never })),
+  )
+  return Context.get(yield* Layer.build(server), GraphqlServer).url
+})
+
+/** The median ms on each server. They take turns, so a slow moment affects them alike. */
+const time = async (urls: ReadonlyArray<string>, query: string): Promise<ReadonlyArray<number>> => {
+  const times = urls.map((): Array<number> => [])
+  for (let round = -WARM_UP; round < ROUNDS; round++) {
+    for (const [i, url] of urls.entries()) {
+      const start = performance.now()
+      await graphqlData(url, query)
+      if (round >= 0) times[i]!.push(performance.now() - start)
+    }
+  }
+  return times.map((all) => all.toSorted((a, b) => a - b)[ROUNDS >> 1]!)
+}
+
+for (const [database, fill] of databases) {
+  await Effect.gen(function* () {
+    const urls = yield* Effect.forEach(yield* fill(SIZES), serve)
+    console.log(`queries on ${database}: ms with 100 and ${monitors} monitors of 100 matches each, and the ratio (limit: ${LIMIT})`)
+    for (const [name, query] of Object.entries(QUERIES).filter(([each]) => each.includes(only))) {
+      const [small, large] = (yield* Effect.promise(() => time(urls, query))) as [number, number]
+      const figures = [small, large, large / small].map((figure) => figure.toFixed(2).padStart(9))
+      console.log(`  ${name.padEnd(44)}${figures.join("")}${large / small > LIMIT ? "  TOO SLOW" : ""}`)
+    }
+  }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "Error"), Effect.runPromise)
+}
