@@ -51,7 +51,11 @@ const dialects = {
 const json = (value: object): string => `'${JSON.stringify(value).replaceAll(/<(.+?)>/g, "' || ($1) || '")}'`
 
 const statementsOf = ({ numbers, hex }: (typeof dialects)["sqlite"], { monitors, matches }: Size) => {
-  const [ofNetwork, ofSink, ofMonitor] = [`'net-' || (n % ${NETWORKS})`, `'sink-' || (n % ${SINKS})`, `'monitor-' || (n % ${monitors})`]
+  const [ofNetwork, ofSink, ofMonitor] = [
+    `'net-' || (n % ${NETWORKS})`,
+    `'sink-' || (n % ${SINKS})`,
+    `'monitor-' || (n % ${monitors})`,
+  ]
   const [block, newest] = [`n / ${NETWORKS} + 1`, matches / NETWORKS]
   const [isWaiting, isDead] = [`n / ${monitors} >= 80`, `n / ${monitors} = 49`]
   const time = `${SINCE} + n * ${DAY_MS} / ${matches}`
@@ -98,7 +102,11 @@ const statementsOf = ({ numbers, hex }: (typeof dialects)["sqlite"], { monitors,
 /** Creates the tables, the networks and the sinks. */
 const prepare = (storage: Filled["storage"]) => {
   const networks = Array.from({ length: NETWORKS }, (_, i) => network(`net-${i}`, UNUSED_URL, 500))
-  const sinks = Array.from({ length: SINKS }, (_, i) => ({ id: `sink-${i}`, module: "webhook", config: { url: UNUSED_URL } }))
+  const sinks = Array.from({ length: SINKS }, (_, i) => ({
+    id: `sink-${i}`,
+    module: "webhook",
+    config: { url: UNUSED_URL },
+  }))
   const options = { storage, plugins: [evmRpc, webhook], resources: { networks, sinks }, startAfter: Effect.never }
   return Effect.scoped(Layer.build(Blockwatcher.layer(options)))
 }

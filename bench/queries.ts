@@ -61,7 +61,9 @@ const time = async (urls: ReadonlyArray<string>, query: string): Promise<Readonl
 for (const [database, fill] of databases) {
   await Effect.gen(function* () {
     const urls = yield* Effect.forEach(yield* fill(SIZES), serve)
-    console.log(`queries on ${database}: ms with 100 and ${monitors} monitors of 100 matches each, and the ratio (limit: ${LIMIT})`)
+    console.log(
+      `queries on ${database}: ms with 100 and ${monitors} monitors of 100 matches each, and the ratio (limit: ${LIMIT})`,
+    )
     for (const [name, query] of Object.entries(QUERIES).filter(([each]) => each.includes(only))) {
       const [small, large] = (yield* Effect.promise(() => time(urls, query))) as [number, number]
       const figures = [small, large, large / small].map((figure) => figure.toFixed(2).padStart(9))
