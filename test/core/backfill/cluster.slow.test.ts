@@ -47,7 +47,7 @@ describe("a backfill in a cluster", { timeout: 240_000 }, () => {
         yield* held.isHeld
         yield* held.open
         yield* other.cluster.moveNetwork("net", servers.find((server) => server !== other)!.address)
-        assert.deepInclude(yield* Fiber.join(recheck), { from: 401, to: 405, checked: 5, unchecked: [] })
+        assert.deepInclude(yield* Fiber.join(recheck), { from: 401, to: 405, unchecked: [], checked: 5 })
       }),
   )
 })

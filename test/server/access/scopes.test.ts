@@ -41,7 +41,7 @@ describe("scopes", () => {
       named("operate"),
       `pauseNetwork resumeNetwork pauseSink resumeSink checkSink testSink recheckNetwork putList changeList
       putSilence deleteSilence replayDeadLetter replayDeadLetters offerRetractions retryActionDelivery
-      retryActionDeliveries testMonitor backtest explain inspectAddress`.split(/\s+/),
+      retryActionDeliveries cancelRecheck testMonitor backtest explain inspectAddress`.split(/\s+/),
     )
   })
 

@@ -97,6 +97,9 @@ describe("a monitor that cannot see", () => {
       assert.match(recheck.output.stdout, new RegExp(`^both +${block - 1}$`, "m"))
       assert.match(recheck.output.stdout, /^waits +not checked$/m)
       assert.include(recheck.output.stdout, "backfill")
+      const cancel = yield* launchNode([BIN, ...args.slice(0, -2), "--cancel"], { cwd: folder, env: {} })
+      yield* cancel.ended
+      assert.match(cancel.output.stdout, /^done before block \d+: 0 missed matches found$/m)
     }),
   )
 

@@ -43,7 +43,9 @@ const untilReading = Effect.fnUntraced(function* (progress: RecheckProgress) {
     const refreshed = condition.refreshed.next
     const running = yield* awaitSource(observed)
     const waitingFor = running === null ? `the network stopped: ${whyStopped(observed)}` : null
-    if (waitingFor !== progress.waitingFor) {
+    // The next owner continues, so a request must not be told that the network has stopped.
+    const isLeaving = condition.move !== null || condition.ending !== null
+    if (waitingFor !== progress.waitingFor && !isLeaving) {
       progress.waitingFor = waitingFor
       yield* store(progress)
     }
