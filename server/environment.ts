@@ -36,6 +36,7 @@ export interface Environment {
   readonly journalDepth: number
   /** In feed items per network. */
   readonly feedRetention: number
+  readonly auditRetentionDays: number
   readonly apiToken: Redacted.Redacted | null
   /** The file of named tokens. It was valid when the environment was read. */
   readonly tokensFile: string | null
@@ -119,6 +120,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     seedsDir: yield* directory("SEEDS_DIR", defaults.seedsDir),
     journalDepth: yield* read("JOURNAL_DEPTH", parseInteger(1, 1_000_000_000), 1024),
     feedRetention: yield* read("FEED_RETENTION", parseInteger(1, 1_000_000_000), 100_000),
+    auditRetentionDays: yield* read("AUDIT_RETENTION_DAYS", parseInteger(1, 36_500), 365),
     apiToken: yield* read<Redacted.Redacted | null>("API_TOKEN", parseTokenSetting, null),
     tokensFile: yield* read<string | null>("TOKENS_FILE", parseTokensPath, null),
     allowedOrigins: yield* read("ALLOWED_ORIGINS", parseOrigins, []),

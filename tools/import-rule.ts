@@ -36,6 +36,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
       "pipeline",
       "actions",
       "definitions",
+      "audit",
       "feed",
       "backtest",
       "explain",

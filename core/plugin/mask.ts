@@ -1,4 +1,5 @@
 import { Result } from "effect"
+import type { JsonObject } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
 import { isSecretReference } from "./secrets.ts"
 
@@ -64,6 +65,12 @@ export const sensitiveStrings = (
 /** Copies a config, masking the values at the sensitive paths. */
 export const maskConfig = <Config>(config: Config, sensitive: ReadonlyArray<string>): Config =>
   mask(config, segments(sensitive)) as Config
+
+/** A config as users see it. Without the plugin the sensitive fields are unknown, so every top-level field is masked. */
+export const shownConfig = (
+  config: Readonly<Record<string, unknown>>,
+  sensitive: ReadonlyArray<string> | undefined,
+): JsonObject => maskConfig(config, sensitive ?? Object.keys(config)) as JsonObject
 
 const mask = (value: unknown, patterns: ReadonlyArray<Path>): unknown => {
   if (patterns.length === 0) return value

@@ -32,6 +32,8 @@ import { type Plugin, ServerCount } from "../plugin/sink.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import { Activity } from "./activity.ts"
+import { layerAuditLog } from "./audit-log.ts"
+import { auditedServices } from "./audited.ts"
 import { DeadLetters } from "./dead-letters.ts"
 import { Engine } from "./engine.ts"
 import { Feed } from "./feed.ts"
@@ -133,7 +135,14 @@ export class Blockwatcher extends Context.Service<
       Layer.provideMerge(cluster),
       Layer.provideMerge(foundation),
     )
-    const services = Layer.mergeAll(Resources.layer, Seeds.layer, Feed.layer, DeadLetters.layer, Activity.layer)
+    const services = Layer.mergeAll(
+      Resources.layer,
+      Seeds.layer,
+      Feed.layer,
+      DeadLetters.layer,
+      Activity.layer,
+      layerAuditLog,
+    )
     const started = Layer.effect(Blockwatcher, start(options)).pipe(Layer.provideMerge(services), Layer.provide(engine))
     const actions = Actions.layer<A>({
       actions: options.actions ?? [],
@@ -147,7 +156,7 @@ export class Blockwatcher extends Context.Service<
       },
     })
     const eventStore: Layer.Layer<EventStore, E2 | StorageError, R2 | Storage> = options.eventStore ?? noEntities
-    const runtime = inCluster.pipe(
+    const runtime = exposed.pipe(
       Layer.provide(engine),
       Layer.provideMerge(actions),
       // Exposed, so that the program can query its entities in the runtime's database.
@@ -177,13 +186,16 @@ const noEntities = EventStore.layerRuntime({ entities: [], discovery: { warnWhen
   Layer.catchTag("PrepareFailed", (failed) => Layer.effect(EventStore, Effect.die(failed))),
 )
 
-/** Replaces the services with ones that answer for the networks of other servers too. */
-const inCluster = Layer.effectContext(
+/** Replaces the services with ones that record their operations, and answer for the networks of other servers too. */
+const exposed = Layer.effectContext(
   Effect.gen(function* () {
-    if ((yield* Cluster).address === null) return Context.empty()
+    const local = yield* auditedServices
+    if ((yield* Cluster).address === null) return local
     const { forwardServices } = yield* Effect.promise(() => import("./forwarding/forwarding.ts"))
-    const forwarded = yield* forwardServices((yield* Blockwatcher).health)
-    return Context.add(forwarded.services, Blockwatcher, { health: forwarded.health })
+    const forwarded = yield* Effect.provideContext(forwardServices((yield* Blockwatcher).health), local)
+    // The server that is asked records a call. Its owner does so only if that server is of an earlier release.
+    const services = yield* Effect.provideContext(auditedServices, forwarded.services)
+    return Context.add(Context.merge(forwarded.services, services), Blockwatcher, { health: forwarded.health })
   }),
 )
 

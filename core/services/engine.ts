@@ -1,4 +1,7 @@
 import { Clock, Context, Effect, Fiber, Layer, Scope, Semaphore } from "effect"
+import { currentRequester, type Requester, rowsOfChange } from "../audit/changes.ts"
+import { makePruning } from "../audit/entries.ts"
+import { ACTORS } from "../audit/request.ts"
 import type { ResourceKind, SinkDefinition } from "../model/resource.ts"
 import { endOf } from "../model/routing.ts"
 import type { Egress } from "../plugin/egress.ts"
@@ -29,7 +32,7 @@ import { makeSinkRegistry, type SinkRegistry } from "../definitions/sink-registr
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
 import { makeSupervisors } from "../network/supervisors.ts"
 import { loadSkipped } from "../pipeline/skipped.ts"
-import type { EngineSettings } from "./settings.ts"
+import { AUDIT_RETENTION_MS, type EngineSettings } from "./settings.ts"
 
 /**
  * What runs in this process: definitions, sinks, and one supervisor per network. One writer at a time makes a change:
@@ -112,6 +115,8 @@ const SYNC_EVERY = "1 second"
 /** How long to wait for fibers that still run after the drain. */
 const CLOSE_MS = 2_000
 
+const THE_SERVER: Requester = { actor: ACTORS.server, operation: null }
+
 const versionOf = ({ network, monitor, run, state }: Reread): string => `${network} ${monitor} ${run} ${state}`
 
 const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
@@ -154,16 +159,17 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   /** The version of the resources that the catalog and the sinks reflect. */
   let version = stored.version
 
-  const change = (changes: ResourceChanges) =>
-    storage.change({ ...changes, basedOn: version }).pipe(
-      Effect.tap(() => (changes.lists?.length || changes.deleteLists?.length ? syncLists : Effect.void)),
-      Effect.tap((next) =>
-        Effect.sync(() => {
-          version = next
-          catalog.seeds.change(changes)
-        }),
-      ),
-    )
+  /** Who holds the writer lock. It is not taken from the context, because a supervisor's fiber may store the change. */
+  let requester = THE_SERVER
+
+  const change = Effect.fnUntraced(function* (changes: ResourceChanges) {
+    const audit = yield* rowsOfChange({ catalog, sinks, plugins }, changes, requester)
+    const next = yield* storage.change({ ...changes, audit, basedOn: version })
+    if (requester.operation !== null && audit.length > 0) requester.operation.isCommitted = true
+    if (changes.lists?.length || changes.deleteLists?.length) yield* syncLists
+    version = next
+    catalog.seeds.change(changes)
+  })
 
   const journalDepthOf = (network: string): number =>
     catalog.networks.get(network)?.definition.journalDepth ?? settings.journalDepth
@@ -356,13 +362,24 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
       }),
     )
 
-  const exclusively = <A, E, R>(change: Effect.Effect<A, E, R>) =>
+  const exclusivelyFor = <A, E, R>(who: Requester, change: Effect.Effect<A, E, R>) =>
     // Only the wait for the lock is interruptible, so that a stored change is always applied too.
     Effect.uninterruptibleMask((restore) =>
-      Effect.andThen(restore(writer.take(1)), Effect.ensuring(retryIfStale(change), writer.release(1))),
+      Effect.andThen(restore(writer.take(1)), () => {
+        requester = who
+        return Effect.ensuring(retryIfStale(change), writer.release(1))
+      }),
     )
 
-  const pauses = makeSinkPauses(sinks, (id, paused) => change({ pauseSinks: [{ id, paused }] }), exclusively, scope)
+  const exclusively = <A, E, R>(change: Effect.Effect<A, E, R>) =>
+    Effect.flatMap(currentRequester, (who) => exclusivelyFor(who, change))
+
+  const pauses = makeSinkPauses(
+    sinks,
+    (id, paused) => change({ pauseSinks: [{ id, paused }] }),
+    (pause) => exclusivelyFor(THE_SERVER, pause),
+    scope,
+  )
 
   const deletions = yield* makeDeletions({
     catalog,
@@ -445,7 +462,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     Effect.map(clearTroubleOfMovedSinks),
     Effect.andThen(expiredSilences),
     // They are looked up again under the lock, because one may be extended first.
-    Effect.flatMap((ids) => (ids.length === 0 ? Effect.void : exclusively(deleteExpiredSilences))),
+    Effect.flatMap((ids) => (ids.length === 0 ? Effect.void : exclusivelyFor(THE_SERVER, deleteExpiredSilences))),
+    Effect.andThen(makePruning(storage, settings.auditRetentionMs ?? AUDIT_RETENTION_MS)),
     repeatForever("apply the changes of other processes"),
   )
   yield* Effect.forkIn(follow, scope)

@@ -10,9 +10,13 @@ export interface EngineSettings {
   readonly actionConcurrency: number
   /** How long finished action deliveries and their events are kept. */
   readonly actionRetentionMs: number
+  /** How long entries of the audit log are kept, in ms. Default: 365 days. */
+  readonly auditRetentionMs?: number
   /** How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. */
   readonly unknownActionTimeoutMs?: number
 }
+
+export const AUDIT_RETENTION_MS = 365 * 86_400_000
 
 export const defaultSettings: EngineSettings = {
   journalDepth: 1024,

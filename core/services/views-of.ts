@@ -1,6 +1,6 @@
 import type { JsonObject } from "../model/fields.ts"
 import type { NetworkDefinition, SinkDefinition } from "../model/resource.ts"
-import { maskConfig } from "../plugin/mask.ts"
+import { shownConfig } from "../plugin/mask.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Stored } from "../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "../definitions/catalog.ts"
@@ -11,10 +11,6 @@ import { type Surroundings, warningOf } from "../definitions/warnings.ts"
 import type { SinkHandle } from "../sinks/sink-handle.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import type { MonitorView, NetworkView, RuleStatus, SinkView } from "../definitions/views.ts"
-
-/** Without the plugin the sensitive fields are unknown, so every top-level field is masked. */
-const shown = (config: Readonly<Record<string, unknown>>, sensitive: ReadonlyArray<string> | undefined): JsonObject =>
-  maskConfig(config, sensitive ?? Object.keys(config)) as JsonObject
 
 const notStarted: NetworkActivity = {
   state: "STARTING",
@@ -43,7 +39,7 @@ export const networkView = (
   deadLetterCount: number,
 ): NetworkView => ({
   ...definition,
-  config: shown(definition.config, plugins.source(definition.module)?.sensitive),
+  config: shownConfig(definition.config, plugins.source(definition.module)?.sensitive),
   revision,
   ...activityView(activity),
   deadLetterCount,
@@ -77,7 +73,7 @@ export const sinkView = (
   handle: SinkHandle,
 ): SinkView => ({
   ...definition,
-  config: shown(definition.config, plugins.sink(definition.module)?.sensitive),
+  config: shownConfig(definition.config, plugins.sink(definition.module)?.sensitive),
   revision,
   ...sinkActivity(handle),
 })

@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises"
 import type { EntityManager } from "@mikro-orm/core"
-import { Array, Effect } from "effect"
+import { Array, Effect, Struct } from "effect"
 import { MAX_SECONDARY } from "../model/cursor.ts"
 import { NotOwner, type StorageError } from "./error.ts"
 import type { ListEntry, ListOperations } from "./operations/lists.ts"
@@ -22,7 +22,7 @@ export const isAddition = (kind: ListEntry["kind"]): boolean => kind === "add" |
 export const changesOnlyValues = ({ lists = [], ...others }: ResourceChanges): boolean =>
   lists.length > 0 &&
   !lists.some(({ isNew }) => isNew) &&
-  Object.values(others).every((other) => typeof other === "number" || other.length === 0)
+  Object.values(Struct.omit(others, ["audit"])).every((other) => typeof other === "number" || other.length === 0)
 
 export const hasStaleList = async (em: EntityManager, { lists = [] }: ResourceChanges): Promise<boolean> => {
   const newer = "SELECT 1 FROM list_entries WHERE list = ? AND seq > ? LIMIT 1"

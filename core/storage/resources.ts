@@ -12,6 +12,7 @@ import {
 import { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import { endSeries } from "./operations/alerts.ts"
+import { putAuditRows } from "./operations/audit.ts"
 import { cancelReread, endBackfill, endBackfillsOfSink, removeBackfill, startReread } from "./operations/rereads.ts"
 import {
   MonitorEntity,
@@ -210,6 +211,7 @@ export const makeResources = <Manager extends EntityManager>(
       const next = changesOnlyValues(changes) ? current : current + 1
       await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: next })
       await apply(em, rows, changes, now)
+      await putAuditRows(em, changes.audit ?? [])
       return Result.succeed(next)
     }).pipe(Effect.flatMap((changed) => Effect.fromResult<number, StaleResources>(changed)))
 

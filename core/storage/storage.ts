@@ -3,6 +3,7 @@ import { Context, type Effect, type Scope } from "effect"
 import { alertOperations, type AlertOperations } from "./operations/alerts.ts"
 import type { StorageError } from "./error.ts"
 import { type AnswerOperations, answerOperations } from "./operations/answers.ts"
+import { type AuditOperations, auditOperations } from "./operations/audit.ts"
 import type { ClusterStorage } from "./operations/cluster.ts"
 import { type DeadLetterOperations, deadLetterOperations } from "./operations/dead-letters.ts"
 import { type DeliveryOperations, deliveryOperations } from "./operations/deliveries.ts"
@@ -48,6 +49,7 @@ export interface StorageOperations
     MintOperations,
     AlertOperations,
     AnswerOperations,
+    AuditOperations,
     RereadOperations,
     DeliveryOperations,
     ReceiptOperations,
@@ -88,6 +90,7 @@ export const sharedOperations = (database: Database) => ({
   ...mintOperations(database),
   ...alertOperations(database),
   ...answerOperations(database),
+  ...auditOperations(database),
   ...rereadOperations(database),
   ...deliveryOperations(database),
   ...receiptOperations(database),

@@ -2,6 +2,7 @@ import type { Cursor } from "../model/cursor.ts"
 import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
 import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Skipped } from "../plugin/source.ts"
+import type { AuditRow } from "./operations/audit.ts"
 import type { NewReread, RereadId } from "./operations/rereads.ts"
 import type { ListChange } from "./operations/lists.ts"
 
@@ -80,6 +81,8 @@ export interface ResourceChanges {
   readonly lists?: ReadonlyArray<ListChange>
   readonly deleteLists?: ReadonlyArray<string>
   readonly seeds?: ReadonlyArray<SeedRecord>
+  /** The rows of the audit log that describe this change. */
+  readonly audit?: ReadonlyArray<AuditRow>
   /** Each replaces the last one with its id. */
   readonly startRereads?: ReadonlyArray<NewReread>
   readonly cancelRereads?: ReadonlyArray<RereadId>

@@ -37,6 +37,7 @@ export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenErr
   settings: {
     journalDepth: environment.journalDepth,
     feedRetention: environment.feedRetention,
+    auditRetentionMs: environment.auditRetentionDays * 86_400_000,
     drainTimeoutMs: environment.drainTimeoutMs,
   },
 })

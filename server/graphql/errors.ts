@@ -8,6 +8,7 @@ import type {
   ResultInvalid,
 } from "../../core/actions/error.ts"
 import type { StoreFailed } from "../../core/actions/store/error.ts"
+import { errorCodes } from "../../core/base/error-codes.ts"
 import type {
   Conflict,
   InvalidPosition,
@@ -38,23 +39,7 @@ export type EngineError =
   | ResultInvalid
   | StoreFailed
 
-const codes = {
-  Refused: "INVALID",
-  Conflict: "CONFLICT",
-  NotFound: "NOT_FOUND",
-  StalePosition: "STALE_POSITION",
-  InvalidPosition: "INVALID_POSITION",
-  NotOwner: "NOT_OWNER",
-  StorageError: "STORAGE_UNAVAILABLE",
-  SourceUnavailable: "SOURCE_UNAVAILABLE",
-  SourceRefused: "SOURCE_REFUSED",
-  ActionNotFound: "NOT_FOUND",
-  DeliveryNotFound: "NOT_FOUND",
-  DeliveryRefused: "CONFLICT",
-  InvalidCursor: "INVALID_POSITION",
-  ResultInvalid: "INVALID",
-  StoreFailed: "STORAGE_UNAVAILABLE",
-} as const satisfies Record<Exclude<EngineError["_tag"], "NotReplayable">, string>
+const codes = errorCodes satisfies Record<Exclude<EngineError["_tag"], "NotReplayable">, string>
 
 const extensions = (error: EngineError): Record<string, unknown> => {
   switch (error._tag) {

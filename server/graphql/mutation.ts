@@ -5,8 +5,9 @@ import {
   type OutputShape,
   type OutputType,
 } from "@pothos/core"
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import type { GraphQLError } from "graphql"
+import { AuditLog } from "../../core/services/audit-log.ts"
 import { hasScope, type Scope } from "../access/caller.ts"
 import { builder } from "./builder.ts"
 import type { EngineError } from "./errors.ts"
@@ -41,12 +42,24 @@ export const mutation = <Type extends OutputType<Types>, Args extends InputField
     t.field<OutputType<Types>, unknown, unknown, false, Args>({
       ...field,
       extensions: { scope },
-      resolve: (_, args, context) => {
+      resolve: async (_, args, context) => {
         const { caller } = context
-        if (!hasScope(caller, scope)) return run(context, Effect.fail(forbidden(caller, name, scope)))
+        const call = { actor: caller.name, operation: name, args }
         // The result must show the resources as they are after the change.
         context.views.forget()
-        return run(context, resolve(args, context))
+        const work = hasScope(caller, scope)
+          ? Result.try(() => resolve(args, context))
+          : Result.fail(forbidden(caller, name, scope))
+        if (Result.isSuccess(work))
+          return run(
+            context,
+            AuditLog.use((log) => log.record(call, work.success)),
+          )
+        await run(
+          context,
+          AuditLog.use((log) => log.recordRefusal(call, work.failure)),
+        )
+        throw work.failure
       },
     }),
   )

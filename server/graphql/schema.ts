@@ -29,6 +29,7 @@ import "./schema/rereads.ts"
 import "./schema/action-delivery.ts"
 import "./schema/action-operations.ts"
 import "./schema/action.ts"
+import "./schema/audit.ts"
 
 builder.queryType({ description: "Reads resources, matches, dead letters and actions." })
 builder.mutationType({

@@ -17,6 +17,10 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   monitorProgress: [],
   change: ["change"],
   seeds: [],
+  putAuditRow: ["putAuditRow"],
+  auditRows: [],
+  pruneAudit: ["pruneAudit"],
+  trimAudit: ["trimAudit"],
   listEntries: [],
   listMarks: [],
   closeListMarks: ["closeListMarks"],
@@ -112,6 +116,9 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
 
 /** Steps that only an operator, a program with actions or a monitor of state, lists or alerts causes. */
 export const onRequest: ReadonlySet<string> = new Set([
+  "putAuditRow",
+  "pruneAudit",
+  "trimAudit",
   "replayed",
   "discard",
   "offerRetractions",

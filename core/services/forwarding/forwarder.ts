@@ -1,4 +1,7 @@
 import { Cause, Context, Effect, Result, Schema } from "effect"
+import { currentRequester } from "../../audit/changes.ts"
+import { carryOut, makeOperation } from "../../audit/operation.ts"
+import { Actor, ACTORS, AuditRequest } from "../../audit/request.ts"
 import { Cluster, describeTarget, type Target } from "../../cluster/cluster.ts"
 import { Unreachable } from "../../cluster/error.ts"
 import { Conflict } from "../../definitions/error.ts"
@@ -16,7 +19,17 @@ export const SEARCH_EVERY_MS = 100
 
 const TOPIC = "services"
 
-const Request = Schema.Struct({ operation: Schema.String, input: Schema.Unknown })
+const Request = Schema.Struct({
+  operation: Schema.String,
+  input: Schema.Unknown,
+  /** Who asks, and the row of the audit log that the sender has written. Earlier releases neither send nor read it. */
+  audit: Schema.optionalKey(Schema.Struct({ actor: Schema.String, request: Schema.NullOr(AuditRequest) })),
+})
+
+const onBehalfOf = <A, E>({ audit }: typeof Request.Type, work: Effect.Effect<A, E>) =>
+  audit?.request
+    ? carryOut(makeOperation(audit.request), work)
+    : Effect.provideService(work, Actor, audit?.actor ?? ACTORS.oldPeer)
 
 const answerOf = <A, E>({ output, error }: Pick<Operation<unknown, A, E>, "output" | "error">) =>
   Schema.toCodecJson(
@@ -60,7 +73,9 @@ export const makeForwarder = Effect.gen(function* () {
     return Effect.fnUntraced(function* (target: Target, input: I): Effect.fn.Return<A, E | PeerError> {
       if ("server" in target && target.server === address) return yield* handler(input)
       const peer = describeTarget(target)
-      const request = { operation: name, input: yield* Effect.orDie(Schema.encodeEffect(Input)(input)) }
+      const { actor, operation: open } = yield* currentRequester
+      const audit = { actor, request: open?.request ?? null }
+      const request = { operation: name, audit, input: yield* Effect.orDie(Schema.encodeEffect(Input)(input)) }
       const answer = yield* Schema.decodeUnknownEffect(Answer)(yield* cluster.request(target, TOPIC, request)).pipe(
         Effect.mapError(
           (cause) =>
@@ -93,7 +108,9 @@ export const makeForwarder = Effect.gen(function* () {
     /** Starts to answer. Call it after the last `serve`, or an operation would look unsupported. */
     listen: cluster.handle(TOPIC, (body) =>
       Schema.decodeUnknownEffect(Request)(body).pipe(
-        Effect.flatMap(({ operation, input }) => handlers.get(operation)?.(input) ?? unsupported),
+        Effect.flatMap((request) =>
+          onBehalfOf(request, handlers.get(request.operation)?.(request.input) ?? unsupported),
+        ),
         Effect.catchTag("SchemaError", () => unsupported),
         Effect.catchDefect((defect) =>
           Effect.as(Effect.logError("a request of another server failed", Cause.die(defect)), { _tag: "Crashed" }),

@@ -1,4 +1,5 @@
 import { Clock, Context, Effect, Result, Schema } from "effect"
+import { openOperation } from "../../audit/operation.ts"
 import { describeTarget } from "../../cluster/cluster.ts"
 import { Unreachable } from "../../cluster/error.ts"
 import type { Conflict } from "../../definitions/error.ts"
@@ -59,6 +60,8 @@ export const makeOwners = Effect.gen(function* () {
     network: string,
     send: (server: string) => Effect.Effect<A, E | Unreachable>,
   ): Effect.fn.Return<A, E | OwnerError> {
+    // An owner of an earlier release writes no row, and this server may stop before the answer comes.
+    yield* (yield* openOperation)?.begin ?? Effect.void
     let waitingSince = yield* Clock.currentTimeMillis
     const attempt = Effect.gen(function* () {
       // The network may be new, or may have been deleted during the wait.

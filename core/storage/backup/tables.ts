@@ -32,12 +32,15 @@ export const ACTION_RECORD_TABLES = [
   "blockwatcher_known_actions",
 ]
 
+export const AUDIT_TABLE = "blockwatcher_audit"
+
 /** The tables whose rows are copied between databases. */
 export const TABLES = [
   ...NETWORK_TABLES,
   ...RESOURCE_TABLES,
   ...ACTION_RECORD_TABLES,
   "blockwatcher_action_deliveries",
+  AUDIT_TABLE,
   "list_entries",
   "seeds",
   "counters",
@@ -63,6 +66,7 @@ export const COUNTERS = ["match", "delivery", "died", "hit"]
 export const GENERATED_KEYS = [
   { table: "blockwatcher_events", key: "seq" },
   { table: "blockwatcher_action_deliveries", key: "pk" },
+  { table: AUDIT_TABLE, key: "seq" },
 ]
 
 /** Whether a table belongs to an embedding program. */

@@ -5,7 +5,7 @@
 import type { Native } from "../sqlite/native.ts"
 import { readOpenSeries, resumeSeries } from "./resume-alerts.ts"
 import { column, raiseLastKey } from "./sqlite-file.ts"
-import { ACTION_RECORD_TABLES, GENERATED_KEYS, NETWORK_TABLES, RESOURCE_TABLES } from "./tables.ts"
+import { ACTION_RECORD_TABLES, AUDIT_TABLE, GENERATED_KEYS, NETWORK_TABLES, RESOURCE_TABLES } from "./tables.ts"
 
 export interface TakenOver {
   /** The networks that keep the progress of the replaced database. */
@@ -70,6 +70,8 @@ export const takeOver = (native: Native): TakenOver => {
   const series = readOpenSeries(native, taken())
   takeProgress(native)
   native.exec(TAKE_LISTS)
+  // A restore must not erase who did what after the backup.
+  native.exec(`INSERT OR REPLACE INTO main.${AUDIT_TABLE} SELECT * FROM replaced.${AUDIT_TABLE}`)
   const added = RESOURCE_TABLES.flatMap((table) =>
     column(native, `INSERT OR IGNORE INTO main.${table} SELECT * FROM replaced.${table} RETURNING id`).map(
       (id) => `${table}/${id}`,

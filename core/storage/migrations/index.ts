@@ -13,6 +13,7 @@ import { Silenced } from "./0011-silenced.ts"
 import { Rereads } from "./0012-rereads.ts"
 import { Activity } from "./0013-activity.ts"
 import { Searches } from "./0014-searches.ts"
+import { Audit } from "./0015-audit.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -30,6 +31,7 @@ export const migrations = [
   { name: "0012-rereads", class: Rereads },
   { name: "0013-activity", class: Activity },
   { name: "0014-searches", class: Searches },
+  { name: "0015-audit", class: Audit },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

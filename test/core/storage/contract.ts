@@ -3,6 +3,7 @@ import type { Layer } from "effect"
 import type { Storage } from "../../../core/storage/storage.ts"
 import { actions } from "./contract/actions.ts"
 import { answers } from "./contract/answers.ts"
+import { audit } from "./contract/audit.ts"
 import { deadRetractions } from "./contract/dead-retractions.ts"
 import { feed } from "./contract/feed.ts"
 import { gates } from "./contract/gates.ts"
@@ -41,6 +42,7 @@ const parts = {
   pruning,
   records,
   answers,
+  audit,
   resources,
   orm,
   actions,

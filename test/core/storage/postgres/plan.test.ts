@@ -40,6 +40,8 @@ const filled = `
       last_primary, last_secondary, expires)
     select 'net1', 1, 'k' || n, n, 0, n, 0, n, (array['waiting', 'firing', 'empty'])[n % 3 + 1], n, 0, case n % 3 when 2 then n end
     from generate_series(1, 5000) n;
+  insert into blockwatcher_audit (id, created_at, actor, operation, resource, details, outcome, no_effect)
+    select md5(n::text), n, 'a' || n % 3, 'putMonitor', 'm' || n % 100, '{}', 'SUCCEEDED', n % 2 from generate_series(1, 5000) n;
   analyze`
 
 /**
@@ -116,6 +118,14 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
     ["expired", "alert_states_expires", "network = $1) AND (expires < $2)"],
     ["owed", "deliveries_owed", "network = $1) AND (sink = $2) AND (seq > $3)"],
     ...["receipts", "endEarlierLives"].map((name) => [name, "receipts_pkey", "AND (receipt_key = u.key)"] as const),
+    ["auditRows", "blockwatcher_audit_effect", "COALESCE(no_effect) = $1) AND (COALESCE(seq) < $2)"],
+    ["auditRowsOfActor", "blockwatcher_audit_actor", "actor = $4) AND (no_effect = $1) AND (COALESCE(seq) < $2)"],
+    [
+      "auditRowsOfResource",
+      "blockwatcher_audit_resource",
+      "resource = $4) AND (no_effect = $1) AND (COALESCE(seq) < $2)",
+    ],
+    ["trimAudit", "blockwatcher_audit_actor", "actor = $1) AND (no_effect = 1)"],
     ["anyReceipt", "receipts_pkey", "network = $1) AND (sink = $2)"],
     ["firingReceipts", "receipts_firing", "network = $1) AND (sink = $2) AND (receipt_key > $3)"],
     ["putReceipts", "deliveries_pkey", "seq = u.seq)"],
@@ -268,7 +278,7 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
   }
 
   const bare =
-    /^(owed|oldestOwed|nextOwedSink|feedMatches|feedMatchesOf|feedRetracted|feedRetractedOf|sweep|sweepHits|newestHit|reviveDead|requeueableRetractions|standingMembers|survivors|deleteHitsAfter|sweepEvents|owedToActions|deadLetters(Between)? .*kinds=1)$/
+    /^(audit\w+|\w+Audit|owed|oldestOwed|nextOwedSink|feedMatches|feedMatchesOf|feedRetracted|feedRetractedOf|sweep|sweepHits|newestHit|reviveDead|requeueableRetractions|standingMembers|survivors|deleteHitsAfter|sweepEvents|owedToActions|deadLetters(Between)? .*kinds=1)$/
   for (const name of Object.keys(statements).filter((statement) => bare.test(statement))) {
     it(`${name} needs no sort`, () => {
       assert.notMatch(plans[tables].get(name)!, /Sort/)

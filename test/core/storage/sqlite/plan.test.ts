@@ -75,6 +75,11 @@ describe("hot statements", () => {
     "hitsOfKey",
     "stateAt",
     "silenced",
+    "auditRows",
+    "auditRowsOfActor",
+    "auditRowsOfResource",
+    "pruneAudit",
+    "trimAudit",
   ]
   for (const name of [...sorted, ...Object.keys(statements).filter((name) => /^deadLetters(Between)? /.test(name))]) {
     it(`${name} needs no sort`, () => {
@@ -89,6 +94,9 @@ describe("hot statements", () => {
 
   const indexes: ReadonlyArray<readonly [string, string]> = [
     ["owed", "deliveries_owed (network=? AND sink=? AND seq>?)"],
+    ["auditRows", "blockwatcher_audit_effect (no_effect=? AND rowid<?)"],
+    ["auditRowsOfActor", "blockwatcher_audit_actor (actor=? AND no_effect=? AND rowid<?)"],
+    ["auditRowsOfResource", "blockwatcher_audit_resource (resource=? AND no_effect=? AND rowid<?)"],
     ["receipts", "receipts_1 (network=? AND sink=? AND receipt_key=?)"],
     ["endEarlierLives", "receipts_1 (network=? AND sink=? AND receipt_key=? AND life<?)"],
     ["anyReceipt", "receipts_1 (network=? AND sink=?)"],

@@ -1,0 +1,150 @@
+import type { EntityManager } from "@mikro-orm/core"
+import { Array, type Effect } from "effect"
+import type { StorageError } from "../error.ts"
+import { execute } from "../orm.ts"
+import { all, type Database, type Read, run } from "../queries.ts"
+import { among, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
+
+/** `REFUSED` changed nothing. `FAILED` may have done a part of its work. */
+export type AuditOutcome = "SUCCEEDED" | "REFUSED" | "FAILED" | "UNKNOWN"
+
+export interface AuditRow {
+  /** Chosen by the writer, so that any server can complete the row, and a repeated write adds none. */
+  readonly id: string
+  /** In ms since 1970. */
+  readonly time: number
+  readonly actor: string
+  readonly operation: string
+  readonly kind: string | null
+  readonly resource: string | null
+  /** As JSON: the arguments, and the definition before and after. */
+  readonly details: string
+  readonly outcome: AuditOutcome
+  /** The code of the error. */
+  readonly code: string | null
+  /** Whether it was refused or only a trial. */
+  readonly noEffect: boolean
+}
+
+export interface AuditFilter {
+  readonly by: { readonly column: "actor" | "resource"; readonly value: string } | null
+  /** Leaves out the rows without effect. */
+  readonly changesOnly: boolean
+}
+
+export interface AuditOperations {
+  /** Adds a row, or completes the one with its id. An outcome that is known stays. */
+  readonly putAuditRow: (row: AuditRow) => Effect.Effect<void, StorageError>
+  /** Newest first. */
+  readonly auditRows: (
+    filter: AuditFilter,
+    page: { readonly before: number; readonly limit: number },
+  ) => Read<ReadonlyArray<AuditRow & { readonly seq: number }>>
+  /** Among the oldest `limit` rows, deletes those from before a time. Returns their number. */
+  readonly pruneAudit: (before: number, limit: number) => Effect.Effect<number, StorageError>
+  /** Deletes up to `limit` of an actor's rows without effect, but not the newest `keep`. */
+  readonly trimAudit: (actor: string, keep: number, limit: number) => Effect.Effect<void, StorageError>
+}
+
+const COLUMNS = "id, created_at, actor, operation, kind, resource, details, outcome, code, no_effect"
+
+type Tuple = readonly [
+  string,
+  number,
+  string,
+  string,
+  string | null,
+  string | null,
+  string,
+  AuditOutcome,
+  string | null,
+  number,
+]
+
+const tupleOf = (row: AuditRow): Tuple => [
+  row.id,
+  row.time,
+  row.actor,
+  row.operation,
+  row.kind,
+  row.resource,
+  row.details,
+  row.outcome,
+  row.code,
+  Number(row.noEffect),
+]
+
+const upsert = (rows: string): string => `INSERT INTO blockwatcher_audit (${COLUMNS}) VALUES ${rows}
+  ON CONFLICT (id) DO UPDATE SET kind = excluded.kind, resource = excluded.resource, details = excluded.details,
+    outcome = excluded.outcome, code = excluded.code, no_effect = excluded.no_effect
+  WHERE blockwatcher_audit.outcome = 'UNKNOWN'`
+
+/** The indexes of PostgreSQL are on these expressions, so that only one of them fits each statement. */
+const [SEQ, NO_EFFECT] = [unindexed("seq"), unindexed("no_effect")]
+
+const newest = (index: string, filter: Sql | string): Sql =>
+  sql`SELECT seq, ${COLUMNS} FROM blockwatcher_audit ${indexedBy(`blockwatcher_audit_${index}`)}
+    WHERE ${filter} = $1 AND ${SEQ} < $2 ORDER BY ${SEQ} DESC LIMIT $3`
+
+export const auditSql = {
+  putAuditRow: sql`${upsert("($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)")}`,
+  auditRows: newest("effect", NO_EFFECT),
+  auditRowsOfActor: newest("actor", "actor = $4 AND no_effect"),
+  auditRowsOfResource: newest("resource", "resource = $4 AND no_effect"),
+  pruneAudit: sql`DELETE FROM blockwatcher_audit
+    WHERE seq ${among(sql`SELECT seq FROM blockwatcher_audit WHERE seq > 0 ORDER BY seq LIMIT $2`)} AND created_at < $1`,
+  trimAudit: sql`DELETE FROM blockwatcher_audit WHERE seq ${among(sql`SELECT seq
+    FROM blockwatcher_audit ${indexedBy("blockwatcher_audit_actor")}
+    WHERE actor = $1 AND no_effect = 1 ORDER BY ${SEQ} DESC LIMIT $3 OFFSET $2`)}`,
+}
+
+/** Rows per statement. */
+const BATCH = 100
+
+/** Like `putAuditRow`, in the transaction of a change. */
+export const putAuditRows = async (em: EntityManager, rows: ReadonlyArray<AuditRow>): Promise<void> => {
+  for (const some of Array.chunksOf(rows, BATCH)) {
+    await execute(em, upsert(some.map(() => "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)").join()), ...some.flatMap(tupleOf))
+  }
+}
+
+/** The writes belong to no network. Each is one statement, which commits by itself, so `read` can run it. */
+export const auditOperations = ({ read }: Database): AuditOperations => ({
+  putAuditRow: (row) =>
+    read("putAuditRow", function* () {
+      yield* run(auditSql.putAuditRow, ...tupleOf(row))
+    }),
+
+  auditRows: ({ by, changesOnly }, { before, limit }) =>
+    read("auditRows", function* () {
+      const filtered = { actor: auditSql.auditRowsOfActor, resource: auditSql.auditRowsOfResource }
+      const [statement, values] = by === null ? [auditSql.auditRows, []] : [filtered[by.column], [by.value]]
+      const found: Array<readonly [number, ...Tuple]> = []
+      for (const noEffect of changesOnly ? [0] : [0, 1]) {
+        found.push(...(yield* all<readonly [number, ...Tuple]>(statement, noEffect, before, limit, ...values)))
+      }
+      return found
+        .toSorted(([a], [b]) => b - a)
+        .slice(0, limit)
+        .map(([seq, id, time, actor, operation, kind, resource, details, outcome, code, noEffect]) => ({
+          seq,
+          id,
+          time,
+          actor,
+          operation,
+          kind,
+          resource,
+          details,
+          outcome,
+          code,
+          noEffect: noEffect === 1,
+        }))
+    }),
+
+  pruneAudit: (before, limit) => read("pruneAudit", () => run(auditSql.pruneAudit, before, limit)),
+
+  trimAudit: (actor, keep, limit) =>
+    read("trimAudit", function* () {
+      yield* run(auditSql.trimAudit, actor, keep, limit)
+    }),
+})
