@@ -145,7 +145,11 @@ export const checkLists = Effect.fnUntraced(function* (
   for (const monitor of users) {
     const missing = usesOf(monitor)
       .filter(({ list }) => !catalog.lists.all.has(list) && !ids.has(list))
-      .map(({ list, path }) => ({ path, message: `there is no list "${list}"; create it with putList or in lists/` }))
+      .map(({ list, path, span }) => ({
+        path,
+        message: `there is no list "${list}"; create it with putList or in lists/`,
+        ...span,
+      }))
     const problems = Array.dedupe([...missing, ...(yield* checkMembers(monitor))])
     const { definition, matchRevision } = monitor.stored
     const isChanged = catalog.monitors.get(definition.id)?.stored.matchRevision !== matchRevision

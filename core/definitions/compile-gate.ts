@@ -69,7 +69,9 @@ export const compileGate = (
   ): A | undefined => {
     const source = gate[field]
     if (typeof source !== "string") return undefined
-    const compiled = compile(source, shape)
+    const { listScope } = shape
+    const use = (list: ListUse) => listScope!.use({ ...list, path: `gate.${field}` })
+    const compiled = compile(source, { ...shape, listScope: listScope && { use } })
     if ("problems" in compiled) return void problems.push(...under(`gate.${field}`, compiled.problems))
     warnings.push(...(compiled.warnings ?? []).map((text) => `gate.${field}: ${text}`))
     tolerated.push(...under(`gate.${field}`, compiled.tolerated ?? []))

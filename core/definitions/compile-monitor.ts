@@ -47,10 +47,10 @@ interface CompiledParts {
 type Compiled<A> = Result.Result<A, ReadonlyArray<Problem>>
 
 /** What a selector yields. */
-const readSelector = (
+export const readSelector = (
   plugin: SourcePlugin,
   written: MonitorDefinition["selector"],
-  lists: MonitorLists | undefined,
+  lists?: MonitorLists,
 ): Compiled<Pick<CompiledParts, "selector" | "shape">> => {
   const selector = decodeConfig<unknown>(plugin.selector, written)
   if (Result.isFailure(selector)) return Result.fail(under("selector", selector.failure))

@@ -6,9 +6,10 @@ import { type List, PRESENT, type Timeline } from "./list.ts"
 import type { Lists } from "./lists.ts"
 import { firstMisfit, someValue, viewOf } from "./view.ts"
 
-export const misfitProblem = ({ list, path }: ListUse, value: string, expected: string): Problem => ({
+export const misfitProblem = ({ list, path, span }: ListUse, value: string, expected: string): Problem => ({
   path,
   message: `list "${list}" holds '${value}'; expected ${expected}. Remove it first`,
+  ...span,
 })
 
 /** Connects one compiled monitor to the lists that it uses. */

@@ -3,6 +3,8 @@ export interface ListUse {
   readonly list: string
   /** Where the list is named, for messages. */
   readonly path: string
+  /** If an expression names it: where its id is. */
+  readonly span?: { readonly start: number; readonly end: number }
   /**
    * The path of the event's field that must be a member, such as `["args", "to"]`. The runtime drops other events, and
    * scans blocks again that were read without a new member.

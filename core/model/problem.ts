@@ -4,7 +4,14 @@ import { Schema } from "effect"
  * One reason why an input was refused. `path` is the field (`selector.event`, `sinks.0`; empty for the whole input).
  * `message` says what was found and what is accepted, and never contains a secret.
  */
-export const Problem = Schema.Struct({ path: Schema.String, message: Schema.String })
+export const Problem = Schema.Struct({
+  path: Schema.String,
+  message: Schema.String,
+  /** In a CEL expression: where the wrong part starts, in UTF-16 code units from 0. */
+  start: Schema.optionalKey(Schema.Int),
+  /** Exclusive. It equals `start` where something is missing. */
+  end: Schema.optionalKey(Schema.Int),
+})
 export type Problem = typeof Problem.Type & {
   /**
    * Marks what an earlier release accepted. The API refuses it in a new or changed definition. In seeds, embedded

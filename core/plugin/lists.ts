@@ -5,7 +5,7 @@ import { ResourceId } from "../model/resource.ts"
 export type { ListUse }
 
 /** Stands for the members of a list in a selector. */
-export const ListReference = Schema.Struct({ list: ResourceId })
+export const ListReference = Schema.Struct({ list: ResourceId.annotateKey({ description: "The id of a list." }) })
 export type ListReference = typeof ListReference.Type
 
 export const isListReference = (value: unknown): value is ListReference => Predicate.hasProperty(value, "list")

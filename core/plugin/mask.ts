@@ -32,6 +32,10 @@ const segments = (patterns: ReadonlyArray<string>): ReadonlyArray<Path> => patte
 const below = (patterns: ReadonlyArray<Path>, key: string): ReadonlyArray<Path> =>
   patterns.filter(([head]) => head === "*" || head === key).map(([, ...rest]) => rest)
 
+/** Like `below`, but all that lies inside a sensitive value is sensitive too. */
+export const sensitiveBelow = (patterns: ReadonlyArray<Path>, key: string): ReadonlyArray<Path> =>
+  endsHere(patterns) ? [[]] : below(patterns, key)
+
 const endsHere = (patterns: ReadonlyArray<Path>): boolean => patterns.some((pattern) => pattern.length === 0)
 
 /**

@@ -1,7 +1,7 @@
 import { type FieldType, type Fields, type FieldValue, FORM, type RecordType } from "../model/fields.ts"
 import { NOT_KNOWN, PredicateFailure } from "./failure.ts"
 import { type Code, type Compiler, type Expression, type Int, type Scope, impossible } from "./expression.ts"
-import { type Node, type NodeOf, excerpt, positionOf } from "./syntax.ts"
+import { type Node, type NodeOf, excerpt, nameIn, positionOf } from "./syntax.ts"
 import { BOOL, type CelType, UNKNOWN, aTypeNamed, listFields, typeOfField } from "./types.ts"
 import { reader } from "./values.ts"
 
@@ -63,13 +63,16 @@ const selection = (node: Node): { readonly base: Node; readonly key: string } | 
 const fieldOf = (compiler: Compiler, node: Node, base: Node, type: CelType, key: string): CelType | null => {
   if (type.kind === "unknown") return null
   if (type.kind !== "record") {
-    compiler.refuse(node, `${excerpt(base)} is ${aTypeNamed(type)}, which has no field ${key}`)
+    compiler.refuse(nameIn(node), `${excerpt(base)} is ${aTypeNamed(type)}, which has no field ${key}`)
     return null
   }
   const field = own(type.fields, key)
   if (field !== undefined) return typeOfField(field)
   const hint = hintFor(compiler, `${excerpt(base)}.${key}`)
-  compiler.refuse(node, `${excerpt(base)} has no field ${key}; it has ${listFields(type.fields) || "no fields"}${hint}`)
+  compiler.refuse(
+    nameIn(node),
+    `${excerpt(base)} has no field ${key}; it has ${listFields(type.fields) || "no fields"}${hint}`,
+  )
   return null
 }
 

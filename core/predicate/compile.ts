@@ -10,7 +10,7 @@ import { comprehension, isComprehension, listLiteral } from "./lists.ts"
 import { literal } from "./literals.ts"
 import { arithmetic, choice, logic, negation, not } from "./operators.ts"
 import { inSharedList, isSharedList, LIST_USAGE } from "./shared-lists.ts"
-import { type Node, positionOf, problemAt } from "./syntax.ts"
+import { type Node, positionOf, problemAt, type Span } from "./syntax.ts"
 import { type CelType, type Purpose, aTypeNamed } from "./types.ts"
 
 /** A compiled expression. Reset `budget` before each run. */
@@ -82,12 +82,12 @@ export const compileTree = (
   { name, accepts, accepted, isPartial = false }: Purpose,
   onCompiled?: (node: Node, expression: Expression) => void,
 ): Program | { readonly problems: ReadonlyArray<Problem> } => {
-  const found: Array<{ readonly offset: number; readonly message: string }> = []
+  const found: Array<{ readonly at: Span; readonly message: string }> = []
   const tolerated: Array<Problem> = []
   const warnings = new Set<string>()
   for (const { offset, text } of commentsOf(root.input)) {
     if (!hidesCondition(text)) continue
-    const problem = problemAt(root.input, offset, HIDDEN)
+    const problem = problemAt(root.input, { pos: offset, start: offset, end: offset + text.length }, HIDDEN)
     // If more lines follow, line breaks were kept, so the comment may be meant as it is.
     if (offset + text.length < root.input.trimEnd().length) warnings.add(problem.message)
     else tolerated.push(problem)
@@ -101,9 +101,9 @@ export const compileTree = (
     budget: new Budget(),
     nodes: () => nodes,
     warn: (node, message) => void warnings.add(`${positionOf(node)}: ${message}`),
-    tolerate: (node, message) => void tolerated.push(problemAt(root.input, node.pos, message)),
-    refuse: (node, message) => {
-      found.push({ offset: node.pos, message })
+    tolerate: (node, message) => void tolerated.push(problemAt(root.input, node, message)),
+    refuse: (at, message) => {
+      found.push({ at, message })
       return impossible
     },
     compile: (node, scope, expected) => {
@@ -125,6 +125,6 @@ export const compileTree = (
     compiler.refuse(root, `${name} is ${aTypeNamed(type)}; it must be ${accepted}`)
   }
   if (found.length === 0) return { type, code, budget: compiler.budget, warnings: [...warnings], tolerated }
-  const inOrder = found.toSorted((a, b) => a.offset - b.offset)
-  return { problems: inOrder.map(({ offset, message }) => problemAt(root.input, offset, message)) }
+  const inOrder = found.toSorted((a, b) => a.at.pos - b.at.pos)
+  return { problems: inOrder.map(({ at, message }) => problemAt(root.input, at, message)) }
 }

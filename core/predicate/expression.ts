@@ -1,7 +1,7 @@
 import type { EventShape, Fields } from "../model/fields.ts"
 import { PredicateFailure } from "./failure.ts"
 import type { Budget } from "./limits.ts"
-import type { Node } from "./syntax.ts"
+import type { Node, Span } from "./syntax.ts"
 import { type CelType, UNKNOWN } from "./types.ts"
 
 /** Computes an expression's value for an event. */
@@ -29,7 +29,7 @@ export interface Compiler {
   /** `expected` is the type of what a literal is compared with; it turns string literals into addresses and bytes. */
   readonly compile: (node: Node, scope: Scope, expected?: CelType) => Expression
   /** Records a problem at a node and returns a placeholder expression. */
-  readonly refuse: (node: Node, message: string) => Expression
+  readonly refuse: (at: Span, message: string) => Expression
   /** Records a problem that earlier releases accepted, so that only the API refuses it. */
   readonly tolerate: (node: Node, message: string) => void
   /** Records that a node is valid but probably not what was meant. */

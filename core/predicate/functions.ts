@@ -4,7 +4,7 @@ import { PredicateFailure } from "./failure.ts"
 import { MAX_INT_BITS, stepsOfString } from "./limits.ts"
 import { comprehensionNames } from "./lists.ts"
 import { hexPart } from "./literals.ts"
-import { excerpt, type Node, type NodeOf } from "./syntax.ts"
+import { excerpt, nameIn, type Node, type NodeOf } from "./syntax.ts"
 import { BOOL, type CelType, DOUBLE, INT, isText, nameOf, STRING } from "./types.ts"
 
 type Kind = "bool" | "int" | "double" | "string" | "bytes" | "list"
@@ -137,6 +137,23 @@ const signature = ({ name, method, parameters }: Overload): string => {
   return method ? `${first}.${name}(${rest.join(", ")})` : `${name}(${parameters.join(", ")})`
 }
 
+export interface FunctionDescription {
+  readonly name: string
+  /** For a method: the type that it is called on. `string` includes `bytes`. */
+  readonly receiver: string | null
+  /** Such as `string.startsWith(string)`. */
+  readonly signature: string
+  readonly result: string
+}
+
+export const overloadDescriptions = (): ReadonlyArray<FunctionDescription> =>
+  OVERLOADS.map((overload) => ({
+    name: overload.name,
+    receiver: overload.method ? overload.parameters[0]! : null,
+    signature: signature(overload),
+    result: nameOf(overload.result),
+  }))
+
 const known = (): string => {
   const names = new Set(["has", ...OVERLOADS.map(({ name }) => name), ...comprehensionNames])
   return [...names].join(", ")
@@ -181,9 +198,9 @@ export const functionCall = (compiler: Compiler, node: NodeOf<"call" | "rcall">,
   const method = node.op === "rcall"
   const nodes: ReadonlyArray<Node> = node.op === "rcall" ? [node.args[1], ...node.args[2]] : node.args[1]
   const refused = Object.hasOwn(REFUSED, name) ? REFUSED[name] : undefined
-  if (refused !== undefined) return compiler.refuse(node, refused)
+  if (refused !== undefined) return compiler.refuse(nameIn(node), refused)
   const named = OVERLOADS.filter((overload) => overload.name === name)
-  if (named.length === 0) return compiler.refuse(node, `there is no function ${name}(); there are ${known()}`)
+  if (named.length === 0) return compiler.refuse(nameIn(node), `there is no function ${name}(); there are ${known()}`)
   const values: Array<Expression> = []
   for (const argument of nodes) {
     const inBytes = values[0]?.type.kind === "bytes" && searchesText(name)

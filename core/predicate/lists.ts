@@ -103,6 +103,15 @@ export const isComprehension = (method: string): boolean => Object.hasOwn(COMPRE
 
 export const comprehensionNames: ReadonlyArray<string> = Object.keys(COMPREHENSIONS)
 
+export const comprehensionDescriptions = () =>
+  Object.entries(COMPREHENSIONS).flatMap(([name, counts]) =>
+    counts.map((count) => {
+      const parts = name === "map" ? ["condition", "value"].slice(3 - count) : ["condition"]
+      const result = name === "map" || name === "filter" ? "list" : "bool"
+      return { name, receiver: "list", signature: `list.${name}(x, ${parts.join(", ")})`, result }
+    }),
+  )
+
 /** A comprehension. Its variable shadows a field of the same name. */
 export const comprehension = (compiler: Compiler, node: NodeOf<"rcall">, scope: Scope): Expression => {
   const [method, listNode, [variable, ...parts]] = node.args

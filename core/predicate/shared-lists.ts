@@ -65,7 +65,12 @@ export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scop
       `a list holds addresses, strings, bytes or ints; ${excerpt(left)} is ${aTypeNamed(type)}`,
     )
   }
-  const has = compiler.shape.listScope?.use({ list: id.args, path: "predicate", ...format })
+  const has = compiler.shape.listScope?.use({
+    list: id.args,
+    path: "predicate",
+    span: { start: id.start, end: id.end },
+    ...format,
+  })
   return {
     type: BOOL,
     code: (fields) => {

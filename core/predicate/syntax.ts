@@ -39,11 +39,45 @@ const position = (source: string, offset: number): string => {
 /** A node's line and column, for messages. */
 export const positionOf = (node: Node): string => position(node.input, node.pos)
 
+/** A part of the source, in UTF-16 code units. `pos` is where its message points. */
+export type Span = Pick<Node, "pos" | "start" | "end">
+
+/** The name of the field or function in a node, or else the whole node. */
+export const nameIn = (node: Node): Span => {
+  const { pos, start, end } = node
+  const between = (from: number, to: number) => ({ pos, start: from, end: to })
+  switch (node.op) {
+    case ".":
+      return between(end - node.args[1].length, end)
+    case "[]":
+      return between(node.args[1].start, node.args[1].end)
+    case "call":
+      return between(start, start + node.args[0].length)
+    case "rcall": {
+      const [name, receiver] = node.args
+      const from = receiver.end + DOT_AFTER_RECEIVER.exec(node.input.slice(receiver.end))![0].length
+      return between(from, from + name.length)
+    }
+    default:
+      return node
+  }
+}
+
+const DOT_AFTER_RECEIVER = /^(?:[\s).]|\/\/.*)*/
+
 /** A problem at a place in the source. */
-export const problemAt = (source: string, offset: number, message: string): Problem => ({
+export const problemAt = (source: string, { pos, start, end }: Span, message: string): Problem => ({
   path: "",
-  message: `${position(source, offset)}: ${message}`,
+  message: `${position(source, pos)}: ${message}`,
+  start,
+  end,
 })
+
+/** Where the token at which the parser stopped ends. The parser may report a part of it, or half a character. */
+const endOfToken = (source: string, start: number, reported = start): number => {
+  const [word = ""] = /^(?:[\p{L}\p{M}\p{N}_]+|\S)/u.exec(source.slice(start)) ?? []
+  return Math.min(source.length, Math.max(reported, start + word.length))
+}
 
 const EXCERPT = 60
 
@@ -126,8 +160,21 @@ export const parse = (
     const foreign = foreignSyntax(source)
     // The parser stops at the first mistake, which may be of another kind.
     const isExplained = foreign.some(({ start, end }) => start <= offset && offset <= end)
-    const own = isExplained ? [] : [{ start: offset, message: explain(error.summary, name) }]
-    const messages = [...own, ...foreign].map(({ start, message }) => `${position(source, start)}: ${message}`)
-    return { problem: { path: "", message: messages.join("; ") } }
+    const own = {
+      start: offset,
+      end: endOfToken(source, offset, error.range?.end),
+      message: explain(error.summary, name),
+    }
+    const all = isExplained ? foreign : [own, ...foreign]
+    const messages = all.map(({ start, message }) => `${position(source, start)}: ${message}`)
+    const { start, end } = all[0]!
+    return {
+      problem: {
+        path: "",
+        message: messages.join("; "),
+        start,
+        end: start + source.slice(start, end).trimEnd().length,
+      },
+    }
   }
 }

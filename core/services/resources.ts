@@ -23,7 +23,9 @@ import { Storage } from "../storage/storage.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type BackfillCommands, makeBackfillCommands } from "./backfills.ts"
 import { makeBacktests } from "./backtests.ts"
+import { makeWatchChanges, type WatchChanges } from "./changes.ts"
 import type { RuleIds } from "./deletions.ts"
+import { type Descriptions, makeDescriptions } from "./descriptions.ts"
 import { Engine } from "./engine.ts"
 import { type Explain, makeExplain } from "./explain.ts"
 import { type ListCommands, makeListCommands } from "./lists.ts"
@@ -63,7 +65,9 @@ type Delete = Effect.Effect<void, Conflict | NotFound | StorageError | NotOwner>
 export class Resources extends Context.Service<
   Resources,
   ListCommands &
-    MonitorQueries & {
+    MonitorQueries &
+    Descriptions & {
+      readonly watchChanges: WatchChanges
       readonly networks: Effect.Effect<ReadonlyArray<NetworkView>, StorageError>
       readonly monitors: Effect.Effect<ReadonlyArray<MonitorView>, StorageError>
       readonly sinks: Effect.Effect<ReadonlyArray<SinkView>, StorageError>
@@ -161,6 +165,7 @@ const makeResources = Effect.fnUntraced(function* () {
   const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
   const rewind = yield* makeRewind()
   const backtests = yield* makeBacktests()
+  const monitorQueries = yield* makeMonitorQueries()
   const { catalog, sinks } = engine
   const check = (set: DefinitionSet) =>
     Effect.provideContext(checkDefinitions(engine, set, { isStrict: true }), context)
@@ -271,7 +276,9 @@ const makeResources = Effect.fnUntraced(function* () {
     ...(yield* makeBackfillCommands),
     ...(yield* makeRecheckCommands),
     ...(yield* makeSinkTrials),
-    ...(yield* makeMonitorQueries()),
+    ...monitorQueries,
+    ...(yield* makeDescriptions),
+    watchChanges: yield* makeWatchChanges(monitorQueries),
     networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
     monitors: Effect.map(Clock.currentTimeMillis, (now) =>
       [...catalog.monitors.values()].map((entry) => monitorView(engine, entry, now)),

@@ -71,8 +71,12 @@ export const outcomeOfFailure = ({ kind, reason }: HttpFailure): DeliveryError =
 
 /** The `rate_limit` of a sink's config. */
 export const RateLimit = Schema.Struct({
-  max_requests: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 })),
-  window_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 86_400_000 })),
+  max_requests: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 10_000 })).annotateKey({
+    description: "The most requests in a window.",
+  }),
+  window_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 86_400_000 })).annotateKey({
+    description: "The length of the sliding window, in ms.",
+  }),
 })
 
 /** Returns an effect that counts a request, or fails if the window before it is full. */

@@ -9,7 +9,12 @@ export interface GraphqlError {
     readonly oldest?: string
     readonly outcomeUnknown?: boolean
     readonly reference?: string
-    readonly problems?: ReadonlyArray<{ readonly path: string; readonly message: string }>
+    readonly problems?: ReadonlyArray<{
+      readonly path: string
+      readonly message: string
+      readonly start?: number
+      readonly end?: number
+    }>
   }
 }
 

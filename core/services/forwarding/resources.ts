@@ -1,5 +1,6 @@
 import { Context, Effect, Stream } from "effect"
 import { OwnerSpares, spareHere } from "../backtests.ts"
+import { makeWatchChanges } from "../changes.ts"
 import { Engine } from "../engine.ts"
 import { makeMonitorQueries } from "../monitor-queries.ts"
 import { type PutOptions, Resources } from "../resources.ts"
@@ -63,10 +64,18 @@ export const forwardResources = Effect.gen(function* () {
 
   const completeSink = Effect.flatMap(completeOne(status.sinks))
 
+  const monitorQueries = yield* makeMonitorQueries({
+    withProblems: status.monitorsWithProblems,
+    complete: status.monitors,
+  })
+
   const resources = Resources.of({
     networks: Effect.flatMap(local.networks, status.networks),
     monitors: Effect.flatMap(local.monitors, status.monitors),
-    ...(yield* makeMonitorQueries({ withProblems: status.monitorsWithProblems, complete: status.monitors })),
+    ...monitorQueries,
+    watchChanges: yield* makeWatchChanges({ ...monitorQueries, networks: status.networks, sinks: status.sinks }),
+    describePlugin: local.describePlugin,
+    describeSelector: local.describeSelector,
     sinks: Effect.flatMap(local.sinks, status.sinks),
     routes: local.routes,
     silences: local.silences,

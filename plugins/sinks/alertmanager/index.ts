@@ -6,8 +6,12 @@ import { destinationPlugin } from "../../shared/destination/plugin.ts"
 export default destinationPlugin({
   name: "alertmanager",
   config: Schema.Struct({
-    urls: Schema.Array(Schema.String).check(Schema.isBetweenLength(1, 10)),
-    headers: Schema.optionalKey(Schema.NullOr(headersSchema(["content-type"]))),
+    urls: Schema.Array(Schema.String)
+      .check(Schema.isBetweenLength(1, 10))
+      .annotateKey({ description: "The URL of each member of the cluster." }),
+    headers: Schema.optionalKey(Schema.NullOr(headersSchema(["content-type"]))).annotateKey({
+      description: "Further request headers, such as Authorization.",
+    }),
   }),
   sensitive: ["urls.*", "headers.*"],
   load: () => import("./sink.ts"),

@@ -5,9 +5,11 @@ import { destinationPlugin } from "../../shared/destination/plugin.ts"
 export default destinationPlugin({
   name: "email",
   config: Schema.Struct({
-    url: Schema.String,
-    from: Schema.String,
-    to: Schema.Union([Schema.String, Schema.Array(Schema.String).check(Schema.isMinLength(1))]),
+    url: Schema.String.annotateKey({ description: "The mail server, such as smtps://user:password@host." }),
+    from: Schema.String.annotateKey({ description: "The sender's address." }),
+    to: Schema.Union([Schema.String, Schema.Array(Schema.String).check(Schema.isMinLength(1))]).annotateKey({
+      description: "The recipient's address, or several.",
+    }),
   }),
   sensitive: ["url"],
   load: () => import("./sink.ts"),

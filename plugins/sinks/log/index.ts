@@ -5,10 +5,12 @@ import { LogSinkWriter } from "./writer.ts"
 const severities = { debug: "Debug", info: "Info", warn: "Warn", error: "Error" } as const
 
 const LogConfig = Schema.Struct({
-  level: Schema.Literals(["debug", "info", "warn", "error"]).pipe(
-    Schema.withDecodingDefault(Effect.succeed("info" as const)),
-  ),
-  format: Schema.Literals(["json", "message"]).pipe(Schema.withDecodingDefault(Effect.succeed("json" as const))),
+  level: Schema.Literals(["debug", "info", "warn", "error"])
+    .pipe(Schema.withDecodingDefault(Effect.succeed("info" as const)))
+    .annotateKey({ description: "The level of its log lines." }),
+  format: Schema.Literals(["json", "message"])
+    .pipe(Schema.withDecodingDefault(Effect.succeed("json" as const)))
+    .annotateKey({ description: "Whether a line holds the JSON of an event, or its message for people." }),
 })
 
 const lineOf = ({ severity, title, text, links }: Message): string =>

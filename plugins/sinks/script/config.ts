@@ -39,11 +39,15 @@ const Variables = Schema.Record(Schema.String, Schema.String).check(
  * one run. `env` adds variables, whose values may be secret references.
  */
 export const ScriptConfig = Schema.Struct({
-  path: ScriptPath,
-  args: Schema.Array(Argument).pipe(Schema.withDecodingDefault(Effect.succeed([]))),
-  timeout_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: MAX_TIMEOUT_MS })).pipe(
-    Schema.withDecodingDefault(Effect.succeed(10_000)),
-  ),
-  env: Variables.pipe(Schema.withDecodingDefault(Effect.succeed({}))),
+  path: ScriptPath.annotateKey({ description: "The executable file, relative to the scripts directory." }),
+  args: Schema.Array(Argument)
+    .pipe(Schema.withDecodingDefault(Effect.succeed([])))
+    .annotateKey({ description: "Its arguments." }),
+  timeout_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: MAX_TIMEOUT_MS }))
+    .pipe(Schema.withDecodingDefault(Effect.succeed(10_000)))
+    .annotateKey({ description: "The time limit of one run, in ms." }),
+  env: Variables.pipe(Schema.withDecodingDefault(Effect.succeed({}))).annotateKey({
+    description: "Further variables. Values may be secret references.",
+  }),
 })
 export type ScriptConfig = typeof ScriptConfig.Type

@@ -5,7 +5,12 @@ const Text = Schema.optionalKey(Schema.NullOr(Schema.String))
 
 const MISSING = "missing; give token and channel, or the url of an incoming webhook"
 
-const Config = Schema.Struct({ url: Text, token: Text, channel: Text, api_url: Text }).check(
+const Config = Schema.Struct({
+  url: Text.annotateKey({ description: "The URL of an incoming webhook, instead of token and channel." }),
+  token: Text.annotateKey({ description: "The app's bot token. It needs the scope chat:write." }),
+  channel: Text.annotateKey({ description: "The channel that the app posts to: its id, or #name." }),
+  api_url: Text.annotateKey({ description: "The base URL of the API; https://slack.com/api by default." }),
+}).check(
   Schema.makeFilter((config) => {
     if (typeof config.url === "string") {
       return (["token", "channel", "api_url"] as const)

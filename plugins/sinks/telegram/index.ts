@@ -7,10 +7,14 @@ const Id = Schema.Union([Schema.String, Schema.Int])
 export default destinationPlugin({
   name: "telegram",
   config: Schema.Struct({
-    token: Schema.String,
-    chat_id: Id,
-    thread_id: Schema.optionalKey(Schema.NullOr(Id)),
-    api_url: Schema.optionalKey(Schema.NullOr(Schema.String)),
+    token: Schema.String.annotateKey({ description: "The bot's token, from BotFather." }),
+    chat_id: Id.annotateKey({ description: "The id of the chat, or @name of a public channel." }),
+    thread_id: Schema.optionalKey(Schema.NullOr(Id)).annotateKey({
+      description: "The topic, in a group that has topics.",
+    }),
+    api_url: Schema.optionalKey(Schema.NullOr(Schema.String)).annotateKey({
+      description: "The base URL of the API; https://api.telegram.org by default.",
+    }),
   }),
   sensitive: ["token", "api_url"],
   load: () => import("./sink.ts"),

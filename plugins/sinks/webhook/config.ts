@@ -41,16 +41,28 @@ const MAX_TIMEOUT_MS = 600_000
  * `signing_secrets` are references to Standard Webhooks secrets.
  */
 export const WebhookConfig = Schema.Struct({
-  url: Schema.optionalKey(HttpUrl),
-  url_secret: Schema.optionalKey(SecretReference),
-  headers: Headers.pipe(Schema.withDecodingDefault(Effect.succeed({}))),
-  timeout_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: MAX_TIMEOUT_MS })).pipe(
-    Schema.withDecodingDefault(Effect.succeed(10_000)),
-  ),
-  rate_limit: Schema.optionalKey(RateLimit),
-  body_template: Schema.optionalKey(Schema.String),
-  body_secrets: Schema.optionalKey(Schema.Record(Schema.String, BodySecret)),
-  signing_secrets: Schema.Array(SecretReference).pipe(Schema.withDecodingDefault(Effect.succeed([]))),
+  url: Schema.optionalKey(HttpUrl).annotateKey({ description: "The URL to post to. Give this or url_secret." }),
+  url_secret: Schema.optionalKey(SecretReference).annotateKey({
+    description: "A reference to the URL: env:NAME or file:PATH.",
+  }),
+  headers: Headers.pipe(Schema.withDecodingDefault(Effect.succeed({}))).annotateKey({
+    description: "Further request headers. Values may be secret references.",
+  }),
+  timeout_ms: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: MAX_TIMEOUT_MS }))
+    .pipe(Schema.withDecodingDefault(Effect.succeed(10_000)))
+    .annotateKey({ description: "The time limit of one attempt, in ms." }),
+  rate_limit: Schema.optionalKey(RateLimit).annotateKey({
+    description: "For a receiver that silently drops requests above a rate.",
+  }),
+  body_template: Schema.optionalKey(Schema.String).annotateKey({
+    description: "A template that replaces the JSON body.",
+  }),
+  body_secrets: Schema.optionalKey(Schema.Record(Schema.String, BodySecret)).annotateKey({
+    description: "What the template reads as secrets.NAME. Values may be secret references.",
+  }),
+  signing_secrets: Schema.Array(SecretReference)
+    .pipe(Schema.withDecodingDefault(Effect.succeed([])))
+    .annotateKey({ description: "References to Standard Webhooks secrets. Each adds a signature." }),
 }).check(
   Schema.makeFilter(({ url, url_secret }) => {
     if (url === undefined && url_secret === undefined) {

@@ -41,9 +41,11 @@ const expectedStart = { message: 'expected "latest", "latest-N", "earliest" or a
 
 /** The last checkpoint of a deleted network, as it was logged. */
 const Checkpoint = Schema.Struct({
-  primary: between(-1, Number.MAX_SAFE_INTEGER),
-  secondary: Cursor.fields.secondary,
-  hash: Schema.optionalKey(Schema.String.check(Schema.isPattern(/^0x[0-9a-fA-F]{64}$/, { expected: "a block hash" }))),
+  primary: between(-1, Number.MAX_SAFE_INTEGER).annotateKey({ description: "The checkpoint's block." }),
+  secondary: Cursor.fields.secondary.annotateKey({ description: "Its position in the block." }),
+  hash: Schema.optionalKey(
+    Schema.String.check(Schema.isPattern(/^0x[0-9a-fA-F]{64}$/, { expected: "a block hash" })),
+  ).annotateKey({ description: "The block's hash." }),
 })
 export type Checkpoint = typeof Checkpoint.Type
 
@@ -64,9 +66,15 @@ const Confirmations = Schema.Union([
 const AbiServices = Schema.Union([
   Schema.Literal(false),
   Schema.Struct({
-    sourcify_url: Schema.optionalKey(urlOrReference(HTTP)),
-    etherscan_url: Schema.optionalKey(urlOrReference(HTTP)),
-    etherscan_key: Schema.optionalKey(Schema.NonEmptyString),
+    sourcify_url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
+      description: "A Sourcify server, instead of the public one.",
+    }),
+    etherscan_url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
+      description: "An Etherscan API, instead of the public one.",
+    }),
+    etherscan_key: Schema.optionalKey(Schema.NonEmptyString).annotateKey({
+      description: "The key with which Etherscan is asked too.",
+    }),
   }),
 ])
 
@@ -75,19 +83,39 @@ const AbiServices = Schema.Union([
  * `audit` compares emitted logs with the receipts of their blocks.
  */
 export const Config = Schema.Struct({
-  chain_id: between(1, Number.MAX_SAFE_INTEGER),
-  url: Schema.optionalKey(urlOrReference(HTTP)),
-  urls: Schema.optionalKey(Schema.NonEmptyArray(urlOrReference(HTTP))),
-  ws_url: Schema.optionalKey(urlOrReference(WEB_SOCKET)),
-  confirmations: Confirmations.pipe(orElse<number | "safe" | "finalized">(12)),
-  start: Start.pipe(orElse<typeof Start.Encoded>("latest")),
-  poll_interval_ms: between(10, 3_600_000).pipe(orElse(1000)),
-  max_block_range: between(1, 1_000_000).pipe(orElse(1000)),
+  chain_id: between(1, Number.MAX_SAFE_INTEGER).annotateKey({
+    description: "The chain's id, such as 1 for Ethereum. Every node must report it.",
+  }),
+  url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
+    description: "The HTTP URL of a node, or a secret reference to it. Give this or urls.",
+  }),
+  urls: Schema.optionalKey(Schema.NonEmptyArray(urlOrReference(HTTP))).annotateKey({
+    description: "The URLs of several nodes, in order of preference.",
+  }),
+  ws_url: Schema.optionalKey(urlOrReference(WEB_SOCKET)).annotateKey({
+    description: "The WebSocket URL of a node, which announces news between polls.",
+  }),
+  confirmations: Confirmations.pipe(orElse<number | "safe" | "finalized">(12)).annotateKey({
+    description: "How deep a block must be before it is read: a number of blocks, safe or finalized.",
+  }),
+  start: Start.pipe(orElse<typeof Start.Encoded>("latest")).annotateKey({
+    description: "The first block of a new network: latest, latest-1000, earliest, a number or a checkpoint.",
+  }),
+  poll_interval_ms: between(10, 3_600_000)
+    .pipe(orElse(1000))
+    .annotateKey({ description: "The time between polls, in ms." }),
+  max_block_range: between(1, 1_000_000)
+    .pipe(orElse(1000))
+    .annotateKey({ description: "The most blocks in one request for logs." }),
   requests_per_second: Schema.optionalKey(
     Schema.Finite.check(Schema.isGreaterThan(0), Schema.isLessThanOrEqualTo(100_000)),
-  ),
-  audit: Schema.optionalKey(Schema.Literal("receipts").annotate({ message: 'expected "receipts"' })),
-  abi_services: Schema.optionalKey(AbiServices),
+  ).annotateKey({ description: "The most calls per second to each node. By default it is learned from refusals." }),
+  audit: Schema.optionalKey(Schema.Literal("receipts").annotate({ message: 'expected "receipts"' })).annotateKey({
+    description: "Compares logs with their blocks' receipts, to find those that a node omits.",
+  }),
+  abi_services: Schema.optionalKey(AbiServices).annotateKey({
+    description: "Where inspections look ABIs up; Sourcify by default, or false for nowhere.",
+  }),
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type
 

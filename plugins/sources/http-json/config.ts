@@ -26,14 +26,24 @@ const Every = Schema.String.check(
 )
 
 export const Config = Schema.Struct({
-  url: Url,
-  headers: headersSchema(["if-none-match", "accept-encoding"]).pipe(Schema.withDecodingDefault(Effect.succeed({}))),
-  every: Every.pipe(Schema.withDecodingDefault(Effect.succeed("60s"))),
-  items: Schema.optionalKey(Path),
+  url: Url.annotateKey({ description: "The URL to poll, or a secret reference to it." }),
+  headers: headersSchema(["if-none-match", "accept-encoding"])
+    .pipe(Schema.withDecodingDefault(Effect.succeed({})))
+    .annotateKey({ description: "Request headers. Values may be secret references." }),
+  every: Every.pipe(Schema.withDecodingDefault(Effect.succeed("60s"))).annotateKey({
+    description: "The time between polls, such as 30s or 5m, up to a day.",
+  }),
+  items: Schema.optionalKey(Path).annotateKey({
+    description: 'The path of the elements in the answer; "" if they are the whole answer.',
+  }),
   // An array is always several paths, so a single array of keys is written inside one.
-  id: Schema.optionalKey(Schema.Union([DottedPath, Schema.Array(Path).check(Schema.isMinLength(1))])),
-  next: Schema.optionalKey(Path),
-  next_link: Schema.optionalKey(Schema.Boolean),
+  id: Schema.optionalKey(Schema.Union([DottedPath, Schema.Array(Path).check(Schema.isMinLength(1))])).annotateKey({
+    description: "The path, within an element, of what identifies it; or several paths.",
+  }),
+  next: Schema.optionalKey(Path).annotateKey({ description: "The path of the next page's URL." }),
+  next_link: Schema.optionalKey(Schema.Boolean).annotateKey({
+    description: "Whether to follow the Link header to the next page.",
+  }),
 }).check(
   Schema.makeFilter(({ items, id, next, next_link }) => {
     if (next !== undefined && next_link === true)

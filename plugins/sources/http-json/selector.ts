@@ -7,7 +7,16 @@ const MAX_FIELDS = 50
 const Type = Schema.Literals(["int", "double", "bool", "string", "bytes", "address", "list"])
 
 export const Selector = Schema.Struct({
-  fields: Schema.Record(Schema.String, Schema.Union([Type, Schema.Struct({ type: Type, path: Path })])),
+  fields: Schema.Record(
+    Schema.String,
+    Schema.Union([
+      Type,
+      Schema.Struct({
+        type: Type.annotateKey({ description: "The field's type." }),
+        path: Path.annotateKey({ description: "Where its value is." }),
+      }),
+    ]),
+  ).annotateKey({ description: "The fields of an event by name: each a type, or a type and a path." }),
 })
 export type Selector = typeof Selector.Type
 

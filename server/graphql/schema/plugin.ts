@@ -1,7 +1,13 @@
 import { Resources } from "../../../core/services/resources.ts"
 import type { PluginReport } from "../../../core/plugin/registry.ts"
-import { builder } from "../builder.ts"
-import { run } from "../run.ts"
+import { builder, type GraphqlContext } from "../builder.ts"
+import { readPage, run } from "../run.ts"
+
+const describe = (plugin: PluginReport, context: GraphqlContext) =>
+  readPage(
+    context,
+    Resources.use((resources) => resources.describePlugin(plugin)),
+  )
 
 const PluginType = builder.objectRef<PluginReport>("Plugin").implement({
   description: "A plugin that was found, whether or not it loaded.",
@@ -19,6 +25,24 @@ const PluginType = builder.objectRef<PluginReport>("Plugin").implement({
       description:
         "For a source: whether it can resume where it stopped. If not, its cursors count arrivals: events during " +
         "downtime are missed, an event seen twice gets two ids, and rewinds are refused.",
+    }),
+    destination: t.boolean({
+      description: "Whether it is a sink for people, which shows messages and obeys silences.",
+      resolve: async (plugin, _, context) => (await describe(plugin, context))?.destination ?? false,
+    }),
+    configSchema: t.field({
+      type: "JSON",
+      nullable: true,
+      description:
+        "The JSON Schema of its config, without `$ref`. Sensitive keys are `writeOnly`. Null if it did not load, or if " +
+        "its schema cannot be converted.",
+      resolve: async (plugin, _, context) => (await describe(plugin, context))?.configSchema,
+    }),
+    selectorSchema: t.field({
+      type: "JSON",
+      nullable: true,
+      description: "For a source: the same for its selectors.",
+      resolve: async (plugin, _, context) => (await describe(plugin, context))?.selectorSchema,
     }),
   }),
 })

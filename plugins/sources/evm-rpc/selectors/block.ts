@@ -4,7 +4,9 @@ import { HASH } from "../wire/abi.ts"
 import { blockFields } from "./fields.ts"
 
 /** Every block, by its header. */
-export const BlockSelector = Schema.Struct({ kind: Schema.Literal("block") })
+export const BlockSelector = Schema.Struct({
+  kind: Schema.Literal("block").annotateKey({ description: "Selects every block." }),
+})
 export type BlockSelector = typeof BlockSelector.Type
 
 /** A parsed selector. */

@@ -12,12 +12,18 @@ import { addressList, type WithLists } from "./addresses-and-lists.ts"
  * factory's children. `depth: "any"` adds calls between contracts, and `delegate` their delegate calls.
  */
 export const CallSelector = Schema.Struct({
-  kind: Schema.Literal("call"),
-  address: Schema.optionalKey(Contracts),
-  function: Schema.optionalKey(Signatures),
-  abi: Schema.optionalKey(Abi),
-  depth: Schema.optionalKey(Depth),
-  delegate: Schema.optionalKey(Schema.Boolean),
+  kind: Schema.Literal("call").annotateKey({ description: "Selects calls of functions." }),
+  address: Schema.optionalKey(Contracts).annotateKey({
+    description: "The contract: one address, several, a list or a factory. All by default.",
+  }),
+  function: Schema.optionalKey(Signatures).annotateKey({ description: "The signature of a function, or several." }),
+  abi: Schema.optionalKey(Abi).annotateKey({
+    description: "Instead of function: an ABI, all of whose functions are selected.",
+  }),
+  depth: Schema.optionalKey(Depth).annotateKey({
+    description: "With any, also the calls that contracts make, which needs traces.",
+  }),
+  delegate: Schema.optionalKey(Schema.Boolean).annotateKey({ description: "Whether delegate calls count." }),
 })
 export type CallSelector = typeof CallSelector.Type
 

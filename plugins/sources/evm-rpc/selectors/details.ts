@@ -6,8 +6,16 @@ import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 const Include = Schema.Array(Schema.Literals(["transaction", "token", "gas"]))
 
 /** The keys with which a selector asks for details: fields that cost further requests. */
-export const includeKey = { include: Schema.optionalKey(Include) }
-export const readsKey = { reads: Schema.optionalKey(Reads) }
+export const includeKey = {
+  include: Schema.optionalKey(Include).annotateKey({
+    description: "What to add to each event, at the cost of further requests.",
+  }),
+}
+export const readsKey = {
+  reads: Schema.optionalKey(Reads).annotateKey({
+    description: "Contract state to read with each event, under names of your choice.",
+  }),
+}
 
 export interface DetailedSelector {
   readonly kind: string

@@ -9,8 +9,10 @@ const Table = Schema.Array(Schema.Record(Schema.String, Schema.Json))
 
 /** One struct instead of a union of two, so that an error inside the factory is reported as such. */
 const Reference = Schema.Struct({
-  list: Schema.optionalKey(ListReference.fields.list),
-  factory: Schema.optionalKey(Factory),
+  list: Schema.optionalKey(ListReference.fields.list).annotateKey({
+    description: "The id of the list whose values are the members.",
+  }),
+  factory: Schema.optionalKey(Factory).annotateKey({ description: "The factory whose contracts are the members." }),
 })
 
 /** The members that a `state` selector samples one by one. */

@@ -13,11 +13,17 @@ import { ANY_EVENT, ANY_LOGS, readEvent, type WatchedEvent } from "./log-event.t
  * `args` to given values of indexed arguments.
  */
 export const EventSelector = Schema.Struct({
-  kind: Schema.Literal("event"),
-  address: Schema.optionalKey(Contracts),
-  event: Schema.optionalKey(Signatures),
-  abi: Schema.optionalKey(Abi),
-  args: Schema.optionalKey(ArgumentFilter),
+  kind: Schema.Literal("event").annotateKey({ description: "Selects logs." }),
+  address: Schema.optionalKey(Contracts).annotateKey({
+    description: "The contract: one address, several, a list or a factory. All by default.",
+  }),
+  event: Schema.optionalKey(Signatures).annotateKey({
+    description: "The signature of an event, or several; * for every log.",
+  }),
+  abi: Schema.optionalKey(Abi).annotateKey({
+    description: "Instead of event: an ABI, all of whose events are selected.",
+  }),
+  args: Schema.optionalKey(ArgumentFilter).annotateKey({ description: "Required values of indexed arguments." }),
 })
 export type EventSelector = typeof EventSelector.Type
 

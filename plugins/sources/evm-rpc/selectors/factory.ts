@@ -15,18 +15,23 @@ const expectedStart = { message: "expected the number of a block" }
  * them. It defaults to the network's first block.
  */
 export const Factory = Schema.Struct({
-  address: Addresses,
-  event: Signature,
-  param: Schema.String,
-  args: Schema.optionalKey(ArgumentFilter),
+  address: Addresses.annotateKey({ description: "The factory's address, several or a list." }),
+  event: Signature.annotateKey({ description: "The event that announces a contract." }),
+  param: Schema.String.annotateKey({ description: "The argument that holds the new address." }),
+  args: Schema.optionalKey(ArgumentFilter).annotateKey({
+    description: "Required values of the announcement's indexed arguments.",
+  }),
   start: Schema.optionalKey(
     Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }, expectedStart)),
-  ),
+  ).annotateKey({ description: "The first block to search for announcements; the network's first by default." }),
 })
 export type Factory = typeof Factory.Type
 
 /** Addresses, or the children of a factory. */
-export const Contracts = Schema.Union([...Addresses.members, Schema.Struct({ factory: Factory })])
+export const Contracts = Schema.Union([
+  ...Addresses.members,
+  Schema.Struct({ factory: Factory.annotateKey({ description: "Selects the contracts that a factory announces." }) }),
+])
 export type Contracts = typeof Contracts.Type
 
 /** A parsed factory. */

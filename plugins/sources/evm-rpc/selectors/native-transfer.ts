@@ -6,11 +6,11 @@ import { readTransactionSelector, TransactionSelector, type WatchedTransactions 
 
 /** Selects transfers of the chain's own coin that took effect. `from`, `to` and `min_value` work as for transactions. */
 export const NativeTransferSelector = Schema.Struct({
-  kind: Schema.Literal("native_transfer"),
+  kind: Schema.Literal("native_transfer").annotateKey({ description: "Selects payments in the chain's currency." }),
   from: TransactionSelector.fields.from,
   to: TransactionSelector.fields.to,
   min_value: TransactionSelector.fields.min_value,
-  depth: Depth,
+  depth: Depth.annotateKey({ description: "With any, also payments by contracts, which needs traces." }),
 })
 export type NativeTransferSelector = typeof NativeTransferSelector.Type
 

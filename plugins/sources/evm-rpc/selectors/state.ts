@@ -8,10 +8,14 @@ import type { StateRequest } from "./reads/request.ts"
 
 /** What contracts answer at regular blocks. */
 export const StateSelector = Schema.Struct({
-  kind: Schema.Literal("state"),
-  every: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite])),
-  each: Schema.optionalKey(Each),
-  reads: Reads,
+  kind: Schema.Literal("state").annotateKey({ description: "Samples the state of contracts." }),
+  every: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite])).annotateKey({
+    description: "A time such as 5m, or a number of blocks; 60s by default.",
+  }),
+  each: Schema.optionalKey(Each).annotateKey({
+    description: "Members that each get their own sample: a table, a list or a factory.",
+  }),
+  reads: Reads.annotateKey({ description: "What to read, under names of your choice." }),
 })
 export type StateSelector = typeof StateSelector.Type
 

@@ -14,11 +14,13 @@ const MinValue = Schema.Union([
  * value in wei (`min_value`). An omitted key matches any transaction.
  */
 export const TransactionSelector = Schema.Struct({
-  kind: Schema.Literal("transaction"),
-  from: Schema.optionalKey(Addresses),
-  to: Schema.optionalKey(Addresses),
-  creation: Schema.optionalKey(Schema.Boolean),
-  min_value: Schema.optionalKey(MinValue),
+  kind: Schema.Literal("transaction").annotateKey({ description: "Selects transactions." }),
+  from: Schema.optionalKey(Addresses).annotateKey({ description: "The sender: one address, several or a list." }),
+  to: Schema.optionalKey(Addresses).annotateKey({ description: "The recipient: one address, several or a list." }),
+  creation: Schema.optionalKey(Schema.Boolean).annotateKey({
+    description: "True selects only contract creations; false excludes them.",
+  }),
+  min_value: Schema.optionalKey(MinValue).annotateKey({ description: "The least value, in wei." }),
 })
 export type TransactionSelector = typeof TransactionSelector.Type
 

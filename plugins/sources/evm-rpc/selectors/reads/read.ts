@@ -73,14 +73,18 @@ const parseFunction = (path: string, written: typeof Signature.Type, problems: A
 
 /** One struct instead of a union of three, so that an error can name the key that is missing or does not belong. */
 const WrittenRead = Schema.Struct({
-  address: Schema.optionalKey(Schema.String),
-  function: Schema.optionalKey(Signature),
-  args: Schema.optionalKey(Schema.Array(Schema.Unknown)),
-  balance: Schema.optionalKey(Schema.String),
-  storage: Schema.optionalKey(Schema.String),
-  slot: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite])),
-  type: Schema.optionalKey(Schema.String),
-  blocks_ago: Schema.optionalKey(Schema.Finite),
+  address: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract to call." }),
+  function: Schema.optionalKey(Signature).annotateKey({ description: "The signature of the function to call." }),
+  args: Schema.optionalKey(Schema.Array(Schema.Unknown)).annotateKey({ description: "The call's arguments." }),
+  balance: Schema.optionalKey(Schema.String).annotateKey({ description: "The address whose balance is read." }),
+  storage: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract whose storage is read." }),
+  slot: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite])).annotateKey({
+    description: "The storage slot.",
+  }),
+  type: Schema.optionalKey(Schema.String).annotateKey({
+    description: "The type of the slot's value; bytes32 by default.",
+  }),
+  blocks_ago: Schema.optionalKey(Schema.Finite).annotateKey({ description: "Reads this many blocks earlier." }),
 })
 type WrittenRead = typeof WrittenRead.Type
 

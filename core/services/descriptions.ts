@@ -1,0 +1,81 @@
+import { Effect, Result, Schema } from "effect"
+import { readSelector } from "../definitions/compile-monitor.ts"
+import { decodeDefinition } from "../definitions/decode-definition.ts"
+import { NotFound, Refused } from "../definitions/error.ts"
+import type { FieldHints, JsonObject } from "../model/fields.ts"
+import { MonitorDefinition } from "../model/resource.ts"
+import { jsonSchemaOf } from "../plugin/json-schema.ts"
+import type { Plugin, PluginReport } from "../plugin/registry.ts"
+import {
+  describeFields,
+  describeFunctions,
+  type FieldDescription,
+  type FunctionDescription,
+} from "../predicate/vocabulary.ts"
+import { Engine } from "./engine.ts"
+
+/** What a form for a plugin needs. A schema is JSON Schema, or null if the plugin's own cannot be converted. */
+export interface PluginDescription {
+  /** Whether it is a sink for people. */
+  readonly destination: boolean
+  readonly configSchema: JsonObject | null
+  /** Null for a sink. */
+  readonly selectorSchema: JsonObject | null
+}
+
+/** What a predicate or a gate's expression can use. */
+export interface SelectorVocabulary {
+  readonly fields: ReadonlyArray<FieldDescription>
+  /** For fields that the selector lacks, by path: how to get them. */
+  readonly hints: FieldHints
+  readonly functions: ReadonlyArray<FunctionDescription>
+  /** The ids that `list()` takes. */
+  readonly lists: ReadonlyArray<string>
+}
+
+/** What editors and forms need. Neither contacts a node or resolves a secret. */
+export interface Descriptions {
+  /** Null unless a plugin of this kind and name is loaded. */
+  readonly describePlugin: (plugin: Pick<PluginReport, "kind" | "name">) => Effect.Effect<PluginDescription | null>
+  readonly describeSelector: (
+    network: string,
+    selector: unknown,
+  ) => Effect.Effect<SelectorVocabulary, Refused | NotFound>
+}
+
+/** A selector has the same limits here as in a monitor. */
+const WithSelector = Schema.Struct({ selector: MonitorDefinition.fields.selector })
+
+const described = new WeakMap<Plugin, PluginDescription>()
+
+const descriptionOf = (plugin: Plugin): PluginDescription => {
+  const description = described.get(plugin) ?? {
+    destination: plugin.kind === "sink" && plugin.destination === true,
+    configSchema: jsonSchemaOf(plugin.config, plugin.sensitive),
+    selectorSchema: plugin.kind === "source" ? jsonSchemaOf(plugin.selector) : null,
+  }
+  described.set(plugin, description)
+  return description
+}
+
+export const makeDescriptions = Engine.useSync(({ catalog, plugins }): Descriptions => ({
+  describePlugin: ({ kind, name }) =>
+    Effect.sync(() => {
+      const plugin = kind === "unknown" ? undefined : plugins[kind](name)
+      return plugin === undefined ? null : descriptionOf(plugin)
+    }),
+  describeSelector: Effect.fnUntraced(function* (network, selector) {
+    const module = catalog.networks.get(network)?.definition.module
+    if (module === undefined) {
+      return yield* new NotFound({ resource: `network "${network}"`, known: [...catalog.networks.keys()] })
+    }
+    const plugin = plugins.source(module)
+    if (plugin === undefined) return yield* new NotFound({ resource: `the source plugin "${module}"` })
+    const { definition, problems } = decodeDefinition(WithSelector, { selector })
+    const read = definition === null ? Result.fail(problems) : readSelector(plugin, definition.selector)
+    if (Result.isFailure(read)) return yield* new Refused({ resource: "the selector", problems: read.failure })
+    const { fields, hints = {} } = read.success.shape
+    const lists = [...catalog.lists.all.keys()].toSorted()
+    return { fields: describeFields(fields), hints, functions: describeFunctions(), lists }
+  }),
+}))

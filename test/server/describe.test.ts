@@ -1,0 +1,162 @@
+import { assert, layer } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import { Blockwatcher, layerSqlite } from "../../core/index.ts"
+import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
+import { GraphqlServer } from "../../server/http.ts"
+import { graphql, graphqlData, subscribe } from "../support/graphql.ts"
+
+const TRANSFER = { kind: "event", event: "event Transfer(address indexed from, address indexed to, uint256 value)" }
+
+/** No monitor is enabled, so the node is never asked. */
+const monitor = (id: string, more: object = {}) => ({
+  id,
+  network: "main",
+  selector: TRANSFER,
+  enabled: false,
+  ...more,
+})
+
+const runtime = Blockwatcher.layer({
+  storage: layerSqlite({ path: ":memory:" }),
+  pluginDirectories: builtInDirectories,
+  resources: {
+    networks: [{ id: "main", module: "evm-rpc", config: { chain_id: 1, urls: ["http://127.0.0.1:1"] } }],
+    lists: [{ id: "deposits", values: [] }],
+    monitors: Array.from({ length: 200 }, (_, i) => monitor(`m${i}`, { sinks: [] })),
+  },
+})
+
+const server = Layer.provide(
+  GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 2_000 }),
+  runtime,
+)
+
+const PUT = "mutation ($input: MonitorInput!) { putMonitor(input: $input) { id } }"
+
+layer(server, { excludeTestServices: true })("what a console asks", (it) => {
+  const test = (name: string, run: (url: string) => Promise<void>) =>
+    it.effect(name, () => GraphqlServer.use(({ url }) => Effect.promise(() => run(url))))
+
+  test("a search gives pages, and the cost of what is nested in them counts", async (url) => {
+    const { searchMonitors } = await graphqlData(
+      url,
+      `{ searchMonitors(text: "M19", first: 1) {
+      totalCount pageInfo { hasNextPage } edges { node { id network { monitorCount } } } } }`,
+    )
+    assert.deepStrictEqual(searchMonitors, {
+      totalCount: 11,
+      pageInfo: { hasNextPage: true },
+      edges: [{ node: { id: "m19", network: { monitorCount: 200 } } }],
+    })
+    const nested = "{ searchMonitors { edges { node { network { monitors { network { monitors { id } } } } } } } }"
+    assert.strictEqual((await graphql(url, nested)).errors[0]?.extensions?.code, "TOO_COMPLEX")
+  })
+
+  test("plugins have schemas", async (url) => {
+    const { plugins } = await graphqlData(url, "{ plugins { name destination configSchema selectorSchema } }")
+    const [slack, evm] = ["slack", "evm-rpc"].map((name) => plugins.find((one: any) => one.name === name))
+    assert.deepInclude(slack, { destination: true, selectorSchema: null })
+    assert.deepNestedInclude(evm, {
+      destination: false,
+      "configSchema.required": ["chain_id"],
+      "configSchema.properties.confirmations.default": 12,
+      "selectorSchema.anyOf[0].properties.kind.enum": ["event"],
+    })
+  })
+
+  test("the checker accepts every described field, and agrees on its type", async (url) => {
+    const DESCRIBE = `query ($network: ID!, $selector: JSON!) { describeSelector(network: $network, selector: $selector) }`
+    const selector = { kind: "event", event: "event E(uint8, bool in, (address maker, bytes data)[] orders)" }
+    const { fields, functions, lists } = (await graphqlData(url, DESCRIBE, { network: "main", selector }))
+      .describeSelector
+    assert.includeDeepMembers(fields, [
+      { path: 'args["in"]', type: "bool", optional: false },
+      { path: "args.orders[0].maker", type: "address", optional: false },
+    ])
+    assert.deepInclude(functions, { name: "units", receiver: null, signature: "units(string, int)", result: "int" })
+    assert.deepStrictEqual(lists, ["deposits"])
+    for (const { path, type } of fields) {
+      const { errors } = await graphql(url, PUT, { input: monitor("x", { selector, predicate: `[${path}]` }) })
+      assert.include(errors[0]!.message, `the predicate is a list<${type}>;`, path)
+    }
+    for (const [variables, code] of [
+      [{ network: "nope", selector }, "NOT_FOUND"],
+      [{ network: "main", selector: { kind: "event", event: "nonsense(" } }, "INVALID"],
+      [{ network: "main", selector: [] }, "INVALID"],
+    ] as const) {
+      assert.strictEqual((await graphql(url, DESCRIBE, variables)).errors[0]?.extensions?.code, code)
+    }
+  })
+
+  const BEFORE = "// größer 😀\r\n'é😀' != '' &&\n  "
+
+  /** The path of each problem, and the part of the source that it marks. */
+  const marked = async (url: string, operation: string, input: object, source: string) => {
+    const { errors } = await graphql(url, operation, { input })
+    return errors[0]!.extensions!.problems!.map(({ path, start, end }) => [path, source.slice(start, end)])
+  }
+
+  test("a problem in a predicate marks the wrong word", async (url) => {
+    for (const [written, ...words] of [
+      ["args.valeu > 1 && vlaue > 1", "valeu", "vlaue"],
+      ["args['é😀'] > 1", "'é😀'"],
+      ["sise(name) > 1", "sise"],
+      ["(name) // startWith\n . startWith('a')", "startWith"],
+      ["args.to == '0x12'", "'0x12'"],
+      ["args.value == name", "args.value == name"],
+      ["args.to in list('nope')", "'nope'"],
+      ["args.value = 1", "="],
+      ["args.value > 😀", "😀"],
+      ["größe > 1", "öße"],
+      ["true and false", "and"],
+      ["not true", "not"],
+      ["args.value >", ""],
+    ]) {
+      const predicate = BEFORE + written
+      const found = await marked(url, PUT, monitor("x", { predicate, validateOnly: true }), predicate)
+      assert.deepStrictEqual(
+        found,
+        words.map((word) => ["predicate", word]),
+        written,
+      )
+    }
+  })
+
+  test("also in a gate, a test and a backtest", async (url) => {
+    const source = `${BEFORE}args.to in list('nope')`
+    const gated = monitor("x", { gate: { type: "EDGE", resolves: source } })
+    assert.deepStrictEqual(await marked(url, PUT, gated, source), [["gate.resolves", "'nope'"]])
+    const by = monitor("x", { gate: { type: "EDGE", by: "args.too" } })
+    assert.deepStrictEqual(await marked(url, PUT, by, "args.too"), [["gate.by", "too"]])
+
+    const predicate = `${BEFORE}args.valeu > 1`
+    const input = monitor("x", { predicate })
+    const tried = "query ($input: MonitorInput!) { testMonitor(input: $input, block: 1) { id } }"
+    assert.deepStrictEqual(await marked(url, tried, input, predicate), [["predicate", "valeu"]])
+    const backtest = subscribe(
+      url,
+      `subscription ($input: MonitorInput) { backtest(input: $input, last: "5") { __typename } }`,
+      { input },
+    )
+    const [error] = await backtest
+      .next()
+      .catch((errors) => errors)
+      .finally(backtest.close)
+    const start = predicate.indexOf("valeu")
+    assert.deepInclude(error.extensions.problems[0], { start, end: start + 5 })
+  })
+
+  test("a subscription reports changes", async (url) => {
+    const changes = subscribe(url, "subscription { changes { kind id what } }")
+    try {
+      assert.deepStrictEqual(await changes.next(), { changes: [] })
+      await graphqlData(url, `mutation { deleteMonitor(id: "m0") }`)
+      let batch
+      do batch = (await changes.next()).changes
+      while (batch[0].kind !== "MONITOR")
+      assert.deepStrictEqual(batch[0], { kind: "MONITOR", id: "m0", what: "DELETED" })
+    } finally {
+      await changes.close()
+    }
+  })
+})
