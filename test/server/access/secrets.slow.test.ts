@@ -6,6 +6,7 @@ import {
   getNullableType,
   type GraphQLInputType,
   type GraphQLOutputType,
+  isEnumType,
   isInputObjectType,
   isLeafType,
   isListType,
@@ -163,6 +164,7 @@ const monitor = (selector: object, network = "x") => ({ id: "tried", network, se
 const VALID: Readonly<Record<string, Record<string, unknown>>> = {
   testMonitor: { input: { ...monitor(EVENTS), gate: { type: "SUM", of: "args.value", above: "1", window: "1h" } } },
   backtest: { input: monitor(EVENTS), from: "1", to: "1" },
+  monitorSeedYaml: { input: monitor(EVENTS) },
   describeSelector: { selector: EVENTS },
   explain: { block: "1" },
   inspectAddress: { address: ADDRESS },
@@ -198,6 +200,15 @@ const send = async (url: string, token: string, root: RootField, variables: Reco
 
 const validFor = ({ field }: RootField) => ({ ...requiredOf(field.args), ...VALID[field.name] })
 
+/** The valid arguments, and the same with each other value of an enum, such as the kind of a resource. */
+const choicesFor = (root: RootField) => [
+  validFor(root),
+  ...root.field.args.flatMap(({ name, type }) => {
+    const named = getNullableType(type)
+    return isEnumType(named) ? named.getValues().map((value) => ({ ...validFor(root), [name]: value.name })) : []
+  }),
+]
+
 describe("a token below admin", () => {
   it.live("sees no secret, and no input of it makes the server read one or connect elsewhere", () =>
     Effect.gen(function* () {
@@ -209,7 +220,9 @@ describe("a token below admin", () => {
 
       const readEverything = async () => {
         const queries = roots.filter(({ kind, scope }) => kind === "query" && scope === undefined)
-        const texts = await Promise.all(queries.map((root) => send(url, "read-token", root, validFor(root))))
+        const texts = await Promise.all(
+          queries.flatMap((root) => choicesFor(root).map((one) => send(url, "read-token", root, one))),
+        )
         for (const path of ["/metrics", "/healthz"]) {
           const response = await fetch(new URL(path, url), { headers: { authorization: "Bearer read-token" } })
           assertNoSecret(await response.text(), path)
