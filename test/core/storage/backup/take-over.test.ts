@@ -38,6 +38,24 @@ describe.each(DATABASES)("taking over on %s", (name) => {
     }),
   )
 
+  it.live("keeps the audit log of the backup, and what was added since", () =>
+    Effect.gen(function* () {
+      const add = (
+        id: string,
+      ) => `INSERT INTO blockwatcher_audit (id, created_at, actor, operation, details, outcome, no_effect)
+        VALUES ('${id}', 1, 'ann', 'pauseSink', '{}', 'SUCCEEDED', 0)`
+      const { path } = yield* withBackup
+      sql(path, add("earlier"))
+      const file = yield* copyOf(path)
+      sql(path, add("later"), "DELETE FROM blockwatcher_audit WHERE id = 'earlier'")
+      const rows = "SELECT id FROM blockwatcher_audit ORDER BY seq"
+      const expected = [...sql(file, rows), ...sql(path, rows)]
+      yield* restoreInto(path, file, "auto")
+      assert.lengthOf(expected, 2)
+      assert.deepStrictEqual(sql(path, rows), expected)
+    }),
+  )
+
   it.live("does not hide a newer backup after an older one was restored", () =>
     Effect.gen(function* () {
       const { path, file } = yield* withBackup
