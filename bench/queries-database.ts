@@ -14,6 +14,7 @@ import { network } from "./runtime.ts"
  * Fills databases for queries.ts with bulk SQL. At every size there are the networks `net-0` to `net-4` and the sinks `sink-0`
  * and `sink-1`. Monitor `monitor-N` belongs to network N % 5 and sink N % 2. The monitors match by turns, evenly over the last
  * day, and each match has one delivery. Of a monitor's 100 matches, the newest 20 are undelivered and the 50th is dead.
+ * One monitor in a hundred is critical, only `monitor-8` is info, and each has an open alert.
  */
 export interface Size {
   readonly monitors: number
@@ -71,17 +72,27 @@ const statementsOf = ({ numbers, hex }: (typeof dialects)["sqlite"], { monitors,
     sinks: [`<${ofSink}>`],
     enabled: true,
   }
+  // Like a hash, an id differs from its start.
+  const id = `${hex("n * 2654435761 % 4294967296", 8)} || ${hex("n", 56)}`
   const event = { kind: "event", name: "Transfer", address, args: { from: address, to: address, value: "<n>" } }
-  const payload = { type: "match", id: `<${hex("n", 64)}>`, monitor: definition.id, network: definition.network, event }
+  const payload = { type: "match", id: `<${id}>`, monitor: definition.id, network: definition.network, event }
+  const firing = { alert: { status: "firing", key: "", since: 1, id: `<${id}>` }, event, time: SINCE, sinks: [] }
   return [
     `insert into monitors (id, network, definition, revision, match_revision, effective_primary, effective_secondary)
       select ${ofMonitor}, ${ofNetwork}, ${json(definition)}, 'r', 'r', 0, 0 from ${numbers(monitors)}`,
+    `update monitors set definition = replace(definition, '"enabled"', '"severity":"critical","enabled"') where id like '%07' or id = 'monitor-7'`,
+    `update monitors set definition = replace(definition, '"enabled"', '"severity":"info","enabled"') where id = 'monitor-8'`,
+    `insert into alert_series (network, series, monitor, revision, expects_keys)
+      select ${ofNetwork}, n + 1, ${ofMonitor}, 'r', 0 from ${numbers(monitors)}`,
+    `insert into alert_states (network, series, gate_key, primary_pos, secondary_pos, seen_primary, seen_secondary, since, firing,
+        status, last_primary, last_secondary)
+      select ${ofNetwork}, n + 1, '', n, 0, n, 0, ${SINCE}, ${json(firing)}, 'firing', n, 0 from ${numbers(monitors)}`,
     "delete from pipelines",
     `insert into pipelines (network, epoch, minted_primary, minted_secondary, checkpoint_primary, checkpoint_secondary, feed_position)
       select ${ofNetwork}, 1, ${newest}, 0, ${newest}, 0, ${newest} from ${numbers(NETWORKS)}`,
     `insert into matches
       (pk, id, life, network, monitor, revision, primary_pos, secondary_pos, event_time, position, late, ended, payload)
-      select n + 1, ${hex("n", 64)}, 1, ${ofNetwork}, ${ofMonitor}, 'r', ${block}, 0, ${time}, ${block}, 0, 0, ${json(payload)}
+      select n + 1, ${id}, 1, ${ofNetwork}, ${ofMonitor}, 'r', ${block}, 0, ${time}, ${block}, 0, 0, ${json(payload)}
       from ${numbers(matches)}`,
     `insert into deliveries (seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot,
         created_at, settled_at, died, dead_monitor, dead_kind, reason, cause)

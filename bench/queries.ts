@@ -15,6 +15,9 @@ import { type Filled, fillPostgres, fillSqlite, type Size, SINCE } from "./queri
 
 const PLOT = `since: "${new Date(SINCE).toISOString()}"`
 const ACTIVITY = "activity { events hits matches lastEventAt lastMatchAt lastSample }"
+const MATCHES = "edges { cursor node { id time event } } pageInfo { endCursor }"
+const LETTERS = "totalCount edges { node { id reason } }"
+const hour = (hours: number) => `"${new Date(SINCE + hours * 3_600_000).toISOString()}"`
 
 /** Each must have a result of the same size in both databases. See queries-database.ts for what they hold. */
 const QUERIES: Readonly<Record<string, string>> = {
@@ -25,6 +28,22 @@ const QUERIES: Readonly<Record<string, string>> = {
   "matchCounts of all, by minutes": `{ matchCounts(${PLOT}, step: "15m") { time count } }`,
   "matchCounts of a network": `{ matchCounts(network: "net-1", ${PLOT}, step: "15m") { time count } }`,
   "matchCounts of a monitor": `{ matchCounts(monitor: "monitor-7", ${PLOT}, step: "15m") { time count } }`,
+  "matches: newest": `{ matches(last: 50) { ${MATCHES} } }`,
+  "matches: newest, with deliveries": "{ matches(last: 50) { edges { node { deliveries { sink state } } } } }",
+  "matches: of a monitor": `{ matches(last: 50, monitor: "monitor-7") { ${MATCHES} } }`,
+  "matches: 1 % critical": `{ matches(last: 50, severity: CRITICAL) { ${MATCHES} } }`,
+  "matches: one monitor info": `{ matches(last: 50, severity: INFO) { ${MATCHES} } }`,
+  "matches: until far back": `{ matches(last: 50, until: ${hour(1)}) { ${MATCHES} } }`,
+  "matches: oldest since an hour ago": `{ matches(since: ${hour(23)}) { ${MATCHES} } }`,
+  "matches: critical, far back": `{ matches(last: 20, severity: CRITICAL, until: ${hour(6)}) { ${MATCHES} } }`,
+  "matches: an empty period": `{ matches(last: 50, since: ${hour(48)}) { ${MATCHES} } }`,
+  "matches: one by id": `{ match(id: "${"0".repeat(64)}") { event deliveries { sink state } } }`,
+  "matches: an unknown id": `{ match(id: "${"f".repeat(64)}") { event } }`,
+  "matches: alerts": `{ alerts { totalCount ${MATCHES} } }`,
+  "matches: alerts of a monitor": `{ alerts(monitor: "monitor-7") { totalCount ${MATCHES} } }`,
+  "matches: dead letters": `{ deadLetters { ${LETTERS} } }`,
+  "matches: dead letters of a group": `{ deadLetters(group: "sink-0:permanent: HTTP 400", first: 10) { ${LETTERS} } }`,
+  "matches: groups of dead letters": "{ deadLetterGroups { id count oldestAt newestAt reason } }",
 }
 
 const WARM_UP = 20

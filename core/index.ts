@@ -52,10 +52,12 @@ export {
 export { Blockwatcher, type Health, type RuntimeOptions } from "./services/blockwatcher.ts"
 export {
   type DeadLetter,
+  type DeadLetterGroup,
   type DeadLetterPage,
   type DeadLetterReplay,
   DeadLetters,
   type DeadLettersRequest,
+  type LetterSelection,
   type ReplayCounts,
 } from "./services/dead-letters.ts"
 export { defaultSettings, type EngineSettings } from "./services/settings.ts"

@@ -1,16 +1,16 @@
 import { Effect } from "effect"
 import { noReplayReasons } from "../definitions/error.ts"
-import type { DeadLetterFilter, DeadLetterRow, LetterFilter } from "../storage/dead-letter.ts"
+import { type DeadLetterRow, kindsOf, type LetterFilter } from "../storage/dead-letter.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
-import { letterPages } from "./letter-pages.ts"
+import { mergedLetters } from "./letter-pages.ts"
 import { Probation } from "../delivery/attempt-policy.ts"
 import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { Replays } from "./replays.ts"
 
 /** Selects the dead letters of a bulk replay. */
 export interface BulkReplay {
-  readonly filter: DeadLetterFilter
+  readonly filter: LetterFilter
   /** Only those whose `died` is greater. That number orders dead letters by when they failed. */
   readonly after: number
   /** The maximum number to send. */
@@ -33,36 +33,6 @@ interface Choice {
 /** Dead letters per counting query, which keeps it to a few ms. */
 const STEP = 10_000
 
-/** Pages through the replayable dead letters of one sink, oldest first. */
-class Lane {
-  readonly #read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError, Storage>
-  #page: ReadonlyArray<DeadLetterRow> = []
-  #next = 0
-
-  constructor(read: Effect.Effect<ReadonlyArray<DeadLetterRow>, StorageError, Storage>) {
-    this.#read = read
-  }
-
-  /** The next dead letter. Valid after `seek`. */
-  get head(): DeadLetterRow | undefined {
-    return this.#page[this.#next]
-  }
-
-  take(): void {
-    this.#next++
-  }
-
-  /** Reads the next page if necessary. Returns whether there is a `head`. */
-  readonly seek: Effect.Effect<boolean, StorageError, Storage> = Effect.suspend(() => {
-    if (this.head !== undefined) return Effect.succeed(true)
-    return Effect.map(this.#read, (page) => {
-      this.#page = page
-      this.#next = 0
-      return page.length > 0
-    })
-  })
-}
-
 /** Chooses the oldest replayable dead letters, up to `first`. */
 const chooseLetters = Effect.fnUntraced(function* ({
   filter,
@@ -73,7 +43,8 @@ const chooseLetters = Effect.fnUntraced(function* ({
   const storage = yield* Storage
   const counts = yield* storage.deadLetterCounts(filter.network)
   const sinks = new Set(counts.map(({ sink }) => sink).filter((sink) => [undefined, sink].includes(filter.sink)))
-  let lanes: Array<Lane> = []
+  const kinds = kindsOf(filter)
+  const sendable: Array<LetterFilter> = []
   const passed: Array<Choice["passed"][number]> = []
   for (const sink of sinks) {
     const ofSink = { ...filter, sink }
@@ -82,21 +53,18 @@ const chooseLetters = Effect.fnUntraced(function* ({
       passed.push({ filter: ofSink, why: refusal })
       continue
     }
-    passed.push(
-      { filter: { ...ofSink, kind: "match", ended: true }, why: unsendable(noReplayReasons.RETRACTED) },
-      { filter: { ...ofSink, kind: "retracted" }, why: unsendable(noReplayReasons.NO_REPLAY_RETRACTED) },
-    )
-    const sendable: LetterFilter = { ...ofSink, kind: "match", ended: false }
-    lanes.push(new Lane(letterPages(sendable, after)))
+    if (kinds.includes("ended"))
+      passed.push({ filter: { ...ofSink, kind: "match", ended: true }, why: unsendable(noReplayReasons.RETRACTED) })
+    if (kinds.includes("retracted"))
+      passed.push({ filter: { ...ofSink, kind: "retracted" }, why: unsendable(noReplayReasons.NO_REPLAY_RETRACTED) })
+    if (kinds.includes("match")) sendable.push({ ...ofSink, kind: "match", ended: false })
   }
   const letters: Array<Chosen> = []
+  const next = mergedLetters(sendable, after)
   while (letters.length < first) {
-    lanes = yield* Effect.filter(lanes, (lane) => lane.seek)
-    if (lanes.length === 0) return { letters, end: null, passed }
-    const oldest = lanes.reduce((a, b) => (b.head!.died < a.head!.died ? b : a))
-    const { seq, sink, died } = oldest.head!
-    letters.push({ seq, sink, died })
-    oldest.take()
+    const oldest = yield* next
+    if (oldest === undefined) return { letters, end: null, passed }
+    letters.push({ seq: oldest.seq, sink: oldest.sink, died: oldest.died })
   }
   return { letters, end: letters.at(-1)!.died, passed }
 })

@@ -1,24 +1,20 @@
 import { Context, Effect, Fiber, Layer } from "effect"
 import { byDefinition } from "../delivery/attempt-policy.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
-import {
-  type DeadLetterFilter,
-  type DeadLetterRow,
-  type LetterFilter,
-  type NoReplay,
-  noReplay,
-} from "../storage/dead-letter.ts"
-import { Storage } from "../storage/storage.ts"
+import { type DeadLetterRow, type LetterFilter, type NoReplay, noReplay } from "../storage/dead-letter.ts"
+import { type LetterGroup, Storage } from "../storage/storage.ts"
 import { deadLetterCursor, deadLetterId, parseDeadLetterCursor, parseDeadLetterId } from "../storage/dead-letter-id.ts"
+import { acrossNetworks, type NetworkLetters } from "./across-networks.ts"
 import { Engine } from "./engine.ts"
 import { Conflict, InvalidPosition, NotFound, NotReplayable } from "../definitions/error.ts"
-import { MAX_PAGE_SIZE } from "../feed/page-size.ts"
+import { clampPage, MAX_PAGE_SIZE } from "../feed/page-size.ts"
 import { awaitSlice } from "../feed/time-slices.ts"
-import { letterPages, letterSize } from "../replays/letter-pages.ts"
+import { letterSize, mergedLetters } from "../replays/letter-pages.ts"
 import { type BulkOutcome, replayAll } from "../replays/replay-all.ts"
 import { sinkRefusal } from "../replays/replays.ts"
+import { filterOf, groupId, type LetterSelection } from "../replays/selection.ts"
 
-export type { LetterFilter, NoReplay }
+export type { LetterFilter, LetterSelection, NoReplay }
 
 export interface DeadLetter extends Omit<DeadLetterRow, "cause"> {
   /** Opaque and stable. */
@@ -37,7 +33,19 @@ export interface DeadLetterPage {
   readonly totalCount: number
 }
 
-export interface DeadLettersRequest extends LetterFilter {
+export interface DeadLetterGroup extends LetterGroup {
+  /** Pass it as `group` to select its dead letters. */
+  readonly id: string
+}
+
+export interface DiscardOptions {
+  /** Required if the selection names no network, sink, monitor or group. */
+  readonly all?: boolean
+  /** The most to discard, the oldest of a network first. */
+  readonly first?: number
+}
+
+export interface DeadLettersRequest extends LetterSelection {
   /** The page size, clamped to 1 to 1000. */
   readonly first: number
   /** The cursor of an item, or null for the oldest. */
@@ -72,6 +80,15 @@ export class DeadLetters extends Context.Service<
     readonly list: (
       request: DeadLettersRequest,
     ) => Effect.Effect<DeadLetterPage, NotFound | InvalidPosition | StorageError>
+    /** The `first` largest groups (50 by default, at most 1000) of dead letters with one sink and one cause. */
+    readonly groups: (
+      selection?: LetterSelection,
+      first?: number,
+    ) => Effect.Effect<ReadonlyArray<DeadLetterGroup>, NotFound | StorageError>
+    /** The networks that have selected dead letters, with their number. */
+    readonly networks: (
+      selection: LetterSelection,
+    ) => Effect.Effect<ReadonlyArray<{ readonly network: string; readonly letters: number }>, NotFound | StorageError>
     /**
      * Sends a dead letter again with its sink's current config and full retries, and removes it on success. Replays run
      * one at a time per network and sink, alongside normal deliveries. `Conflict` while the sink is unavailable.
@@ -82,10 +99,10 @@ export class DeadLetters extends Context.Service<
     /**
      * Replays a network's oldest `first` dead letters (clamped to 1 to 10,000) after the cursor `after`. Those that
      * cannot be sent now are skipped and do not count towards `first`. If a sink turns out to be down, its remaining
-     * ones are skipped too.
+     * ones are skipped too. Without `network`, the networks take turns, and one that cannot replay now is skipped.
      */
     readonly replayAll: (
-      filter: DeadLetterFilter,
+      selection: LetterSelection,
       first: number,
       after?: string | null,
     ) => Effect.Effect<ReplayCounts, NotFound | Conflict | InvalidPosition | NotOwner | StorageError>
@@ -93,8 +110,8 @@ export class DeadLetters extends Context.Service<
     readonly endReplays: Effect.Effect<void>
     /** Discards a dead letter without sending it. The sink still gets any later retraction of its match. */
     readonly discard: (id: string) => Change<void>
-    /** Discards all dead letters that pass the filter, and returns how many. */
-    readonly discardAll: (filter: LetterFilter) => Change<number>
+    /** Discards the selected dead letters, and returns how many. */
+    readonly discardAll: (selection: LetterSelection, options?: DiscardOptions) => Change<number>
     /**
      * Queues a sink's dead retractions again, oldest first, and returns how many. Skips those whose match is canonical
      * again.
@@ -107,10 +124,6 @@ export class DeadLetters extends Context.Service<
     Effect.suspend(() => makeDeadLetters()),
   )
 }
-
-const MAX_PAGE = 1000
-
-const MAX_REPLAYS = 10_000
 
 /** Rows per transaction, which keeps each to a few ms. */
 const STEP = 256
@@ -139,26 +152,20 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       ? Effect.void
       : Effect.fail(new NotFound({ resource: `network "${network}"`, known: [...catalog.networks.keys()].toSorted() }))
 
-  /** Refuses unknown names, so that a typo does not look like an empty list. */
-  const checkNames = Effect.fnUntraced(function* ({ network, sink, monitor }: DeadLetterFilter) {
-    const counts = yield* storage.deadLetterCounts(network)
-    if (counts.length === 0) yield* existing(network)
-    if (sink === undefined && monitor === undefined) return
-    const knownSinks = new Set([...sinks.all().map(({ definition }) => definition.id), ...counts.map((c) => c.sink)])
-    if (sink !== undefined && !knownSinks.has(sink)) {
-      return yield* new NotFound({ resource: `sink "${sink}"`, known: [...knownSinks].toSorted() })
-    }
-    const knownMonitors = new Set([
-      ...[...catalog.monitors.values()]
-        .filter(({ stored }) => stored.definition.network === network)
-        .map(({ stored }) => stored.definition.id),
-      ...counts.map((c) => c.monitor),
-    ])
-    if (monitor !== undefined && !knownMonitors.has(monitor)) {
-      const resource = `monitor "${monitor}" of network "${network}"`
-      return yield* new NotFound({ resource, known: [...knownMonitors].toSorted() })
-    }
-  })
+  const withStorage = Effect.provideService(Storage, storage)
+
+  const checked = (selection: LetterSelection) =>
+    Effect.suspend(() =>
+      withStorage(
+        filterOf(
+          selection,
+          catalog,
+          sinks.all().map(({ definition }) => definition.id),
+        ),
+      ),
+    )
+
+  const networks = (selection: LetterSelection) => Effect.flatMap(checked(selection), storage.letterNetworks)
 
   const refusalOf = (sink: string): string | null => sinkRefusal(sink, sinks.handle(sink))
 
@@ -181,30 +188,83 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       return { ...row, id: deadLetterId(row), replayable: whyNot === null, whyNot }
     })
 
-  const readPage = Effect.fnUntraced(function* (filter: LetterFilter, after: number, limit: number) {
-    const next = Effect.provideService(letterPages(filter, after), Storage, storage)
+  const readPage = Effect.fnUntraced(function* (filters: ReadonlyArray<LetterFilter>, after: number, limit: number) {
+    const next = mergedLetters(filters, after)
     const rows: Array<DeadLetterRow> = []
     let payload = 0
-    for (let page = yield* next; page.length > 0; page = yield* next)
-      for (const row of page) {
-        if (rows.length >= limit || payload >= MAX_PAGE_SIZE) return { rows, hasNextPage: true }
-        rows.push(row)
-        payload += letterSize(row)
-      }
+    for (let row = yield* next; row !== undefined; row = yield* next) {
+      if (rows.length >= limit || payload >= MAX_PAGE_SIZE) return { rows, hasNextPage: true }
+      rows.push(row)
+      payload += letterSize(row)
+    }
     return { rows, hasNextPage: false }
-  })
+  }, withStorage)
+
+  const ofNetwork: NetworkLetters = {
+    replayAll: Effect.fn("DeadLetters.replayAll")(function* (selection, first, after) {
+      const { replays } = yield* tenureOf(selection.network)
+      const place = yield* placeOf(after)
+      const filter = { ...(yield* checked(selection)), network: selection.network }
+      if (filter.sink !== undefined) yield* requireAvailable(filter.sink)
+      const what = { filter, after: place, first, refusalOf }
+      // Forked, so that the replay continues if the caller goes away.
+      const { end, ...counts } = yield* Fiber.join(yield* Effect.forkIn(withStorage(replayAll(replays, what)), scope))
+      return { ...counts, endCursor: end === null ? null : deadLetterCursor(end) }
+    }),
+
+    discardAll: Effect.fn("DeadLetters.discardAll")(function* (selection, first = Infinity) {
+      const { owner, replays } = yield* tenureOf(selection.network)
+      const filter = { ...(yield* checked(selection)), network: selection.network }
+      // Limit it to the current count: the operator has not seen dead letters that arrive meanwhile.
+      let left = Math.min(first, yield* storage.deadLetterCount(filter))
+      let discarded = 0
+      for (let after = 0; left > 0;) {
+        yield* awaitSlice
+        const keys = yield* storage.deadLetterKeys(filter, { after, limit: Math.min(left, STEP) })
+        if (keys.length === 0) break
+        after = keys.at(-1)![1]
+        const seqs = keys.map(([seq]) => seq)
+        left -= seqs.length
+        discarded += yield* replays.holding(seqs, (held) =>
+          held.length === 0 ? Effect.succeed(0) : storage.discard(owner, held),
+        )
+      }
+      yield* Effect.logInfo(`${discarded} dead letters were discarded on request`).pipe(
+        Effect.annotateLogs({ ...filter }),
+      )
+      return discarded
+    }),
+  }
 
   return DeadLetters.of({
-    list: Effect.fn("DeadLetters.list")(function* (request: DeadLettersRequest) {
-      const { first, after, ...filter } = request
+    ...acrossNetworks(networks, ofNetwork),
+
+    networks,
+
+    list: Effect.fn("DeadLetters.list")(function* ({ first, after, ...selection }: DeadLettersRequest) {
       const place = yield* placeOf(after)
-      yield* checkNames(filter)
-      const limit = Math.max(1, Math.min(first, MAX_PAGE))
-      const { rows, hasNextPage } = yield* readPage(filter, place, limit)
-      const totalCount = yield* storage.deadLetterCount(filter)
-      const view = yield* viewsOf(filter.network)
-      const items = rows.map((row) => ({ cursor: deadLetterCursor(row.died), node: view(row) }))
+      const filter = yield* checked(selection)
+      const counts =
+        filter.network === undefined
+          ? yield* storage.letterNetworks(filter)
+          : [
+              {
+                network: filter.network,
+                letters: yield* storage.deadLetterCount({ ...filter, network: filter.network }),
+              },
+            ]
+      const filters = counts.map(({ network }) => ({ ...filter, network }))
+      const { rows, hasNextPage } = yield* readPage(filters, place, clampPage(first))
+      const views = new Map<string, (row: DeadLetterRow) => DeadLetter>()
+      for (const network of new Set(rows.map((row) => row.network))) views.set(network, yield* viewsOf(network))
+      const items = rows.map((row) => ({ cursor: deadLetterCursor(row.died), node: views.get(row.network)!(row) }))
+      const totalCount = counts.reduce((sum, { letters }) => sum + letters, 0)
       return { items, hasNextPage, endCursor: items.at(-1)?.cursor ?? null, totalCount }
+    }),
+
+    groups: Effect.fn("DeadLetters.groups")(function* (selection = {}, first) {
+      const groups = yield* storage.letterGroups(yield* checked(selection), clampPage(first))
+      return groups.map((group) => ({ ...group, id: groupId(group) }))
     }),
 
     replay: Effect.fn("DeadLetters.replay")(function* (id) {
@@ -231,19 +291,6 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       }
     }),
 
-    replayAll: Effect.fn("DeadLetters.replayAll")(function* (filter, first, after = null) {
-      const { replays } = yield* tenureOf(filter.network)
-      const place = yield* placeOf(after)
-      yield* checkNames(filter)
-      if (filter.sink !== undefined) yield* requireAvailable(filter.sink)
-      const what = { filter, after: place, first: Math.max(1, Math.min(first, MAX_REPLAYS)), refusalOf }
-      // Forked, so that the replay continues if the caller goes away.
-      const { end, ...counts } = yield* Fiber.join(
-        yield* Effect.forkIn(Effect.provideService(replayAll(replays, what), Storage, storage), scope),
-      )
-      return { ...counts, endCursor: end === null ? null : deadLetterCursor(end) }
-    }),
-
     endReplays,
 
     discard: Effect.fn("DeadLetters.discard")(function* (id) {
@@ -254,29 +301,6 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       )
       if (discarded === 0) return yield* missing(id)
       yield* Effect.logInfo("a dead letter was discarded on request").pipe(Effect.annotateLogs({ network }))
-    }),
-
-    discardAll: Effect.fn("DeadLetters.discardAll")(function* (filter) {
-      const { owner, replays } = yield* tenureOf(filter.network)
-      yield* checkNames(filter)
-      // Limit it to the current count: the operator has not seen dead letters that arrive meanwhile.
-      let left = yield* storage.deadLetterCount(filter)
-      let discarded = 0
-      for (let after = 0; left > 0;) {
-        yield* awaitSlice
-        const keys = yield* storage.deadLetterKeys(filter, { after, limit: Math.min(left, STEP) })
-        if (keys.length === 0) break
-        after = keys.at(-1)![1]
-        const seqs = keys.map(([seq]) => seq)
-        left -= seqs.length
-        discarded += yield* replays.holding(seqs, (held) =>
-          held.length === 0 ? Effect.succeed(0) : storage.discard(owner, held),
-        )
-      }
-      yield* Effect.logInfo(`${discarded} dead letters were discarded on request`).pipe(
-        Effect.annotateLogs({ ...filter }),
-      )
-      return discarded
     }),
 
     offerRetractions: Effect.fn("DeadLetters.offerRetractions")(function* (network, sink) {

@@ -70,12 +70,22 @@ export interface DeadLetterFilter {
   readonly monitor?: string
 }
 
-/** Also selects by kind. */
+/** Also selects by kind and reason. */
 export interface LetterFilter extends DeadLetterFilter {
   readonly kind?: DeadLetterRow["kind"]
   /** Whether the match was retracted. */
   readonly ended?: boolean
+  /** The start of the reason, as a group has it. It needs `sink`. */
+  readonly summary?: string
 }
+
+/** The kinds that pass a filter. */
+export const kindsOf = ({ kind, ended }: Pick<LetterFilter, "kind" | "ended">): ReadonlyArray<LetterKind> =>
+  letterKinds.filter(
+    (of) =>
+      (kind === undefined || (kind === "retracted") === (of === "retracted")) &&
+      (ended === undefined || ended === (of !== "match")),
+  )
 
 /** Identifies a dead letter and gives its order. */
 export type DeadLetterKey = readonly [seq: number, died: number]

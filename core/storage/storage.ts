@@ -8,6 +8,7 @@ import type { ClusterStorage } from "./operations/cluster.ts"
 import { type DeadLetterOperations, deadLetterOperations } from "./operations/dead-letters.ts"
 import { type DeliveryOperations, deliveryOperations } from "./operations/deliveries.ts"
 import { type FeedOperations, feedOperations } from "./operations/feed.ts"
+import { type LetterGroupOperations, letterGroupOperations } from "./operations/letter-groups.ts"
 import type { ListOperations } from "./operations/lists.ts"
 import { type LookupOperations, lookupOperations } from "./operations/lookups.ts"
 import { type MatchCountOperations, matchCountOperations } from "./operations/match-counts.ts"
@@ -31,6 +32,7 @@ export type { History, Lease, NetworkProgress, Owner, RolledBack } from "./netwo
 export type * from "./operations/alerts.ts"
 export type * from "./operations/backfill-step.ts"
 export type * from "./operations/deliveries.ts"
+export type { LetterGroup } from "./operations/letter-groups.ts"
 export type * from "./operations/lookups.ts"
 export type * from "./operations/match-search.ts"
 export type * from "./operations/minting.ts"
@@ -59,6 +61,7 @@ export interface StorageOperations
     MonitorActivityOperations,
     MatchCountOperations,
     DeadLetterOperations,
+    LetterGroupOperations,
     OutboxOperations,
     FeedOperations,
     LookupOperations,
@@ -100,6 +103,7 @@ export const sharedOperations = (database: Database) => ({
   ...monitorActivityOperations(database),
   ...matchCountOperations(database),
   ...deadLetterOperations(database),
+  ...letterGroupOperations(database),
   ...outboxOperations(database),
   ...feedOperations(database),
   ...lookupOperations(database),

@@ -4,13 +4,21 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { common, each, operation, print, send } from "./client/command.ts"
 import { oneLine, table } from "./client/table.ts"
 
-const network = Flag.String("network").pipe(Flag.withDescription("The network that the dead letters belong to."))
+const network = Flag.String("network").pipe(Flag.withDescription("Only dead letters of this network."))
 const sink = Flag.String("sink").pipe(Flag.withDescription("Only dead letters for this sink."))
-const monitor = Flag.String("monitor").pipe(Flag.withDescription("Only dead letters of this monitor."), Flag.optional)
 
-const kinds = {
+/** The flags that select dead letters, as the variables of `SELECTION`. */
+const selection = {
+  network: Flag.optional(network),
+  sink: Flag.optional(sink),
+  monitor: Flag.String("monitor").pipe(Flag.withDescription("Only dead letters of this monitor."), Flag.optional),
+  group: Flag.String("group").pipe(
+    Flag.withDescription("Only dead letters of this group, as shown by groups."),
+    Flag.optional,
+  ),
   kind: Flag.Literals("kind", ["match", "retracted"]).pipe(
     Flag.withDescription("Only dead letters of this kind: matches or retractions."),
+    Flag.map((kind) => kind.toUpperCase()),
     Flag.optional,
   ),
   ended: Flag.Boolean("ended").pipe(
@@ -19,29 +27,38 @@ const kinds = {
   ),
 }
 
-/** Converts a kind to its GraphQL enum value. */
-const asArgument = Option.map((kind: "match" | "retracted") => kind.toUpperCase())
+const VARIABLES = "$network: ID, $sink: ID, $monitor: ID, $group: ID, $kind: DeliveryKind, $ended: Boolean"
+const SELECTION = "network: $network, sink: $sink, monitor: $monitor, group: $group, kind: $kind, ended: $ended"
 
-const filter = { network: Flag.optional(network), sink: Flag.optional(sink), monitor }
-
-const ids = Argument.String("id").pipe(
-  Argument.withDescription("Dead letter ids, as shown by list; or use --network to select all of a network."),
-  Argument.variadic(),
-)
+/** What `replay` and `discard` act on. */
+const target = {
+  ...selection,
+  all: Flag.Boolean("all").pipe(
+    Flag.withDescription("The dead letters of all networks and sinks."),
+    Flag.withDefault(false),
+  ),
+  ids: Argument.String("id").pipe(
+    Argument.withDescription("Dead letter ids, as shown by list; or select dead letters with the flags."),
+    Argument.variadic(),
+  ),
+}
 
 /** Whether flags select the dead letters, rather than ids. Fails if both or neither are given. */
 const isFilter = Effect.fnUntraced(function* (
   named: ReadonlyArray<string>,
-  { network, sink, monitor }: { readonly [name in "network" | "sink" | "monitor"]: Option.Option<string> },
+  all: boolean,
+  { kind, ended, ...names }: { readonly [name in keyof typeof selection]: Option.Option<unknown> },
 ) {
-  const all = Option.isSome(network)
-  if (all === named.length > 0) {
-    return yield* new CommandFailed({ reason: "give either dead letter ids or --network" })
+  const isSelected = all || Object.values(names).some(Option.isSome)
+  if (isSelected === named.length > 0) {
+    return yield* new CommandFailed({
+      reason: "give either dead letter ids or --network, --sink, --monitor, --group or --all",
+    })
   }
-  if (!all && (Option.isSome(sink) || Option.isSome(monitor))) {
-    return yield* new CommandFailed({ reason: "--sink and --monitor go with --network, not with ids" })
+  if (!isSelected && (Option.isSome(kind) || Option.isSome(ended))) {
+    return yield* new CommandFailed({ reason: "--kind and --ended go with --network or another filter, not with ids" })
   }
-  return all
+  return isSelected
 })
 
 const Letter = Schema.Struct({
@@ -64,10 +81,8 @@ type Letter = typeof Letter.Type
 const LETTER = `id network sink monitor matchId cursor { primary secondary } kind attempts reason createdAt replayable whyNot`
 
 const LIST = operation(
-  `query ($network: ID!, $sink: ID, $monitor: ID, $kind: DeliveryKind, $ended: Boolean, $first: Int, $after: String) {
-    deadLetters(
-      network: $network, sink: $sink, monitor: $monitor, kind: $kind, ended: $ended, first: $first, after: $after
-    ) {
+  `query (${VARIABLES}, $first: Int, $after: String) {
+    deadLetters(${SELECTION}, first: $first, after: $after) {
       totalCount edges { node { ${LETTER} } } pageInfo { hasNextPage endCursor }
     }
   }`,
@@ -80,6 +95,24 @@ const LIST = operation(
   }),
 )
 
+const GROUPS = operation(
+  `query (${VARIABLES}) { deadLetterGroups(${SELECTION}, first: 1000) { id sink cause count networks oldestAt newestAt reason } }`,
+  Schema.Struct({
+    deadLetterGroups: Schema.Array(
+      Schema.Struct({
+        id: Schema.String,
+        sink: Schema.String,
+        cause: Schema.String,
+        count: Schema.Int,
+        networks: Schema.Array(Schema.String),
+        oldestAt: Schema.String,
+        newestAt: Schema.String,
+        reason: Schema.String,
+      }),
+    ),
+  }),
+)
+
 const REPLAY = operation(
   `mutation ($id: ID!) { replayDeadLetter(id: $id) { delivered deadLetter { ${LETTER} } } }`,
   Schema.Struct({
@@ -88,8 +121,8 @@ const REPLAY = operation(
 )
 
 const REPLAY_ALL = operation(
-  `mutation ($network: ID!, $sink: ID, $monitor: ID, $first: Int, $after: String) {
-    replayDeadLetters(network: $network, sink: $sink, monitor: $monitor, first: $first, after: $after) {
+  `mutation (${VARIABLES}, $first: Int, $after: String) {
+    replayDeadLetters(${SELECTION}, first: $first, after: $after) {
       delivered failed skipped whySkipped endCursor
     }
   }`,
@@ -110,9 +143,7 @@ const DISCARD = operation(
 )
 
 const DISCARD_ALL = operation(
-  `mutation ($network: ID!, $sink: ID, $monitor: ID, $kind: DeliveryKind, $ended: Boolean) {
-    discardDeadLetters(network: $network, sink: $sink, monitor: $monitor, kind: $kind, ended: $ended)
-  }`,
+  `mutation (${VARIABLES}, $all: Boolean) { discardDeadLetters(${SELECTION}, all: $all) }`,
   Schema.Struct({ discardDeadLetters: Schema.Int }),
 )
 
@@ -139,10 +170,7 @@ const list = Command.make(
   "list",
   {
     ...common,
-    network,
-    sink: Flag.optional(sink),
-    monitor,
-    ...kinds,
+    ...selection,
     first: Flag.Int("first").pipe(
       Flag.withDescription("How many dead letters to show at most, 1 to 1000 (default 50)."),
       Flag.withDefault(50),
@@ -152,9 +180,8 @@ const list = Command.make(
       Flag.optional,
     ),
   },
-  Effect.fnUntraced(function* ({ url, json, network, kind, first, ...rest }) {
-    const variables = { network: Option.some(network), kind: asArgument(kind), first: Option.some(first), ...rest }
-    const { deadLetters } = yield* send(url, LIST, variables)
+  Effect.fnUntraced(function* ({ url, json, first, ...rest }) {
+    const { deadLetters } = yield* send(url, LIST, { ...rest, first: Option.some(first) })
     const { totalCount, pageInfo } = deadLetters
     const letters = deadLetters.edges.map(({ node }) => node)
     const more = pageInfo.hasNextPage ? `; continue with --after ${pageInfo.endCursor}` : ""
@@ -167,23 +194,39 @@ const list = Command.make(
   }),
 ).pipe(Command.withDescription("Lists dead letters, oldest first."))
 
+const groups = Command.make(
+  "groups",
+  { ...common, ...selection },
+  Effect.fnUntraced(function* ({ url, json, ...by }) {
+    const { deadLetterGroups: found } = yield* send(url, GROUPS, by)
+    const lines = found.map(({ count, networks, oldestAt, newestAt, id }) => [
+      `${count}`,
+      networks.join(),
+      oldestAt,
+      newestAt,
+      id,
+    ])
+    const heading = ["COUNT", "NETWORKS", "OLDEST", "NEWEST", "GROUP"]
+    yield* print(json, { groups: found }, found.length === 0 ? "0 dead letters" : table(heading, lines))
+  }),
+).pipe(Command.withDescription("Counts dead letters by sink and cause, the largest group first."))
+
 const replay = Command.make(
   "replay",
   {
     ...common,
-    ...filter,
-    ids,
+    ...target,
     first: Flag.Int("first").pipe(
-      Flag.withDescription("With --network: how many dead letters to send at most, 1 to 10000 (default 500)."),
+      Flag.withDescription("Without ids: how many dead letters to send at most, 1 to 10000 (default 500)."),
       Flag.optional,
     ),
     after: Flag.String("after").pipe(
-      Flag.withDescription("With --network: continues after this cursor, as printed by replay or list."),
+      Flag.withDescription("Without ids: continues after this cursor, as printed by replay or list."),
       Flag.optional,
     ),
   },
-  Effect.fnUntraced(function* ({ url, json, ids: named, first, after, ...by }) {
-    if (yield* isFilter(named, by)) {
+  Effect.fnUntraced(function* ({ url, json, ids: named, all, first, after, ...by }) {
+    if (yield* isFilter(named, all, by)) {
       const { replayDeadLetters: counts } = yield* send(url, REPLAY_ALL, { ...by, first, after })
       const { delivered, failed, skipped, whySkipped, endCursor } = counts
       const lines = [
@@ -207,19 +250,16 @@ const replay = Command.make(
   }),
 ).pipe(
   Command.withDescription(
-    "Sends dead letters again with their sinks' current config: the given ids, or the oldest of a network.",
+    "Sends dead letters again with their sinks' current config: the given ids, or the oldest that are selected.",
   ),
 )
 
 const discard = Command.make(
   "discard",
-  { ...common, ...filter, ...kinds, ids },
-  Effect.fnUntraced(function* ({ url, json, ids: named, kind, ended, ...by }) {
-    if ((Option.isSome(kind) || Option.isSome(ended)) && named.length > 0) {
-      return yield* new CommandFailed({ reason: "--kind and --ended go with --network, not with ids" })
-    }
-    if (yield* isFilter(named, by)) {
-      const { discardDeadLetters: discarded } = yield* send(url, DISCARD_ALL, { ...by, kind: asArgument(kind), ended })
+  { ...common, ...target },
+  Effect.fnUntraced(function* ({ url, json, ids: named, all, ...by }) {
+    if (yield* isFilter(named, all, by)) {
+      const { discardDeadLetters: discarded } = yield* send(url, DISCARD_ALL, { ...by, all: Option.some(all) })
       return yield* print(json, { discarded }, `${discarded} dead letters are discarded`)
     }
     yield* each(json, "dead letters", named, (id) =>
@@ -228,7 +268,7 @@ const discard = Command.make(
   }),
 ).pipe(
   Command.withDescription(
-    "Discards dead letters permanently, without sending them: the given ids, or all of a network.",
+    "Discards dead letters permanently, without sending them: the given ids, or all that are selected.",
   ),
 )
 
@@ -249,5 +289,5 @@ const offerRetractions = Command.make(
 
 export const deadLetters = Command.make("dead-letters").pipe(
   Command.withDescription("Lists, replays and discards what a running server could not deliver."),
-  Command.withSubcommands([list, replay, discard, offerRetractions]),
+  Command.withSubcommands([list, groups, replay, discard, offerRetractions]),
 )

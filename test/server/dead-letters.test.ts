@@ -306,7 +306,8 @@ describe("blockwatcher dead-letters", () => {
         ],
         [["replay"], {}, /give either dead letter ids or --network/],
         [["discard", "x", "--network", "test"], {}, /give either dead letter ids or --network/],
-        [["discard", "x", "--sink", "a"], {}, /--sink and --monitor go with --network/],
+        [["discard", "x", "--sink", "a"], {}, /give either dead letter ids or --network, --sink/],
+        [["discard", "--kind", "match"], {}, /give either dead letter ids or .* or --all/],
         [["discard", "x", "--ended"], {}, /--kind and --ended go with --network/],
       ]
       for (const [args, variables, expected] of refusals) {

@@ -370,6 +370,8 @@ export class FakeEngine {
               totalCount: this.letters.length,
             }
           }),
+        groups: () => Effect.succeed([]),
+        networks: () => Effect.succeed([]),
         // What takes letters away needs rows and sinks: it is tested over a real engine.
         replay: () => noSuchThing,
         replayAll: () => noSuchThing,

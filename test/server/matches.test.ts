@@ -87,7 +87,7 @@ describe("matches in GraphQL", () => {
         held: matches(monitor: "all", last: 5) { edges { node { retracted } } }
         all: matches(monitor: "all", last: 5, includeRetracted: true) { edges { node { retracted } } } }`
       const { match, held, all } = yield* Effect.repeat(ask(retracted), {
-        until: (data) => data.match.retracted && data.match.deliveries[0].retraction?.state === "DELIVERED",
+        until: (data) => data.match.retracted === true && data.match.deliveries[0].retraction?.state === "DELIVERED",
       })
       assert.deepInclude(match, { retracted: true, message: { retracted: true } })
       assert.deepStrictEqual(

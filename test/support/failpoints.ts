@@ -101,6 +101,8 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   deadRetractions: [],
   isRetractionOwed: [],
   deadLetterCounts: [],
+  letterNetworks: [],
+  letterGroups: [],
   replayed: ["replayed"],
   discard: ["discard"],
   offerRetractions: ["offerRetractions"],

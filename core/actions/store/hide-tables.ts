@@ -1,5 +1,5 @@
 import type { MikroORM } from "@mikro-orm/core"
-import { BEFORE_UPGRADE, COUNTS_TABLE, MIGRATIONS_TABLE, TABLES } from "../../storage/backup/tables.ts"
+import { BEFORE_UPGRADE, COUNTS_TABLES, MIGRATIONS_TABLE, TABLES } from "../../storage/backup/tables.ts"
 
 /** The tables that a store adds to a program's own database. */
 export const STORE_TABLES = /^blockwatcher_\w+$/
@@ -9,7 +9,7 @@ export const RUNTIME_TABLES = [
   STORE_TABLES,
   new RegExp(`^${BEFORE_UPGRADE}`),
   ...TABLES,
-  COUNTS_TABLE,
+  ...COUNTS_TABLES,
   MIGRATIONS_TABLE,
 ]
 

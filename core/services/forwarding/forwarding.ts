@@ -2,6 +2,7 @@ import { Context, Effect, FiberMap, Queue, RcMap, Scope, Stream } from "effect"
 import { Actions } from "../../actions/actions.ts"
 import type { DeliveryChange } from "../../actions/views.ts"
 import { parseDeadLetterId } from "../../storage/dead-letter-id.ts"
+import { acrossNetworks } from "../across-networks.ts"
 import { DeadLetters } from "../dead-letters.ts"
 import { Engine } from "../engine.ts"
 import type { Health } from "../health.ts"
@@ -69,33 +70,47 @@ const forwardDeadLetters = Effect.gen(function* () {
 
   const list = owners.serve(operations.deadLetters, (network, request) => local.list({ ...request, network }))
   const replay = owners.serve(operations.replayDeadLetter, (_, id) => local.replay(id))
-  const replayAll = owners.serve(operations.replayDeadLetters, (network, { first, after, ...filter }) =>
-    local.replayAll({ ...filter, network }, first, after),
-  )
+  const replayHere = (network: string, { first, after, ...selection }: typeof operations.replaySelection.input.Type) =>
+    local.replayAll({ ...selection, network }, first, after)
+  const replayAll = owners.serve(operations.replayDeadLetters, replayHere)
+  const replaySelection = owners.serve(operations.replaySelection, replayHere)
   const discard = owners.serve(operations.discardDeadLetter, (_, id) => local.discard(id))
-  const discardAll = owners.serve(operations.discardDeadLetters, (network, filter) =>
-    local.discardAll({ ...filter, network }),
-  )
+  const discardHere = (network: string, { first, ...selection }: typeof operations.discardSelection.input.Type) =>
+    local.discardAll({ ...selection, network }, first === undefined ? {} : { first })
+  const discardAll = owners.serve(operations.discardDeadLetters, discardHere)
+  const discardSelection = owners.serve(operations.discardSelection, discardHere)
 
   return DeadLetters.of({
+    ...local,
+    // The owner may run an earlier release, so it gets the released request whenever that can say all.
+    ...acrossNetworks(local.networks, {
+      replayAll: (selection, first, after) => {
+        const { network, kind, ended, group } = selection
+        const send = (kind ?? ended ?? group) === undefined ? replayAll : replaySelection
+        return send(network, { ...selection, first, after })
+      },
+      discardAll: (selection, first) =>
+        (selection.group ?? first) === undefined
+          ? discardAll(selection.network, selection)
+          : discardSelection(selection.network, { ...selection, ...(first !== undefined && { first }) }),
+    }),
     // Without the owner, only `whyNot` can be wrong: it misses the replays in progress.
     list: (request) =>
-      list(request.network, request).pipe(
-        Effect.timeout(QUERY_WAIT_MS),
-        Effect.catchTag(["TimeoutError", "NotOwner", "Conflict"], () => local.list(request)),
-      ),
+      request.network === undefined || request.group !== undefined
+        ? local.list(request)
+        : list(request.network, request).pipe(
+            Effect.timeout(QUERY_WAIT_MS),
+            Effect.catchTag(["TimeoutError", "NotOwner", "Conflict"], () => local.list(request)),
+          ),
     replay: (id) => {
       const key = parseDeadLetterId(id)
       return key === null ? local.replay(id) : replay(key.network, id)
     },
-    replayAll: (filter, first, after = null) => replayAll(filter.network, { ...filter, first, after }),
     discard: (id) => {
       const key = parseDeadLetterId(id)
       return key === null ? local.discard(id) : discard(key.network, id)
     },
-    discardAll: (filter) => discardAll(filter.network, filter),
     offerRetractions: owners.serve(operations.offerRetractions, local.offerRetractions),
-    endReplays: local.endReplays,
   })
 })
 

@@ -245,4 +245,19 @@ export const discardDeadLetters = {
   output: Schema.Int,
 }
 
+const selection = { ...letterFilter, group: optional(Schema.String) }
+
+/** An earlier release would ignore the new keys of these two, and so act on more dead letters than were selected. */
+export const replaySelection = {
+  ...replayDeadLetters,
+  name: "replaySelection",
+  input: Schema.Struct({ ...selection, ...page }),
+}
+
+export const discardSelection = {
+  ...discardDeadLetters,
+  name: "discardSelection",
+  input: Schema.Struct({ ...selection, first: optional(Schema.Number) }),
+}
+
 export const offerRetractions = { ...stepwise, name: "offerRetractions", input: Schema.String, output: Schema.Int }

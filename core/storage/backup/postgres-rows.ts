@@ -2,7 +2,7 @@ import { type NativeClient, storable } from "../postgres/native.ts"
 import type { Native } from "../sqlite/native.ts"
 import { column, query } from "./postgres-client.ts"
 import { columnsOf, counterOf, lastKeyOf, raiseLastKey, tablesOf } from "./sqlite-file.ts"
-import { COUNTERS, COUNTS_TABLE, GENERATED_KEYS, TABLES } from "./tables.ts"
+import { COUNTERS, COUNTS_TABLES, GENERATED_KEYS, TABLES } from "./tables.ts"
 
 /** Rows in memory at a time. */
 const BATCH = 500
@@ -44,7 +44,7 @@ export const exportRows = async (client: NativeClient, prefix: string, to: Nativ
 
 /** Replaces PostgreSQL's rows with those of an SQLite database with the same migrations. Call it in a transaction. */
 export const importRows = async (client: NativeClient, from: Native): Promise<void> => {
-  await query(client, `TRUNCATE ${[...TABLES, COUNTS_TABLE].join()}`)
+  await query(client, `TRUNCATE ${[...TABLES, ...COUNTS_TABLES].join()}`)
   for (const table of TABLES) {
     const batch: Array<unknown> = []
     const insert = () =>

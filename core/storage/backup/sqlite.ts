@@ -22,7 +22,7 @@ import {
   tablesOf,
   useFile,
 } from "./sqlite-file.ts"
-import { COUNTS_TABLE, GENERATED_KEYS, isForeign, TABLES } from "./tables.ts"
+import { COUNTS_TABLES, GENERATED_KEYS, isForeign, TABLES } from "./tables.ts"
 
 /** Every connection to a WAL database holds a shared lock, even an idle one, so this fails while a server runs. */
 const lock = Effect.fnUntraced(function* (path: string) {
@@ -127,7 +127,7 @@ const replaceRows = Effect.fnUntraced(function* ({ native, orm }: Opened, path: 
     // After a failure, closing the connection rolls back.
     native.exec("BEGIN")
     await orm.migrator.up()
-    for (const table of [...TABLES, COUNTS_TABLE]) native.exec(`DELETE FROM main.${table}`)
+    for (const table of [...TABLES, ...COUNTS_TABLES]) native.exec(`DELETE FROM main.${table}`)
     for (const table of TABLES) native.exec(`INSERT INTO main.${table} SELECT * FROM source.${table}`)
     for (const { table } of GENERATED_KEYS) raiseLastKey(native, table, lastKeyOf(source, table))
     native.exec("COMMIT")
@@ -155,7 +155,7 @@ const replaceFile = (path: string, keepAs: string, work: string) =>
 
 const lacksTable = (native: Native): boolean =>
   migrationsOf(native).length === migrations.length &&
-  !new Set(tablesOf(native)).isSupersetOf(new Set([...TABLES, COUNTS_TABLE]))
+  !new Set(tablesOf(native)).isSupersetOf(new Set([...TABLES, ...COUNTS_TABLES]))
 
 const isReadable = (native: Native): boolean =>
   tablesOf(native).length > 0 &&

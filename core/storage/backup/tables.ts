@@ -46,8 +46,8 @@ export const TABLES = [
   "counters",
 ]
 
-/** Triggers fill it while `deliveries` is copied. */
-export const COUNTS_TABLE = "dead_letter_counts"
+/** Triggers fill them while `deliveries` is copied. */
+export const COUNTS_TABLES = ["dead_letter_counts", "dead_letter_groups"]
 
 export const MIGRATIONS_TABLE = "mikro_orm_migrations"
 
@@ -71,4 +71,5 @@ export const GENERATED_KEYS = [
 
 /** Whether a table belongs to an embedding program. */
 export const isForeign = (table: string): boolean =>
-  ![...TABLES, ...CLUSTER_TABLES, COUNTS_TABLE, MIGRATIONS_TABLE].includes(table) && !table.startsWith(BEFORE_UPGRADE)
+  ![...TABLES, ...CLUSTER_TABLES, ...COUNTS_TABLES, MIGRATIONS_TABLE].includes(table) &&
+  !table.startsWith(BEFORE_UPGRADE)

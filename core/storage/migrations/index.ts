@@ -14,6 +14,7 @@ import { Rereads } from "./0012-rereads.ts"
 import { Activity } from "./0013-activity.ts"
 import { Searches } from "./0014-searches.ts"
 import { Audit } from "./0015-audit.ts"
+import { LetterGroups } from "./0016-letter-groups.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -32,6 +33,7 @@ export const migrations = [
   { name: "0013-activity", class: Activity },
   { name: "0014-searches", class: Searches },
   { name: "0015-audit", class: Audit },
+  { name: "0016-letter-groups", class: LetterGroups },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

@@ -2,10 +2,10 @@ import {
   causeOfLetter,
   type DeadCause,
   type DeadLetterCount,
-  type DeadLetterFilter,
   type DeadLetterKey,
   type DeadLetterRow,
   type DeadRetraction,
+  kindsOf,
   type LetterFilter,
   type LetterKind,
   letterKinds,
@@ -15,6 +15,7 @@ import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write } from "../queries.ts"
 import { among, anyOf, equalities, FENCE, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
 import { type DeliveryRow, type DeliveryTuple, type Outcome, SENT_PAYLOAD, toDeliveryRow } from "./deliveries.ts"
+import { letterNetworks, SUMMARY } from "./letter-groups.ts"
 import { ACTION_COLUMNS, type ActionRowTuple, toNewEvent } from "./outbox.ts"
 import { putReceipts } from "./receipts.ts"
 
@@ -193,32 +194,36 @@ export const letterSql = {
 interface LetterParts {
   readonly sink: boolean
   readonly monitor: boolean
+  readonly summary?: boolean
   readonly kinds: ReadonlyArray<LetterKind>
 }
 
-const filterParts = ({ sink, monitor, kind, ended }: LetterFilter): LetterParts => ({
-  sink: sink !== undefined,
-  monitor: monitor !== undefined,
-  kinds: letterKinds.filter(
-    (of) =>
-      (kind === undefined || (kind === "retracted") === (of === "retracted")) &&
-      (ended === undefined || ended === (of !== "match")),
-  ),
+const filterParts = (filter: LetterFilter): LetterParts => ({
+  sink: filter.sink !== undefined,
+  monitor: filter.monitor !== undefined,
+  summary: filter.summary !== undefined,
+  kinds: kindsOf(filter),
 })
 
-const filterValues = ({ network, sink, monitor }: DeadLetterFilter): ReadonlyArray<string> =>
-  [network, sink, monitor].filter((value) => value !== undefined)
+const filterValues = ({ network, sink, monitor, summary }: LetterFilter): ReadonlyArray<string> =>
+  [network, sink, monitor, summary].filter((value) => value !== undefined)
 
 /**
  * The next dead letters, oldest first. Reads each kind in index order, so that no more than a page of each is sorted.
  * Parameters: limit, after, filter values.
  */
-const lettersSql = ({ sink, monitor, kinds }: LetterParts, columns: string, join: Sql | "" = "", more = ""): Sql => {
-  const index = `deliveries_letters${sink ? "_sink" : ""}${monitor ? "_monitor" : ""}`
+const lettersSql = (
+  { sink, monitor, summary, kinds }: LetterParts,
+  columns: string,
+  join: Sql | "" = "",
+  more = "",
+): Sql => {
+  const index = `deliveries_letters${summary === true ? "_group" : sink ? "_sink" : ""}${monitor ? "_monitor" : ""}`
   const filter = equalities(3, { "d.network": true, "d.sink": sink, "d.dead_monitor": monitor })
+  const ofGroup = summary === true ? sql`AND ${SUMMARY} = $${`${4 + Number(sink) + Number(monitor)}`}` : ""
   const ofKinds = kinds.map(
     (kind) => sql`SELECT ${columns} FROM deliveries d ${indexedBy(index)} ${join}
-      WHERE d.dead_kind = '${kind}' ${filter} AND d.died > $2 ${more}`,
+      WHERE d.dead_kind = '${kind}' ${filter} ${ofGroup} AND d.died > $2 ${more}`,
   )
   const page = "ORDER BY died LIMIT $1"
   if (ofKinds.length === 1) return sql`${ofKinds[0]!} ${page}`
@@ -234,7 +239,7 @@ export const letterKeysSql = (parts: LetterParts): Sql => lettersSql(parts, "d.s
 
 /** Counts the next dead letters and returns the last `died`. `upTo` is the parameter after the filter values. */
 export const lettersBetweenSql = (parts: LetterParts): Sql => {
-  const upTo = `$${4 + Number(parts.sink) + Number(parts.monitor)}`
+  const upTo = `$${4 + Number(parts.sink) + Number(parts.monitor) + Number(parts.summary === true)}`
   return sql`SELECT count(*), coalesce(max(n.died), 0)
     FROM (${lettersSql(parts, "d.died AS died", "", `AND d.died <= ${upTo}`)}) n`
 }
@@ -270,7 +275,8 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
 
   deadLetterCount: (filter) =>
     read("deadLetterCount", function* () {
-      const { kinds, ...by } = filterParts(filter)
+      const { kinds, summary, ...by } = filterParts(filter)
+      if (summary === true) return (yield* letterNetworks(filter))[0]?.letters ?? 0
       const [row] = yield* all<[number]>(deadLetterCountSql({ network: true, ...by }, kinds), ...filterValues(filter))
       return row![0]
     }),

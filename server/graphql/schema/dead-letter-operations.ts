@@ -1,10 +1,11 @@
 import { Effect } from "effect"
+import { namesNothing } from "../../../core/replays/selection.ts"
 import { type DeadLetterReplay, DeadLetters, type ReplayCounts } from "../../../core/services/dead-letters.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { defined } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
-import { DeadLetterType, DeliveryKindType, ENDED, kindFilter } from "./dead-letter.ts"
+import { DeadLetterType, SELECTION, selectionOf } from "./dead-letter.ts"
 
 const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterReplay").implement({
   description: "The result of replaying a dead letter.",
@@ -70,11 +71,10 @@ mutation("replayDeadLetters", {
   type: DeadLetterReplaysType,
   description:
     "Replays dead letters, oldest first and one at a time per sink. If a sink is down, its remaining dead " +
-    "letters are skipped after one has used up its retries and three more attempts have failed.",
+    "letters are skipped after one has used up its retries and three more attempts have failed. " +
+    "Without `network`, the networks take turns, and one that cannot replay now is skipped.",
   args: {
-    network: arg.id({ description: "The network whose dead letters are replayed." }),
-    sink: arg.id({ required: false, description: "Only dead letters for this sink." }),
-    monitor: arg.id({ required: false, description: "Only dead letters of this monitor." }),
+    ...SELECTION,
     first: arg.int({
       required: false,
       defaultValue: 500,
@@ -85,9 +85,9 @@ mutation("replayDeadLetters", {
       description: "Continues after this `endCursor`, from a bulk replay or a list.",
     }),
   },
-  resolve: ({ network, sink, monitor, first, after }) => {
-    const count = replayCount(first)
-    return DeadLetters.use((letters) => letters.replayAll({ network, ...defined({ sink, monitor }) }, count, after))
+  resolve: (args) => {
+    const count = replayCount(args.first)
+    return DeadLetters.use((letters) => letters.replayAll(selectionOf(args), count, args.after))
   },
 })
 
@@ -104,18 +104,26 @@ mutation("discardDeadLetter", {
 mutation("discardDeadLetters", {
   scope: "admin",
   type: "Int",
-  description: "Discards all dead letters that pass the filter, without sending them. Returns how many.",
+  description: "Discards the dead letters that pass the filter, without sending them. Returns how many.",
   args: {
-    network: arg.id({ description: "The network whose dead letters are discarded." }),
-    sink: arg.id({ required: false, description: "Only dead letters for this sink." }),
-    monitor: arg.id({ required: false, description: "Only dead letters of this monitor." }),
-    kind: arg({ type: DeliveryKindType, required: false, description: "Only dead letters of this kind." }),
-    ended: arg.boolean({ required: false, description: ENDED }),
+    ...SELECTION,
+    all: arg.boolean({
+      required: false,
+      defaultValue: false,
+      description: "Must be true if no network, sink, monitor or group is given.",
+    }),
+    first: arg.int({
+      required: false,
+      description: "The most to discard. For progress, repeat it until it returns fewer.",
+    }),
   },
-  resolve: ({ network, sink, monitor, kind, ended }) =>
-    DeadLetters.use((letters) =>
-      letters.discardAll({ network, ...defined({ sink, monitor }), ...kindFilter({ kind, ended }) }),
-    ),
+  resolve: ({ all, first, ...args }) => {
+    const selection = selectionOf(args)
+    if (first != null && first < 1) throw invalid([{ path: "first", message: `is ${first}; it must be at least 1` }])
+    if (namesNothing(selection) && all !== true)
+      throw invalid([{ path: "all", message: "must be true if no network, sink, monitor or group is given" }])
+    return DeadLetters.use((letters) => letters.discardAll(selection, defined({ all, first })))
+  },
 })
 
 mutation("offerRetractions", {

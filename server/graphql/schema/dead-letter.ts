@@ -1,7 +1,15 @@
-import { type DeadLetter, type DeadLetterPage, DeadLetters } from "../../../core/services/dead-letters.ts"
+import type { InputShapeFromFields } from "@pothos/core"
+import {
+  type DeadLetter,
+  type DeadLetterGroup,
+  type DeadLetterPage,
+  DeadLetters,
+  type LetterSelection,
+} from "../../../core/services/dead-letters.ts"
 import { matchBody, retractedBody } from "../../../core/model/sink-event.ts"
 import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
+import { arg } from "../mutation.ts"
 import { pacedList } from "../paced.ts"
 import { readPage } from "../run.ts"
 import { CursorType } from "./cursor.ts"
@@ -15,16 +23,30 @@ export const DeliveryKindType = builder.enumType("DeliveryKind", {
   } as const,
 })
 
-/** Converts the `kind` and `ended` arguments to the engine's filter. */
-export const kindFilter = ({
+/** The arguments that select dead letters. */
+export const SELECTION = {
+  network: arg.id({ required: false, description: "Only dead letters of this network." }),
+  sink: arg.id({ required: false, description: "Only dead letters for this sink." }),
+  monitor: arg.id({ required: false, description: "Only dead letters of this monitor." }),
+  kind: arg({ type: DeliveryKindType, required: false, description: "Only dead letters of this kind." }),
+  ended: arg.boolean({
+    required: false,
+    description: "Only dead letters of matches that were retracted (true) or that still hold (false).",
+  }),
+  group: arg.id({ required: false, description: "Only dead letters of the group with this `id`." }),
+}
+
+const KINDS = { MATCH: "match", RETRACTED: "retracted" } as const
+
+export const selectionOf = ({
+  network,
+  sink,
+  monitor,
   kind,
   ended,
-}: {
-  readonly kind?: "MATCH" | "RETRACTED" | null | undefined
-  readonly ended?: boolean | null | undefined
-}) => defined({ kind: kind == null ? kind : kind === "MATCH" ? ("match" as const) : ("retracted" as const), ended })
-
-export const ENDED = "Only dead letters of matches that were retracted (true) or that still hold (false)."
+  group,
+}: InputShapeFromFields<typeof SELECTION>): LetterSelection =>
+  defined({ network, sink, monitor, kind: kind && KINDS[kind], ended, group })
 
 export const DeadLetterType = builder.objectRef<DeadLetter>("DeadLetter").implement({
   description: "A delivery that failed permanently or used up its retries. Kept until it is replayed or discarded.",
@@ -96,35 +118,57 @@ const DeadLetterConnectionType = builder.objectRef<DeadLetterPage>("DeadLetterCo
   }),
 })
 
-builder.queryField("deadLetters", (t) =>
-  t.field({
+const DeadLetterGroupType = builder.objectRef<DeadLetterGroup>("DeadLetterGroup").implement({
+  description: "The dead letters of one sink that have one cause.",
+  fields: (t) => ({
+    id: t.exposeID("id", { description: "Pass it as `group` to list, replay or discard them." }),
+    sink: t.exposeID("sink", { description: "The sink that they were meant for." }),
+    cause: t.exposeString("summary", { description: "How their reasons start, such as `permanent: HTTP 401 from …`." }),
+    count: t.exposeInt("count", { description: "How many there are." }),
+    canonical: t.exposeInt("canonical", {
+      description: "How many are of matches that still hold. A replay sends only those.",
+    }),
+    retractions: t.exposeInt("retractions", {
+      description: "How many are retractions, which `offerRetractions` sends.",
+    }),
+    networks: t.exposeIDList("networks", { description: "Their networks." }),
+    oldestAt: t.expose("oldestAt", { type: "DateTime", description: "The `createdAt` of the oldest." }),
+    newestAt: t.expose("newestAt", { type: "DateTime", description: "The `createdAt` of the newest." }),
+    reason: t.exposeString("reason", { description: "The whole reason of the newest." }),
+  }),
+})
+
+builder.queryFields((t) => ({
+  deadLetters: t.field({
     type: DeadLetterConnectionType,
     description:
-      "A network's dead letters, oldest first. NOT_FOUND for a sink or monitor that does not exist and has no " +
-      "dead letters.",
+      "Dead letters, oldest first. NOT_FOUND for a network, sink or monitor that does not exist and has no dead letters.",
     args: {
-      network: t.arg.id({ description: "The network whose dead letters are shown." }),
-      sink: t.arg.id({ required: false, description: "Only dead letters for this sink." }),
-      monitor: t.arg.id({ required: false, description: "Only dead letters of this monitor." }),
-      kind: t.arg({ type: DeliveryKindType, required: false, description: "Only dead letters of this kind." }),
-      ended: t.arg.boolean({ required: false, description: ENDED }),
+      ...SELECTION,
       first: t.arg.int({ required: false, defaultValue: 50, description: "The page size, 1 to 1000." }),
       after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
     },
-    resolve: (_, { network, sink, monitor, kind, ended, first, after }, context) => {
-      const size = pageSize(first)
+    resolve: (_, args, context) => {
+      const request = { ...selectionOf(args), first: pageSize(args.first), after: args.after ?? null }
       return readPage(
         context,
-        DeadLetters.use((letters) =>
-          letters.list({
-            network,
-            ...defined({ sink, monitor }),
-            ...kindFilter({ kind, ended }),
-            first: size,
-            after: after ?? null,
-          }),
-        ),
+        DeadLetters.use((letters) => letters.list(request)),
       )
     },
   }),
-)
+  deadLetterGroups: t.field({
+    type: [DeadLetterGroupType],
+    description: "Dead letters grouped by sink and cause, the largest group first.",
+    args: {
+      ...SELECTION,
+      first: t.arg.int({ required: false, defaultValue: 50, description: "The most groups to show, 1 to 1000." }),
+    },
+    resolve: (_, args, context) => {
+      const first = pageSize(args.first)
+      return readPage(
+        context,
+        DeadLetters.use((letters) => letters.groups(selectionOf(args), first)),
+      )
+    },
+  }),
+}))

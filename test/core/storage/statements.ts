@@ -34,6 +34,12 @@ for (const sink of either) {
       statements[`deadLetterKeys ${parts}`] = letterKeysSql({ sink, monitor, kinds })
       statements[`deadLettersBetween ${parts}`] = lettersBetweenSql({ sink, monitor, kinds })
     }
+    if (sink) {
+      const parts = { sink, monitor, summary: true, kinds: letterKinds }
+      statements[`deadLetters of a group monitor=${monitor}`] = deadLettersSql(parts)
+      statements[`deadLetterKeys of a group monitor=${monitor}`] = letterKeysSql(parts)
+      statements[`deadLettersBetween of a group monitor=${monitor}`] = lettersBetweenSql(parts)
+    }
     for (const network of either) {
       statements[`deadLetterCount network=${network} ${filter}`] = deadLetterCountSql({ network, sink, monitor })
       statements[`owedCount network=${network} ${filter}`] = owedCountSql({ network, sink, monitor })

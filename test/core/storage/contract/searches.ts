@@ -8,7 +8,7 @@ import { alertsPage } from "../../../../core/feed/open-alerts.ts"
 import type { Severity } from "../../../../core/model/message.ts"
 import type { KeyState } from "../../../../core/storage/storage.ts"
 import { at, batch, match, monitor, network } from "../builders.ts"
-import { rollBack, started, type Test } from "./steps.ts"
+import { rollBack, settleAll, started, type Test } from "./steps.ts"
 
 const SEVERITIES: Record<string, Severity> = { busy: "info", rare: "critical", rarer: "critical", once: "warning" }
 
@@ -40,7 +40,7 @@ const firing = (series: number, key: string, primary: number): KeyState => ({
   firing: { alert: { status: "firing", key, since: 1, id: `alert-${key}` }, event: { key }, time: 1000, sinks: [] },
 })
 
-/** The part of the contract about finding matches and open alerts. */
+/** The part of the contract about finding matches, open alerts and groups of dead letters. */
 export const searches = (test: Test): void => {
   test("every filter finds what a scan of the feed finds, from both ends", () =>
     Effect.gen(function* () {
@@ -115,6 +115,40 @@ export const searches = (test: Test): void => {
         }
       }
       assert.strictEqual(yield* read({ first: 1, last: 3 }), "789")
+    }))
+
+  test("groups of dead letters follow every death, replay, retraction and discard", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const failed = match(at(1), { failure: "permanent: predicate: no such field", monitor: "other" })
+      const { rows } = yield* storage.mint(owner, batch([failed, ...[2, 3, 4].map((n) => match(at(n)))]))
+      for (const row of rows) yield* settleAll(owner, [row], `rate_limited: HTTP 429 from http://a:80: é ${row.seq}`)
+      const groups = (filter = {}) =>
+        Effect.map(storage.letterGroups(filter, 9), (all) =>
+          all.map((one) => `${one.summary} ${one.canonical}/${one.count}`),
+        )
+      const [limited, predicate] = ["rate_limited: HTTP 429 from http://a:80", "permanent: predicate"]
+      assert.deepStrictEqual(yield* groups(), [`${limited} 3/3`, `${predicate} 1/1`])
+      assert.deepStrictEqual(yield* groups({ monitor: "other" }), [`${predicate} 1/1`])
+      yield* storage.replayed(owner, {
+        seq: rows[0]!.seq,
+        state: "dead",
+        attempts: 2,
+        reason: "short",
+        cause: "permanent",
+      })
+      yield* rollBack(owner, at(3))
+      assert.deepStrictEqual(yield* groups(), [`${limited} 1/2`, `${predicate} 1/1`, "short 1/1"])
+      const filter = { network: "net", sink: "log", summary: limited, ended: true }
+      const keys = yield* storage.deadLetterKeys(filter, { after: 0, limit: 9 })
+      assert.deepStrictEqual([keys.map(([seq]) => seq), yield* storage.deadLetterCount(filter)], [[rows[2]!.seq], 1])
+      yield* storage.discard(
+        owner,
+        rows.map(({ seq }) => seq),
+      )
+      assert.deepStrictEqual(yield* storage.letterNetworks({}), [{ network: "net", letters: 1 }])
+      yield* storage.change({ deleteNetworks: ["net"] })
+      assert.isEmpty(yield* groups())
     }))
 
   test("open alerts are listed and counted without their matches", () =>

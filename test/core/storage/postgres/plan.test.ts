@@ -18,10 +18,11 @@ const filled = `
   insert into matches (pk, id, life, network, monitor, revision, primary_pos, secondary_pos, position, late, ended, payload)
     select n, md5(n::text), 1, 'net1', 'm' || n % 3, 'r', n / 10, n % 10, n, 0, 0, '{}' from generate_series(1, 50000) n;
   insert into deliveries (seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot, created_at,
-      settled_at, died, dead_monitor, dead_kind)
+      settled_at, died, dead_monitor, dead_kind, reason)
     select n, 'net1', 's' || n % 2, n, 'match', n / 10, n % 10, (array['pending', 'delivered', 'dead'])[n % 3 + 1], 0, 1, 1,
       case when n % 3 > 0 then 1 end, case when n % 3 = 2 then n end, case when n % 3 = 2 then 'm' || n % 4 end,
-      case when n % 3 = 2 then (array['match', 'ended', 'retracted'])[n % 5 / 2 + 1] end
+      case when n % 3 = 2 then (array['match', 'ended', 'retracted'])[n % 5 / 2 + 1] end,
+      case when n % 3 = 2 then 'permanent: HTTP ' || (400 + n % 7) end
     from generate_series(1, 50000) n;
   insert into gate_hits (pk, network, monitor, revision, gate_key, id, primary_pos, secondary_pos, event_time, window_ms,
       consumed, kept_primary, kept_secondary, payload)
@@ -254,6 +255,11 @@ describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables th
         "network = $3) AND (sink = $4) AND (dead_kind = 'retracted') AND (died > $2) AND (died <= $5)",
       ],
     ]),
+    ["deadLetters of a group monitor=false", "deliveries_letters_group", "(sink = $4) AND (dead_kind = 'match')"],
+    ["deadLetters of a group monitor=true", "deliveries_letters_group_monitor", "(dead_monitor = $5) AND (dead_kind"],
+    ["letterGroups", "deliveries_letters_group", "(dead_kind = g.kind) AND (died > 0)"],
+    ["letterGroupsOf", "deliveries_letters_group_monitor", "(dead_kind = g.kind) AND (died > 0)"],
+    ["letterNetworks", "dead_letter_groups_pkey", "monitor = $1)"],
     ["endLetters", "deliveries_pkey", "seq = ANY ($1))"],
     [
       "retractionOwed",

@@ -1,0 +1,86 @@
+/* Replays and discards the dead letters of all networks, by asking the owner of each in turn. */
+import { Effect, Option, Result, Schema } from "effect"
+import { Conflict } from "../definitions/error.ts"
+import { type LetterSelection, namesNothing } from "../replays/selection.ts"
+import type { DeadLetters, ReplayCounts } from "./dead-letters.ts"
+
+type Service = DeadLetters["Service"]
+
+export type OfNetwork = LetterSelection & { readonly network: string }
+
+/** The bulk operations, for one network. */
+export interface NetworkLetters {
+  readonly replayAll: (selection: OfNetwork, first: number, after: string | null) => ReturnType<Service["replayAll"]>
+  readonly discardAll: (selection: OfNetwork, first: number | undefined) => ReturnType<Service["discardAll"]>
+}
+
+const MAX_REPLAYS = 10_000
+
+/** The cursor of the networks that were not asked yet, and of each other one; null for one that is finished. */
+const Progress = Schema.fromJsonString(
+  Schema.Tuple([
+    Schema.NullOr(Schema.String),
+    Schema.Array(Schema.Tuple([Schema.String, Schema.NullOr(Schema.String)])),
+  ]),
+)
+
+/** Any other cursor is one of a list, and holds for all networks. */
+const progressOf = (after: string | null): typeof Progress.Type =>
+  Option.getOrElse(Schema.decodeOption(Progress)(Buffer.from(after ?? "", "base64url").toString()), () => [after, []])
+
+const cursorOf = (progress: typeof Progress.Type): string =>
+  Buffer.from(Schema.encodeSync(Progress)(progress)).toString("base64url")
+
+export const acrossNetworks = (
+  networksOf: Service["networks"],
+  one: NetworkLetters,
+): Pick<Service, "replayAll" | "discardAll"> => ({
+  replayAll: Effect.fnUntraced(function* (selection, first, after = null) {
+    let left = Math.max(1, Math.min(first, MAX_REPLAYS))
+    if (selection.network !== undefined)
+      return yield* one.replayAll({ ...selection, network: selection.network }, left, after)
+    const [start, asked] = progressOf(after)
+    const cursors = new Map(asked)
+    const results: Array<ReplayCounts> = []
+    const networks = yield* networksOf(selection)
+    for (const { network, letters } of networks) {
+      const cursor = cursors.get(network)
+      if (cursor === null || left <= 0) continue
+      const replayed = yield* Effect.result(one.replayAll({ ...selection, network }, left, cursor ?? start))
+      if (Result.isFailure(replayed) && replayed.failure._tag === "InvalidPosition") return yield* replayed.failure
+      // One network that cannot replay now must not hold up the others.
+      const result = Result.getOrElse(replayed, ({ message }) => {
+        return { delivered: 0, failed: 0, skipped: letters, whySkipped: [message], endCursor: null }
+      })
+      results.push(result)
+      cursors.set(network, result.endCursor)
+      left -= result.delivered + result.failed
+    }
+    const sumOf = (count: "delivered" | "failed" | "skipped") => results.reduce((sum, result) => sum + result[count], 0)
+    const isFinished = networks.every(({ network }) => cursors.get(network) === null)
+    return {
+      delivered: sumOf("delivered"),
+      failed: sumOf("failed"),
+      skipped: sumOf("skipped"),
+      whySkipped: [...new Set(results.flatMap(({ whySkipped }) => whySkipped))],
+      endCursor: isFinished ? null : cursorOf([start, [...cursors]]),
+    }
+  }),
+
+  discardAll: Effect.fnUntraced(function* (selection, { all = false, first } = {}) {
+    if (selection.network !== undefined)
+      return yield* one.discardAll({ ...selection, network: selection.network }, first)
+    if (namesNothing(selection) && !all) {
+      const reason =
+        "nothing was discarded: name a network, sink, monitor or group, or set `all` to discard from all of them"
+      return yield* new Conflict({ reason })
+    }
+    let discarded = 0
+    for (const { network, letters } of yield* networksOf(selection)) {
+      // Not those that arrive meanwhile: the operator has not seen them.
+      const wanted = Math.min(letters, (first ?? Infinity) - discarded)
+      if (wanted > 0) discarded += yield* one.discardAll({ ...selection, network }, wanted)
+    }
+    return discarded
+  }),
+})
