@@ -44,7 +44,7 @@ const untilReading = Effect.fnUntraced(function* (progress: RecheckProgress) {
     const running = yield* awaitSource(observed)
     const waitingFor = running === null ? `the network stopped: ${whyStopped(observed)}` : null
     // The next owner continues, so a request must not be told that the network has stopped.
-    const isLeaving = condition.move !== null || condition.ending !== null
+    const isLeaving = (condition.move ?? condition.ending ?? condition.heldBy) !== null
     if (waitingFor !== progress.waitingFor && !isLeaving) {
       progress.waitingFor = waitingFor
       yield* store(progress)
