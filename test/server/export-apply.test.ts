@@ -12,12 +12,14 @@ import { runApply } from "../../server/cli/apply/run.ts"
 import { runExport } from "../../server/cli/export/run.ts"
 import { shellWord } from "../../server/cli/hints.ts"
 import { GraphqlServer } from "../../server/http.ts"
+import { UPLOAD_HEADER } from "../../server/http/upload.ts"
 import { fromBundle } from "../support/bundle/bundled.ts"
 import { graphql, graphqlData } from "../support/graphql.ts"
 import { launchNode, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
 import { resourcesOf, startOver } from "../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { type Choices, choices, isSoak } from "../support/seed.ts"
+import { serveScopes } from "./access/support.ts"
 
 const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
@@ -47,6 +49,7 @@ const serve = Effect.fnUntraced(function* (env: Record<string, string> = {}) {
   const flags = { dryRun: false, prune: false, pruneLists: false, yes: false }
   return {
     url,
+    runtime,
     storage,
     resources: resourcesOf(runtime),
     exportTo: (directory: string) => printed(runExport({ ...common, directory })),
@@ -286,6 +289,23 @@ describe("the commands", () => {
 })
 
 describe("GraphQL", () => {
+  it.live("takes a large request only from an admin who announces it", () =>
+    Effect.gen(function* () {
+      const url = yield* Effect.provideContext(serveScopes, (yield* serve()).runtime)
+      const statusOf = (scope: string, headers: Record<string, string>) =>
+        Effect.promise(async () => {
+          const authorization = `Bearer ${scope}-token`
+          return (await graphql(url, "{ __typename }", { rest: "x".repeat(1_000_000) }, { ...headers, authorization }))
+            .status
+        })
+      const upload = { [UPLOAD_HEADER]: "seeds" }
+      assert.deepStrictEqual(
+        [yield* statusOf("admin", upload), yield* statusOf("admin", {}), yield* statusOf("operate", upload)],
+        [200, 413, 413],
+      )
+    }),
+  )
+
   it.live("shows the seed file and the YAML of a resource, and the YAML of a draft", () =>
     Effect.gen(function* () {
       const [{ url, apply, resources }, directory] = [yield* serve(), yield* temporaryFolder]
