@@ -102,7 +102,7 @@ describe("the audit log", () => {
       })
       assert.deepInclude(yield* rowOf(url, 'discardDeadLetters(network: "x", sink: "x", ended: true)'), {
         kind: "network",
-        arguments: { network: "x", sink: "x", ended: true },
+        arguments: { network: "x", sink: "x", ended: true, all: false },
       })
       for (const call of [
         putSink(`module: "${SECRET}", config: { url: "${SECRET}" }`),
