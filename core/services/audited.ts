@@ -68,7 +68,10 @@ export const auditedServices = Effect.gen(function* () {
       replay: audited("replayDeadLetter", letters.replay, byId),
       replayAll: audited("replayDeadLetters", letters.replayAll, (...[filter, first]) => ({ ...filter, first })),
       discard: audited("discardDeadLetter", letters.discard, byId),
-      discardAll: audited("discardDeadLetters", letters.discardAll, (filter, options) => ({ ...filter, ...options })),
+      discardAll: audited("discardDeadLetters", letters.discardAll, (...[filter, options]) => ({
+        ...filter,
+        ...options,
+      })),
       offerRetractions: audited("offerRetractions", letters.offerRetractions, (network, sink) => ({ network, sink })),
     }),
     Context.add(Actions, {
