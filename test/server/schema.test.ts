@@ -45,9 +45,10 @@ describe("the schema", () => {
 
   it("keeps every name and type of the contract", () => {
     const offered = new Set(named(schema.getTypeMap()).flatMap(promises))
+    // An argument that has become optional still takes every query that was written for it.
     const missing = named(contract.getTypeMap())
       .flatMap(promises)
-      .filter((promise) => !offered.has(promise))
+      .filter((promise) => !offered.has(promise) && !offered.has(promise.replace(/^(arg .*)! = /, "$1 = ")))
     assert.deepEqual(missing, [])
   })
 

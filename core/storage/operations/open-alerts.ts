@@ -1,5 +1,6 @@
 /* The alerts that are firing, read from the states of their gates, which outlast the feed. Backfills open none. */
 import type { Cursor } from "../../model/cursor.ts"
+import { alertIdOf } from "../migrations/0014-searches.ts"
 import { all, type Database, type Queries, type Read } from "../queries.ts"
 import { FENCE, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
 import type { Firing } from "./alerts.ts"
@@ -23,11 +24,11 @@ export interface OpenAlertOperations {
   /** A page of open alerts, ordered by network and then by cursor. */
   readonly openAlerts: (filter: AlertFilter, after: AlertPlace | null, limit: number) => Read<ReadonlyArray<OpenAlert>>
   readonly openAlertCount: (filter: AlertFilter) => Read<number>
-  /** Searches all open alerts, so ask `matchById` first. */
   readonly openAlert: (id: string) => Read<OpenAlert | null>
 }
 
 const PLACE = "s.network, s.primary_pos, s.secondary_pos, s.series, s.gate_key"
+const ALERT_ID: Sql = { sqlite: alertIdOf("sqlite", "s.firing"), postgres: alertIdOf("postgres", "s.firing") }
 const IS_LIVE = "coalesce(a.end_reason, '') <> 'backfill_ended'"
 const MONITOR = `(SELECT a.monitor FROM alert_series a WHERE a.network = s.network AND a.series = s.series AND ${IS_LIVE})`
 
@@ -66,8 +67,8 @@ export const openAlertSql = {
   openAlertCount: sql`SELECT (SELECT count(*) FROM (SELECT 1 ${firing("s.network >= $1")} ${FENCE}) f)
     - (SELECT count(*) ${OF_BACKFILLS})`,
   openAlertCountOf: sql`SELECT count(*) ${OF_MONITOR}`,
-  openAlert: sql`SELECT ${PLACE}, ${MONITOR}, s.firing ${firing("s.network >= $1")} AND s.firing LIKE $3
-    AND ${MONITOR} IS NOT NULL ORDER BY ${PLACE}`,
+  openAlert: sql`SELECT ${PLACE}, ${MONITOR}, s.firing FROM alert_states s ${indexedBy("alert_states_id")}
+    WHERE s.firing IS NOT NULL AND s.expires IS NULL AND ${ALERT_ID} = substr($1, 1, 7) AND ${MONITOR} IS NOT NULL`,
 }
 
 type AlertTuple = readonly [...AlertPlace, monitor: string, firing: string]
@@ -112,8 +113,7 @@ export const openAlertOperations = ({ read, storable }: Database): OpenAlertOper
 
     openAlert: (id) =>
       read("openAlert", function* () {
-        if (!/^[\da-z-]{1,64}$/.test(id)) return null
-        const found = yield* all<AlertTuple>(openAlertSql.openAlert, ...ALL_NETWORKS, `%"id":"${id}"%`)
+        const found = yield* all<AlertTuple>(openAlertSql.openAlert, storable(id))
         return found.map(toOpenAlert).find(({ alert }) => alert.id === id) ?? null
       }),
   }

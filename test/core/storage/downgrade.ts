@@ -6,6 +6,7 @@ import { statements as silenced } from "../../../core/storage/migrations/0011-si
 import { statements as rereads } from "../../../core/storage/migrations/0012-rereads.ts"
 import { statements as activity } from "../../../core/storage/migrations/0013-activity.ts"
 import { statements as searches } from "../../../core/storage/migrations/0014-searches.ts"
+import { statements as audit } from "../../../core/storage/migrations/0015-audit.ts"
 import { undoing as withoutLetterGroups } from "../../../core/storage/migrations/0016-letter-groups.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
@@ -13,6 +14,7 @@ import { undo } from "../../../core/storage/migrations/undo.ts"
 /** The statements that turn a current database into one with the tables of the last release. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
   ...withoutLetterGroups(dialects[database]),
+  ...undo(audit(dialects[database])),
   ...undo(searches(dialects[database])),
   ...undo(activity(dialects[database])),
   ...undo(rereads(dialects[database])),

@@ -125,6 +125,7 @@ describe("hot statements", () => {
     ["newestInPeriod", "matches_time (network=? AND <expr>=? AND event_time>? AND event_time<?)"],
     ["matchById", "matches_id (<expr>=? AND <expr>=?)"],
     ["openAlerts", "alert_states_open ((network,primary_pos,secondary_pos,series,gate_key)>(?,?,?,?,?) AND network<?)"],
+    ["openAlert", "alert_states_id (<expr>=?)"],
     ["openAlertsOf", "alert_series_monitor (monitor=?)"],
     ["openAlertCount", "alert_states_open (network>? AND network<?)"],
     ["takeBackOffers", "INTEGER PRIMARY KEY (rowid=?)"],
