@@ -1,4 +1,4 @@
-import { Clock, Effect, Metric, type Scope } from "effect"
+import { Clock, Context, Effect, Metric, type Scope } from "effect"
 
 /** The values of the label `cause`. docs/reference/monitoring.md explains each, and deploy/alerts.yml has a rule for each. */
 export type TroubleCause =
@@ -9,8 +9,35 @@ export type TroubleCause =
   | `log_${"disk_full" | "unwritable"}`
   | `${"seeds" | "tokens"}_refused`
 
-/** Reports what is wrong with one node, sink or other part, or null if nothing is. Repeating a cause costs nothing. */
-export type SetTrouble = (cause: TroubleCause | null) => void
+/**
+ * Reports what is wrong with one node, sink or other part, or null if nothing is. Repeating a cause costs nothing.
+ * `detail` is shown to operators, so it must hold no secret.
+ */
+export type SetTrouble = (cause: TroubleCause | null, detail?: string) => void
+
+export interface Trouble {
+  /** A `TroubleCause`, or one that a newer server of the cluster knows. */
+  readonly cause: string
+  /** In ms since 1970. */
+  readonly since: number
+  /** Those of its series, such as `network`, `node` and `sink`. */
+  readonly labels: Readonly<Record<string, string>>
+  detail: string | null
+}
+
+/** By metric registry, so that the troubles of a backtest stay out of view as its metrics do. */
+const byRegistry = new WeakMap<object, Set<Trouble>>()
+
+const troublesIn = (context: Context.Context<never>): Set<Trouble> => {
+  const registry = Context.get(context, Metric.MetricRegistry)
+  if (!byRegistry.has(registry)) byRegistry.set(registry, new Set())
+  return byRegistry.get(registry)!
+}
+
+/** The troubles that have a series now. Unlike a snapshot of all metrics, this does not cost more with more monitors. */
+export const currentTroubles: Effect.Effect<ReadonlyArray<Trouble>> = Effect.map(Effect.context<never>(), (context) => [
+  ...troublesIn(context),
+])
 
 /** Exposes a part's trouble as a series that exists only while the trouble lasts and the scope is open. */
 export const makeTrouble = Effect.fnUntraced(function* (
@@ -18,25 +45,33 @@ export const makeTrouble = Effect.fnUntraced(function* (
 ): Effect.fn.Return<SetTrouble, never, Scope.Scope> {
   const context = yield* Effect.context<never>()
   const clock = yield* Clock.Clock
-  let current: TroubleCause | null = null
-  let series: Metric.Registration | undefined
+  const troubles = troublesIn(context)
+  const allLabels = { ...Context.get(context, Metric.CurrentMetricAttributes), ...labels }
+  let current: { readonly trouble: Trouble; readonly series: Metric.Registration } | null = null
   let isClosed = false
-  yield* Effect.addFinalizer(() =>
-    Effect.sync(() => {
-      isClosed = true
-      series?.remove()
-    }),
-  )
-  return (cause) => {
-    if (cause === current || isClosed) return
-    current = cause
-    series?.remove()
+  const set: SetTrouble = (cause, detail) => {
+    if (current !== null) current.trouble.detail = detail ?? null
+    if (cause === (current?.trouble.cause ?? null) || isClosed) return
+    if (current !== null) {
+      current.series.remove()
+      troubles.delete(current.trouble)
+      current = null
+    }
     if (cause === null) return
     const gauge = Metric.gauge("blockwatcher_trouble_start_time_seconds", {
       description: "When a current trouble began, in seconds since 1970; no series while nothing is wrong.",
       attributes: { cause, ...labels },
     })
-    const value = clock.currentTimeMillisUnsafe() / 1000
-    series = Metric.registerUnsafe(gauge, context, { get: () => ({ value }), update: () => {}, modify: () => {} })
+    const trouble = { cause, since: clock.currentTimeMillisUnsafe(), labels: allLabels, detail: detail ?? null }
+    const hooks = { get: () => ({ value: trouble.since / 1000 }), update: () => {}, modify: () => {} }
+    current = { trouble, series: Metric.registerUnsafe(gauge, context, hooks) }
+    troubles.add(trouble)
   }
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      set(null)
+      isClosed = true
+    }),
+  )
+  return set
 })

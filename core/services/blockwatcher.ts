@@ -1,5 +1,5 @@
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
-import { Cause, Context, Effect, Layer, Result, type Scope } from "effect"
+import { Cause, Context, Effect, Layer, Metric, Result, type Scope } from "effect"
 import type { Action, Requirements } from "../actions/action.ts"
 import { Actions } from "../actions/actions.ts"
 import type { DefinitionInvalid } from "../actions/error.ts"
@@ -29,6 +29,7 @@ import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/e
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
 import { type Plugin, ServerCount } from "../plugin/sink.ts"
+import { currentTroubles, type Trouble } from "../plugin/trouble.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import { Activity } from "./activity.ts"
@@ -98,6 +99,8 @@ export class Blockwatcher extends Context.Service<
   {
     /** A quick status summary for health checks. Never fails. */
     readonly health: Effect.Effect<Health>
+    /** What is wrong with nodes, sinks, the database and other parts now. `faults` adds the remedies. */
+    readonly troubles: Effect.Effect<ReadonlyArray<Trouble>>
   }
 >()("blockwatcher/Blockwatcher") {
   /**
@@ -195,7 +198,8 @@ const exposed = Layer.effectContext(
     const forwarded = yield* Effect.provideContext(forwardServices((yield* Blockwatcher).health), local)
     // The server that is asked records a call. Its owner does so only if that server is of an earlier release.
     const services = yield* Effect.provideContext(auditedServices, forwarded.services)
-    return Context.add(Context.merge(forwarded.services, services), Blockwatcher, { health: forwarded.health })
+    const status = { health: forwarded.health, troubles: forwarded.troubles }
+    return Context.add(Context.merge(forwarded.services, services), Blockwatcher, status)
   }),
 )
 
@@ -254,5 +258,6 @@ const start = Effect.fnUntraced(function* <S>(
   }
   return Blockwatcher.of({
     health: health.pipe(Effect.provideService(Engine, engine), Effect.provideService(Storage, storage)),
+    troubles: Effect.provideService(currentTroubles, Metric.MetricRegistry, yield* Metric.MetricRegistry),
   })
 })

@@ -1,5 +1,6 @@
 import { Clock, Context, Effect, Layer } from "effect"
-import type { Problem } from "../../core/model/problem.ts"
+import { firstFew } from "../../core/base/text.ts"
+import { type Problem, problemText } from "../../core/model/problem.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 
 export interface RefusedSeeds {
@@ -24,7 +25,7 @@ export const seedStatusLayer = Layer.effect(
       report: (problems: ReadonlyArray<Problem>) =>
         Effect.map(Clock.currentTimeMillis, (now) => {
           refused = problems.length === 0 ? null : { since: refused?.since ?? now, problems }
-          setTrouble(refused === null ? null : "seeds_refused")
+          setTrouble(refused === null ? null : "seeds_refused", firstFew(problems.map(problemText), 3))
         }),
     }
   }),

@@ -405,7 +405,7 @@ export class FakeEngine {
         changes: Stream.never,
       }),
     ),
-    Layer.sync(Blockwatcher, () => Blockwatcher.of({ health: Effect.sync(() => this.health) })),
+    Layer.sync(Blockwatcher, () => Blockwatcher.of({ health: Effect.sync(() => this.health), troubles: Effect.succeed([]) })),
     Layer.sync(Seeds, () => {
       const check = (files: ReadonlyArray<SeedFile>) =>
         Effect.suspend(() => {

@@ -126,7 +126,8 @@ export const forwardServices = Effect.fnUntraced(
     )
     // Other servers must get answers for as long as this one owns networks.
     yield* Scope.provide((yield* Forwarder).listen, (yield* Engine).scope)
-    return { services, health: (yield* Status).health(localHealth) }
+    const status = yield* Status
+    return { services, health: status.health(localHealth), troubles: status.troubles }
   },
   Effect.provideServiceEffect(Owners, makeOwners),
   Effect.provideServiceEffect(Status, makeStatus),

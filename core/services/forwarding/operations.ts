@@ -112,6 +112,13 @@ export const spareRequests = {
   error: Schema.Never,
 }
 
+const Trouble = Schema.Struct({
+  cause: Schema.String,
+  since: Schema.Finite,
+  labels: Schema.Record(Schema.String, Schema.String),
+  detail: Text,
+})
+
 /** What a server knows about those of these networks that it owns, and about its sinks. */
 export const report = {
   name: "report",
@@ -120,6 +127,7 @@ export const report = {
     networks: Schema.Array(NetworkReport),
     failedSinks: Schema.Array(Schema.Struct({ id: Schema.String, error: Text })),
     blockedSinks: Schema.optionalKey(Schema.Array(Schema.Struct({ id: Schema.String, error: Text }))),
+    troubles: Schema.optionalKey(Schema.Array(Trouble)),
   }),
   error: Schema.Never,
 }

@@ -3,6 +3,7 @@ import type { Server } from "../../cluster/cluster.ts"
 import { errorsByNetwork } from "../../definitions/monitor-errors.ts"
 import { byId } from "../../definitions/monitor-table.ts"
 import type { MonitorView, NetworkView, SinkView } from "../../definitions/views.ts"
+import { currentTroubles, type Trouble } from "../../plugin/trouble.ts"
 import { Engine } from "../engine.ts"
 import { type Health, networkHealth, ThisProcessOnly } from "../health.ts"
 import { activityView, monitorView, sinkActivity } from "../views-of.ts"
@@ -27,15 +28,17 @@ class Reports {
   readonly networks = new Map<string, typeof NetworkReport.Type>()
   readonly #failedSinks: SinkErrors = new Map()
   readonly #blockedSinks: SinkErrors = new Map()
+  readonly troubles = new Map<string, ReadonlyArray<Trouble>>()
   others: ReadonlyArray<Server> = []
 
-  add(server: string, { networks, failedSinks, blockedSinks = [] }: typeof report.output.Type): void {
+  add(server: string, { networks, failedSinks, blockedSinks = [], troubles = [] }: typeof report.output.Type): void {
     for (const network of networks) {
       // An earlier owner that cannot reach the database does not know that it was replaced.
       if (network.epoch >= (this.networks.get(network.id)?.epoch ?? 0)) this.networks.set(network.id, network)
     }
     addErrors(this.#failedSinks, server, failedSinks)
     addErrors(this.#blockedSinks, server, blockedSinks)
+    this.troubles.set(server, troubles)
   }
 
   /** The reported monitors by id. */
@@ -94,7 +97,13 @@ export const makeStatus = Effect.gen(function* () {
     const all = sinks.all().map(({ definition: { id } }) => ({ id, ...sinkActivity(sinks.handle(id)) }))
     const blockedSinks = all.filter(({ state, error }) => state === "RUNNING" && error !== null)
     const failedSinks = all.filter(({ state }) => state === "FAILED")
-    return { networks, failedSinks, ...(blockedSinks.length > 0 && { blockedSinks }) }
+    const troubles = yield* currentTroubles
+    return {
+      networks,
+      failedSinks,
+      ...(blockedSinks.length > 0 && { blockedSinks }),
+      ...(troubles.length > 0 && { troubles }),
+    }
   })
 
   const askAbout = forwarder.serve(report, ({ networks, withMonitors }) =>
@@ -170,6 +179,11 @@ export const makeStatus = Effect.gen(function* () {
 
     sinks: (local: ReadonlyArray<SinkView>) =>
       Effect.map(gather([], []), (reports) => local.map((view) => reports.sink(view))),
+
+    /** Those of all servers that answer, with the label `server`. */
+    troubles: Effect.map(gather([], []), ({ troubles }): ReadonlyArray<Trouble> =>
+      [...troubles].flatMap(([server, own]) => own.map((one) => ({ ...one, labels: { ...one.labels, server } }))),
+    ),
 
     health: Effect.fnUntraced(function* (local: Effect.Effect<Health>): Effect.fn.Return<Health> {
       const gathered = gather(catalog.networks.keys(), [], HEALTH_WAIT_MS)
