@@ -64,6 +64,8 @@ export { defaultSettings, type EngineSettings } from "./services/settings.ts"
 export { Conflict, InvalidPosition, NotFound, NotReplayable, Refused, StalePosition } from "./definitions/error.ts"
 export type { Explanation, Verdict } from "./explain/explanation.ts"
 export type { ExplainRequest } from "./services/explain.ts"
+export type { Fault } from "./services/faults/fault.ts"
+export { faults } from "./services/faults/faults.ts"
 export {
   type AlertPage,
   type AlertsRequest,

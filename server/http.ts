@@ -59,13 +59,12 @@ export class GraphqlServer extends Context.Service<
     readonly url: string
   }
 >()("blockwatcher/GraphqlServer") {
-  static readonly layer = (
-    options: GraphqlServerOptions,
-  ): Layer.Layer<GraphqlServer, ListenError, Services | Blockwatcher> => Layer.effect(GraphqlServer, make(options))
+  static readonly layer = (options: GraphqlServerOptions): Layer.Layer<GraphqlServer, ListenError, Services> =>
+    Layer.effect(GraphqlServer, make(options))
 }
 
 const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
-  const services = yield* Effect.context<Services | Blockwatcher>()
+  const services = yield* Effect.context<Services>()
   const blockwatcher = yield* Blockwatcher
   yield* watchEventLoop
   const access = yield* makeAccess(options)

@@ -13,6 +13,10 @@ export const formatAmount = (value: bigint, decimals = 0): string => {
 /** `1,234`. */
 export const formatCount = (count: number): string => count.toLocaleString("en-US")
 
+/** `1 match`, `1,234 matches`. */
+export const counted = (count: number, one: string, many = `${one}s`): string =>
+  `${formatCount(count)} ${count === 1 ? one : many}`
+
 const DAY = 86_400_000
 const UNITS = [
   ["d", DAY],

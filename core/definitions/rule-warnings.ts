@@ -58,6 +58,11 @@ export const logLostSinks = (catalog: Catalog, routes: ReadonlyArray<Rule>): Eff
     : Effect.logWarning(`after a change of routes, these monitors reach no sink: ${quoted(lost)}`)
 }
 
+const SILENCED = /it is silenced for .*? until \S+ by silence "[^"]*"(?:; |$)/g
+
+/** A monitor's `warning` without what `silenceWarnings` says, which somebody wanted. Null if nothing is left. */
+export const withoutSilences = (warning: string | null): string | null => warning?.replace(SILENCED, "") || null
+
 /** Says until when which of a monitor's sinks are silenced. */
 export const silenceWarnings = (catalog: Catalog, monitor: MonitorDefinition, now: number): ReadonlyArray<string> => {
   if (catalog.silences.all.size === 0) return []

@@ -51,7 +51,7 @@ export const namedTokens = Effect.fnUntraced(function* (path: string) {
   let current: NamedTokens = new Map()
 
   const refuse = (message: string) => {
-    setTrouble("tokens_refused")
+    setTrouble("tokens_refused", message)
     return Effect.logError(message)
   }
 

@@ -14,3 +14,7 @@ export const colour = {
   faint: styled("dim"),
   struck: styled("strikethrough"),
 }
+
+/** The style of a `Severity` of the API. */
+export const severityColour = (severity: string): ((text: string) => string) =>
+  ({ CRITICAL: colour.bad, WARNING: colour.warning })[severity] ?? String

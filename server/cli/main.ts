@@ -21,6 +21,8 @@ import { recheck } from "./recheck.ts"
 import { rewind } from "./rewind.ts"
 import { runMain } from "./run-main.ts"
 import { check, serve } from "./serve.ts"
+import { status } from "./status.ts"
+import { tail } from "./tail.ts"
 import { testSink } from "./test-sink.ts"
 import { token } from "./token.ts"
 
@@ -43,6 +45,8 @@ Command.make("blockwatcher").pipe(
     add,
     serve,
     devnet,
+    status,
+    tail,
     check,
     exportCommand,
     apply,

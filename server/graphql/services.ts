@@ -1,12 +1,13 @@
 import type { Context } from "effect"
 import type { Actions } from "../../core/actions/actions.ts"
 import type { Activity } from "../../core/services/activity.ts"
+import type { Blockwatcher } from "../../core/services/blockwatcher.ts"
 import type { DeadLetters } from "../../core/services/dead-letters.ts"
 import type { Feed } from "../../core/services/feed.ts"
 import type { Resources } from "../../core/services/resources.ts"
 
 /** What resolvers need from the engine. */
-export type Services = Resources | Feed | DeadLetters | Activity | Actions
+export type Services = Blockwatcher | Resources | Feed | DeadLetters | Activity | Actions
 
 /** The part of a resolver's context that is needed to run effects. */
 export interface WithServices {

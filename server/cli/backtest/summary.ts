@@ -1,13 +1,11 @@
 import { Effect } from "effect"
 import type { BacktestProgress } from "../../../core/backtest/items.ts"
-import { formatCount } from "../../../core/base/format.ts"
+import { counted, formatCount } from "../../../core/base/format.ts"
 import { oneLine } from "../client/table.ts"
 import { Histogram, timeText } from "./histogram.ts"
 import type { Item, ShownMatch, Skipped } from "./items.ts"
 
 const NEWEST = 5
-
-const counted = (count: number, one: string, many = `${one}s`) => `${formatCount(count)} ${count === 1 ? one : many}`
 
 /** Blocks that were skipped for one reason. */
 interface Unread {

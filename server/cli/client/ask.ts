@@ -65,6 +65,7 @@ const readResult = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
     if (code === "UNAUTHENTICATED") {
       const what = token === null ? "requires a token" : "rejected this token"
       return yield* new CommandFailed({
+        code,
         reason: `the server ${what}: set BLOCKWATCHER_API_TOKEN to its API token or one of its named tokens`,
       })
     }

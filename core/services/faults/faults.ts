@@ -1,0 +1,149 @@
+import { Clock, Effect } from "effect"
+import { Actions } from "../../actions/actions.ts"
+import type { ActionView } from "../../actions/views.ts"
+import { counted } from "../../base/format.ts"
+import { Cluster, type Server } from "../../cluster/cluster.ts"
+import type { NetworkView, RuleStatus } from "../../definitions/views.ts"
+import type { Trouble } from "../../plugin/trouble.ts"
+import { Activity } from "../activity.ts"
+import { Blockwatcher } from "../blockwatcher.ts"
+import type { Health } from "../health.ts"
+import { Resources } from "../resources.ts"
+import { type Fault, withDetail, wordingOf } from "./fault.ts"
+import { monitorFaults } from "./monitor-faults.ts"
+import { networkFaults } from "./network-faults.ts"
+import { sinkFault } from "./sink-faults.ts"
+
+/** How long a part of the answer may take. */
+const WAIT = "5 seconds"
+
+const isOfDatabase = ({ cause }: Pick<Fault, "cause">): boolean => cause.startsWith("database_")
+
+const serverFaults = (health: Health, troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> => {
+  const fault = (trouble: Pick<Trouble, "cause" | "labels" | "detail"> & Pick<Fault, "since">): Fault => {
+    const { cause, since, labels, detail } = trouble
+    const { text, remedy } = wordingOf(trouble)
+    // Only a network knows why a write failed.
+    const reason = detail ?? (isOfDatabase(trouble) ? health.storage : null)
+    const severity = isOfDatabase(trouble) ? "critical" : "warning"
+    return {
+      kind: "server",
+      resource: labels["server"] ?? null,
+      cause,
+      severity,
+      text: withDetail(text, reason),
+      remedy,
+      since,
+    }
+  }
+  const own = troubles.filter(({ labels }) => !("network" in labels || "sink" in labels || "node" in labels))
+  const isUnexplained = health.storage !== null && !own.some(isOfDatabase)
+  return [...own, ...(isUnexplained ? [{ cause: "database_down", labels: {}, detail: null, since: null }] : [])].map(
+    fault,
+  )
+}
+
+const ofServer = ({ address }: Server): Fault => ({
+  kind: "server",
+  resource: address,
+  cause: "server_unreachable",
+  severity: "warning",
+  text: "it is a member of the cluster, but does not answer the server that was asked",
+  remedy: "Check that it runs, and that the servers can reach each other's BLOCKWATCHER_CLUSTER_ADDRESS.",
+  since: null,
+})
+
+const ofDeadLetters = ({ id, deadLetterCount }: NetworkView): Fault => ({
+  kind: "network",
+  resource: id,
+  cause: "dead_letters",
+  severity: "warning",
+  text: `it has ${counted(deadLetterCount, "dead letter")}`,
+  remedy: `Read why with \`blockwatcher dead-letters list --network ${id}\`. Remove the cause, then replay or discard them.`,
+  since: null,
+})
+
+const ofRules = (kind: "route" | "silence", rules: ReadonlyArray<RuleStatus & { readonly id: string }>) =>
+  rules.flatMap(({ id, warning }): ReadonlyArray<Fault> => {
+    if (warning === null) return []
+    const remedy = "This is probably a mistake: correct its definition, or delete it."
+    return [{ kind, resource: id, cause: `${kind}_warning`, severity: "warning", text: warning, remedy, since: null }]
+  })
+
+const ofAction = ({ name, counts }: ActionView): ReadonlyArray<Fault> =>
+  [...Map.groupBy(counts, ({ state }) => state)].map(([state, stores]) => {
+    const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0)
+    return {
+      kind: "action",
+      resource: name,
+      cause: `action_${state}`,
+      severity: "warning",
+      text: `it has ${counted(total, `${state} delivery`, `${state} deliveries`)}`,
+      remedy: `Read why with \`blockwatcher actions list --action ${name} --state ${state}\`. Then retry, resolve or cancel them.`,
+      since: Math.min(...stores.map(({ oldest }) => oldest)),
+    }
+  })
+
+/**
+ * Everything that needs an operator, with its remedy; the critical faults come first. It never fails, and answers while the
+ * database is down: a part that cannot be read is a fault too.
+ */
+export const faults: Effect.Effect<
+  ReadonlyArray<Fault>,
+  never,
+  Blockwatcher | Resources | Activity | Actions
+> = Effect.gen(function* () {
+  const blockwatcher = yield* Blockwatcher
+  const resources = yield* Resources
+  const unread = new Set<string>()
+  const read = <A, E extends { readonly message: string }, R>(part: Effect.Effect<ReadonlyArray<A>, E, R>) =>
+    part.pipe(
+      Effect.mapError(({ message }) => message),
+      Effect.timeoutOrElse({ duration: WAIT, orElse: () => Effect.fail(`no answer within ${WAIT}`) }),
+      Effect.catch((reason) => Effect.sync((): ReadonlyArray<A> => (unread.add(reason), []))),
+    )
+  const health = yield* blockwatcher.health
+  const parts = yield* Effect.all(
+    {
+      troubles: read(blockwatcher.troubles),
+      networks: read(resources.networks),
+      monitors: read(resources.monitorsWithProblems),
+      backfills: read(resources.backfills),
+      routes: read(resources.routes),
+      silences: read(resources.silences),
+      sinks: read(Activity.use((activity) => activity.sinks(health.sinks.map(({ id }) => id)))),
+      actions: read(Actions.use((actions) => actions.overview(["failed", "parked"]))),
+      servers: read(Cluster.use((cluster) => cluster.servers)),
+    },
+    { concurrency: "unbounded" },
+  )
+  const now = yield* Clock.currentTimeMillis
+  const troublesOf = (label: string, id: string) => parts.troubles.filter(({ labels }) => labels[label] === id)
+  const ofServers = serverFaults(health, parts.troubles)
+  const isDatabaseFaulty = ofServers.some(isOfDatabase)
+  const views = new Map(parts.networks.map((view) => [view.id, view]))
+  const incomplete = [...(isDatabaseFaulty ? [] : unread)].map((reason): Fault => ({
+    kind: "server",
+    resource: null,
+    cause: "status_incomplete",
+    severity: "warning",
+    text: `a part of the state could not be read, so faults may be missing: ${reason}`,
+    remedy: "Ask again. If it lasts, check the database and the server's log.",
+    since: null,
+  }))
+  const found = [
+    ...ofServers,
+    ...parts.servers.filter(({ reachable }) => !reachable).map(ofServer),
+    ...health.sinks.flatMap((sink, i) => sinkFault(sink, parts.sinks[i], troublesOf("sink", sink.id)[0], now) ?? []),
+    ...health.networks.flatMap((one) =>
+      networkFaults(one, views.get(one.id), troublesOf("network", one.id), isDatabaseFaulty),
+    ),
+    ...parts.networks.filter(({ deadLetterCount }) => deadLetterCount > 0).map(ofDeadLetters),
+    ...monitorFaults(health, parts.monitors, parts.backfills),
+    ...ofRules("route", parts.routes),
+    ...ofRules("silence", parts.silences),
+    ...parts.actions.flatMap(ofAction),
+    ...incomplete,
+  ]
+  return found.toSorted((a, b) => Number(a.severity === "warning") - Number(b.severity === "warning"))
+})

@@ -1,0 +1,26 @@
+import { Clock, Effect } from "effect"
+import { Command } from "effect/cli"
+import { counted } from "../../core/base/format.ts"
+import { failed } from "./client/command-failed.ts"
+import { common, print } from "./client/command.ts"
+import { loudAlerts, readStatus } from "./status/read.ts"
+import { screenOf } from "./status/screen.ts"
+
+export const status = Command.make(
+  "status",
+  common,
+  Effect.fnUntraced(function* ({ url, json }) {
+    const found = yield* readStatus(url)
+    yield* print(json, found, screenOf(found, yield* Clock.currentTimeMillis))
+    const counts = [
+      [found.faults.length, "fault"],
+      [loudAlerts(found), "open alert"],
+    ] as const
+    const reasons = counts.flatMap(([count, noun]) => (count === 0 ? [] : [counted(count, noun)]))
+    if (reasons.length > 0) return yield* failed(`needs attention: ${reasons.join(" and ")}`)
+  }),
+).pipe(
+  Command.withDescription(
+    "Shows a running server's networks, sinks, open alerts and faults. Exits with 1 if anything needs attention.",
+  ),
+)

@@ -1,0 +1,102 @@
+import { counted, formatCount, formatDuration, formatTime } from "../../../core/base/format.ts"
+import { type Cell, oneLine, table } from "../client/table.ts"
+import { colour, severityColour } from "../colours.ts"
+import { type Alert, type Fault, loudAlerts, type Network, type Sink, type Status } from "./read.ts"
+
+/** The most rows of a table. Resources with a fault come first, and `--json` has all. */
+const ROWS = 12
+
+const SEVERITIES = ["CRITICAL", "WARNING", "INFO"]
+
+const limited = (heading: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<Cell>>, total = rows.length) => {
+  const shown = rows.slice(0, ROWS)
+  const lines = table(
+    heading.map((text): Cell => [text, colour.faint]),
+    shown,
+  ).split("\n")
+  const rest = total > shown.length ? [`and ${formatCount(total - shown.length)} more`] : []
+  return [...lines, ...rest].map((line) => line.trimEnd()).join("\n")
+}
+
+/** The whole output of `blockwatcher status` at a time in ms. */
+export const screenOf = (status: Status, now: number): string => {
+  const age = (time: Date) => formatDuration(Math.max(1_000, now - time.getTime()), 1)
+  const ago = (time: Date | null | undefined) => (time == null ? "never" : `${age(time)} ago`)
+  const faultOf = (kind: string, id: string) => status.faults.find((one) => one.kind === kind && one.resource === id)
+  const faultyFirst = <R extends { readonly id: string }>(kind: string, resources: ReadonlyArray<R>) =>
+    resources.toSorted((a, b) => Number(!faultOf(kind, a.id)) - Number(!faultOf(kind, b.id)))
+
+  /** RUNNING alone would reassure while the node or receiver fails. */
+  const stateOf = (kind: string, { id, state }: Network | Sink): Cell => {
+    const fault = faultOf(kind, id)
+    const name = state.toLowerCase()
+    if (fault === undefined) return [name, state === "RUNNING" ? colour.good : colour.faint]
+    const isHidden = fault.severity === "CRITICAL" && state !== "PAUSED" && state !== "FAILED"
+    return [isHidden ? "failing" : name, severityColour(fault.severity)]
+  }
+
+  const networkRow = (network: Network): ReadonlyArray<Cell> => [
+    network.id,
+    stateOf("NETWORK", network),
+    network.checkpoint?.cursor.primary ?? "-",
+    network.lag ?? "-",
+    ago(network.checkpoint?.updatedAt),
+    formatCount(network.monitorCount),
+    [network.waitingFor ?? (faultOf("NETWORK", network.id) ? null : network.error) ?? "", colour.faint],
+  ]
+
+  const sinkRow = (sink: Sink): ReadonlyArray<Cell> => [
+    sink.id,
+    stateOf("SINK", sink),
+    sink.module,
+    formatCount(sink.backlog) + (sink.oldestWaitingAt === null ? "" : ` (oldest ${age(sink.oldestWaitingAt)})`),
+    ago(sink.lastDeliveredAt),
+  ]
+
+  const alertRow = ({ monitor, alert, message, silences }: Alert): ReadonlyArray<Cell> => [
+    monitor,
+    silences.length > 0
+      ? ["silenced", colour.faint]
+      : [message.severity.toLowerCase(), severityColour(message.severity)],
+    age(alert.since),
+    message.text,
+  ]
+
+  const faultLines = ({ kind, resource, severity, text, remedy, since }: Fault): string => {
+    const subject = oneLine([kind.toLowerCase(), resource ?? []].flat().join(" "))
+    const label = severityColour(severity)(severity.toLowerCase().padEnd(8))
+    const duration = since === null ? "" : colour.faint(` (for ${age(since)})`)
+    return `${label}  ${colour.heading(subject)}${duration}: ${oneLine(text)}\n${" ".repeat(10)}→ ${oneLine(remedy)}`
+  }
+
+  const rank = ({ silences, message }: Alert) =>
+    silences.length > 0 ? SEVERITIES.length : SEVERITIES.indexOf(message.severity)
+  const { networks, sinks, silences, alerts, faults, unread } = status
+  const isEmpty = unread === null && networks.length === 0
+  const parts = [
+    unread !== null && `Networks, sinks and alerts could not be read: ${oneLine(unread)}`,
+    isEmpty && "There is no network yet. `blockwatcher init` writes seeds for one.",
+    networks.length > 0 &&
+      limited(
+        ["NETWORK", "STATE", "BLOCK", "LAG", "ADVANCED", "MONITORS", ""],
+        faultyFirst("NETWORK", networks).map(networkRow),
+      ),
+    sinks.length > 0 &&
+      limited(["SINK", "STATE", "MODULE", "BACKLOG", "DELIVERED"], faultyFirst("SINK", sinks).map(sinkRow)),
+    silences.length > 0 &&
+      limited(
+        ["SILENCE", "UNTIL", "COMMENT"],
+        silences.map(({ id, until, comment }) => [id, formatTime(until.getTime()), comment ?? ""]),
+      ),
+    alerts.length > 0 &&
+      limited(
+        ["OPEN ALERT", "SEVERITY", "FOR", "MESSAGE"],
+        alerts.toSorted((a, b) => rank(a) - rank(b)).map(alertRow),
+        status.alertCount,
+      ),
+    faults.length > 0 &&
+      [colour.faint(counted(faults.length, "FAULT", "FAULTS")), ...faults.map(faultLines)].join("\n"),
+    faults.length + loudAlerts(status) === 0 && !isEmpty && colour.good("Nothing needs attention."),
+  ]
+  return parts.filter((part) => part !== false).join("\n\n")
+}

@@ -1,0 +1,47 @@
+import { Schema } from "effect"
+import { formatTime } from "../../../core/base/format.ts"
+import { oneLine } from "../client/table.ts"
+import { colour, severityColour } from "../colours.ts"
+
+export const MESSAGE = "message { title severity status text time url }"
+
+export const Message = Schema.Struct({
+  title: Schema.String,
+  severity: Schema.String,
+  status: Schema.String,
+  text: Schema.String,
+  time: Schema.NullOr(Schema.DateFromString),
+  url: Schema.NullOr(Schema.String),
+})
+
+/** What `tail --json` prints. */
+export interface Line {
+  readonly type: "match" | "retracted"
+  readonly id: string
+  readonly network: string
+  readonly monitor: string
+  readonly block: string
+  /** Null if the retracted match is no longer stored. */
+  readonly message: typeof Message.Type | null
+  readonly event?: unknown
+}
+
+const labelOf = ({ type, message }: Line): readonly [text: string, style: (text: string) => string] => {
+  if (type === "retracted" || message === null) return ["retracted", colour.warning]
+  if (message.status === "RESOLVED") return ["resolved", colour.good]
+  return [message.severity.toLowerCase(), severityColour(message.severity)]
+}
+
+/** @param now in ms, for a message without a time */
+export const lineText = (line: Line, now: number): string => {
+  const { type, id, network, monitor, block, message } = line
+  const [label, style] = labelOf(line)
+  const time = type === "retracted" ? now : (message?.time?.getTime() ?? now)
+  return [
+    colour.faint(formatTime(time)),
+    style(label.padEnd("retracted".length)),
+    colour.heading(oneLine(message?.title ?? monitor)),
+    oneLine(message?.text ?? `Match ${id} no longer holds`),
+    colour.faint(oneLine(`${network} block ${block}`)),
+  ].join("  ")
+}

@@ -1,0 +1,46 @@
+import type { Fault } from "../../../core/services/faults/fault.ts"
+import { faults } from "../../../core/services/faults/faults.ts"
+import { builder } from "../builder.ts"
+import { readPage } from "../run.ts"
+import { SeverityType } from "./severity.ts"
+
+const FaultKindType = builder.enumType("FaultKind", {
+  description: "What a fault belongs to.",
+  values: {
+    SERVER: { value: "server", description: "A server, its database, log or seed files." },
+    NETWORK: { value: "network", description: "A network or its nodes." },
+    SINK: { value: "sink", description: "A sink or its receiver." },
+    MONITOR: { value: "monitor", description: "A monitor." },
+    ROUTE: { value: "route", description: "A route." },
+    SILENCE: { value: "silence", description: "A silence." },
+    ACTION: { value: "action", description: "An action of the program." },
+  } as const,
+})
+
+const FaultType = builder.objectRef<Fault>("Fault").implement({
+  description: "Something that needs an operator.",
+  fields: (t) => ({
+    kind: t.expose("kind", { type: FaultKindType, description: "What it belongs to." }),
+    resource: t.exposeID("resource", {
+      nullable: true,
+      description:
+        "The resource's id or the server's address. Null for this server, and for a count of further faults.",
+    }),
+    cause: t.exposeString("cause", { description: "A stable name, such as `node_down` or `sink_paused`." }),
+    severity: t.expose("severity", {
+      type: SeverityType,
+      description: "CRITICAL if events go unseen or matches undelivered now, otherwise WARNING.",
+    }),
+    text: t.exposeString("text", { description: "What is wrong. It may quote nodes and receivers." }),
+    remedy: t.exposeString("remedy", { description: "What to do." }),
+    since: t.expose("since", { type: "DateTime", nullable: true, description: "When it began, if that is known." }),
+  }),
+})
+
+builder.queryField("faults", (t) =>
+  t.field({
+    type: [FaultType],
+    description: "Everything that needs an operator, the critical faults first. It answers while the database is down.",
+    resolve: (_, __, context) => readPage(context, faults),
+  }),
+)

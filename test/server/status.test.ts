@@ -1,0 +1,208 @@
+import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Exit, Layer, Metric, Scope } from "effect"
+import { faults } from "../../core/index.ts"
+import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import slack from "../../plugins/sinks/slack/index.ts"
+import webhook from "../../plugins/sinks/webhook/index.ts"
+import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../server/devnet/simulated/node.ts"
+import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
+import { GraphqlServer } from "../../server/http.ts"
+import { freePort } from "../support/free-port.ts"
+import { launchNode } from "../support/process.ts"
+import { respond, startReceiver } from "../support/receiver.ts"
+import { resourcesOf, type Runtime, startRuntime } from "../support/runtime.ts"
+import { waitFor, waitUntil } from "../support/wait.ts"
+
+const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
+
+type Resources = NonNullable<Parameters<typeof startRuntime>[0]["resources"]>
+
+const network = (id: string, urls: ReadonlyArray<string>, config: object = {}) => ({
+  id,
+  module: "evm-rpc",
+  config: { chain_id: 1, urls, poll_interval_ms: 50, confirmations: 0, start: 1, ...config },
+})
+
+const monitor = (id: string, of: string, sinks: ReadonlyArray<string> | undefined, more: object = {}) => ({
+  id,
+  network: of,
+  selector: { kind: "event", event: TRANSFER },
+  ...(sinks && { sinks }),
+  ...more,
+})
+
+/** With its own metrics, because troubles are kept with them. */
+const start = (resources: Resources) =>
+  startRuntime({ plugins: [evmRpc, webhook, slack], resources }).pipe(
+    Effect.provideService(Metric.MetricRegistry, new Map()),
+  )
+
+const serve = (runtime: Runtime, port = 0) =>
+  Layer.build(
+    Layer.provide(
+      GraphqlServer.layer({ host: "127.0.0.1", port, token: null, closeTimeoutMs: 100 }),
+      Layer.succeedContext(runtime),
+    ),
+  ).pipe(Effect.map((built) => Context.get(built, GraphqlServer).url))
+
+const launch = (url: string, args: ReadonlyArray<string>, env: Record<string, string> = {}) =>
+  launchNode([BIN, ...args, "--url", url], { env })
+
+const run = Effect.fnUntraced(function* (...args: Parameters<typeof launch>) {
+  const program = yield* launch(...args)
+  return { code: yield* program.ended, ...program.output }
+})
+
+const oneTransfer = () => new SimulatedChain().mine(3).mine(1, [transfer(1, 2, 3, 4)])
+
+describe("blockwatcher status", () => {
+  it.live("names each fault once, with its remedy", () =>
+    Effect.gen(function* () {
+      const good = yield* simulatedNode(oneTransfer())
+      const keyless = yield* simulatedNode(oneTransfer())
+      keyless.fault = () => ({ http: { status: 401, body: '{"message":"no"}' } })
+      const broken = yield* simulatedNode(oneTransfer())
+      broken.fault = () => ({ http: { status: 500, body: "" } })
+      const [refusing, down] = [yield* startReceiver(), yield* startReceiver()]
+      refusing.always(respond(401, { body: "\u001B[2Jwrong key" }))
+      down.always(respond(503))
+      const runtime = yield* start({
+        networks: [
+          network("good", [good.url]),
+          network("paused", [good.url]),
+          network("other-chain", [good.url], { chain_id: 5 }),
+          network("keyless", [`${keyless.url}/v3/a-very-secret-key`]),
+          network("broken", [broken.url]),
+        ],
+        sinks: [
+          { id: "refusing", module: "webhook", config: { url: `${refusing.origin}/a-very-secret-key` } },
+          { id: "down", module: "webhook", config: { url: down.origin }, buffer: "DURABLE" },
+          { id: "resting", module: "webhook", config: { url: down.origin } },
+        ],
+        monitors: [
+          monitor("sends", "good", ["refusing", "down"]),
+          monitor("unheard", "good", undefined),
+          monitor("divides", "good", [], { predicate: "args.value / (args.value - 4) > 1" }),
+          ...["paused", "other-chain", "keyless", "broken"].map((id) => monitor(`on-${id}`, id, [])),
+        ],
+        routes: [{ id: "nobody", match: { labels: { team: "none" } }, sinks: ["down"] }],
+      })
+      yield* waitUntil("it is paused", Effect.isSuccess(resourcesOf(runtime).pauseNetwork("paused")))
+      yield* resourcesOf(runtime).pauseSink("resting")
+
+      const expected: Record<string, RegExp> = {
+        "network paused network_paused": /network paused: it is paused\n +→ Call resumeNetwork/,
+        "network other-chain network_failed": /network other-chain: .*chain.*\n +→ Correct the definition/,
+        "network keyless node_refusing_key": /network keyless .*401.*\n +→ Renew the key/,
+        "network broken node_down": /network broken .*500.*\n +→ Check the node/,
+        "sink refusing sink_refusing": /sink refusing .*401.*\n +→ Correct the sink's secret/,
+        "sink down sink_down": /sink down .*503.*\n +→ Check the receiver/,
+        "sink resting sink_paused": /sink resting: it is paused.*\n +→ .*resumeSink/,
+        "network good dead_letters": /network good: it has \d dead letters?.*\n +→ .*blockwatcher dead-letters/,
+        "monitor divides monitor_error": /monitor divides: .*zero.*\n +→ It misses events/,
+        "monitor unheard monitor_warning": /monitor unheard: .*no sink.*\n +→ .*correct its definition/,
+        "route nobody route_warning": /route nobody: .*no monitor.*\n +→ .*correct its definition/,
+      }
+      const names = Effect.map(Effect.provideContext(faults, runtime), (found) =>
+        found.map(({ kind, resource, cause }) => `${kind} ${resource} ${cause}`).toSorted(),
+      )
+      yield* waitFor("exactly these faults", names, (found) => found.join() === Object.keys(expected).toSorted().join())
+      const url = yield* serve(runtime)
+      const shown = yield* waitFor(
+        "the failures are stored",
+        run(url, ["status"]),
+        ({ stdout }) => /sink down .*503/.test(stdout) && /sink refusing .*401/.test(stdout),
+      )
+      assert.strictEqual(shown.code, 1)
+      assert.match(shown.stderr, /needs attention: \d+ faults\n/)
+      for (const pattern of Object.values(expected)) assert.match(shown.stdout, pattern)
+      assert.match(shown.stdout, /^down +failing +webhook +1 \(oldest/m)
+      assert.notInclude(shown.stdout, "\u001B")
+      assert.notInclude(shown.stdout, "a-very-secret-key")
+    }),
+  )
+
+  it.live("exits with 1 for an open alert, and with 0 once it is silenced", () =>
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(oneTransfer())
+      const chat = yield* startReceiver()
+      chat.always(respond(200, { body: "ok" }))
+      const runtime = yield* start({
+        networks: [network("net", [node.url])],
+        sinks: [{ id: "chat", module: "slack", config: { url: chat.origin } }],
+        monitors: [
+          monitor("large", "net", ["chat"], {
+            severity: "critical",
+            predicate: "args.value > 1",
+            gate: { type: "edge" },
+          }),
+        ],
+      })
+      yield* waitUntil("the alert is sent", () => chat.requests.length > 0)
+      const url = yield* serve(runtime)
+      const firing = yield* run(url, ["status"], { FORCE_COLOR: "1" })
+      assert.deepInclude(firing, { code: 1, stderr: "blockwatcher: needs attention: 1 open alert\n" })
+      assert.include(firing.stdout, "\u001B[31mcritical")
+
+      yield* resourcesOf(runtime).putSilence({
+        id: "known",
+        match: {},
+        until: new Date(Date.now() + 600_000).toISOString(),
+      })
+      const silenced = yield* run(url, ["status", "--json"])
+      assert.strictEqual(silenced.code, 0)
+      assert.containSubset(JSON.parse(silenced.stdout), {
+        faults: [],
+        networks: [{ id: "net", state: "RUNNING", monitorCount: 1 }],
+        alerts: [{ monitor: "large", silences: [{ id: "known" }] }],
+      })
+    }),
+  )
+})
+
+describe("blockwatcher tail", () => {
+  it.live("shows the newest matches, then matches and retractions, without a gap while the API is away", () =>
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(3, (block) => [transfer(1, 2, 3, block)])
+      const node = yield* simulatedNode(chain)
+      const runtime = yield* start({
+        networks: [network("net", [node.url])],
+        monitors: [
+          monitor("loud", "net", [], { severity: "critical", title: "Loud", message: "moved {{ event.args.value }}" }),
+          monitor("quiet", "net", [], { selector: { kind: "event", address: addressOf(1), event: TRANSFER } }),
+        ],
+      })
+      const reaches = (block: number) =>
+        waitFor(
+          "the block is read",
+          resourcesOf(runtime).networks,
+          ([net]) => net!.checkpoint?.cursor.primary === block,
+        )
+      yield* reaches(3)
+      const port = yield* Effect.promise(freePort)
+      const url = `http://127.0.0.1:${port}/graphql`
+      const api = yield* Scope.fork(yield* Effect.scope)
+      yield* Scope.provide(serve(runtime, port), api)
+      const mistyped = yield* run(url, ["tail", "--monitor", "load"])
+      assert.deepInclude(mistyped, { code: 1, stderr: 'blockwatcher: the server has no monitor "load"\n' })
+      const tail = yield* launch(url, ["tail", "--severity", "critical", "--last", "2"])
+      yield* tail.waitUntil("it follows", () => tail.output.stderr.includes("Waiting"))
+      chain.mine(1, [transfer(1, 2, 3, 4)])
+      yield* tail.waitUntil("it shows a live match", () => tail.output.stdout.includes("moved 4"))
+      yield* Scope.close(api, Exit.void)
+      chain.reorg(1, { length: 2, logs: (block) => [transfer(1, 2, 3, 10 * block)] })
+      yield* reaches(5)
+      yield* serve(runtime, port)
+      yield* tail.waitUntil("it has caught up", () => tail.output.stdout.includes("moved 50"))
+      assert.strictEqual(yield* tail.stop, 0)
+      const lines = tail.output.stdout.trimEnd().split("\n")
+      assert.deepStrictEqual(
+        lines.map((line) => /UTC {2}(\w+) +Loud .*moved (\d+)/.exec(line)?.slice(1).join(" ")),
+        ["critical 2", "critical 3", "critical 4", "retracted 4", "critical 40", "critical 50"],
+      )
+      assert.include(tail.output.stderr, "Connected again")
+    }),
+  )
+})
