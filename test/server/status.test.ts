@@ -1,3 +1,4 @@
+import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Metric, Scope } from "effect"
@@ -48,7 +49,7 @@ const serve = (runtime: Runtime, port = 0) =>
   ).pipe(Effect.map((built) => Context.get(built, GraphqlServer).url))
 
 const launch = (url: string, args: ReadonlyArray<string>, env: Record<string, string> = {}) =>
-  launchNode([BIN, ...args, "--url", url], { env })
+  launchNode([BIN, ...args, "--url", url], { cwd: tmpdir(), env })
 
 const run = Effect.fnUntraced(function* (...args: Parameters<typeof launch>) {
   const program = yield* launch(...args)
@@ -100,7 +101,8 @@ describe("blockwatcher status", () => {
         "sink refusing sink_refusing": /sink refusing .*401.*\n +→ Correct the sink's secret/,
         "sink down sink_down": /sink down .*503.*\n +→ Check the receiver/,
         "sink resting sink_paused": /sink resting: it is paused.*\n +→ .*resumeSink/,
-        "network good dead_letters": /network good: it has \d dead letters?.*\n +→ .*blockwatcher dead-letters/,
+        "sink refusing dead_letters":
+          /sink refusing .*it has 1 dead letter: .*401.*\n +→ .*dead-letters replay --group/,
         "monitor divides monitor_error": /monitor divides: .*zero.*\n +→ It misses events/,
         "monitor unheard monitor_warning": /monitor unheard: .*no sink.*\n +→ .*correct its definition/,
         "route nobody route_warning": /route nobody: .*no monitor.*\n +→ .*correct its definition/,

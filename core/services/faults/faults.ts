@@ -3,10 +3,11 @@ import { Actions } from "../../actions/actions.ts"
 import type { ActionView } from "../../actions/views.ts"
 import { counted } from "../../base/format.ts"
 import { Cluster, type Server } from "../../cluster/cluster.ts"
-import type { NetworkView, RuleStatus } from "../../definitions/views.ts"
+import type { RuleStatus } from "../../definitions/views.ts"
 import type { Trouble } from "../../plugin/trouble.ts"
 import { Activity } from "../activity.ts"
 import { Blockwatcher } from "../blockwatcher.ts"
+import { type DeadLetterGroup, DeadLetters } from "../dead-letters.ts"
 import type { Health } from "../health.ts"
 import { Resources } from "../resources.ts"
 import { type Fault, withDetail, wordingOf } from "./fault.ts"
@@ -16,6 +17,9 @@ import { sinkFault } from "./sink-faults.ts"
 
 /** How long a part of the answer may take. */
 const WAIT = "5 seconds"
+
+/** How many groups of dead letters are named, the largest first. */
+const LETTER_GROUPS = 10
 
 const isOfDatabase = ({ cause }: Pick<Fault, "cause">): boolean => cause.startsWith("database_")
 
@@ -53,14 +57,17 @@ const ofServer = ({ address }: Server): Fault => ({
   since: null,
 })
 
-const ofDeadLetters = ({ id, deadLetterCount }: NetworkView): Fault => ({
-  kind: "network",
-  resource: id,
+const ofDeadLetters = ({ id, sink, count, canonical, reason, oldestAt }: DeadLetterGroup): Fault => ({
+  kind: "sink",
+  resource: sink,
   cause: "dead_letters",
   severity: "warning",
-  text: `it has ${counted(deadLetterCount, "dead letter")}`,
-  remedy: `Read why with \`blockwatcher dead-letters list --network ${id}\`. Remove the cause, then replay or discard them.`,
-  since: null,
+  text: `it has ${counted(count, "dead letter")}: ${reason}`,
+  remedy:
+    canonical > 0
+      ? `Remove the cause, then run \`blockwatcher dead-letters replay --group ${id}\`, or discard them.`
+      : `None can be replayed. Read them with \`blockwatcher dead-letters list --group ${id}\`, then discard them.`,
+  since: oldestAt,
 })
 
 const ofRules = (kind: "route" | "silence", rules: ReadonlyArray<RuleStatus & { readonly id: string }>) =>
@@ -91,7 +98,7 @@ const ofAction = ({ name, counts }: ActionView): ReadonlyArray<Fault> =>
 export const faults: Effect.Effect<
   ReadonlyArray<Fault>,
   never,
-  Blockwatcher | Resources | Activity | Actions
+  Blockwatcher | Resources | DeadLetters | Activity | Actions
 > = Effect.gen(function* () {
   const blockwatcher = yield* Blockwatcher
   const resources = yield* Resources
@@ -109,6 +116,7 @@ export const faults: Effect.Effect<
       networks: read(resources.networks),
       monitors: read(resources.monitorsWithProblems),
       backfills: read(resources.backfills),
+      deadLetters: read(DeadLetters.use((letters) => letters.groups({}, LETTER_GROUPS))),
       routes: read(resources.routes),
       silences: read(resources.silences),
       sinks: read(Activity.use((activity) => activity.sinks(health.sinks.map(({ id }) => id)))),
@@ -138,7 +146,7 @@ export const faults: Effect.Effect<
     ...health.networks.flatMap((one) =>
       networkFaults(one, views.get(one.id), troublesOf("network", one.id), isDatabaseFaulty),
     ),
-    ...parts.networks.filter(({ deadLetterCount }) => deadLetterCount > 0).map(ofDeadLetters),
+    ...parts.deadLetters.map(ofDeadLetters),
     ...monitorFaults(health, parts.monitors, parts.backfills),
     ...ofRules("route", parts.routes),
     ...ofRules("silence", parts.silences),

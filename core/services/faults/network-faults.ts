@@ -17,11 +17,12 @@ const ofTrouble = (trouble: Trouble): Finding => {
     : { cause, severity: "warning", text: `node ${node} ${text}`, remedy, since }
 }
 
+const stopped = (cause: string, text: string, remedy: string, since: number | null = null): Array<Finding> => [
+  { cause, severity: "critical", text, remedy, since },
+]
+
 /** Why a network does not read. The trouble of a node explains its error, and is then no fault of its own. */
 const ofReading = ({ state, error }: NetworkHealth, troubles: ReadonlyArray<Trouble>): ReadonlyArray<Finding> => {
-  const stopped = (cause: string, text: string, remedy: string, since: number | null = null): Array<Finding> => [
-    { cause, severity: "critical", text, remedy, since },
-  ]
   if (state === "PAUSED") {
     return stopped("network_paused", "it is paused", "Call resumeNetwork. It continues where it stopped.")
   }

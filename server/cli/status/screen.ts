@@ -8,6 +8,9 @@ const ROWS = 12
 
 const SEVERITIES = ["CRITICAL", "WARNING", "INFO"]
 
+const rank = ({ silences, message }: Alert) =>
+  silences.length > 0 ? SEVERITIES.length : SEVERITIES.indexOf(message.severity)
+
 const limited = (heading: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<Cell>>, total = rows.length) => {
   const shown = rows.slice(0, ROWS)
   const lines = table(
@@ -69,8 +72,6 @@ export const screenOf = (status: Status, now: number): string => {
     return `${label}  ${colour.heading(subject)}${duration}: ${oneLine(text)}\n${" ".repeat(10)}→ ${oneLine(remedy)}`
   }
 
-  const rank = ({ silences, message }: Alert) =>
-    silences.length > 0 ? SEVERITIES.length : SEVERITIES.indexOf(message.severity)
   const { networks, sinks, silences, alerts, faults, unread } = status
   const isEmpty = unread === null && networks.length === 0
   const parts = [
