@@ -13,6 +13,7 @@ import { type Filled, fillPostgres, fillSqlite, type Size, SINCE } from "./queri
  * whose name has the word.
  */
 
+const FOUND = "{ totalCount edges { node { id title error warning } } }"
 const PLOT = `since: "${new Date(SINCE).toISOString()}"`
 const ACTIVITY = "activity { events hits matches lastEventAt lastMatchAt lastSample }"
 const MATCHES = "edges { cursor node { id time event } } pageInfo { endCursor }"
@@ -21,6 +22,13 @@ const hour = (hours: number) => `"${new Date(SINCE + hours * 3_600_000).toISOStr
 
 /** Each must have a result of the same size in both databases. See queries-database.ts for what they hold. */
 const QUERIES: Readonly<Record<string, string>> = {
+  "monitors: one": '{ monitor(id: "monitor-7") { id error warning } }',
+  "monitors: counts of networks": "{ networks { monitorCount } }",
+  "monitors: a page": `{ searchMonitors(network: "net-1", first: 20) ${FOUND} }`,
+  "monitors: a search, repeated": `{ searchMonitors(text: "transfer", first: 20) ${FOUND} }`,
+  "monitors: a new search": `query ($unique: String) { searchMonitors(text: $unique) ${FOUND} }`,
+  "monitors: with problems": `{ searchMonitors(withProblems: true, first: 20) ${FOUND} }`,
+  "monitors: describeSelector": '{ describeSelector(network: "net-1", selector: { kind: "block" }) }',
   "sinks with backlog": "{ sinks { id backlog oldestWaitingAt lastDeliveredAt lastFailure } }",
   "activity of a monitor": `{ monitor(id: "monitor-7") { ${ACTIVITY} } }`,
   "activity and plots of 50 monitors": `{ searchMonitors(first: 50) { edges { node { ${ACTIVITY} matchCounts(${PLOT}, step: "1h") { count } } } } }`,
@@ -70,7 +78,7 @@ const time = async (urls: ReadonlyArray<string>, query: string): Promise<Readonl
   for (let round = -WARM_UP; round < ROUNDS; round++) {
     for (const [i, url] of urls.entries()) {
       const start = performance.now()
-      await graphqlData(url, query)
+      await graphqlData(url, query, { unique: `0x00${round + WARM_UP}x` })
       if (round >= 0) times[i]!.push(performance.now() - start)
     }
   }

@@ -1,4 +1,5 @@
 import { Predicate } from "effect"
+import { TextIndex } from "../base/text-index.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import type { MonitorEntry } from "./catalog.ts"
 
@@ -32,7 +33,7 @@ const textOf = ({ stored: { definition } }: MonitorEntry): string => {
 const KEPT_RESULTS = 16
 
 interface Searched {
-  readonly texts: ReadonlyArray<string>
+  readonly index: TextIndex
   readonly results: Map<string, ReadonlyArray<MonitorEntry>>
 }
 
@@ -42,10 +43,10 @@ const searched = new WeakMap<ReadonlyArray<MonitorEntry>, Searched>()
 export const withText = (monitors: ReadonlyArray<MonitorEntry>, text: string): ReadonlyArray<MonitorEntry> => {
   const words = folded(text).match(/\S+/g)
   if (words === null) return monitors
-  if (!searched.has(monitors)) searched.set(monitors, { texts: monitors.map(textOf), results: new Map() })
-  const { texts: all, results } = searched.get(monitors)!
+  if (!searched.has(monitors)) searched.set(monitors, { index: new TextIndex(monitors.map(textOf)), results: new Map() })
+  const { index, results } = searched.get(monitors)!
   const key = words.join(" ")
-  const found = results.get(key) ?? monitors.filter((_, i) => words.every((word) => all[i]!.includes(word)))
+  const found = results.get(key) ?? index.find(words).map((i) => monitors[i]!)
   results.set(key, found)
   if (results.size > KEPT_RESULTS) results.delete(results.keys().next().value!)
   return found
