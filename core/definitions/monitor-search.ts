@@ -43,7 +43,8 @@ const searched = new WeakMap<ReadonlyArray<MonitorEntry>, Searched>()
 export const withText = (monitors: ReadonlyArray<MonitorEntry>, text: string): ReadonlyArray<MonitorEntry> => {
   const words = folded(text).match(/\S+/g)
   if (words === null) return monitors
-  if (!searched.has(monitors)) searched.set(monitors, { index: new TextIndex(monitors.map(textOf)), results: new Map() })
+  if (!searched.has(monitors))
+    searched.set(monitors, { index: new TextIndex(monitors.map(textOf)), results: new Map() })
   const { index, results } = searched.get(monitors)!
   const key = words.join(" ")
   const found = results.get(key) ?? index.find(words).map((i) => monitors[i]!)

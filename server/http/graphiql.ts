@@ -4,87 +4,7 @@ import { gzip } from "node:zlib"
 import { Clock, Effect } from "effect"
 import { GRAPHQL_PATH } from "../graphql/yoga.ts"
 import { COUNTDOWN, COUNTDOWN_HEADER, ReorgSchedule } from "./graphiql-countdown.ts"
-
-const QUERY = `# The current state. Press the run button or
-# Ctrl-Enter. The next tabs follow matches
-# live, and add a monitor.
-query Overview {
-  networks {
-    id
-    state
-    error
-    warning
-    checkpoint { cursor { primary } updatedAt }
-    head { primary }
-    lag
-    monitors {
-      id
-      error
-      warning
-      predicate
-      sinks { id module }
-    }
-  }
-  matches(first: 5) {
-    edges { node { id time message { title text } } }
-    pageInfo { endCursor hasNextPage }
-  }
-}
-`
-
-const SUBSCRIPTION = `# Each match as it is found. To resume a
-# stream, pass the last position: (after: "...").
-subscription Matches {
-  matches {
-    position
-    match {
-      id
-      message { severity title text }
-      event
-    }
-  }
-}
-`
-
-const RETRACTIONS = `# Each match that is retracted because a
-# reorganisation orphaned its block.
-subscription Retractions {
-  retractions {
-    position
-    monitor
-    matchId
-    message { title text }
-    cursor { primary }
-  }
-}
-`
-
-const MUTATION = `# Adds a monitor. Run it again with another
-# predicate to change it; with validateOnly: true
-# it is only checked.
-mutation WatchTransfers {
-  putMonitor(
-    input: {
-      id: "my-transfers"
-      network: "devnet"
-      title: "Any transfer"
-      severity: INFO
-      selector: {
-        kind: "event"
-        event: "event Transfer(address indexed from, address indexed to, uint256 value)"
-        include: ["token"]
-      }
-      predicate: "args.value > 0"
-      sinks: []
-    }
-  ) {
-    id
-    revision
-    predicate
-    network { id state }
-  }
-}
-`
+import { EXAMPLES } from "./graphiql-examples.ts"
 
 /** Keeps the page from loading anything from other sites. */
 const CONTENT_SECURITY_POLICY = [
@@ -115,7 +35,7 @@ const render = async (
       endpoint: GRAPHQL_PATH,
       subscriptionsProtocol: "WS",
       ...(headers === null ? {} : { defaultHeaders: headers }),
-      defaultTabs: [QUERY, SUBSCRIPTION, RETRACTIONS, MUTATION].map((query) => ({ query, headers })),
+      defaultTabs: EXAMPLES.map((query) => ({ query, headers })),
     }).replace("</head>", (isDevnet ? COUNTDOWN : "") + TABS_STAY),
   )
   return { plain, gzipped: await promisify(gzip)(plain) }

@@ -1,8 +1,11 @@
 import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
+import { parse, validate } from "graphql"
 import { Blockwatcher, layerSqlite } from "../../core/index.ts"
 import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
+import { schema } from "../../server/graphql/schema.ts"
 import { GraphqlServer } from "../../server/http.ts"
+import { EXAMPLES } from "../../server/http/graphiql-examples.ts"
 import { graphql, graphqlData, subscribe } from "../support/graphql.ts"
 
 const TRANSFER = { kind: "event", event: "event Transfer(address indexed from, address indexed to, uint256 value)" }
@@ -50,6 +53,13 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
     })
     const nested = "{ searchMonitors { edges { node { network { monitors { network { monitors { id } } } } } } } }"
     assert.strictEqual((await graphql(url, nested)).errors[0]?.extensions?.code, "TOO_COMPLEX")
+  })
+
+  test("GraphiQL's examples are valid, and its queries run", async (url) => {
+    for (const example of EXAMPLES) {
+      assert.deepStrictEqual(validate(schema, parse(example)), [], example)
+      if (/^query /m.test(example)) await graphqlData(url, example)
+    }
   })
 
   test("plugins have schemas", async (url) => {
