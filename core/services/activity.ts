@@ -97,6 +97,7 @@ export class Activity extends Context.Service<
 
       matchCounts: Effect.fnUntraced(function* ({ network = null, monitor, ...range }) {
         const steps = yield* stepsOf(range)
+        // No id has a NUL, and PostgreSQL would fail on one.
         const counts = [network, monitor].some((id) => id?.includes("\0"))
           ? null
           : monitor === undefined

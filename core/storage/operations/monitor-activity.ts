@@ -2,12 +2,10 @@ import type { EntityManager } from "@mikro-orm/core"
 import type { NewMatch } from "../../gates/emission.ts"
 import type { Json } from "../../model/fields.ts"
 import { OUTBOX_SINK } from "../events.ts"
-import type { MintedRows } from "../minted-rows.ts"
 import { execute } from "../orm.ts"
 import { all, type Database, type Queries, type Read, run } from "../queries.ts"
 import { anyOf, greatestKnown, listedRows, sql } from "../sql.ts"
 import { addCounts, addTo, MINUTE, type Minutes, startOfPeriod } from "./match-counts.ts"
-import type { Minted } from "./minting.ts"
 import { putSinkNotes } from "./sink-activity.ts"
 
 /** What a monitor has seen since what it matches was last changed. Times are those of the events, in ms since 1970. */
@@ -121,13 +119,19 @@ export interface ActivityTerms {
   readonly alerts?: { readonly matches: ReadonlyArray<NewMatch> }
 }
 
+/** The rows of a mint. Only matches with a feed position count, and `events` are deliveries to the outbox sink. */
+interface NewRows {
+  readonly matches: ReadonlyArray<{ readonly match: NewMatch; readonly position: number | null }>
+  readonly events: ReadonlyArray<unknown>
+}
+
 /** Stores the tallies of a mint, with its new matches added. Returns the matches that it leaves to the caller. */
 export function* countActivity(
   network: string,
   { activity, late, alerts }: ActivityTerms,
-  { matches, events }: Pick<MintedRows, "matches" | "events">,
+  { matches, events }: NewRows,
   now: number,
-): Queries<Pick<Minted, "uncounted">> {
+): Queries<{ readonly uncounted?: ReadonlyArray<NewMatch> }> {
   // A copy, because the transaction may be started again.
   const monitors = new Map<string, Tally>()
   for (const [id, tally] of activity?.monitors ?? []) monitors.set(id, { ...tally, minutes: new Map(tally.minutes) })

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Exit, Layer, Scope } from "effect"
+import { Context, Effect, Exit, Layer, Schema, Scope } from "effect"
 import {
   Activity,
   Blockwatcher,
@@ -9,6 +9,7 @@ import {
   Resources,
   type RuntimeOptions,
   type SinkActivity,
+  SinkPlugin,
   Storage,
   Transient,
 } from "../../../core/index.ts"
@@ -199,6 +200,32 @@ for (const { name, make } of databases) {
         const recovered = yield* reader.untilSink("out", { backlog: 0, oldestWaitingAt: null, isFailing: false })
         assert.strictEqual(recovered.lastFailure, "it is down")
         assert.isAtLeast(recovered.lastDeliveredAt!, recovered.lastFailureAt!)
+      }),
+    )
+
+    it.live("masks the secrets in a sink's last failure", () =>
+      Effect.gen(function* () {
+        const feed = new ScriptedFeed()
+        feed.append([transfer(1)])
+        const careless = SinkPlugin.make({
+          name: "careless",
+          config: Schema.Struct({ key: Schema.String }),
+          sensitive: ["key"],
+          make: ({ key }) =>
+            Effect.succeed({ timeoutMs: 5_000, deliver: () => Effect.die(new Error(`${key} is wrong`)) }),
+        })
+        const start = yield* processes
+        const { untilSink } = yield* start({
+          plugins: [scriptedSource(feed), careless],
+          resources: {
+            networks: [network("net")],
+            sinks: [{ id: "out", module: "careless", config: { key: "tell-no-one-at-all" } }],
+            monitors: [monitor("a", { sinks: ["out"] })],
+          },
+        })
+        const { lastFailure } = yield* untilSink("out", { backlog: 1, isFailing: true })
+        assert.include(lastFailure, "is wrong")
+        assert.notInclude(lastFailure, "tell-no-one")
       }),
     )
 

@@ -2,6 +2,7 @@ import { describe } from "@effect/vitest"
 import type { Layer } from "effect"
 import type { Storage } from "../../../core/storage/storage.ts"
 import { actions } from "./contract/actions.ts"
+import { activity } from "./contract/activity.ts"
 import { answers } from "./contract/answers.ts"
 import { audit } from "./contract/audit.ts"
 import { deadRetractions } from "./contract/dead-retractions.ts"
@@ -46,6 +47,7 @@ const parts = {
   resources,
   orm,
   actions,
+  activity,
 }
 
 /**

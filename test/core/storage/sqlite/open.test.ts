@@ -5,10 +5,11 @@ import { dirname } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { migrations } from "../../../../core/storage/migrations/index.ts"
 import { DatabaseTooNew, DatabaseUnusable } from "../../../../core/storage/open-error.ts"
+import { HOUR, startOfPeriod } from "../../../../core/storage/operations/match-counts.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
-import { at, batch, lease, match } from "../builders.ts"
+import { at, batch, lease, match, monitor, network } from "../builders.ts"
 import { downgrade } from "../downgrade.ts"
 import { databaseFiles } from "./files.ts"
 
@@ -36,6 +37,31 @@ describe("opening a database", () => {
         }),
       )
       assert.strictEqual(next.epoch, owner.epoch + 1)
+    }),
+  )
+
+  it.effect("counts the matches that an earlier release stored", () =>
+    Effect.gen(function* () {
+      const path = file("counted.db")
+      const [time, transfers] = [Date.now() - HOUR.ms, monitor("transfers")]
+      yield* use(path, (storage) =>
+        Effect.gen(function* () {
+          yield* storage.change({ putNetworks: [network("net")], putMonitors: [transfers] })
+          const matches = ["edited", transfers.matchRevision].map((revision, i) => match(at(i + 1), { time, revision }))
+          yield* storage.mint(yield* storage.claim("net", lease()), batch(matches))
+        }),
+      )
+      const older = new DatabaseSync(path)
+      older.exec(downgrade("sqlite").join(";"))
+      older.close()
+      yield* use(path, (storage) =>
+        Effect.gen(function* () {
+          const steps = { period: HOUR, start: startOfPeriod(time, HOUR), ms: HOUR.ms, count: 2 }
+          assert.deepStrictEqual(yield* storage.networkCounts("net", steps), [2, 0])
+          const counted = (yield* storage.monitorActivity(["transfers"])).get("transfers")
+          assert.deepInclude(counted, { events: 1, matches: 1, lastMatchAt: time })
+        }),
+      )
     }),
   )
 
