@@ -4,9 +4,11 @@ import { type MatchKey, type PositionRange, Storage } from "../storage/storage.t
 import type { MatchFilter } from "./item.ts"
 import { awaitSlice } from "./time-slices.ts"
 
-/** The keys of one step, which keep it to a few ms. Merging several monitors reads up to the square of them. */
+/** The keys of one step, which keep it to a few ms. */
 const MAX_KEYS = 1024
-const MAX_MERGED_KEYS = 128
+
+/** Looking up this many costs less than the steps of a scan that may find nothing. */
+const FEW_MONITORS = 128
 
 /**
  * Reads one network's matches that pass a filter, from either end of a range. An index skips the matches of other
@@ -18,10 +20,11 @@ export class MatchSearch {
   readonly #monitors: MonitorTable
   /** What is not read yet; null at the end. */
   #range: PositionRange | null
-  #limit: number
+  /** The size of the next step of each kind. */
+  readonly #limits: { scan: number; lookup: number }
   #scanned = 0
-  /** The last key was outside the period, so the next ones probably are too. */
-  #isOutsidePeriod = false
+  /** The next keys are probably outside the period. */
+  #isOutsidePeriod: boolean
   /** The next one last. */
   #found: Array<MatchKey> = []
 
@@ -32,7 +35,8 @@ export class MatchSearch {
     this.#monitors = monitors
     const isExcluded = filter.monitor !== undefined && !this.#hasSeverity(filter.monitor)
     this.#range = isExcluded || range.after >= range.upTo ? null : range
-    this.#limit = expected
+    this.#isOutsidePeriod = (range.newestFirst ? filter.until : filter.since) !== undefined
+    this.#limits = { scan: expected, lookup: expected }
   }
 
   /** The next match. If there is none, `seek` may find one. */
@@ -57,7 +61,8 @@ export class MatchSearch {
       }
       const range = this.#range
       const monitors = this.#monitorsToAsk()
-      const limit = Math.min(this.#limit, monitors !== undefined && monitors.length > 1 ? MAX_MERGED_KEYS : MAX_KEYS)
+      const way = monitors === undefined ? "scan" : "lookup"
+      const limit = Math.min(this.#limits[way], MAX_KEYS)
       const keys = yield* storage.matchKeys(range, limit, monitors)
       const last = keys.at(-1)
       this.#found = keys.filter((key) => this.#passes(key)).toReversed()
@@ -65,7 +70,7 @@ export class MatchSearch {
       if (keys.length < limit) this.#range = null
       this.#isOutsidePeriod = last !== undefined && !this.#isInPeriod(last)
       this.#scanned += keys.length
-      this.#limit = limit * 2
+      this.#limits[way] = limit * 4
     }
   })
 
@@ -76,7 +81,7 @@ export class MatchSearch {
     if (severity === undefined) return undefined
     const ids = Array.from(new Set(severity), (one) => this.#monitors.idsWith(this.network, one))
     const lookups = ids.reduce((sum, { length }) => sum + length, 0)
-    return lookups <= 1 || lookups * ROWS_PER_LOOKUP <= this.#scanned ? ids.flat() : undefined
+    return lookups <= Math.max(FEW_MONITORS, this.#scanned) ? ids.flat() : undefined
   }
 
   #passes(key: MatchKey): boolean {
@@ -94,9 +99,6 @@ export class MatchSearch {
     return this.#filter.severity?.some((one) => one === this.#monitors.severityOf(this.network, monitor)) ?? true
   }
 }
-
-/** Scanning this many matches costs about as much as looking up one monitor. */
-const ROWS_PER_LOOKUP = 2
 
 const startingAt = (range: PositionRange, position: number): PositionRange =>
   range.newestFirst ? { ...range, upTo: position } : { ...range, after: position - 1 }

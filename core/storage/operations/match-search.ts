@@ -135,24 +135,25 @@ const toRow = ([pk, life, ended, primary, secondary, time, payload]: RowTuple): 
   payload,
 })
 
-/** Only the `limit` monitors whose first matches come first can have a part in the result. */
+/** Reads one position of each monitor, and then more and more of those that can still add to the first `limit`. */
 function* keysOfSeveral(
   range: PositionRange,
   limit: number,
   monitors: ReadonlyArray<string>,
 ): Queries<Array<KeyTuple>> {
-  const { network, newestFirst } = range
+  const { network, after, upTo, newestFirst } = range
+  const statement = newestFirst ? matchSearchSql.newestPositions : matchSearchSql.oldestPositions
   const sign = newestFirst ? -1 : 1
-  function* firstOf({ after, upTo }: PositionRange, ids: ReadonlyArray<string>, each: number) {
-    const statement = newestFirst ? matchSearchSql.newestPositions : matchSearchSql.oldestPositions
-    const found = yield* all<[position: number, monitor: string]>(statement, network, after, upTo, each, ids)
-    return found.toSorted(([a], [b]) => sign * (a - b)).slice(0, limit)
+  let positions: ReadonlyArray<number> = []
+  for (let open = monitors, each = 1; open.length > 0; each = Math.min(each * 2, limit)) {
+    const read = yield* all<[position: number, monitor: string]>(statement, network, after, upTo, each, open)
+    const known = new Set([...positions, ...read.map(([position]) => position)])
+    positions = [...known].toSorted((a, b) => sign * (a - b)).slice(0, limit)
+    const end = sign * (positions[limit - 1] ?? sign * Infinity)
+    open = Array.from(Map.groupBy(read, ([, monitor]) => monitor))
+      .filter(([, rows]) => rows.length === each && rows.every(([position]) => sign * position < end))
+      .map(([monitor]) => monitor)
   }
-  const heads = yield* firstOf(range, monitors, 1)
-  const end = heads[limit - 1]?.[0]
-  const narrowed = end === undefined ? range : { ...range, ...(newestFirst ? { after: end - 1 } : { upTo: end }) }
-  const leading = heads.map(([, monitor]) => monitor)
-  const positions = (yield* firstOf(narrowed, leading, limit)).map(([position]) => position)
   const found = yield* all<KeyTuple>(matchSearchSql.keysAt, network, positions)
   return found.toSorted(([, a], [, b]) => sign * (a - b))
 }
