@@ -1,0 +1,25 @@
+const KEY = `blockwatcher token ${location.pathname}`
+
+/** A browser can forbid storage. The token then lasts until the page is loaded again. */
+const attempt = <A>(use: () => A): A | null => {
+  try {
+    return use()
+  } catch {
+    return null
+  }
+}
+
+let token = attempt(() => sessionStorage.getItem(KEY) ?? localStorage.getItem(KEY))
+
+export const hasToken = (): boolean => token !== null
+
+export const authorization = (): Record<string, string> => (token === null ? {} : { authorization: `Bearer ${token}` })
+
+/** Keeps a token for this tab, or with `isRemembered` for this browser. Null forgets it. */
+export const setToken = (value: string | null, isRemembered = false): void => {
+  token = value
+  attempt(() => {
+    for (const storage of [sessionStorage, localStorage]) storage.removeItem(KEY)
+    if (value !== null) (isRemembered ? localStorage : sessionStorage).setItem(KEY, value)
+  })
+}

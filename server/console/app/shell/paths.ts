@@ -1,0 +1,46 @@
+import { type Parameters, withParameters } from "./location.ts"
+
+const view = (path: string) => (parameters?: Parameters) => withParameters(path, parameters)
+
+const item =
+  (list: string, page = "") =>
+  (id: string, parameters?: Parameters) =>
+    withParameters(`${list}/${encodeURIComponent(id)}${page}`, parameters)
+
+/** Every view of the console. Messages in chats link to `match` and `newSilence`, so those must not change. */
+export const paths = {
+  overview: view("/"),
+  /** `network`, `monitor`, `severity` */
+  matches: view("/matches"),
+  match: item("/matches"),
+  /** `text`, `network`, `problems` */
+  monitors: view("/monitors"),
+  /** `transaction` asks why that did not fire. */
+  monitor: item("/monitors"),
+  editMonitor: item("/monitors", "/edit"),
+  /** `network`, `address`, `sink` */
+  newMonitor: view("/new-monitor"),
+  networks: view("/networks"),
+  network: item("/networks"),
+  editNetwork: item("/networks", "/edit"),
+  newNetwork: view("/new-network"),
+  sinks: view("/sinks"),
+  sink: item("/sinks"),
+  editSink: item("/sinks", "/edit"),
+  /** `module` */
+  newSink: view("/new-sink"),
+  routes: view("/routes"),
+  editRoute: item("/routes", "/edit"),
+  newRoute: view("/new-route"),
+  silences: view("/silences"),
+  editSilence: item("/silences", "/edit"),
+  /** `monitor`, `network` */
+  newSilence: view("/new-silence"),
+  lists: view("/lists"),
+  list: item("/lists"),
+  newList: view("/new-list"),
+  /** `network`, `sink`, `monitor`, `group` */
+  deadLetters: view("/dead-letters"),
+  /** `actor`, `resource` */
+  auditLog: view("/audit-log"),
+}

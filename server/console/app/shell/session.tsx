@@ -1,0 +1,99 @@
+import { useQuery } from "@tanstack/react-query"
+import { type ReactNode, useState } from "react"
+import { graphql } from "../api/graphql.ts"
+import { CALLER, queryClient } from "../api/queries.ts"
+import { request } from "../api/request.ts"
+import { hasToken, setToken } from "../api/token.ts"
+import { Button } from "../ui/button.tsx"
+import { Checkbox, Form, TextField } from "../ui/fields.tsx"
+import { Loaded } from "../ui/loaded.tsx"
+import { CallerContext } from "./caller.tsx"
+import { Logo } from "./logo.tsx"
+
+const ME = graphql(`
+  query Me {
+    me {
+      name
+      scope
+    }
+  }
+`)
+
+/** A lowered scope or a removed token shows within this time, in ms, even if nothing else asks. */
+const CHECK_MS = 15_000
+
+const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonly onToken: () => void }) => {
+  const [token, setText] = useState("")
+  const [isRemembered, setRemembered] = useState(false)
+  const [isEdited, setEdited] = useState(false)
+  const submit = () => {
+    // A header can hold no other characters, and a paste can bring invisible ones.
+    setToken(
+      token
+        .replace(/^\s*bearer\s/i, "")
+        .replaceAll(/[^ -~]/g, "")
+        .trim(),
+      isRemembered,
+    )
+    setEdited(false)
+    onToken()
+  }
+  return (
+    <main className="gate">
+      <h1>
+        <Logo />
+      </h1>
+      <Form onSubmit={submit}>
+        <TextField
+          label="API token"
+          type="password"
+          autoFocus
+          isRequired
+          value={token}
+          onChange={(value) => (setText(value), setEdited(true))}
+          description="The server's API token, or one of its named tokens."
+          error={hasToken() && !isEdited && !isChecking ? "The server does not accept this token." : undefined}
+        />
+        <Checkbox isSelected={isRemembered} onChange={setRemembered}>
+          Remember it in this browser
+        </Checkbox>
+        <Button type="submit" variant="primary" isPending={isChecking}>
+          Sign in
+        </Button>
+      </Form>
+    </main>
+  )
+}
+
+/** Forgets the token and everything that it has read. */
+export const signOut = (): void => {
+  setToken(null)
+  location.reload()
+}
+
+/** Asks for a token if the server needs one, and provides the caller. */
+export const Session = ({ children }: { readonly children: ReactNode }) => {
+  const query = useQuery({
+    queryKey: CALLER,
+    queryFn: () =>
+      request(ME, {}, AbortSignal.timeout(CHECK_MS)).then(
+        ({ me }) => me,
+        (error) => (error.code === "UNAUTHENTICATED" ? null : Promise.reject(error)),
+      ),
+    refetchInterval: ({ state }) => state.data !== null && (state.status === "error" ? 2_000 : CHECK_MS),
+  })
+  if (query.data === null) {
+    return (
+      <SignIn isChecking={query.isFetching} onToken={() => void queryClient.refetchQueries({ queryKey: CALLER })} />
+    )
+  }
+  if (query.data !== undefined) return <CallerContext value={query.data}>{children}</CallerContext>
+  return (
+    <main className="gate">
+      <h1>
+        <Logo />
+      </h1>
+      <Loaded query={query}>{() => null}</Loaded>
+    </main>
+  )
+}

@@ -1,0 +1,63 @@
+import { graphql, type ResultOf } from "../api/graphql.ts"
+import { Badge, SeverityBadge } from "./badge.tsx"
+import { Facts } from "./page.tsx"
+import { ExternalLink, formatTime } from "./values.tsx"
+
+export const WholeMessage = graphql(`
+  fragment WholeMessage on Message {
+    title
+    severity
+    status
+    text
+    time
+    fields {
+      name
+      value
+      url
+    }
+    links {
+      name
+      url
+    }
+  }
+`)
+
+type Message = ResultOf<typeof WholeMessage>
+
+export const MessageBadge = ({ status, severity }: Pick<Message, "status" | "severity">) =>
+  status === "RESOLVED" ? <Badge tone="good">Resolved</Badge> : <SeverityBadge severity={severity} />
+
+/** A match as a destination gets it. The server renders it. */
+export const MessageCard = ({
+  message,
+  isRetracted,
+}: {
+  readonly message: Message
+  readonly isRetracted?: boolean
+}) => (
+  <article className="panel padded stack">
+    <div className="row">
+      <MessageBadge {...message} />
+      <strong>{message.title}</strong>
+      {message.time !== null && <span className="muted">{formatTime(Date.parse(message.time))}</span>}
+    </div>
+    <p className="lead">{isRetracted ? <s>{message.text}</s> : message.text}</p>
+    <Facts
+      items={message.fields.map(({ name, value, url }) => [
+        name,
+        <span key={name} className="code">
+          <ExternalLink href={url}>{value}</ExternalLink>
+        </span>,
+      ])}
+    />
+    {message.links.length > 0 && (
+      <div className="row">
+        {message.links.map(({ name, url }) => (
+          <ExternalLink key={url} href={url}>
+            {name}
+          </ExternalLink>
+        ))}
+      </div>
+    )}
+  </article>
+)

@@ -1,0 +1,49 @@
+import type { ReactNode } from "react"
+
+export interface Column<Row> {
+  readonly title: string
+  readonly cell: (row: Row) => ReactNode
+  /** `number` aligns to the right. `actions` does too, and shows its title only to screen readers. */
+  readonly kind?: "number" | "actions"
+  /** Left out on a phone. */
+  readonly isMinor?: boolean
+}
+
+interface Props<Row> {
+  readonly label: string
+  /** A column that is false is left out, as for a missing scope. */
+  readonly columns: ReadonlyArray<Column<Row> | false>
+  readonly rows: ReadonlyArray<Row>
+  readonly keyOf: (row: Row) => string
+}
+
+/** On a phone, each row is a block: its first cell is the heading, and the others have their titles. */
+export const Table = <Row,>({ label, columns, rows, keyOf }: Props<Row>) => {
+  const shown = columns.filter((column) => column !== false)
+  return (
+    <div className="panel table">
+      <table aria-label={label}>
+        <thead>
+          <tr>
+            {shown.map(({ title, kind }) => (
+              <th key={title} scope="col" data-kind={kind}>
+                {kind === "actions" ? <span className="visually-hidden">{title}</span> : title}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <tr key={keyOf(row)}>
+              {shown.map(({ title, cell, kind, isMinor }) => (
+                <td key={title} data-title={title} data-kind={kind} data-minor={isMinor || undefined}>
+                  {cell(row)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  )
+}

@@ -1,0 +1,66 @@
+import type { ReactNode } from "react"
+import { formatDuration, formatTime } from "../../../../core/base/format.ts"
+import { Store, useStore } from "../api/store.ts"
+
+export { counted, formatDuration, formatTime, shortHex } from "../../../../core/base/format.ts"
+
+/** Exact for any size. */
+export const formatInteger = (value: string | number): string => BigInt(value).toLocaleString("en-US")
+
+const clock = new Store(Date.now())
+setInterval(() => document.hidden || clock.set(Date.now()), 1_000)
+
+/** The time in ms, once a second. */
+export const useNow = (): number => useStore(clock)
+
+const relative = (ms: number): string => {
+  if (Math.abs(ms) < 2_000) return "just now"
+  return ms > 0 ? `${formatDuration(ms, 1)} ago` : `in ${formatDuration(-ms, 2)}`
+}
+
+/** `4 min ago` or `in 2 h`, with the exact time as its tooltip. */
+export const Time = ({
+  value,
+  missing = "never",
+}: {
+  readonly value: string | null | undefined
+  readonly missing?: string
+}) => {
+  const now = useNow()
+  if (value == null) return <span className="muted">{missing}</span>
+  return (
+    <time dateTime={value} title={formatTime(Date.parse(value))}>
+      {relative(now - Date.parse(value))}
+    </time>
+  )
+}
+
+/** Makes characters visible that would hide or reorder the text around them. */
+export const visible = (text: string): string =>
+  text.replaceAll(
+    /(?![\n\t])[\p{Cc}\p{Cf}\u2028\u2029]/gu,
+    (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`,
+  )
+
+/** A block of code. It wraps, so it needs no scrolling. */
+export const Code = ({ children }: { readonly children: string }) => (
+  <pre className="code-block">{visible(children)}</pre>
+)
+
+export const Json = ({ value }: { readonly value: unknown }) => <Code>{JSON.stringify(value, null, 2) ?? ""}</Code>
+
+/** A link to another site, if the URL is one of HTTP. */
+export const ExternalLink = ({
+  href,
+  children,
+}: {
+  readonly href: string | null | undefined
+  readonly children: ReactNode
+}) =>
+  href != null && /^https?:\/\//i.test(href) ? (
+    <a href={href} target="_blank" rel="noreferrer">
+      {children}
+    </a>
+  ) : (
+    children
+  )

@@ -1,0 +1,18 @@
+import { defineConfig } from "vite"
+
+export default defineConfig({
+  root: `${import.meta.dirname}/app`,
+  // Relative, so that the page works under any path prefix.
+  base: "./",
+  logLevel: "warn",
+  build: {
+    // The CSP allows no data: URLs.
+    assetsInlineLimit: 0,
+    emptyOutDir: true,
+    modulePreload: { polyfill: false },
+    rolldownOptions: {
+      // "use client" means nothing without server rendering.
+      onLog: (level, log, report) => log.code === "MODULE_LEVEL_DIRECTIVE" || report(level, log),
+    },
+  },
+})
