@@ -1,6 +1,6 @@
-import { defineConfig } from "vite"
+import type { UserConfig } from "vite"
 
-export default defineConfig({
+export default {
   root: `${import.meta.dirname}/app`,
   // Relative, so that the page works under any path prefix.
   base: "./",
@@ -15,4 +15,4 @@ export default defineConfig({
       onLog: (level, log, report) => log.code === "MODULE_LEVEL_DIRECTIVE" || report(level, log),
     },
   },
-})
+} satisfies UserConfig
