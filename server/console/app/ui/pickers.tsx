@@ -1,0 +1,139 @@
+import { useEffect, useState } from "react"
+import { ComboBox, FieldError, Input, Label, ListBox, ListBoxItem, Popover, Text } from "react-aria-components"
+import { graphql } from "../api/graphql.ts"
+import { useApi } from "../api/queries.ts"
+import { Select } from "./fields.tsx"
+import "./pickers.css"
+
+interface Props {
+  readonly label: string
+  readonly isLabelHidden?: boolean
+  /** An id, or "" for none. */
+  readonly value: string
+  readonly onChange: (value: string) => void
+  /** What "" means. By default all, as in a filter. */
+  readonly placeholder?: string
+  readonly error?: string
+}
+
+const NETWORKS = graphql(`
+  query NetworkIds {
+    networks {
+      id
+    }
+  }
+`)
+
+const SINKS = graphql(`
+  query SinkIds {
+    sinks {
+      id
+    }
+  }
+`)
+
+const MONITORS = graphql(`
+  query MonitorChoices($text: String) {
+    searchMonitors(text: $text, first: 20) {
+      edges {
+        node {
+          id
+          title
+        }
+      }
+    }
+  }
+`)
+
+const UNREAD = "The choices could not be read."
+
+const optionsOf = (none: string, resources: ReadonlyArray<{ readonly id: string }> = []) => [
+  { value: "", label: none },
+  ...resources.map(({ id }) => ({ value: id, label: id })),
+]
+
+export const NetworkSelect = ({ placeholder = "All networks", error, ...props }: Props) => {
+  const { data, isLoadingError } = useApi(NETWORKS, {})
+  return <Select {...props} options={optionsOf(placeholder, data?.networks)} error={isLoadingError ? UNREAD : error} />
+}
+
+export const SinkSelect = ({ placeholder = "All sinks", error, ...props }: Props) => {
+  const { data, isLoadingError } = useApi(SINKS, {})
+  return <Select {...props} options={optionsOf(placeholder, data?.sinks)} error={isLoadingError ? UNREAD : error} />
+}
+
+const TYPING_MS = 150
+
+/** The text once typing has paused, so that a search costs no query per key. */
+export const useSettled = (text: string): string => {
+  const [settled, setSettled] = useState(text)
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), TYPING_MS)
+    return () => clearTimeout(timer)
+  }, [text])
+  return settled
+}
+
+/** Searches on the server, and only while it has the focus. */
+export const MonitorPicker = ({
+  label,
+  isLabelHidden,
+  value,
+  onChange,
+  placeholder = "All monitors",
+  error,
+}: Props) => {
+  const [typed, setTyped] = useState<string | null>(null)
+  const [isFocused, setFocused] = useState(false)
+  const text = useSettled(typed ?? "")
+  const query = useApi(MONITORS, { text }, { enabled: isFocused, keepPrevious: true })
+  const found = query.data?.searchMonitors.edges.map(({ node }) => node) ?? []
+  const isCurrent = text === typed && !query.isPlaceholderData
+  const choose = (id: string) => {
+    setTyped(null)
+    if (id !== value) onChange(id)
+  }
+  return (
+    <ComboBox
+      className="field"
+      allowsEmptyCollection
+      items={found}
+      inputValue={typed ?? value}
+      selectedKey={value || null}
+      isInvalid={error !== undefined}
+      onFocusChange={setFocused}
+      onInputChange={(input) => (input === "" ? choose("") : setTyped(input))}
+      onSelectionChange={(id) => choose(String(id ?? ""))}
+      onKeyDown={({ key, target }) => {
+        // Enter without a highlighted option takes the monitor with the typed id, or the best result.
+        if (key !== "Enter" || !typed || (target as Element).hasAttribute("aria-activedescendant")) return
+        const id = typed.trim()
+        choose(isCurrent && !found.some((monitor) => monitor.id === id) ? (found[0]?.id ?? id) : id)
+      }}
+    >
+      <Label className={isLabelHidden ? "visually-hidden" : "label"}>{label}</Label>
+      <Input className="input" placeholder={placeholder} maxLength={500} />
+      <FieldError className="field-error">{error}</FieldError>
+      <Popover className="picker panel" placement="bottom start" offset={4}>
+        <ListBox<(typeof found)[number]>
+          renderEmptyState={() => (
+            <p className="muted">
+              {query.error?.message ?? (query.isFetching ? "Searching…" : "No monitor is found.")}
+            </p>
+          )}
+        >
+          {({ id, title }) => (
+            <ListBoxItem id={id} textValue={id}>
+              <Text slot="label">{id}</Text>
+              {title !== id && (
+                <Text slot="description" className="hint truncate">
+                  {title}
+                </Text>
+              )}
+            </ListBoxItem>
+          )}
+        </ListBox>
+      </Popover>
+    </ComboBox>
+  )
+}
