@@ -328,7 +328,7 @@ export const makeLifecycle = Effect.gen(function* () {
     tenure = { owner, lease, replays, offer }
     yield* reloadMonitors
     yield* deliverOutboxBacklog
-    yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, parseAddress))
+    yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, condition.holds, parseAddress))
     yield* Effect.forkScoped(watchSourceSecrets)
     yield* Effect.forkScoped(runRereads)
     yield* Effect.forkScoped(Effect.scoped(refreshAlerts(sinks)))

@@ -62,10 +62,12 @@ export class NetworkCondition {
   move: { readonly to: string; readonly done: Latch.Latch } | null = null
   /** Counts the changes of its definition, monitors and sinks. */
   refreshes = 0
-  /** Notified when a pipeline opens or is refreshed. Its rereads may have changed by then. */
+  /** Notified when a pipeline opens or is refreshed, and when a reread ends. Its rereads may have changed by then. */
   readonly refreshed = new Signal()
   /** The monitors with a backfill that had not begun at that time. */
   awaited: ReadonlyArray<string> = []
+  /** For each recheck that may still mint, the first primary whose rows pruning must keep. */
+  readonly holds = new Set<() => number>()
   /** Mirrors the stored pause flag. */
   paused = false
   /** Counts writes of the pause flag, to recognise a read that is out of date. */

@@ -11,11 +11,14 @@ export const prunePeriodically = (
   owner: Owner,
   /** Read before each transaction. */
   kept: () => Omit<PruneInput, "limit">,
+  holds: ReadonlySet<() => number>,
   parseAddress: ParseAddress,
 ): Effect.Effect<void, never, Storage> => {
-  const pruneAll: Effect.Effect<void, NetworkFault, Storage> = Storage.use((storage) =>
-    storage.prune(owner, { ...kept(), parseAddress, limit: PRUNE_ROWS }),
-  ).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
+  const pruneAll: Effect.Effect<void, NetworkFault, Storage> = Storage.use((storage) => {
+    const input = kept()
+    const keepFrom = Math.min(input.keepFrom ?? Infinity, ...Array.from(holds, (heldFrom) => heldFrom()))
+    return storage.prune(owner, { ...input, keepFrom, parseAddress, limit: PRUNE_ROWS })
+  }).pipe(Effect.flatMap((more) => (more ? Effect.andThen(Effect.yieldNow, pruneAll) : Effect.void)))
   return Effect.sleep("10 seconds").pipe(
     Effect.andThen(pruneAll),
     Effect.catchTag("StorageError", (error) => Effect.logWarning(`pruning is postponed: ${error.message}`)),

@@ -29,6 +29,8 @@ export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAle
   readonly begin: (start: Cursor) => Effect.Effect<void, NetworkFault>
   /** Succeeds when everything emitted so far is minted. */
   readonly allMinted: Effect.Effect<void>
+  /** Like `allMinted`, but also succeeds when the pipeline closes, and so will never mint the rest. */
+  readonly settled: Effect.Effect<void>
   /** Enqueues earlier rows that are undelivered again. Never waits. */
   readonly requeue: (rows: ReadonlyArray<DeliveryRow>) => Effect.Effect<void>
   readonly inFlight: () => number
@@ -188,6 +190,7 @@ export const makePipeline = Effect.fnUntraced(function* (
         }),
       ),
     allMinted: processor.allMinted,
+    settled: Effect.raceFirst(processor.allMinted, closed.await),
     requeue: Effect.fnUntraced(function* (rows: ReadonlyArray<DeliveryRow>) {
       // A worker created during a drain would never be ended. The rows are read from the database later.
       if (draining.isBegun) return

@@ -103,12 +103,12 @@ export const makeRecheckCommands = Effect.gen(function* () {
   })
 
   /** Follows the stored job, because the network may move to another server meanwhile. */
-  const awaitReport = Effect.fnUntraced(function* ({ network: id, run }: Recheck) {
+  const awaitReport = Effect.fnUntraced(function* ({ network: id, recheck: { request } }: Recheck) {
     for (let polls = 1; ; polls++) {
       yield* Effect.sleep(backoff(5, 250, polls, 1.3))
       const [job] = yield* jobsOf([id])
       if (job === undefined) return yield* refuse(id, "it was deleted")
-      if (job.run !== run) return yield* refuse(id, "a later recheck has replaced this one")
+      if (job.recheck.request !== request) return yield* refuse(id, "a later recheck has replaced this one")
       if (job.state !== "running") return reportOf(job)
       const supervisor = yield* engine.supervisor(id)
       if (job.findings.waitingFor !== null && supervisor.source() === null) return reportOf(job)

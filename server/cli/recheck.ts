@@ -32,9 +32,10 @@ const Job = Schema.Struct({
   next: Schema.String,
   matches: Schema.Int,
   waitingFor: Schema.NullOr(Schema.String),
+  error: Schema.NullOr(Schema.String),
 })
 
-const JOB = "state from to next matches waitingFor"
+const JOB = "state from to next matches waitingFor error"
 
 const CANCEL = operation(
   `mutation ($id: ID!) { cancelRecheck(id: $id) { ${JOB} } }`,
@@ -82,7 +83,7 @@ export const recheck = Command.make(
       }
       const { cancelRecheck: job } = yield* send(url, CANCEL, { id })
       const text = `${job.state.toLowerCase()} before block ${job.next}: ${job.matches} missed matches found`
-      return yield* print(json, job, text)
+      return yield* print(json, job, job.error === null ? text : `${text}\n${job.error}`)
     }
     const recheckRange = send(url, RECHECK, { id, ...blocks })
     const { recheckNetwork: report } = yield* Effect.raceFirst(recheckRange, showProgress(url, id))

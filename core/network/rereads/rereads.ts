@@ -21,6 +21,7 @@ const readRunning = Effect.gen(function* () {
 
 /** Attempts a job from what is stored, until it has ended or its run is no longer the stored one. */
 const runJob = Effect.fnUntraced(function* (first: Reread) {
+  const { condition } = yield* SupervisedNetwork
   /** Returns whether the job still runs. */
   const attempt = Effect.gen(function* () {
     const job = (yield* readRunning).get(nameOf(first))
@@ -33,9 +34,11 @@ const runJob = Effect.fnUntraced(function* (first: Reread) {
     const exit = yield* Effect.exit(attempt)
     if (Exit.isFailure(exit)) {
       yield* Effect.logWarning(`${label} stopped: ${errorText(Cause.squash(exit.cause))}; it starts again`)
-    } else if (!exit.value) return
+    } else if (!exit.value) break
     yield* Effect.sleep(backoff(50, 5_000, attempts))
   }
+  // A rollback may have left a new run, and a paused network opens no pipeline that would announce it.
+  condition.refreshed.notify()
 })
 
 /**

@@ -6,7 +6,7 @@ import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql 
 import { matchCountSql } from "./match-counts.ts"
 import { notePruned, placesOf } from "./pruned-ranges.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts } from "./receipts.ts"
-import { type Reread, runningRereads } from "./rereads.ts"
+import { heldFrom, type Reread, runningRereads } from "./rereads.ts"
 
 export interface PruneInput {
   /** In primaries. */
@@ -164,10 +164,6 @@ function* removeAnchors(network: string, bound: number, limit: number): Queries<
   const [keep] = yield* all<[number]>(pruneSql.newestAnchor, network, bound)
   return keep === undefined ? 0 : yield* run(pruneSql.deleteAnchors, network, keep[0], limit)
 }
-
-/** A running recheck extends the journal back to where it was, and to the blocks that it has yet to read. */
-const heldFrom = ({ recheck, next }: Reread): number =>
-  recheck === null ? Infinity : Math.min(next, recheck.plan?.journalFrom ?? 0)
 
 /** Leaves out the deliveries that show a running backfill who has got a match. They are only those of its range. */
 function* unneededByBackfills(

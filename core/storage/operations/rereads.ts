@@ -3,7 +3,7 @@
  * of each is kept.
  */
 import type { EntityManager } from "@mikro-orm/core"
-import type { Cursor } from "../../model/cursor.ts"
+import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
 import { cursorOf, type Owner } from "../network-row.ts"
 import { execute, select } from "../orm.ts"
 import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
@@ -60,7 +60,7 @@ export interface NewReread extends RereadId {
 }
 
 interface StoredReread extends NewReread {
-  /** Rises when the job is replaced, or a backfill is rolled back. What an earlier run has read is refused. */
+  /** Rises when the job is replaced, or a rollback reaches it. What an earlier run has read is refused. */
   readonly run: number
   readonly state: "running" | "done" | "cancelled" | "failed"
   /** Why it failed. For a backfill that is done: why it could not read its blocks again. */
@@ -88,7 +88,7 @@ export type Reread = Backfill | Recheck
 
 export interface RereadOperations {
   readonly rereads: (networks: ReadonlyArray<string>) => Read<ReadonlyArray<Reread>>
-  /** Stores the progress of a recheck. Returns false if it was cancelled or replaced. */
+  /** Stores the progress of a recheck. Returns false if it was cancelled, replaced or rolled back. */
   readonly advanceRecheck: (owner: Owner, recheck: Recheck) => Write<boolean>
   /** The part of a range in which a monitor's deliveries or feed items may be pruned; null if none are. */
   readonly prunedWithin: (network: string, monitor: string, range: PrimaryRange) => Read<PrimaryRange | null>
@@ -147,6 +147,20 @@ export function* updateReread({ network, monitor, to, findings, recheck, ...job 
   const progress = [job.run, job.state, job.reason, job.next, to?.primary ?? null, to?.secondary ?? null, job.matches]
   const texts = [JSON.stringify(findings), recheck && JSON.stringify(recheck)]
   yield* run(rereadSql.updateReread, network, monitor, ...progress, job.series, ...texts)
+}
+
+/** A running recheck extends the journal back to where it was, and to the blocks that it has yet to read. */
+export const heldFrom = ({ recheck, next }: Pick<Reread, "recheck" | "next">): number =>
+  recheck === null ? Infinity : Math.min(next, recheck.plan?.journalFrom ?? 0)
+
+/** A rollback retracts what a running recheck has found after `from`, and the network may miss it again. */
+export function* rollBackRecheck(network: string, from: Cursor): Queries<void> {
+  const job = (yield* runningRereads(network)).find((one) => one.recheck !== null)
+  if (job === undefined || !isAfter(job.to, from)) return
+  const reason = "retracted after they were checked; recheck them once the network has read them again"
+  const undone = { from: Math.max(job.from, nextOf(from)), to: job.next - 1, reason }
+  const skipped = undone.from > undone.to ? job.findings.skipped : [...job.findings.skipped, undone]
+  yield* updateReread({ ...job, run: job.run + 1, findings: { ...job.findings, skipped } })
 }
 
 export const rereadOperations = ({ read, write }: Database): RereadOperations => ({

@@ -16,6 +16,7 @@ import {
 } from "../queries.ts"
 import { among, anyOf, indexedBy, sql } from "../sql.ts"
 import { rollBackBackfills } from "./backfill-rollback.ts"
+import { rollBackRecheck } from "./rereads.ts"
 import { letterSql } from "./dead-letters.ts"
 import { subtractCounts } from "./match-counts.ts"
 import { pruneSql } from "./pruning.ts"
@@ -281,6 +282,7 @@ function* finishRollback(
   yield* run(rollbackSql.deleteRecordsAfter, network.id, from.primary, from.secondary)
   yield* run(rollbackSql.lowerEffective, network.id, target.primary, target.secondary)
   const warnings = yield* rollBackBackfills(network.id, from, target)
+  yield* rollBackRecheck(network.id, from)
   // Only hits that were found late, after the retraction steps, remain.
   yield* rollBackGates(network.id, from, Number.MAX_SAFE_INTEGER)
   yield* run(rollbackSql.deleteInvalidation, network.id)

@@ -1,11 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Latch, Layer } from "effect"
+import { Storage } from "../../../core/index.ts"
+import { endOf } from "../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { omit, three } from "../../plugins/sources/evm-rpc/audit/omitting.ts"
 import { receiver, waitForWords } from "../../support/host-sinks.ts"
-import { waitFor } from "../../support/wait.ts"
+import { waitFor, waitUntil } from "../../support/wait.ts"
 import { DATABASES, newPath, onNewPostgres, onSqlite } from "../storage/backup/databases.ts"
-import { holdReceipts, makeWorld } from "./support.ts"
+import { transfers } from "../backtest/support.ts"
+import { holdReceipts, makeWorld, paying, plus } from "./support.ts"
 
 const RANGE = { from: 31 }
 
@@ -72,4 +75,70 @@ describe.each(DATABASES)("a recheck on %s", (name) => {
       assert.isEmpty(yield* world.storage().payloads("net", 31, 75))
     }),
   )
+
+  it.live("does not count blocks as checked for a monitor that was edited meanwhile", () =>
+    Effect.gen(function* () {
+      const { world, job, held, request } = yield* interrupted
+      yield* world.edit({ predicate: "args.value > 0" })
+      yield* world.resources().putMonitor({ ...transfers, id: "other", sinks: ["live"] })
+      yield* Fiber.interrupt(request)
+      yield* world.stop
+      yield* held.open
+      yield* world.start()
+      const ended = yield* waitFor("it has ended", job, (one) => one?.state !== "RUNNING")
+      assert.strictEqual(ended?.skipped.length, 1)
+      assert.deepInclude(ended?.skipped[0], { monitor: "m", to: 80 })
+      assert.isAtMost(ended!.skipped[0]!.from, 75)
+    }),
+  )
+
+  it.live("does not count blocks as checked that a rewind has retracted since", () =>
+    Effect.gen(function* () {
+      const { world, job, held, request } = yield* interrupted
+      yield* held.open
+      yield* world.resources().rewindNetwork("net", endOf(35))
+      // The node omits the log of block 41 again.
+      const { unchecked } = yield* Fiber.join(request)
+      assert.deepInclude(unchecked[0], { from: 36, monitor: null })
+      assert.isAtLeast(unchecked[0]!.to, 41)
+      assert.strictEqual((yield* job)?.state, "DONE")
+    }),
+  )
 })
+
+it.live("a cancelled recheck keeps the rows of a block that is still being matched", () =>
+  Effect.gen(function* () {
+    const gate = Latch.makeUnsafe(true)
+    let isWaiting = false
+    let isCancelled = false
+    let hasPruned = false
+    const slow = Effect.map(Effect.service(Storage), (storage): Storage["Service"] => ({
+      ...storage,
+      mintLate: (owner, input) =>
+        Effect.suspend(() => {
+          isWaiting ||= input.matches.length > 0
+          return Effect.andThen(input.matches.length > 0 ? gate.await : Effect.void, storage.mintLate(owner, input))
+        }),
+      prune: (owner, input) =>
+        !isCancelled
+          ? Effect.succeed(false)
+          : Effect.tap(storage.prune(owner, { ...input, journalDepth: 0, feedRetention: 0 }), (more) =>
+              Effect.sync(() => (hasPruned ||= !more)),
+            ),
+    }))
+    const storage = Layer.provide(Layer.effect(Storage, slow), onSqlite(yield* newPath).storage)
+    const live = receiver("live")
+    const world = yield* makeWorld({ storage }, { sinks: [live.sink] })
+    yield* waitForWords(live, plus(31, 40))
+    yield* gate.close
+    yield* Effect.forkChild(world.resources().recheckNetwork("net", RANGE))
+    yield* waitUntil("it stores a block", () => isWaiting)
+    yield* world.resources().cancelRecheck("net")
+    isCancelled = true
+    yield* waitUntil("the network has pruned", () => hasPruned, 60_000)
+    yield* gate.open
+    world.chain.mine(1, paying)
+    yield* waitUntil("the next match arrives", () => live.words().includes("+41"))
+    assert.deepStrictEqual(live.words(), plus(31, 41))
+  }),
+)

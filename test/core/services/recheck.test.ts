@@ -13,6 +13,7 @@ import { created, CREATED, FACTORY } from "../../support/factory.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { resourcesOf } from "../../support/runtime.ts"
 import { waitUntil } from "../../support/wait.ts"
+import { holdReceipts } from "../backfill/support.ts"
 
 const monitor = (id: string, address: unknown = addressOf(1)) => ({
   id,
@@ -147,6 +148,19 @@ describe("a recheck", () => {
       yield* recheck({ from: 3, to: 3 })
       chain.mine(1, moved)
       yield* receives("made:2", "made:3", "made:74")
+    }),
+  )
+
+  it.live("still names the blocks that lack a discovered contract when it is cancelled", () =>
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(1, [transfer(99, 1, 2, 1), created(20)]).mine(1, [transfer(20, 1, 2, 2)])
+      const made = monitor("made", { factory: { address: FACTORY, event: CREATED, param: "pool" } })
+      const { node, recheck, receives, resources } = yield* setUp(chain.mine(170), [1], [made])
+      const held = holdReceipts(node, 97)
+      const request = yield* Effect.forkChild(recheck({ from: 1, to: 100 }))
+      yield* Effect.andThen(held.isHeld, receives("made:2"))
+      yield* resources.cancelRecheck("net")
+      assert.deepInclude((yield* Fiber.join(request)).unchecked.at(-1), { from: 101, to: 172 })
     }),
   )
 

@@ -3,17 +3,18 @@ import { OwnedNetwork } from "../../../ownership/owned-network.ts"
 import { withReadOnlyAnswers } from "../../../pipeline/answers.ts"
 import { skippedOfMonitor } from "../../../pipeline/skipped.ts"
 import type { LateBatch, RecheckedPiece } from "../../../plugin/source.ts"
+import { heldFrom } from "../../../storage/operations/rereads.ts"
 import type { Recheck, RecheckPlan } from "../../../storage/storage.ts"
 import type { RunningSource } from "../../network-condition.ts"
 import { readinessOf } from "../../readiness.ts"
 import { SupervisedNetwork } from "../../supervised-network.ts"
 import { PROGRESS_MS, StepRefused } from "../steps.ts"
-import { reachOf } from "./reach.ts"
+import { reachOf, watchedFromOf } from "./reach.ts"
 import { RecheckProgress } from "./report.ts"
 import { awaitSource, lastRead, type Observed, whyStopped } from "./source.ts"
 
 /** The first primary that may be checked, by monitor. */
-type Bounds = ReadonlyMap<string, number | null>
+type Bounds = Map<string, number>
 
 const within = (bounds: Bounds, batch: LateBatch): LateBatch => ({
   ...batch,
@@ -75,12 +76,48 @@ const makePlan = Effect.fnUntraced(function* (progress: RecheckProgress) {
   return progress.plan
 })
 
+/** Stops checking the monitors that no longer match the next block, and reports the rest of the range for them. */
+const dropUnwatched = Effect.fnUntraced(function* (bounds: Bounds, progress: RecheckProgress) {
+  const { network, catalog } = yield* SupervisedNetwork
+  for (const [monitor, checkedFrom] of bounds) {
+    const from = Math.max(checkedFrom, progress.next)
+    const entry = catalog.monitors.get(monitor)
+    const isSame =
+      entry?.stored.definition.enabled && entry.stored.definition.network === network && watchedFromOf(entry) <= from
+    if (isSame && Result.isSuccess(entry.active)) continue
+    const reason = isSame
+      ? "the monitor cannot run; correct what its error names, and recheck again"
+      : "the monitor was edited, disabled or deleted during the recheck; a backfill can match these blocks"
+    progress.addUnchecked({ from, to: progress.to, monitor, reason })
+    bounds.delete(monitor)
+  }
+})
+
+/**
+ * Any server can cancel the job, which ends its stored hold on pruning. The rows that show what was delivered must stay
+ * until the pipeline has minted the last block that it was given.
+ */
+const holdRows = Effect.fnUntraced(function* ({ pipeline }: RunningSource, progress: RecheckProgress) {
+  const { holds } = (yield* SupervisedNetwork).condition
+  const { recheck } = progress.job
+  const hold = () => heldFrom({ recheck, next: progress.next })
+  yield* Effect.acquireRelease(
+    Effect.sync(() => holds.add(hold)),
+    // Detached, because a full sink can keep the pipeline waiting.
+    () => Effect.forkDetach(Effect.map(pipeline.settled, () => holds.delete(hold))),
+  )
+  // Refused if the stored hold has ended before this one began.
+  yield* store(progress)
+})
+
 /** Passes the rest of the range to the pipeline as late events. Storage leaves out the matches that it already has. */
-const readWith = Effect.fnUntraced(function* (running: RunningSource, bounds: Bounds, progress: RecheckProgress) {
+const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: RecheckProgress) {
   const { network } = yield* OwnedNetwork
   const { source, pipeline } = running
   const { recheck } = source
   if (recheck === undefined) return progress.advance(progress.to, "not read: the source plugin has changed")
+  yield* holdRows(running, progress)
+  const bounds = progress.bounds()
   let storedAt = -Infinity
   const take = Effect.fnUntraced(function* ({ to, batch, problem }: RecheckedPiece) {
     const { found } = progress
@@ -88,6 +125,7 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, bounds: Bo
     if (hasRecords && !progress.hasNewRecords) {
       // First, because the records are no longer new to a later attempt.
       progress.hasNewRecords = true
+      progress.readWithoutRecords(lastRead(running))
       yield* store(progress)
     }
     if (batch !== null && (batch.events.length > 0 || hasRecords)) {
@@ -96,10 +134,12 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, bounds: Bo
       })
       yield* pipeline.allMinted
     }
+    yield* dropUnwatched(bounds, progress)
     progress.advance(to, problem)
     const now = yield* Clock.currentTimeMillis
     if (progress.found === found && now - storedAt < PROGRESS_MS) return
     storedAt = now
+    if (progress.hasNewRecords) progress.readWithoutRecords(lastRead(running))
     yield* store(progress)
   })
   const to = Math.min(progress.to, lastRead(running))
@@ -108,14 +148,13 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, bounds: Bo
     yield* withReadOnlyAnswers(network, (answers) => Stream.runForEach(recheck({ ...request, answers }), take))
   }
   progress.advance(progress.to, "retracted during the recheck; the network reads these blocks again by itself")
-})
+}, Effect.scoped)
 
 /** Continues with the next run of the source when one ends, so that a reorganisation does not end a long recheck. */
-const readAll = Effect.fnUntraced(function* ({ monitors }: RecheckPlan, progress: RecheckProgress) {
-  const bounds = new Map(monitors.map(({ id, checkedFrom }) => [id, checkedFrom]))
+const readAll = Effect.fnUntraced(function* (progress: RecheckProgress) {
   while (progress.next <= progress.to) {
     const running = yield* untilReading(progress)
-    yield* Effect.raceFirst(readWith(running, bounds, progress), running.ended).pipe(
+    yield* Effect.raceFirst(readWith(running, progress), running.ended).pipe(
       Effect.catchTag(["SourceUnavailable", "SourceRefused"], ({ message }) =>
         Effect.sync(() => progress.advance(progress.to, `not read: ${message}`)),
       ),
@@ -142,12 +181,8 @@ export const attemptRecheck = Effect.fnUntraced(function* (job: Recheck) {
   yield* Effect.logInfo(`rechecking blocks ${progress.next} to ${progress.to}`)
   // A source reads its records when its run starts. It must learn of them even if the recheck is cancelled.
   const applyNewRecords = Effect.suspend(() => (progress.hasNewRecords && condition.source?.restart) || Effect.void)
-  yield* Effect.ensuring(readAll(plan, progress), applyNewRecords)
-  if (progress.hasNewRecords) {
-    const reason = "these blocks were read without contracts that this recheck discovered; recheck them too"
-    const to = lastRead(yield* untilReading(progress))
-    progress.addUnchecked({ from: progress.to + 1, to, reason })
-  }
+  yield* Effect.ensuring(readAll(progress), applyNewRecords)
+  if (progress.hasNewRecords) progress.readWithoutRecords(lastRead(yield* untilReading(progress)))
   yield* forgetSkipped(plan, progress)
   yield* store(progress, "done")
   const { found, checked, from, to } = progress.report

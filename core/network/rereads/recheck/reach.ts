@@ -19,18 +19,18 @@ const PRUNED =
 const PRUNED_WINDOWS =
   "earlier windows of its max_once gate may have been pruned, so a missed match cannot be told from one that the gate discarded"
 
+/** The first primary that a monitor has watched since it was last changed or enabled. */
+export const watchedFromOf = ({ effectiveFrom }: MonitorEntry): number =>
+  effectiveFrom === null ? Infinity : nextOf(effectiveFrom)
+
 /**
  * A match's row stays while the journal or the feed holds it. What a gate held or discarded is known only within the journal.
  *
  * @param journalFrom nothing was pruned from this primary on
  */
-export const reachOf = (
-  { stored, effectiveFrom }: MonitorEntry,
-  journalFrom: number,
-  trims: FeedState["trims"],
-): Reach => {
-  const { id: monitor, gate } = stored.definition
-  const watchedFrom = effectiveFrom === null ? Infinity : nextOf(effectiveFrom)
+export const reachOf = (entry: MonitorEntry, journalFrom: number, trims: FeedState["trims"]): Reach => {
+  const { id: monitor, gate } = entry.stored.definition
+  const watchedFrom = watchedFromOf(entry)
   const isInFeed = gate == null && !trims.some((trim) => trim.monitor === monitor && trim.kind === "match")
   if (isInFeed || watchedFrom >= journalFrom) return { monitor, watchedFrom, from: watchedFrom, reason: PRUNED }
   return gate?.type !== "max_once"

@@ -42,7 +42,7 @@ export class RecheckProgress {
   hasNewRecords: boolean
   waitingFor: string | null
   readonly #stored: Recheck
-  readonly #unchecked: Array<UnreadRange>
+  #unchecked: Array<UnreadRange>
 
   constructor(job: Recheck) {
     this.from = job.from
@@ -79,6 +79,23 @@ export class RecheckProgress {
   advance(to: number, problem: string | null): void {
     if (problem !== null) this.addUnchecked({ from: this.next, to, reason: problem })
     this.next = to + 1
+  }
+
+  /** The monitors that are still checked, each with the first primary that is read for it. */
+  bounds(): Map<string, number> {
+    const dropped = new Set(this.#unchecked.flatMap(({ monitor, to }) => (to === this.to ? (monitor ?? []) : [])))
+    const bounds = new Map<string, number>()
+    for (const { id, checkedFrom } of this.plan?.monitors ?? []) {
+      if (checkedFrom !== null && !dropped.has(id)) bounds.set(id, checkedFrom)
+    }
+    return bounds
+  }
+
+  /** Notes that the network has read the blocks after the range, up to `last`, without the records that were discovered. */
+  readWithoutRecords(last: number): void {
+    const reason = "these blocks were read without contracts that this recheck discovered; recheck them too"
+    this.#unchecked = this.#unchecked.filter(({ from }) => from <= this.to)
+    if (last > this.to) this.#unchecked.unshift({ from: this.to + 1, to: last, reason })
   }
 
   /** Whether a finished recheck read all of a range for a monitor. */
