@@ -1,27 +1,13 @@
-import type { Result } from "effect"
 import { Lists } from "../lists/lists.ts"
-import type { Cursor } from "../model/cursor.ts"
-import type { Problem } from "../model/problem.ts"
 import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { endOf, type SilenceDefinition } from "../model/routing.ts"
-import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
-import type { Stored, StoredMonitor } from "../storage/stored.ts"
-import { MonitorTable } from "./monitor-table.ts"
+import type { Stored } from "../storage/stored.ts"
+import { type MonitorEntry, MonitorTable } from "./monitor-table.ts"
 import { makeRoutes, makeSilences, type Rule, type Silence } from "./routing.ts"
 import { SeedOrigins } from "./seeds/origins.ts"
 
-/** A monitor with its compiled form, or why it does not compile with the plugins of this process. */
-export interface MonitorEntry {
-  readonly stored: StoredMonitor
-  readonly active: Result.Result<ActiveMonitor, ReadonlyArray<Problem>>
-  /** Where the current revision took effect; null until its first batch. */
-  effectiveFrom: Cursor | null
-  /** What its source must find out before the monitor takes effect. */
-  waitsFor: string | null
-  /** The last run-time error of its predicate. */
-  error: string | null
-}
+export type { MonitorEntry }
 
 const NONE: ReadonlyArray<string> = []
 

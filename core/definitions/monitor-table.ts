@@ -1,7 +1,22 @@
 import { Result } from "effect"
+import type { Cursor } from "../model/cursor.ts"
 import type { Severity } from "../model/message.ts"
+import type { Problem } from "../model/problem.ts"
 import { severityOf } from "../model/resource.ts"
-import type { MonitorEntry } from "./catalog.ts"
+import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
+import type { StoredMonitor } from "../storage/stored.ts"
+
+/** A monitor with its compiled form, or why it does not compile with the plugins of this process. */
+export interface MonitorEntry {
+  readonly stored: StoredMonitor
+  readonly active: Result.Result<ActiveMonitor, ReadonlyArray<Problem>>
+  /** Where the current revision took effect; null until its first batch. */
+  effectiveFrom: Cursor | null
+  /** What its source must find out before the monitor takes effect. */
+  waitsFor: string | null
+  /** The last run-time error of its predicate. */
+  error: string | null
+}
 
 interface Order {
   readonly all: ReadonlyArray<MonitorEntry>

@@ -1,17 +1,36 @@
 /* Replays and discards the dead letters of all networks, by asking the owner of each in turn. */
 import { Effect, Option, Result, Schema } from "effect"
-import { Conflict } from "../definitions/error.ts"
+import { Conflict, type InvalidPosition, type NotFound } from "../definitions/error.ts"
+import type { BulkOutcome } from "../replays/replay-all.ts"
 import { type LetterSelection, namesNothing } from "../replays/selection.ts"
-import type { DeadLetters, ReplayCounts } from "./dead-letters.ts"
+import type { NotOwner, StorageError } from "../storage/error.ts"
 
-type Service = DeadLetters["Service"]
+export interface DiscardOptions {
+  /** Required if the selection names no network, sink, monitor or group. */
+  readonly all?: boolean
+  /** The most to discard, the oldest of a network first. */
+  readonly first?: number
+}
+
+/** The result of a bulk replay. */
+export interface ReplayCounts extends Omit<BulkOutcome, "end"> {
+  /**
+   * Where to continue: after the last dead letter selected, or before the first selected one that was skipped. Null if
+   * no replayable ones follow.
+   */
+  readonly endCursor: string | null
+}
+
+type Failure = NotFound | Conflict | NotOwner | StorageError
+type Replayed = Effect.Effect<ReplayCounts, Failure | InvalidPosition>
+type Discarded = Effect.Effect<number, Failure>
 
 export type OfNetwork = LetterSelection & { readonly network: string }
 
 /** The bulk operations, for one network. */
 export interface NetworkLetters {
-  readonly replayAll: (selection: OfNetwork, first: number, after: string | null) => ReturnType<Service["replayAll"]>
-  readonly discardAll: (selection: OfNetwork, first: number | undefined) => ReturnType<Service["discardAll"]>
+  readonly replayAll: (selection: OfNetwork, first: number, after: string | null) => Replayed
+  readonly discardAll: (selection: OfNetwork, first: number | undefined) => Discarded
 }
 
 const MAX_REPLAYS = 10_000
@@ -32,9 +51,14 @@ const cursorOf = (progress: typeof Progress.Type): string =>
   Buffer.from(Schema.encodeSync(Progress)(progress)).toString("base64url")
 
 export const acrossNetworks = (
-  networksOf: Service["networks"],
+  networksOf: (
+    selection: LetterSelection,
+  ) => Effect.Effect<ReadonlyArray<{ readonly network: string; readonly letters: number }>, NotFound | StorageError>,
   one: NetworkLetters,
-): Pick<Service, "replayAll" | "discardAll"> => ({
+): {
+  readonly replayAll: (selection: LetterSelection, first: number, after?: string | null) => Replayed
+  readonly discardAll: (selection: LetterSelection, options?: DiscardOptions) => Discarded
+} => ({
   replayAll: Effect.fnUntraced(function* (selection, first, after = null) {
     let left = Math.max(1, Math.min(first, MAX_REPLAYS))
     if (selection.network !== undefined)

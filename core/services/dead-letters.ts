@@ -4,17 +4,17 @@ import type { NotOwner, StorageError } from "../storage/error.ts"
 import { type DeadLetterRow, type LetterFilter, type NoReplay, noReplay } from "../storage/dead-letter.ts"
 import { type LetterGroup, Storage } from "../storage/storage.ts"
 import { deadLetterCursor, deadLetterId, parseDeadLetterCursor, parseDeadLetterId } from "../storage/dead-letter-id.ts"
-import { acrossNetworks, type NetworkLetters } from "./across-networks.ts"
+import { acrossNetworks, type DiscardOptions, type NetworkLetters, type ReplayCounts } from "./across-networks.ts"
 import { Engine } from "./engine.ts"
 import { Conflict, InvalidPosition, NotFound, NotReplayable } from "../definitions/error.ts"
 import { clampPage, MAX_PAGE_SIZE } from "../feed/page-size.ts"
 import { awaitSlice } from "../feed/time-slices.ts"
 import { letterSize, mergedLetters } from "../replays/letter-pages.ts"
-import { type BulkOutcome, replayAll } from "../replays/replay-all.ts"
+import { replayAll } from "../replays/replay-all.ts"
 import { sinkRefusal } from "../replays/replays.ts"
 import { filterOf, groupId, type LetterSelection } from "../replays/selection.ts"
 
-export type { LetterFilter, LetterSelection, NoReplay }
+export type { DiscardOptions, LetterFilter, LetterSelection, NoReplay, ReplayCounts }
 
 export interface DeadLetter extends Omit<DeadLetterRow, "cause"> {
   /** Opaque and stable. */
@@ -38,13 +38,6 @@ export interface DeadLetterGroup extends LetterGroup {
   readonly id: string
 }
 
-export interface DiscardOptions {
-  /** Required if the selection names no network, sink, monitor or group. */
-  readonly all?: boolean
-  /** The most to discard, the oldest of a network first. */
-  readonly first?: number
-}
-
 export interface DeadLettersRequest extends LetterSelection {
   /** The page size, clamped to 1 to 1000. */
   readonly first: number
@@ -57,15 +50,6 @@ export interface DeadLetterReplay {
   readonly delivered: boolean
   /** The updated dead letter, if the replay failed. */
   readonly deadLetter: DeadLetter | null
-}
-
-/** The result of a bulk replay. */
-export interface ReplayCounts extends Omit<BulkOutcome, "end"> {
-  /**
-   * Where to continue: after the last dead letter selected, or before the first selected one that was skipped. Null if
-   * no replayable ones follow.
-   */
-  readonly endCursor: string | null
 }
 
 type Change<A> = Effect.Effect<A, NotFound | Conflict | NotOwner | StorageError>

@@ -13,9 +13,9 @@ const GROWTH = [
 const growsIn = (source: string): ReadonlyArray<string> =>
   source.split("\n").filter((line) => !/^\s*\/?\*/.test(line) && GROWTH.some((pattern) => pattern.test(line)))
 
-/** What else grows exponentially: steps of searches, sizes, a rate, the lead of a poll, and the powers of templates. */
+/** What else grows exponentially: steps of searches, sizes, a rate, the lead of a poll, bits, and the powers of templates. */
 const NO_BACKOFF =
-  /\b(?:back|step|divisor) \*= \d|step = 10 \*\*|\* (?:size|offers\.limit)\b|#window \* 2|#learned \* 2|const early =|n \*\* exponent/
+  /\b(?:back|step|divisor) \*= \d|step = 10 \*\*|\* (?:size|offers\.limit)\b|each \* 2, limit|1 << n\b|#window \* 2|#learned \* 2|const early =|n \*\* exponent/
 
 describe("backoff", () => {
   it.each([

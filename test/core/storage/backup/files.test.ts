@@ -71,8 +71,8 @@ describe("a backup", () => {
       yield* migrate(from)
       assert.deepStrictEqual(contents(to), contents(from))
       const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
-      const moved = sql(to, numbers)
-      sql(from, numbers).forEach(({ name, value }, i) => assert.isAtLeast(moved[i]!["value"], value, name))
+      const moved = new Map(sql(to, numbers).map(({ name, value }) => [name, value]))
+      for (const { name, value } of sql(from, numbers)) assert.isAtLeast(moved.get(name), value, name)
     }),
   )
 
