@@ -150,9 +150,21 @@ builder.subscriptionFields((t) => {
     feed: t.field({
       type: FeedItemType,
       description: "Matches, retractions and checkpoints in one ordered stream.",
-      args: filter,
-      subscribe: (_, args, context) =>
-        subscribeToFeed(context, openFeed(args, ["MatchEmitted", "MatchRetracted", "CheckpointAdvanced"])),
+      args: {
+        ...filter,
+        checkpoints: t.arg.boolean({
+          required: false,
+          defaultValue: true,
+          description: "False leaves out the checkpoints, which are most of the items on quiet networks.",
+        }),
+      },
+      subscribe: (_, args, context) => {
+        const kinds = ["MatchEmitted", "MatchRetracted"] as const
+        return subscribeToFeed(
+          context,
+          openFeed(args, args.checkpoints === false ? kinds : [...kinds, "CheckpointAdvanced"]),
+        )
+      },
       resolve: (item) => item,
     }),
   }

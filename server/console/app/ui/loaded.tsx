@@ -16,7 +16,7 @@ export const Loaded = <Data,>({
   query: { data, error, refetch, isFetching },
   children,
 }: {
-  readonly query: UseQueryResult<Data>
+  readonly query: Pick<UseQueryResult<Data>, "data" | "error" | "isFetching"> & { readonly refetch: () => unknown }
   readonly children: (data: Data) => ReactNode
 }) => {
   // The page then has one notice for all of its queries.

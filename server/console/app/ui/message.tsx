@@ -27,6 +27,10 @@ type Message = ResultOf<typeof WholeMessage>
 export const MessageBadge = ({ status, severity }: Pick<Message, "status" | "severity">) =>
   status === "RESOLVED" ? <Badge tone="good">Resolved</Badge> : <SeverityBadge severity={severity} />
 
+/** A retracted match is struck out. The words that say so would seem denied, so show a badge with it. */
+export const MessageText = ({ text, isRetracted }: { readonly text: string; readonly isRetracted?: boolean }) =>
+  isRetracted ? <s>{text.replace(/^Removed by a reorganisation[^:]*: /, "")}</s> : text
+
 /** A match as a destination gets it. The server renders it. */
 export const MessageCard = ({
   message,
@@ -37,11 +41,13 @@ export const MessageCard = ({
 }) => (
   <article className="panel padded stack">
     <div className="row">
-      <MessageBadge {...message} />
+      {isRetracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}
       <strong>{message.title}</strong>
       {message.time !== null && <span className="muted">{formatTime(Date.parse(message.time))}</span>}
     </div>
-    <p className="lead">{isRetracted ? <s>{message.text}</s> : message.text}</p>
+    <p className="lead">
+      <MessageText text={message.text} isRetracted={isRetracted} />
+    </p>
     <Facts
       items={message.fields.map(({ name, value, url }) => [
         name,

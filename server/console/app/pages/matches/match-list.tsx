@@ -1,0 +1,75 @@
+import { memo, type ReactNode, useEffect, useEffectEvent, useMemo, useRef } from "react"
+import { Link } from "wouter"
+import { useStore } from "../../api/store.ts"
+import { paths } from "../../shell/paths.ts"
+import { Badge } from "../../ui/badge.tsx"
+import { Empty } from "../../ui/empty.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { MessageBadge, MessageText } from "../../ui/message.tsx"
+import { Time } from "../../ui/values.tsx"
+import { type Filter, LiveMatches, type Size } from "./live-matches.ts"
+import type { ListedMatch } from "./operations.ts"
+import "./matches.css"
+
+/** New matches wait while it is paused, and while the element of `ref` has the keyboard's focus or is scrolled past. */
+export const useLiveMatches = ({ network, monitor, severity }: Filter, size: Size, isPaused = false) => {
+  const live = useMemo(() => new LiveMatches({ network, monitor, severity }, size), [network, monitor, severity, size])
+  const ref = useRef<HTMLDivElement>(null)
+  const isHeld = useEffectEvent(
+    () =>
+      isPaused ||
+      (ref.current !== null &&
+        (ref.current.querySelector(":focus-visible") !== null || ref.current.getBoundingClientRect().top < 0)),
+  )
+  useEffect(() => live.start(() => isHeld()), [live])
+  const view = useStore(live.view)
+  return { live, view, ref, query: { data: view.shown, error: view.error, isFetching: false, refetch: live.resume } }
+}
+
+const MatchRow = memo(({ match: { id, network, time, retracted, message } }: { readonly match: ListedMatch }) => (
+  <li className="match-row">
+    <span>{retracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}</span>
+    <strong className="truncate" title={message.title}>
+      {message.title}
+    </strong>
+    <Link href={paths.match(id)}>
+      <MessageText text={message.text} isRetracted={retracted} />
+    </Link>
+    <span className="match-network muted truncate">{network}</span>
+    <span className="match-time muted">
+      <Time value={time} missing="" />
+    </span>
+  </li>
+))
+
+interface ListProps {
+  readonly rows: ReadonlyArray<{ readonly node: ListedMatch }>
+  readonly empty: ReactNode
+}
+
+export const MatchList = ({ rows, empty }: ListProps) =>
+  rows.length === 0 ? (
+    empty
+  ) : (
+    <ol className="match-list panel" aria-label="Matches, newest first">
+      {rows.map(({ node }) => (
+        <MatchRow key={node.id} match={node} />
+      ))}
+    </ol>
+  )
+
+const SHORT: Size = { page: 8, limit: 8 }
+
+/** The newest few matches, live, for the page of a monitor or network. */
+export const RecentMatches = ({ monitor, network }: { readonly monitor?: string; readonly network?: string }) => {
+  const { ref, query } = useLiveMatches({ monitor, network }, SHORT)
+  return (
+    <div ref={ref} className="section">
+      <Loaded query={query}>
+        {({ rows }) => (
+          <MatchList rows={rows} empty={<Empty title="No recent matches">They appear here as they are found.</Empty>} />
+        )}
+      </Loaded>
+    </div>
+  )
+}

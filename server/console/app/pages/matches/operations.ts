@@ -1,0 +1,66 @@
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+
+export const ListedMatch = graphql(`
+  fragment ListedMatch on Match {
+    id
+    monitor
+    network
+    time
+    retracted
+    message {
+      title
+      severity
+      status
+      text
+    }
+  }
+`)
+
+export type ListedMatch = ResultOf<typeof ListedMatch>
+
+export const MATCH_PAGE = graphql(
+  `
+    query MatchPage($network: ID, $monitor: ID, $severity: [Severity!], $last: Int!, $before: String) {
+      matches(
+        network: $network
+        monitor: $monitor
+        severity: $severity
+        last: $last
+        before: $before
+        includeRetracted: true
+      ) {
+        edges {
+          cursor
+          node {
+            ...ListedMatch
+          }
+        }
+        pageInfo {
+          endCursor
+          hasPreviousPage
+        }
+      }
+    }
+  `,
+  [ListedMatch],
+)
+
+export const MATCH_FEED = graphql(
+  `
+    subscription MatchFeed($network: ID, $monitor: ID, $severity: [Severity!], $after: String) {
+      feed(network: $network, monitor: $monitor, severity: $severity, after: $after, checkpoints: false) {
+        __typename
+        position
+        ... on MatchEmitted {
+          match {
+            ...ListedMatch
+          }
+        }
+        ... on MatchRetracted {
+          matchId
+        }
+      }
+    }
+  `,
+  [ListedMatch],
+)

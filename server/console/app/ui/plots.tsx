@@ -1,0 +1,121 @@
+import { useState } from "react"
+import { counted, formatDuration, formatTime } from "./values.tsx"
+import "./plots.css"
+
+interface Count {
+  readonly time: string
+  readonly count: number
+}
+
+const MINUTE = 60_000
+const DAY = 1_440 * MINUTE
+
+/** The distances that labels of the time axis may have. */
+const TICKS_MS = [1 / 60, 5 / 60, 0.25, 1, 2, 5, 15, 30, 60, 120, 360, 720, 1_440, 2_880].map((n) => n * MINUTE)
+const MAX_TICKS = 5
+
+const compact = new Intl.NumberFormat("en-US", { notation: "compact" })
+const day = new Intl.DateTimeFormat("en-US", { month: "short", day: "numeric", timeZone: "UTC" })
+
+/** A round number that is at least `count`, and whose half is whole. */
+const ceiling = (count: number): number => {
+  const power = 10 ** Math.floor(Math.log10(Math.max(count, 1)))
+  return [2, 4, 6, 8, 10].map((factor) => factor * power).find((top) => top >= count)!
+}
+
+const ticksOf = (from: number, span: number) => {
+  const every = TICKS_MS.find((ms) => span / ms <= MAX_TICKS) ?? Math.ceil(span / MAX_TICKS / (7 * DAY)) * 7 * DAY
+  const first = Math.ceil(from / every) * every
+  return Array.from({ length: MAX_TICKS }, (_, i) => first + i * every)
+    .filter((time) => time < from + span)
+    .map((time) => ({
+      left: `${(100 * (time - from)) / span}%`,
+      text: time % DAY === 0 ? day.format(time) : formatTime(time).slice(11, every < MINUTE ? 19 : 16),
+    }))
+}
+
+const stepName = (time: string): string => formatTime(Date.parse(time)).replace(":00 UTC", " UTC")
+
+/** Matches in steps of one length, oldest first. The caption says in words what the bars show. */
+export const CountPlot = ({ label, counts }: { readonly label: string; readonly counts: ReadonlyArray<Count> }) => {
+  const [pointed, setPointed] = useState(-1)
+  const [first, second] = counts
+  if (first === undefined) return <p className="muted">No matches</p>
+  const from = Date.parse(first.time)
+  const step = second === undefined ? 0 : Date.parse(second.time) - from
+  const total = counts.reduce((sum, { count }) => sum + count, 0)
+  const peak = counts.reduce((a, b) => (b.count > a.count ? b : a))
+  const top = ceiling(peak.count)
+  const read = counts[pointed]
+  // A single match stays visible beside thousands.
+  const bar = ({ count }: Count, i: number) =>
+    count === 0 ? "" : `M${i + 0.1} 100v-${Math.max(1.5, (100 * count) / top)}h0.8V100z`
+  return (
+    <figure className="plot" aria-label={label}>
+      <figcaption className="row spread">
+        <strong>{counted(total, "match", "matches")}</strong>
+        <span className="muted">
+          {read !== undefined
+            ? `${read.count.toLocaleString("en-US")} at ${stepName(read.time)}`
+            : total > 0 &&
+              step > 0 &&
+              `Peak: ${peak.count.toLocaleString("en-US")} in ${formatDuration(step, 2)} at ${stepName(peak.time)}`}
+        </span>
+      </figcaption>
+      <div className="plot-counts" aria-hidden>
+        {[top, top / 2, 0].map((count) => (
+          <span key={count}>{compact.format(count)}</span>
+        ))}
+      </div>
+      <svg
+        aria-hidden
+        viewBox={`0 0 ${counts.length} 100`}
+        preserveAspectRatio="none"
+        onPointerMove={({ clientX, currentTarget }) => {
+          const { left, width } = currentTarget.getBoundingClientRect()
+          setPointed(Math.floor((counts.length * (clientX - left)) / width))
+        }}
+        onPointerLeave={() => setPointed(-1)}
+      >
+        {read !== undefined && <rect x={pointed} width={1} height={100} />}
+        <path className="plot-grid" d={[0, 50, 100].map((y) => `M0 ${y}H${counts.length}`).join("")} />
+        <path className="plot-bars" d={counts.map(bar).join("")} />
+      </svg>
+      <div className="plot-times" aria-hidden>
+        {step > 0 &&
+          ticksOf(from, step * counts.length).map(({ left, text }) => (
+            <span key={left} style={{ left }}>
+              {text}
+            </span>
+          ))}
+      </div>
+    </figure>
+  )
+}
+
+interface SparklineProps {
+  readonly label: string
+  readonly values: ReadonlyArray<number>
+  /** The least value at the top, so that noise does not look like a peak. */
+  readonly scale?: number
+}
+
+/** The shape of some values from zero up, oldest first, in the height of a line of text. */
+export const Sparkline = ({ label, values, scale = 1 }: SparklineProps) => {
+  const highest = Math.max(0, ...values)
+  const shown = values.length === 1 ? [...values, ...values] : values
+  const points = shown.map((value, i) => `${i},${(19 - (17 * value) / Math.max(scale, highest)).toFixed(1)}`).join(" ")
+  const width = Math.max(1, shown.length - 1)
+  return (
+    <svg
+      className="sparkline"
+      role="img"
+      aria-label={`${label}: at most ${highest}, last ${values.at(-1) ?? "unknown"}`}
+      viewBox={`0 0 ${width} 20`}
+      preserveAspectRatio="none"
+    >
+      <polygon points={`0,19 ${points} ${width},19`} />
+      <polyline points={points} />
+    </svg>
+  )
+}
