@@ -4,6 +4,7 @@ import { Context, Effect, Layer, Schema } from "effect"
 import { Blockwatcher } from "../core/services/blockwatcher.ts"
 import { DeadLetters } from "../core/services/dead-letters.ts"
 import { type AccessOptions, makeAccess } from "./access/access.ts"
+import { isConsolePath, makeConsole } from "./console/serve.ts"
 import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH, makeYoga } from "./graphql/yoga.ts"
 import { makeGraphiql, wantsGraphiql } from "./http/graphiql.ts"
@@ -12,9 +13,10 @@ import { actionsHealth, canServe, healthBody, isReady } from "./http/health.ts"
 import { metricsBody, METRICS_TYPE } from "./http/metrics.ts"
 import { handleCors } from "./http/origins.ts"
 import { watchEventLoop } from "./http/process-metrics.ts"
-import { sendJson, sendRefusal, sendText } from "./http/reply.ts"
+import { NOT_FOUND, sendJson, sendRefusal, sendText } from "./http/reply.ts"
 import { isUpload, MAX_UPLOAD_BYTES } from "./http/upload.ts"
 import { makeWebSocketEndpoint, type WebSocketEndpoint } from "./http/websocket.ts"
+import { packageRoot } from "./package.ts"
 
 /** The server could not listen. */
 export class ListenError extends Schema.TaggedError<ListenError>()("ListenError", {
@@ -49,7 +51,7 @@ export interface GraphqlServerOptions extends AccessOptions {
   readonly closeTimeoutMs: number
 }
 
-/** The GraphQL control plane, listening: HTTP, WebSocket, GraphiQL and health. */
+/** The GraphQL control plane, listening: HTTP, WebSocket, the console, GraphiQL and health. */
 export class GraphqlServer extends Context.Service<
   GraphqlServer,
   {
@@ -57,6 +59,8 @@ export class GraphqlServer extends Context.Service<
     readonly address: { readonly host: string; readonly port: number }
     /** Where a browser finds GraphiQL and clients send operations. */
     readonly url: string
+    /** Where a browser finds the console. */
+    readonly consoleUrl: string
   }
 >()("blockwatcher/GraphqlServer") {
   static readonly layer = (options: GraphqlServerOptions): Layer.Layer<GraphqlServer, ListenError, Services> =>
@@ -75,6 +79,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const guardOptions = { loopback: isLoopback(options.host), hasToken, allowedOrigins }
   const webSocket = makeWebSocketEndpoint({ yoga, services, access, guard: guardOptions })
   const graphiql = yield* makeGraphiql(hasToken)
+  const serveConsole = yield* makeConsole(packageRoot)
 
   const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
     if (wantsGraphiql(request)) return yield* graphiql(request, response)
@@ -94,7 +99,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
     const refusal = guard(guardOptions, request.headers)
     if (refusal !== null) return sendRefusal(response, refusal)
     if (handleCors(allowedOrigins, request, response)) return
-    const path = request.url?.split("?", 1)[0]
+    const path = request.url?.split("?", 1)[0] ?? ""
     switch (path) {
       case GRAPHQL_PATH:
         return yield* graphql(request, response)
@@ -110,15 +115,8 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
         const passes = path === "/readyz" ? isReady : canServe
         return sendJson(response, passes(health) ? 200 : 503, healthBody(health, yield* actionsHealth))
       }
-      case "/":
-        response.writeHead(302, { location: GRAPHQL_PATH })
-        return void response.end()
       default:
-        return sendRefusal(response, {
-          status: 404,
-          code: "NOT_FOUND",
-          message: `There is nothing at this path; GraphQL is at ${GRAPHQL_PATH}.`,
-        })
+        return isConsolePath(path) ? yield* serveConsole(path, request, response) : sendRefusal(response, NOT_FOUND)
     }
   })
 
@@ -152,9 +150,11 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   )
   const { port } = server.address() as AddressInfo
   const shownHost = options.host.includes(":") ? `[${options.host}]` : options.host
+  const origin = `http://${isAnyAddress(options.host) ? "localhost" : shownHost}:${port}`
   return GraphqlServer.of({
     address: { host: options.host, port },
-    url: `http://${isAnyAddress(options.host) ? "localhost" : shownHost}:${port}${GRAPHQL_PATH}`,
+    url: origin + GRAPHQL_PATH,
+    consoleUrl: `${origin}/`,
   })
 })
 

@@ -5,6 +5,7 @@ import { Clock, Effect } from "effect"
 import { GRAPHQL_PATH } from "../graphql/yoga.ts"
 import { COUNTDOWN, COUNTDOWN_HEADER, ReorgSchedule } from "./graphiql-countdown.ts"
 import { EXAMPLES } from "./graphiql-examples.ts"
+import { acceptsGzip } from "./reply.ts"
 
 /** Keeps the page from loading anything from other sites. */
 const CONTENT_SECURITY_POLICY = [
@@ -51,7 +52,7 @@ export const makeGraphiql = Effect.fnUntraced(function* (hasToken: boolean) {
   const page = yield* Effect.cached(Effect.promise(() => render(hasToken, reorg !== null)))
   return Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
     const { plain, gzipped } = yield* page
-    const compressed = /\bgzip\b/.test(String(request.headers["accept-encoding"] ?? ""))
+    const compressed = acceptsGzip(request)
     const body = compressed ? gzipped : plain
     if (reorg !== null)
       response.setHeader(COUNTDOWN_HEADER, Math.ceil((reorg.dueAt - (yield* Clock.currentTimeMillis)) / 1000))

@@ -1,4 +1,4 @@
-import type { ServerResponse } from "node:http"
+import type { IncomingMessage, ServerResponse } from "node:http"
 
 /** Rejects a request before it reaches GraphQL. Sent in the shape of a GraphQL error. */
 export interface Refusal {
@@ -6,6 +6,15 @@ export interface Refusal {
   readonly code: string
   readonly message: string
 }
+
+export const NOT_FOUND: Refusal = {
+  status: 404,
+  code: "NOT_FOUND",
+  message: "There is nothing at this path; GraphQL is at /graphql.",
+}
+
+export const acceptsGzip = ({ headers }: IncomingMessage): boolean =>
+  /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(String(headers["accept-encoding"] ?? ""))
 
 export const sendJson = (response: ServerResponse, status: number, body: unknown): void => {
   const text = JSON.stringify(body)

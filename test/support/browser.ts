@@ -9,7 +9,7 @@ const isLoopback = (url: string): boolean =>
 export interface TestBrowser {
   readonly context: BrowserContext
   /** The external URLs that pages requested. All are blocked. */
-  readonly outside: ReadonlyArray<string>
+  readonly outside: Array<string>
 }
 
 /** Starts Chromium; it ends with the scope. */

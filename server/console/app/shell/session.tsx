@@ -1,5 +1,6 @@
 import { useQuery } from "@tanstack/react-query"
 import { type ReactNode, useState } from "react"
+import { connection } from "../api/follow.ts"
 import { graphql } from "../api/graphql.ts"
 import { CALLER, queryClient } from "../api/queries.ts"
 import { request } from "../api/request.ts"
@@ -21,6 +22,9 @@ const ME = graphql(`
 
 /** A lowered scope or a removed token shows within this time, in ms, even if nothing else asks. */
 const CHECK_MS = 15_000
+
+// The server closes the connection of a token that was removed.
+connection.subscribe(() => connection.get() === "lost" && void queryClient.invalidateQueries({ queryKey: CALLER }))
 
 const SignIn = ({ isChecking, onToken }: { readonly isChecking: boolean; readonly onToken: () => void }) => {
   const [token, setText] = useState("")
