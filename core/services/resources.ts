@@ -172,16 +172,17 @@ const makeResources = Effect.fnUntraced(function* () {
 
   const tested = new WeakMap<Match, MonitorDefinition>()
 
-  const deadLetterCounts = new Map<string, number>()
-  const networkOf = Effect.fnUntraced(function* (stored: Stored<NetworkDefinition>) {
-    const { id } = stored.definition
-    const deadLetters = yield* storage.deadLetterCount({ network: id }).pipe(
-      // Fall back to the last known count, so that the network's error can still be shown.
-      Effect.catchTag("StorageError", () => Effect.succeed(deadLetterCounts.get(id) ?? 0)),
-    )
-    deadLetterCounts.set(id, deadLetters)
-    return networkView(plugins, stored, engine.activity(id), deadLetters)
+  let deadLetterCounts = new Map<string, number>()
+  const networksOf = Effect.fnUntraced(function* (all: ReadonlyArray<Stored<NetworkDefinition>>) {
+    // Without the database the last known counts stay, so that the networks' errors can still be shown.
+    const counted = yield* Effect.result(storage.letterNetworks({}))
+    if (Result.isSuccess(counted)) deadLetterCounts = new Map(counted.success.map((one) => [one.network, one.letters]))
+    return all.map((stored) => {
+      const { id } = stored.definition
+      return networkView(plugins, stored, engine.activity(id), deadLetterCounts.get(id) ?? 0)
+    })
   })
+  const networkOf = (stored: Stored<NetworkDefinition>) => Effect.map(networksOf([stored]), ([view]) => view!)
   const sinkOf = (stored: Stored<SinkDefinition>) => sinkView(plugins, stored, sinks.handle(stored.definition.id))
 
   /** Validates one definition and its revision, then stores it unless `validateOnly` is set or it is unchanged. */
@@ -279,7 +280,7 @@ const makeResources = Effect.fnUntraced(function* () {
     ...monitorQueries,
     ...(yield* makeDescriptions),
     watchChanges: yield* makeWatchChanges(monitorQueries),
-    networks: Effect.suspend(() => Effect.forEach(catalog.networks.values(), networkOf)),
+    networks: Effect.suspend(() => networksOf([...catalog.networks.values()])),
     monitors: Effect.map(Clock.currentTimeMillis, (now) =>
       [...catalog.monitors.values()].map((entry) => monitorView(engine, entry, now)),
     ),
