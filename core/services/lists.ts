@@ -98,6 +98,11 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
     if (ifRevision === undefined) return yield* store(checked.success)
     const { id } = checked.success
     const revision = all.get(id)?.revision
+    if (ifRevision === "") {
+      return yield* revision === undefined
+        ? store(checked.success)
+        : new Conflict({ reason: `list "${id}" already exists` })
+    }
     if (revision !== undefined && ifRevision === String(revision)) return yield* store({ ...checked.success, revision })
     const is = revision === undefined ? "does not exist" : `is at revision ${revision}`
     return yield* new Conflict({ reason: `list "${id}" ${is}, not at ${ifRevision}` })

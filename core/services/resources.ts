@@ -48,7 +48,7 @@ import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
 export type * from "../definitions/views.ts"
 
 export interface PutOptions {
-  /** Fails with `Conflict` unless the stored resource has this revision. */
+  /** Fails with `Conflict` unless the stored resource has this revision. Empty text stands for none: it only creates. */
   readonly ifRevision?: string
   /** Validates the input and returns the result without storing it. */
   readonly validateOnly?: boolean
@@ -202,7 +202,8 @@ const makeResources = Effect.fnUntraced(function* () {
         }
         const taken = take(checked.success)!
         const stored = revisionOf(taken.id)
-        if (options.ifRevision !== undefined && options.ifRevision !== stored) {
+        if (options.ifRevision !== undefined && options.ifRevision !== (stored ?? "")) {
+          if (options.ifRevision === "") return yield* new Conflict({ reason: `${kind} "${taken.id}" already exists` })
           const is = stored === undefined ? "does not exist" : `is at revision ${stored}`
           return yield* new Conflict({ reason: `${kind} "${taken.id}" ${is}, not at ${options.ifRevision}` })
         }

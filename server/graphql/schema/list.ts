@@ -60,7 +60,10 @@ const ListInput = builder.inputType("ListInput", {
   fields: (t) => ({
     id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
     values: t.stringList({ description: "Its members." }),
-    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored list has this revision." }),
+    ifRevision: t.string({
+      required: false,
+      description: 'CONFLICT unless the stored list has this revision. With "", it only creates.',
+    }),
   }),
 })
 

@@ -137,7 +137,10 @@ export const MonitorInput = builder.inputType("MonitorInput", {
       description: "Ids of the sinks that matches are delivered to, besides those of routes.",
     }),
     enabled: t.boolean({ required: false, defaultValue: true, description: "Whether the monitor is active." }),
-    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored monitor has this revision." }),
+    ifRevision: t.string({
+      required: false,
+      description: 'CONFLICT unless the stored monitor has this revision. With "", it only creates.',
+    }),
     validateOnly: t.boolean(VALIDATE_ONLY),
   }),
 })

@@ -132,7 +132,10 @@ const NetworkInput = builder.inputType("NetworkInput", {
       required: false,
       description: "The base URL of the explorer that messages link to. Well-known chains have a default.",
     }),
-    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored network has this revision." }),
+    ifRevision: t.string({
+      required: false,
+      description: 'CONFLICT unless the stored network has this revision. With "", it only creates.',
+    }),
     validateOnly: t.boolean(VALIDATE_ONLY),
   }),
 })

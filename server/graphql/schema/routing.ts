@@ -91,7 +91,10 @@ const RouteInput = builder.inputType("RouteInput", {
     id: t.id({ description: ID_FORMAT }),
     match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
     sinks: t.idList({ description: "Ids of the sinks that it adds." }),
-    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored route has this revision." }),
+    ifRevision: t.string({
+      required: false,
+      description: 'CONFLICT unless the stored route has this revision. With "", it only creates.',
+    }),
     validateOnly: t.boolean(VALIDATE_ONLY),
   }),
 })
@@ -107,7 +110,10 @@ const SilenceInput = builder.inputType("SilenceInput", {
       required: false,
       description: "Ids of the destinations for which it holds; all by default. Any other sink is refused.",
     }),
-    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored silence has this revision." }),
+    ifRevision: t.string({
+      required: false,
+      description: 'CONFLICT unless the stored silence has this revision. With "", it only creates.',
+    }),
     validateOnly: t.boolean(VALIDATE_ONLY),
   }),
 })

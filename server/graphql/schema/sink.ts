@@ -189,7 +189,10 @@ const SinkInput = builder.inputType("SinkInput", {
       required: false,
       description: "Sends a `reset` after a restore. The receiver must understand it.",
     }),
-    ifRevision: t.string({ required: false, description: "CONFLICT unless the stored sink has this revision." }),
+    ifRevision: t.string({
+      required: false,
+      description: 'CONFLICT unless the stored sink has this revision. With "", it only creates.',
+    }),
     validateOnly: t.boolean(VALIDATE_ONLY),
   }),
 })

@@ -30,6 +30,8 @@ interface TextProps extends FieldProps, Omit<TextFieldProps, "children" | "class
   readonly rows?: number
   /** For addresses, ids and code. */
   readonly isCode?: boolean
+  /** A button beside the input. */
+  readonly action?: ReactNode
 }
 
 export const TextField = ({
@@ -40,13 +42,17 @@ export const TextField = ({
   placeholder,
   rows,
   isCode,
+  action,
   ...props
 }: TextProps) => {
   const input = { placeholder, className: isCode ? "input code" : "input", spellCheck: false, autoCapitalize: "off" }
   return (
     <AriaTextField autoComplete="off" {...props} className="field" isInvalid={error !== undefined}>
       <Label className={isLabelHidden ? "visually-hidden" : "label"}>{label}</Label>
-      {rows === undefined ? <Input {...input} /> : <TextArea {...input} rows={rows} />}
+      <div className="field-input">
+        {rows === undefined ? <Input {...input} /> : <TextArea {...input} rows={rows} />}
+        {action}
+      </div>
       {description && (
         <Text slot="description" className="hint">
           {description}

@@ -1,0 +1,108 @@
+import { useEffect, useRef, useState } from "react"
+import { graphql } from "../api/graphql.ts"
+import { useApi } from "../api/queries.ts"
+import type { ApiError, Problem } from "../api/request.ts"
+import { Button, CopyButton } from "./button.tsx"
+import { Dialog } from "./dialog.tsx"
+import { Loaded } from "./loaded.tsx"
+import { Notice } from "./notice.tsx"
+import { isAt, problemsText } from "./problems.ts"
+import { Code } from "./values.tsx"
+
+/** The `ifRevision` of a new resource. Saving is then a conflict if its id is taken. */
+export const NEW = ""
+
+/** For the form of a resource that a seed file defines. */
+export const SeedNotice = ({ seed }: { readonly seed: string | null | undefined }) =>
+  seed != null && (
+    <Notice tone="warning" title="This comes from a seed">
+      The next change of <code>{seed}</code> overwrites what you save here. To keep an edit, use “Copy as seed” and put
+      it into that file.
+    </Notice>
+  )
+
+const SEED_YAML = graphql(`
+  query SeedYaml($kind: ResourceKind!, $id: ID!) {
+    seedYaml(kind: $kind, id: $id)
+  }
+`)
+
+interface Resource {
+  readonly kind: ReturnType<typeof graphql.scalar<"ResourceKind">>
+  readonly id: string
+}
+
+const SeedDialog = ({ kind, id, onClose }: Resource & { readonly onClose: () => void }) => {
+  const query = useApi(SEED_YAML, { kind, id }, { once: true })
+  return (
+    <Dialog title={`${id} as a seed`} onClose={onClose}>
+      <p className="muted">
+        Save it in the folder <code>{kind.toLowerCase()}s</code> of your seeds. Secrets are replaced by references.
+      </p>
+      <Loaded query={query}>{({ seedYaml }) => <Code>{seedYaml}</Code>}</Loaded>
+      <div className="row end">
+        {query.data && <CopyButton text={query.data.seedYaml} />}
+        <Button onPress={onClose}>Close</Button>
+      </div>
+    </Dialog>
+  )
+}
+
+export const CopyAsSeed = ({ kind, id }: Resource) => {
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <>
+      <Button onPress={() => setOpen(true)}>Copy as seed</Button>
+      {isOpen && <SeedDialog kind={kind} id={id} onClose={() => setOpen(false)} />}
+    </>
+  )
+}
+
+/** Whether a resource is no longer at the revision that a form started from. */
+const isStale = ({ code, message }: ApiError): boolean => code === "CONFLICT" && /, not at \S+$/.test(message)
+
+/** The problems of a refusal. An id that is taken is a problem of `id`. */
+export const problemsOf = (error: ApiError | null): ReadonlyArray<Problem> =>
+  error?.code === "CONFLICT" && error.message.endsWith(" already exists")
+    ? [{ path: "id", message: `The ${error.message}. Choose another name.` }]
+    : (error?.problems ?? [])
+
+interface RefusalProps {
+  readonly error: ApiError | null
+  /** The paths whose problems the form shows under their fields, with all that is below them. */
+  readonly fields?: ReadonlyArray<string>
+  /** Starts the form again from the stored definition. */
+  readonly onReload?: () => void
+}
+
+/** Says why a form was not saved, and moves the focus to its first wrong field. Put it above the form's buttons. */
+export const Refusal = ({ error, fields = [], onReload }: RefusalProps) => {
+  const place = useRef<HTMLDivElement>(null)
+  useEffect(() => {
+    place.current?.closest("form")?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus()
+  }, [error])
+  if (error === null) return null
+  const problems = problemsOf(error)
+  const others = problems.filter((problem) => !fields.some((field) => isAt(problem, field)))
+  const reload = () => {
+    document.querySelector<HTMLElement>("main h1")?.focus()
+    onReload?.()
+  }
+  return (
+    <div ref={place}>
+      {isStale(error) ? (
+        <Notice
+          tone="bad"
+          title="Not saved: someone else has changed or deleted this"
+          action={onReload && <Button onPress={reload}>Load the newer definition</Button>}
+        >
+          Loading it drops your edits, so note them first.
+        </Notice>
+      ) : (
+        <Notice tone="bad" title={error.code === "UNREACHABLE" ? "It may not be saved" : "Not saved"}>
+          {problems.length === 0 ? error.message : (problemsText(others) ?? "Correct the marked fields.")}
+        </Notice>
+      )}
+    </div>
+  )
+}

@@ -1,0 +1,127 @@
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../api/graphql.ts"
+import { useApi } from "../api/queries.ts"
+import { useHasScope } from "../shell/caller.tsx"
+import { paths } from "../shell/paths.ts"
+import { capitalised, SeverityBadge } from "./badge.tsx"
+import { LinkButton } from "./button.tsx"
+import "./faults.css"
+import { Loaded } from "./loaded.tsx"
+import { Time, visible } from "./values.tsx"
+
+export const FAULTS = graphql(`
+  query Faults {
+    faults {
+      kind
+      resource
+      cause
+      severity
+      text
+      remedy
+      since
+    }
+  }
+`)
+
+export type Fault = ResultOf<typeof FAULTS>["faults"][number]
+
+/** All faults. The components of a page share one request. */
+export const useFaults = () => useApi(FAULTS, {}, { everyMs: 5_000 })
+
+const pageOf = ({ kind, resource }: Fault): string | undefined => {
+  if (kind === "ROUTE") return paths.routes()
+  if (kind === "SILENCE") return paths.silences()
+  if (kind === "ACTION") return paths.deadLetters()
+  if (kind === "MONITOR") return resource === null ? paths.monitors({ problems: "true" }) : paths.monitor(resource)
+  if (kind === "SERVER" || resource === null) return undefined
+  return kind === "SINK" ? paths.sink(resource) : paths.network(resource)
+}
+
+const EDITORS: Partial<Record<Fault["kind"], (id: string) => string>> = {
+  MONITOR: paths.editMonitor,
+  NETWORK: paths.editNetwork,
+  ROUTE: paths.editRoute,
+  SILENCE: paths.editSilence,
+  SINK: paths.editSink,
+}
+
+/** Where the fault is repaired. A paused resource is resumed on its own page. */
+const repairOf = (fault: Fault, mayEdit: boolean): { readonly href: string; readonly label: string } | undefined => {
+  const { kind, resource, cause, text } = fault
+  if (resource === null || cause.endsWith("_paused") || cause === "backfill_failed") return undefined
+  if (cause === "dead_letters" || cause === "orphaned_matches")
+    return { href: paths.deadLetters({ sink: resource }), label: "Open its dead letters" }
+  const sink = cause === "network_held" ? /^waits for sink "?([\w.-]*\w)/.exec(text)?.[1] : undefined
+  if (sink !== undefined) return { href: paths.sink(sink), label: "Open the sink" }
+  const href = mayEdit ? EDITORS[kind]?.(resource) : undefined
+  return href === undefined ? undefined : { href, label: `Edit the ${kind.toLowerCase()}` }
+}
+
+/** The API's remedies name mutations and commands, for which the console has buttons. */
+const inConsoleWords = (remedy: string): string =>
+  remedy
+    .replace(/\b([Cc])all resume(?:Sink|Network)/, (_, c) => (c === "C" ? "Resume it" : "resume it"))
+    .replace(/run `blockwatcher dead-letters replay[^`]*`/, "replay them")
+    .replace(/ with `blockwatcher dead-letters list[^`]*`/, "")
+
+const sentence = (text: string): string => visible(text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()))
+
+const FaultItem = ({ fault, isNamed }: { readonly fault: Fault; readonly isNamed: boolean }) => {
+  const repair = repairOf(fault, useHasScope("ADMIN"))
+  const page = pageOf(fault)
+  const name = `${capitalised(fault.kind)} ${fault.resource ?? ""}`.trim()
+  return (
+    <li>
+      <div>
+        <div className="row">
+          <SeverityBadge severity={fault.severity} />
+          {isNamed && <strong>{page === undefined ? name : <Link href={page}>{name}</Link>}</strong>}
+          {fault.since !== null && (
+            <span className="muted">
+              began <Time value={fault.since} />
+            </span>
+          )}
+        </div>
+        <p>{sentence(fault.text)}</p>
+        <p className="muted">
+          {inConsoleWords(fault.remedy)
+            .split("`")
+            .map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}
+        </p>
+      </div>
+      {repair && (
+        <LinkButton href={repair.href} aria-label={`${repair.label}: ${fault.resource}`}>
+          {repair.label}
+        </LinkButton>
+      )}
+    </li>
+  )
+}
+
+/** @param isNamed false on the page of the resource that they all belong to */
+export const FaultList = ({
+  faults,
+  isNamed = true,
+}: {
+  readonly faults: ReadonlyArray<Fault>
+  readonly isNamed?: boolean
+}) =>
+  faults.length > 0 && (
+    <ul className="panel faults" aria-label="Faults">
+      {faults.map((fault, i) => (
+        <FaultItem key={`${fault.kind} ${fault.resource} ${fault.cause} ${i}`} fault={fault} isNamed={isNamed} />
+      ))}
+    </ul>
+  )
+
+/** The faults of one resource, of a kind, or all, each with its remedy. Without any, it shows nothing. */
+export const Faults = ({ kind, resource }: { readonly kind?: Fault["kind"]; readonly resource?: string }) => (
+  <Loaded query={useFaults()}>
+    {({ faults }) => (
+      <FaultList
+        faults={faults.filter((one) => one.kind === (kind ?? one.kind) && one.resource === (resource ?? one.resource))}
+        isNamed={resource === undefined}
+      />
+    )}
+  </Loaded>
+)
