@@ -4,6 +4,8 @@ import { InvalidPosition, Refused } from "../definitions/error.ts"
 import { withText } from "../definitions/monitor-search.ts"
 import { idOf } from "../definitions/monitor-table.ts"
 import type { MonitorView } from "../definitions/views.ts"
+import { MatchIndex } from "../model/match-index.ts"
+import type { MonitorMatch } from "../model/routing.ts"
 import { Engine } from "./engine.ts"
 import { monitorView } from "./views-of.ts"
 
@@ -11,6 +13,8 @@ export interface MonitorSearch {
   /** Words that must all occur in the id, title, labels or selector, in any case. */
   readonly text?: string
   readonly network?: string
+  /** Only those that a route or silence with this `match` would select. */
+  readonly match?: MonitorMatch
   /** Only those with an `error` or a `warning`. */
   readonly withProblems?: boolean
   /** Default: 50. */
@@ -65,6 +69,12 @@ const indexAfter = (monitors: ReadonlyArray<MonitorEntry>, cursor: string): Effe
   return Effect.succeed(low)
 }
 
+const selectedBy = (monitors: ReadonlyArray<MonitorEntry>, match?: MonitorMatch): ReadonlyArray<MonitorEntry> => {
+  if (match === undefined) return monitors
+  const index = new MatchIndex([{ match }], (selecting) => selecting.length > 0)
+  return monitors.filter(({ stored }) => index.of(stored.definition))
+}
+
 const refusal = (path: string, message: string) =>
   new Refused({ resource: "the search", problems: [{ path, message }] })
 
@@ -98,7 +108,7 @@ export const makeMonitorQueries = Effect.fnUntraced(function* (
         return yield* refusal("text", `has ${text.length} characters; at most ${MAX_TEXT} are accepted`)
       }
       if (!Number.isInteger(first) || first < 1) return yield* refusal("first", `is ${first}; it must be at least 1`)
-      const found = yield* select(search)
+      const found = selectedBy(yield* select(search), search.match)
       const start = after === undefined ? 0 : yield* indexAfter(found, after)
       const views = yield* viewsOf(found.slice(start, start + first))
       const items = views.map((node) => ({ cursor: cursorOf(node.id), node }))

@@ -55,6 +55,15 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
     assert.strictEqual((await graphql(url, nested)).errors[0]?.extensions?.code, "TOO_COMPLEX")
   })
 
+  test("a search tells what a route would select, and refuses what a route would", async (url) => {
+    const query = "query ($match: MatcherInput) { searchMonitors(match: $match) { totalCount } }"
+    const found = await graphqlData(url, query, { match: { monitors: ["m19", "gone"], networks: null } })
+    assert.strictEqual(found.searchMonitors.totalCount, 1)
+    const { errors } = await graphql(url, query, { match: { monitors: [] } })
+    assert.strictEqual(errors[0]?.extensions?.code, "INVALID")
+    assert.include(errors[0]?.message, "match.monitors")
+  })
+
   test("GraphiQL's examples are valid, and its queries run", async (url) => {
     for (const example of EXAMPLES) {
       assert.deepStrictEqual(validate(schema, parse(example)), [], example)

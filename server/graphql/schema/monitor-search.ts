@@ -1,8 +1,13 @@
+import { Result } from "effect"
+import { MonitorMatch } from "../../../core/model/routing.ts"
+import { decodeConfig } from "../../../core/plugin/decode-config.ts"
 import type { MonitorPage } from "../../../core/services/monitor-queries.ts"
 import { builder } from "../builder.ts"
+import { invalid } from "../errors.ts"
 import { defined, pageSize } from "../input.ts"
 import { PageInfoType } from "./page-info.ts"
 import { MonitorType } from "./refs.ts"
+import { MatcherInput } from "./routing.ts"
 
 const MonitorEdge = builder.objectRef<MonitorPage["items"][number]>("MonitorEdge").implement({
   description: "A monitor in a page.",
@@ -25,6 +30,11 @@ const MonitorConnection = builder.objectRef<MonitorPage>("MonitorConnection").im
   }),
 })
 
+const decodeMatch = (input: Readonly<Record<string, unknown>>): MonitorMatch =>
+  Result.getOrThrowWith(decodeConfig(MonitorMatch, defined(input)), (problems) =>
+    invalid(problems.map((problem) => ({ ...problem, path: `match.${problem.path}` }))),
+  )
+
 builder.queryField("searchMonitors", (t) =>
   t.field({
     type: MonitorConnection,
@@ -37,6 +47,11 @@ builder.queryField("searchMonitors", (t) =>
           "an address or the name of an event. At most 500 characters.",
       }),
       network: t.arg.id({ required: false, description: "Only those that watch this network." }),
+      match: t.arg({
+        type: MatcherInput,
+        required: false,
+        description: "Only those that a route or silence with this `match` would select.",
+      }),
       withProblems: t.arg.boolean({
         required: false,
         description: "True: only those with an `error` or a `warning`. False or null: all.",
@@ -44,6 +59,7 @@ builder.queryField("searchMonitors", (t) =>
       first: t.arg.int({ required: false, defaultValue: 50, description: "The size of the page, 1 to 1000." }),
       after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
     },
-    resolve: (_, { first, ...search }, { views }) => views.search({ ...defined(search), first: pageSize(first) }),
+    resolve: (_, { first, match, ...search }, { views }) =>
+      views.search({ ...defined({ ...search, match: match && decodeMatch(match) }), first: pageSize(first) }),
   }),
 )

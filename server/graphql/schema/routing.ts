@@ -29,7 +29,7 @@ const MatcherType = builder.objectRef<MonitorMatch>("Matcher").implement({
   }),
 })
 
-const MatcherInput = builder.inputType("MatcherInput", {
+export const MatcherInput = builder.inputType("MatcherInput", {
   description: MATCH.type,
   fields: (t) => ({
     severity: t.field({ type: [SeverityType], required: false, description: MATCH.severity }),

@@ -49,6 +49,9 @@ describe("searchMonitors", () => {
         [{ text: "team=security" }, ["big"]],
         [{ text: "security", network: "evm" }, []],
         [{ text: ".*" }, []],
+        [{ match: {} }, ["big", "proxy", "usdc"]],
+        [{ match: { labels: { team: "Security" } } }, ["big"]],
+        [{ match: { networks: ["evm"], monitors: ["big", "usdc"] } }, ["usdc"]],
       ] as const) {
         assert.deepStrictEqual(yield* idsOf(resources, search), [...expected], JSON.stringify(search))
       }
