@@ -11,7 +11,8 @@ const MASK = "***"
 export const maskString = (value: string): string => {
   if (isSecretReference(value)) return value
   const url = URL.parse(value)
-  if (url === null || url.host === "") return MASK
+  // The options of a connection string, as in sqlserver://host;password=x, are parsed as a part of its host.
+  if (url === null || url.host === "" || url.host.includes("=")) return MASK
   const bare =
     url.username === "" && url.password === "" && /^\/?$/.test(url.pathname) && url.search === "" && url.hash === ""
   return bare ? value : `${url.protocol}//${url.host}/${MASK}`

@@ -38,7 +38,11 @@ const ofUrl = ({ username, password, pathname, search, searchParams }: URL): Rea
   ...[...searchParams].flatMap(([name, value]) => (value === "" ? [name].filter(isLong) : ofNamed(name, value))),
 ]
 
-const parseUrl = (text: string): URL | null => (/^[a-z][a-z\d+.-]*:\/\/\S+$/i.test(text) ? URL.parse(text) : null)
+/** A connection string with options, as in sqlserver://host;password=x, is a list of values and no URL. */
+const parseUrl = (text: string): URL | null => {
+  const url = /^[a-z][a-z\d+.-]*:\/\/\S+$/i.test(text) ? URL.parse(text) : null
+  return url?.host.includes("=") ? null : url
+}
 
 const ofSecret = (text: string): ReadonlyArray<string> => {
   const url = parseUrl(text)

@@ -33,6 +33,7 @@ describe("what was sent", () => {
     [{ values: { "x-anything": "sunshine" } }, "sunshine"],
     [{ values: { PIN: "1234" } }, "1234"],
     [{ values: { HOOK: `https://example.org/hooks/${KEY}` } }, KEY],
+    [{ values: { DB: "sqlserver://db;user=sa;password=hunter2" } }, "hunter2"],
     [{ secrets: ["postgres://me:pw@db.internal/x"] }, "db.internal"],
     [{ url: new URL("https://example.org/bot12:hunter2/send") }, "hunter2"],
     [{ url: new URL("https://example.org/?key=a%2Fb") }, "a/b"],

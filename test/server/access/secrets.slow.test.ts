@@ -15,9 +15,11 @@ import {
 } from "graphql"
 import { encodeErrorResult, type Hex, parseAbi } from "viem"
 import { builtInDirectories } from "../../../core/plugin/loader/builtin.ts"
+import { ScriptsDirectory } from "../../../plugins/sinks/script/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/transfer.ts"
+import { startSmtp } from "../../support/destinations/email.ts"
 import { temporaryFolder } from "../../support/process.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
 import { resourcesOf, startRuntime } from "../../support/runtime.ts"
@@ -35,10 +37,12 @@ import {
   transports,
 } from "./support.ts"
 
-/** In every secret that a definition holds or refers to. */
+/** In every secret that a definition holds or refers to. The others share no part with it, because parts are masked too. */
 const SECRET = "s3cret0123456789"
+/** In a connection string that only the script gets. */
+const SCRIPTS_OWN = "onlyForTheScript"
 /** In a variable and a file to which no definition refers. */
-const UNUSED = "unused0123456789"
+const UNUSED = "nobodyRefersToIt"
 
 const ADDRESS = addressOf(1)
 const EVENTS = { kind: "event", address: ADDRESS, event: TRANSFER }
@@ -64,7 +68,12 @@ const setUp = Effect.gen(function* () {
     const message = `refused ${path} ${headers["authorization"]} ${body}`
     return respond(400, { body: JSON.stringify({ message, error: message, description: message }) })
   })
-  const file = `${yield* temporaryFolder}/unused`
+  const smtp = yield* startSmtp()
+  const folder = yield* temporaryFolder
+  writeFileSync(`${folder}/run.sh`, '#!/bin/sh\necho "script got $LITERAL $REFERRED$UNUSED" >&2\nexit 65', {
+    mode: 0o755,
+  })
+  const file = `${folder}/unused`
   writeFileSync(file, UNUSED)
   const url = `${service.origin}/${SECRET}`
   const headers = { authorization: `Bearer ${SECRET}` }
@@ -77,6 +86,8 @@ const setUp = Effect.gen(function* () {
     pagerduty: { routing_key: SECRET + SECRET, api_url: service.origin },
     alertmanager: { urls: [url], headers },
     ntfy: { url, token: "env:USED" },
+    email: { ...smtp.config, url: smtp.config.url.replace(/:[^:]+@/, `:${SECRET}@`) },
+    script: { path: "run.sh", env: { LITERAL: `sqlserver://db;password=${SCRIPTS_OWN}`, REFERRED: "env:USED" } },
   }
   const runtime = yield* startRuntime({
     pluginDirectories: builtInDirectories,
@@ -90,7 +101,7 @@ const setUp = Effect.gen(function* () {
         { id: "web", module: "http-json", config: { url, headers } },
       ],
       monitors: [
-        { id: "x", network: "x", selector: EVENTS, sinks: ["x"] },
+        { id: "x", network: "x", selector: EVENTS, sinks: ["x", "email", "script"] },
         { id: "web", network: "web", selector: { fields: { a: "int" } }, sinks: [] },
       ],
       sinks: [
@@ -103,9 +114,12 @@ const setUp = Effect.gen(function* () {
       ],
       lists: [{ id: "x", values: [ADDRESS] }],
     },
-  }).pipe(Effect.provide(ConfigProvider.layer(ConfigProvider.fromEnvRecord({ USED: SECRET, UNUSED }))))
+  }).pipe(
+    Effect.provide(ConfigProvider.layer(ConfigProvider.fromEnvRecord({ USED: SECRET, UNUSED }))),
+    Effect.provideService(ScriptsDirectory, folder),
+  )
   yield* waitFor("the refusals are stored", resourcesOf(runtime).networks, (networks) =>
-    networks.every(({ id, deadLetterCount, error }) => (id === "x" ? deadLetterCount === 3 : error !== null)),
+    networks.every(({ id, deadLetterCount, error }) => (id === "x" ? deadLetterCount === 6 : error !== null)),
   )
   return {
     url: yield* Effect.provideContext(serveScopes, runtime),
@@ -183,7 +197,7 @@ const MORE_MONITORS = [
 ]
 
 const assertNoSecret = (answer: unknown, what: string): void => {
-  for (const secret of [SECRET, UNUSED]) assert.notInclude(JSON.stringify(answer), secret, what)
+  for (const secret of [SECRET, SCRIPTS_OWN, UNUSED]) assert.notInclude(JSON.stringify(answer), secret, what)
 }
 
 /** Returns the whole answer as text. A subscription that never ends is only opened. */
@@ -231,7 +245,9 @@ describe("a token below admin", () => {
       }
 
       yield* Effect.promise(async () => {
-        assert.match(await readEverything(), /refused [^"]*\*\*\*/, "the receiver's refusal is shown, masked")
+        const shown = await readEverything()
+        for (const refusal of ["refused", "script got"]) assert.match(shown, new RegExp(`${refusal} [^"]*\\*{3}`))
+        assert.match(await operate("checkSink", { id: "email" }), /\*{3} is not the password/)
         for (const name of ["testMonitor", "backtest", "explain"]) assert.include(await operate(name, {}), "Transfer")
         assert.include(await operate("inspectAddress", {}), "Etherscan answered with HTTP 400")
         for (const id of destinations) for (const name of ["checkSink", "testSink"]) await operate(name, { id })
