@@ -1,8 +1,10 @@
 import { Effect } from "effect"
+import { NetworkDefinition } from "../../../core/model/resource.ts"
 import { type NetworkState, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
+import { revisionField } from "../revision.ts"
 import { CheckpointType, CursorInput, CursorType, toCursor } from "./cursor.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
 
@@ -89,7 +91,7 @@ NetworkType.implement({
     deadLetterCount: t.exposeInt("deadLetterCount", {
       description: "The number of dead letters in this network.",
     }),
-    revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
+    revision: t.string(revisionField(NetworkDefinition)),
   }),
 })
 

@@ -1,10 +1,12 @@
 import { Effect } from "effect"
 import type { Aggregate, Retry, Throttle } from "../../../core/model/policy.ts"
+import { SinkDefinition } from "../../../core/model/resource.ts"
 import type { SinkCheck } from "../../../core/plugin/sink.ts"
 import { Resources, type SinkState, type SinkView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
+import { revisionField } from "../revision.ts"
 
 const states = {
   RUNNING: { description: "Delivers." },
@@ -139,7 +141,7 @@ export const SinkType = builder.objectRef<SinkView>("Sink").implement({
       nullable: true,
       description: "Why it is FAILED or PAUSED.",
     }),
-    revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
+    revision: t.string(revisionField(SinkDefinition)),
   }),
 })
 

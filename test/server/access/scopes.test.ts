@@ -1,11 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
+import { SinkPlugin } from "../../../core/index.ts"
 import { SCOPES } from "../../../server/access/caller.ts"
 import { makeHarness, SECRET } from "../../core/cluster/harness.ts"
 import { graphqlData } from "../../support/graphql.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
 import { FAR_FUTURE } from "../../support/routing.ts"
-import { startRuntime } from "../../support/runtime.ts"
+import { resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { waitFor } from "../../support/wait.ts"
 import { type Answer, bearer, documentOf, requiredOf, rootFields, serve, serveScopes, transports } from "./support.ts"
@@ -78,6 +79,39 @@ describe("scopes", () => {
         const deletion = { query: 'mutation { deleteList(id: "x") }' }
         assert.deepStrictEqual((await transports.http(url, "admin-token", deletion)).data, { deleteList: true })
       })
+    }),
+  )
+
+  it.live("below admin show no revision with which a guess of a secret could be checked", () =>
+    Effect.gen(function* () {
+      const config = Schema.Struct({ password: Schema.String, room: Schema.String })
+      const secretive = { config, sensitive: ["password"] }
+      const make = () => Effect.succeed({ timeoutMs: 1_000, deliver: () => Effect.void })
+      const runtime = yield* startRuntime({
+        plugins: [
+          { ...scriptedSource(new ScriptedFeed()), ...secretive },
+          SinkPlugin.make({ name: "chat", ...secretive, make }),
+        ],
+        startAfter: Effect.never,
+      })
+      const url = yield* Effect.provideContext(serveScopes, runtime)
+      const { putNetwork, putSink } = resourcesOf(runtime)
+      const revisions = Effect.fnUntraced(function* (password: string, room: string) {
+        const network = yield* putNetwork({ id: "x", module: "scripted", config: { password, room } })
+        const sink = yield* putSink({ id: "x", module: "chat", config: { password, room } })
+        const shownTo = (scope: string) =>
+          Effect.promise(async () => {
+            const query = '{ network(id: "x") { revision } sink(id: "x") { revision } }'
+            const { data } = await transports.http(url, `${scope}-token`, { query })
+            return [data.network.revision, data.sink.revision]
+          })
+        assert.deepStrictEqual(yield* shownTo("admin"), [network.revision, sink.revision])
+        assert.deepStrictEqual(yield* shownTo("read"), yield* shownTo("operate"))
+        return yield* shownTo("read")
+      })
+      const first = yield* revisions("hunter2", "a")
+      assert.deepStrictEqual(yield* revisions("hunter3", "a"), first)
+      assert.isEmpty((yield* revisions("hunter2", "b")).filter((revision) => first.includes(revision)))
     }),
   )
 
