@@ -83,7 +83,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
 
   const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
     if (wantsGraphiql(request)) return yield* graphiql(request, response)
-    const { caller, onRevoked } = yield* access.authenticate(request.headers.authorization)
+    const { caller, confirm, onRevoked } = yield* access.authenticate(request.headers.authorization)
     if (request.method === "POST" && !isJson(request.headers)) return sendRefusal(response, notJson)
     if (response.destroyed) return
     // A query or mutation that has begun may finish, but not one whose body is still to come.
@@ -92,7 +92,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
     })
     response.once("close", stopWatching)
     const handle = isUpload(request.headers, caller) ? uploads : yoga
-    return void (yield* Effect.promise(async () => handle(request, response, { caller })))
+    return void (yield* Effect.promise(async () => handle(request, response, { caller, confirm })))
   })
 
   const route = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {

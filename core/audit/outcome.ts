@@ -7,6 +7,8 @@ import type { Ending } from "./request.ts"
 const INTERNAL = "INTERNAL_SERVER_ERROR"
 
 const MEANINGS: Readonly<Record<string, readonly [AuditOutcome, string]>> = {
+  UNAUTHENTICATED: ["REFUSED", "the token was removed during the request"],
+  UNAVAILABLE: ["REFUSED", "the token could not be checked"],
   FORBIDDEN: ["REFUSED", "the caller lacks the scope"],
   INVALID: ["REFUSED", "the input was invalid"],
   INVALID_POSITION: ["REFUSED", "the cursor was invalid"],

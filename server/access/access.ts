@@ -13,8 +13,8 @@ export interface AccessOptions {
   readonly tokensFile?: string | null | undefined
   /**
    * Returns the caller of a bearer token that the server does not know, or null to refuse it. It is asked for each
-   * operation, and twice a second for each token in use, whose subscriptions end when it refuses, fails or lowers the
-   * scope.
+   * operation, again before each mutation, and twice a second for each token in use, whose subscriptions end when it
+   * refuses, fails or lowers the scope.
    */
   readonly authenticate?: ((token: Redacted.Redacted) => Effect.Effect<Caller | null, unknown>) | undefined
 }
@@ -28,6 +28,8 @@ export interface Access {
 
 export interface Session {
   readonly caller: Caller
+  /** Checks the token again, and returns its caller as they are now. */
+  readonly confirm: Effect.Effect<Caller, Refusal>
   /** Equal for sessions of the same token and scope. */
   readonly key: string
   /** Calls `end` at every check at which the token is invalid or has a lower scope. Returns a function to stop that. */
@@ -62,7 +64,12 @@ const decodeCaller = Schema.decodeUnknownEffect(
 const bearerToken = (authorization: unknown): string | undefined =>
   typeof authorization === "string" ? /^bearer +(\S.*)$/i.exec(authorization.trim())?.[1]!.trim() : undefined
 
-const OPEN_SESSION: Session = { caller: ANONYMOUS, key: "", onRevoked: () => () => {} }
+const OPEN_SESSION: Session = {
+  caller: ANONYMOUS,
+  confirm: Effect.succeed(ANONYMOUS),
+  key: "",
+  onRevoked: () => () => {},
+}
 
 export const makeAccess = Effect.fnUntraced(function* ({
   token: setting,
@@ -96,6 +103,9 @@ export const makeAccess = Effect.fnUntraced(function* ({
 
   const sessionOf = (token: string, caller: Caller): Session => ({
     caller,
+    confirm: Effect.flatMap(callerOf(token), (now) =>
+      now === null ? Effect.fail(UNAUTHENTICATED) : Effect.succeed(now),
+    ),
     key: `${caller.scope} ${token}`,
     onRevoked: (end) => {
       const use = { caller, end }

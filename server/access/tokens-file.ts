@@ -1,6 +1,7 @@
 import { hash } from "node:crypto"
 import { readFileSync, statSync } from "node:fs"
 import { Effect, Predicate, Result, Schema } from "effect"
+import { ACTORS } from "../../core/audit/request.ts"
 import { type Diagnostic, positionsIn, type SeedDocument } from "../../core/definitions/seeds/document.ts"
 import { MAX_PROBLEMS } from "../../core/model/problem.ts"
 import { decodeText } from "../decode-text.ts"
@@ -27,7 +28,8 @@ export const readTokensText = (path: string): Result.Result<string | null, strin
   }
 }
 
-const RESERVED_NAMES = new Set([ANONYMOUS.name, API_TOKEN.name])
+/** The audit log could not tell a token of such a name from the actor that has it. */
+const RESERVED_NAMES = new Set([ANONYMOUS.name, API_TOKEN.name, ...Object.values(ACTORS)])
 
 const text = (pattern: RegExp) => Schema.is(Schema.String.check(Schema.isPattern(pattern)))
 const isName = text(/^[\p{L}\p{N}][\p{L}\p{M}\p{N} ._@+-]{0,127}$/u)

@@ -1,15 +1,17 @@
 import SchemaBuilder from "@pothos/core"
 import type { Json } from "../../core/model/fields.ts"
-import type { Caller } from "../access/caller.ts"
+import type { Session } from "../access/access.ts"
 import type { PacedItems } from "./paced.ts"
 import type { PageReads } from "./run.ts"
 import type { WithServices } from "./services.ts"
 import type { SharedEvent, SharedResults } from "./shared-results.ts"
 import type { Views } from "./views.ts"
 
+/** What a transport passes with each operation. */
+export type Authenticated = Pick<Session, "caller" | "confirm">
+
 /** The context of every resolver: the engine's services, the caller, and the views that this operation has read so far. */
-export interface GraphqlContext extends WithServices {
-  readonly caller: Caller
+export interface GraphqlContext extends WithServices, Authenticated {
   readonly views: Views
   readonly pages: PageReads
   /** A subscription to the feed puts its items here, for `withSerialised`. */

@@ -21,7 +21,7 @@ import { MAX_RESULT_BYTES, tooComplex, tooCostly } from "./budget.ts"
 import { checkCost } from "./cost.ts"
 import { invalid } from "./errors.ts"
 
-const MAX_TOKENS = 4000
+export const MAX_TOKENS = 4000
 
 const onReject = [
   (_: unknown, error: GraphQLError): void => {

@@ -5,12 +5,12 @@ import {
   type OutputShape,
   type OutputType,
 } from "@pothos/core"
-import { Effect, Result } from "effect"
-import type { GraphQLError } from "graphql"
+import { Effect } from "effect"
+import { GraphQLError } from "graphql"
 import { AuditLog } from "../../core/services/audit-log.ts"
 import { hasScope, type Scope } from "../access/caller.ts"
-import { builder } from "./builder.ts"
-import type { EngineError } from "./errors.ts"
+import { type Authenticated, builder } from "./builder.ts"
+import { type EngineError, isExpected } from "./errors.ts"
 import { run } from "./run.ts"
 import { forbidden } from "./scopes.ts"
 import type { Services, WithServices } from "./services.ts"
@@ -33,6 +33,13 @@ interface Mutation<Type extends OutputType<Types>, Args extends InputFieldMap> {
   ) => Effect.Effect<NoInfer<OutputShape<Types, Type>>, EngineError | GraphQLError, Services>
 }
 
+/** Checks the token as it is now, because an earlier mutation of the request, such as a recheck, may have taken hours. */
+const authorise = ({ confirm }: Authenticated, name: string, scope: Scope): Effect.Effect<void, GraphQLError> =>
+  confirm.pipe(
+    Effect.mapError(({ message, code }) => new GraphQLError(message, { extensions: { code } })),
+    Effect.flatMap((caller) => (hasScope(caller, scope) ? Effect.void : Effect.fail(forbidden(caller, name, scope)))),
+  )
+
 /** Adds a mutation to the schema. Every mutation is defined here, so this is the place for what all of them do. */
 export const mutation = <Type extends OutputType<Types>, Args extends InputFieldMap>(
   name: string,
@@ -42,24 +49,21 @@ export const mutation = <Type extends OutputType<Types>, Args extends InputField
     t.field<OutputType<Types>, unknown, unknown, false, Args>({
       ...field,
       extensions: { scope },
-      resolve: async (_, args, context) => {
-        const { caller } = context
-        const call = { actor: caller.name, operation: name, args }
-        // The result must show the resources as they are after the change.
-        context.views.forget()
-        const work = hasScope(caller, scope)
-          ? Result.try(() => resolve(args, context))
-          : Result.fail(forbidden(caller, name, scope))
-        if (Result.isSuccess(work))
-          return run(
-            context,
-            AuditLog.use((log) => log.record(call, work.success)),
-          )
-        await run(
+      resolve: (_, args, context) =>
+        run(
           context,
-          AuditLog.use((log) => log.recordRefusal(call, work.failure)),
-        )
-        throw work.failure
-      },
+          Effect.gen(function* () {
+            const log = yield* AuditLog
+            const call = { actor: context.caller.name, operation: name, args }
+            const work = yield* authorise(context, name, scope).pipe(
+              Effect.andThen(Effect.try({ try: () => resolve(args, context), catch: (error) => error })),
+              Effect.tapError((error) => log.recordRefusal(call, error)),
+              Effect.catch((error) => (isExpected(error) ? Effect.fail(error) : Effect.die(error))),
+            )
+            // The result must show the resources as they are after the change.
+            context.views.forget()
+            return yield* log.record(call, work)
+          }),
+        ),
     }),
   )

@@ -2,11 +2,11 @@ import { Cause, Context, Effect, Struct, Tracer } from "effect"
 import { GraphQLError } from "graphql"
 import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
 import { spanOf } from "../../core/actions/runner/trace.ts"
-import type { Caller } from "../access/caller.ts"
-import type { GraphqlContext } from "./builder.ts"
+import type { Authenticated, GraphqlContext } from "./builder.ts"
 import { isExpected, maskDefect } from "./errors.ts"
 import { hideInput, withoutInput } from "./hide-input.ts"
 import { DocumentCache, limits, shapeLimits } from "./limits.ts"
+import { recordRefused, wasRefused } from "./refused-requests.ts"
 import { PageReads } from "./run.ts"
 import { schema } from "./schema.ts"
 import { serialisedOverSse } from "./serialised.ts"
@@ -17,11 +17,6 @@ import { Views } from "./views.ts"
 export const GRAPHQL_PATH = "/graphql"
 /** The longest request body or WebSocket message, in bytes. */
 export const MAX_MESSAGE_BYTES = 1_000_000
-
-/** What a transport passes with each operation. */
-interface Authenticated {
-  readonly caller: Caller
-}
 
 export type Yoga = YogaServerInstance<Authenticated, GraphqlContext>
 
@@ -48,6 +43,14 @@ const refuseInvalidJson: Plugin = {
   },
 }
 
+/** The WebSocket endpoint calls `recordRefused` itself, because this hook is only for HTTP. */
+const auditRefused = (services: Context.Context<Services>): Plugin<object, Authenticated> => ({
+  onExecutionResult: ({ result, context }) =>
+    result !== undefined && wasRefused(result)
+      ? recordRefused({ services }, context.caller, context.params)
+      : undefined,
+})
+
 /** Yoga's message for a long request does not name the limit. */
 const withSizeLimit = (error: GraphQLError, maxBytes: number): GraphQLError =>
   error.extensions["code"] === "REQUEST_ENTITY_TOO_LARGE"
@@ -60,12 +63,12 @@ const withSizeLimit = (error: GraphQLError, maxBytes: number): GraphQLError =>
 const contextOf = (
   engine: Context.Context<Services>,
   shared: SharedResults,
-  caller: Caller,
+  { caller, confirm }: Authenticated,
   request: Request | undefined,
 ): GraphqlContext => {
   const parent = spanOf(request?.headers.get("traceparent") ?? null)
   const services = parent === undefined ? engine : Context.add(engine, Tracer.ParentSpan, parent)
-  return { services, caller, views: new Views(services), pages: new PageReads(), subscription: { shared } }
+  return { services, caller, confirm, views: new Views(services), pages: new PageReads(), subscription: { shared } }
 }
 
 /** GraphQL over HTTP; `getEnveloped` also serves the WebSocket, so that limits and masking are the same on both. */
@@ -74,8 +77,16 @@ export const makeYoga = (services: Context.Context<Services>, maxBytes = MAX_MES
   return createYoga<Authenticated, GraphqlContext>({
     schema,
     graphqlEndpoint: GRAPHQL_PATH,
-    context: ({ caller, request }) => contextOf(services, shared, caller, request),
-    plugins: [ignoreUnknownProperties, refuseInvalidJson, shapeLimits(), limits(), hideInput, serialisedOverSse],
+    context: (initial) => contextOf(services, shared, initial, initial.request),
+    plugins: [
+      ignoreUnknownProperties,
+      refuseInvalidJson,
+      shapeLimits(),
+      limits(),
+      hideInput,
+      serialisedOverSse,
+      auditRefused(services),
+    ],
     maskedErrors: {
       maskError: (error) => {
         if (isExpected(error)) return withSizeLimit(withoutInput(error), maxBytes)

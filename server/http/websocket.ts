@@ -7,8 +7,10 @@ import { isAsyncIterable } from "graphql-yoga"
 import { type WebSocket, WebSocketServer } from "ws"
 import { isTooDeep, MAX_NESTING, tooDeep } from "../../core/model/nesting.ts"
 import type { Access } from "../access/access.ts"
+import type { Authenticated } from "../graphql/builder.ts"
 import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { refusalOf } from "../graphql/limits.ts"
+import { recordRefused, wasRefused } from "../graphql/refused-requests.ts"
 import { withSerialised } from "../graphql/serialised.ts"
 import type { Services } from "../graphql/services.ts"
 import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
@@ -24,6 +26,8 @@ interface Extra {
   authorization?: unknown
   /** For each session of the connection, the function that stops watching its token. */
   readonly watched: Map<string, () => void>
+  /** Closes the connection and ends its operations, without waiting for the client to answer. */
+  readonly close: (code: number, reason: string) => void
 }
 
 interface Operation {
@@ -121,16 +125,56 @@ export const makeWebSocketEndpoint = (options: {
   const sockets = new WebSocketServer({ noServer: true, maxPayload: MAX_MESSAGE_BYTES, handleProtocols })
 
   /** Finds the caller, and closes the connection once that token is removed or its scope is lowered. */
-  const authenticate = ({ socket, watched }: Extra, authorization: unknown) =>
+  const authenticate = ({ socket, watched, close }: Extra, authorization: unknown) =>
     access.authenticate(authorization).pipe(
-      Effect.map(({ caller, key, onRevoked }) => {
-        const end = () => socket.close(CloseCode.Forbidden, "The API token has changed")
-        if (socket.readyState === socket.OPEN && !watched.has(key)) watched.set(key, onRevoked(end))
-        return caller
+      Effect.map(({ caller, confirm, key, onRevoked }) => {
+        if (socket.readyState === socket.OPEN && !watched.has(key))
+          watched.set(
+            key,
+            onRevoked(() => close(CloseCode.Forbidden, "The API token has changed")),
+          )
+        return { caller, confirm }
       }),
       Effect.result,
       Effect.runPromiseWith(services),
     )
+
+  /** The arguments with which an operation runs, or the errors that refuse it. */
+  const prepare = async (
+    session: Authenticated,
+    payload: SubscribePayload,
+  ): Promise<ExecutionArgs | Array<GraphQLError>> => {
+    try {
+      const { schema, execute, subscribe, contextFactory, parse, validate } = yoga.getEnveloped({
+        params: payload,
+        ...session,
+      })
+      const document = parse(payload.query)
+      const problems = validate(schema, document)
+      if (problems.length > 0) return problems
+      // The executor checks the variables.
+      const audited: Operation["execute"] = async (args) => {
+        const result = await execute(args)
+        if (wasRefused(result)) await recordRefused({ services }, session.caller, payload)
+        return result
+      }
+      const args = {
+        schema,
+        document,
+        operationName: payload.operationName,
+        variableValues: payload.variables,
+        contextValue: await contextFactory(),
+        rootValue: { execute: audited, subscribe } satisfies Operation,
+      }
+      const refusal = await refusalOf(args)
+      return refusal === null ? args : [refusal]
+    } catch (error) {
+      if (isExpected(error)) return [error]
+      const masked = maskDefect(Cause.die(error))
+      log(masked.log)
+      return [masked.error]
+    }
+  }
 
   const operations = makeServer<ConnectionInitMessage["payload"], Extra>({
     // The default of 3 s drops clients whenever either side pauses.
@@ -149,34 +193,13 @@ export const makeWebSocketEndpoint = (options: {
     },
     onSubscribe: async ({ extra }, _, payload) => {
       // GraphiQL has no connection parameters: its headers come with each operation.
-      const caller = await authenticate(extra, extra.authorization ?? authorizationIn(headersOf(payload)))
-      if (Result.isFailure(caller)) {
-        return [new GraphQLError(caller.failure.message, { extensions: { code: caller.failure.code } })]
+      const session = await authenticate(extra, extra.authorization ?? authorizationIn(headersOf(payload)))
+      if (Result.isFailure(session)) {
+        return [new GraphQLError(session.failure.message, { extensions: { code: session.failure.code } })]
       }
-      try {
-        const { schema, execute, subscribe, contextFactory, parse, validate } = yoga.getEnveloped({
-          params: payload,
-          caller: caller.success,
-        })
-        const document = parse(payload.query)
-        const problems = validate(schema, document)
-        if (problems.length > 0) return problems
-        const args = {
-          schema,
-          document,
-          operationName: payload.operationName,
-          variableValues: payload.variables,
-          contextValue: await contextFactory(),
-          rootValue: { execute, subscribe } satisfies Operation,
-        }
-        const refusal = await refusalOf(args)
-        return refusal === null ? args : [refusal]
-      } catch (error) {
-        if (isExpected(error)) return [error]
-        const masked = maskDefect(Cause.die(error))
-        log(masked.log)
-        return [masked.error]
-      }
+      const prepared = await prepare(session.success, payload)
+      if (Array.isArray(prepared)) await recordRefused({ services }, session.success.caller, payload)
+      return prepared
     },
   })
 
@@ -194,6 +217,10 @@ export const makeWebSocketEndpoint = (options: {
     socket.on("error", (error) => log(Effect.logDebug("a WebSocket connection failed", error.message)))
 
     const watched: Extra["watched"] = new Map()
+    const close: Extra["close"] = (code, reason) => {
+      socket.close(code, reason)
+      void closed(code, reason)
+    }
     const closed = operations.opened(
       {
         protocol: socket.protocol,
@@ -203,15 +230,15 @@ export const makeWebSocketEndpoint = (options: {
           socket.on("message", (data) => {
             if (socket.readyState !== socket.OPEN) return
             const message = String(data)
-            if (isTooDeepToEcho(message)) return socket.close(CloseCode.BadRequest, `The message ${tooDeep()}`)
+            if (isTooDeepToEcho(message)) return close(CloseCode.BadRequest, `The message ${tooDeep()}`)
             handle(message).catch((error: unknown) => {
               log(maskDefect(Cause.die(error)).log)
-              socket.close(CloseCode.InternalServerError, "Internal server error")
+              close(CloseCode.InternalServerError, "Internal server error")
             })
           })
         },
       },
-      { request, socket, watched },
+      { request, socket, watched, close },
     )
     socket.once("close", (code, reason) => {
       clearInterval(pings)

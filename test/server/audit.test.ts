@@ -7,7 +7,15 @@ import { postgresServer } from "../support/postgres-server.ts"
 import { startRuntime } from "../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitFor } from "../support/wait.ts"
-import { type Answer, documentOf, requiredOf, rootFields, serveScopes, transports } from "./access/support.ts"
+import {
+  type Answer,
+  documentOf,
+  type Operation,
+  requiredOf,
+  rootFields,
+  serveScopes,
+  transports,
+} from "./access/support.ts"
 
 const postgres = postgresServer()
 
@@ -116,6 +124,42 @@ describe("the audit log", () => {
         'backfillMonitor(id: "x", from: "-1") { id }',
       ]) {
         assert.include(yield* rowOf(url, call), { outcome: "REFUSED", before: null, after: null }, call)
+      }
+      assert.notInclude(JSON.stringify(yield* entriesOf(url)), SECRET)
+    }),
+  )
+
+  it.live("has a row for each mutation of a request, also if GraphQL refuses the request as a whole", () =>
+    Effect.gen(function* () {
+      const url = yield* served
+      const pause = (alias: string) => `${alias}: pauseSink(id: "x") { id }`
+      const aliases = Array.from({ length: 200 }, (_, i) => `a${i}: deleteList(id: "x")`)
+      const put = "mutation ($input: SinkInput!) { putSink(input: $input) { id } }"
+      const cases: ReadonlyArray<readonly [scope: string, Operation, rows: ReadonlyArray<string>]> = [
+        ["admin", { query: `mutation { ${["a", "b", "a"].map(pause)} }` }, ["pauseSink x -", "pauseSink x -"]],
+        ["admin", { query: `mutation { deleteSink(id: "x", ${SECRET}: 1) }` }, ["deleteSink x INVALID"]],
+        ["read", { query: `mutation { deleteSink(id: "x", discard: "${SECRET}") }` }, ["deleteSink x FORBIDDEN"]],
+        ["admin", { query: put, variables: { input: { id: "y", config: { token: SECRET } } } }, ["putSink y INVALID"]],
+        ["admin", { query: put }, ["putSink null INVALID"]],
+        [
+          "operate",
+          { query: `mutation { ...F ${pause("a")} ${SECRET} } fragment F on Mutation { ${pause("a")} ${aliases[0]} }` },
+          ["pauseSink x INVALID", "deleteList x FORBIDDEN"],
+        ],
+        ["admin", { query: `mutation { ${aliases} }` }, Array(50).fill("deleteList x INVALID")],
+        ["admin", { query: `query Q { nothing } mutation M { ${pause("a")} }`, operationName: "Q" }, []],
+        ["admin", { query: "mutation { pauseSink(" }, []],
+        ["nobody", { query: "mutation { deleteSink }" }, []],
+      ]
+      for (const transport of [transports.sse, transports.webSocket]) {
+        for (const [scope, operation, rows] of cases) {
+          const { length } = yield* entriesOf(url)
+          yield* Effect.promise(() => transport(url, `${scope}-token`, operation))
+          const added = (yield* entriesOf(url)).slice(length)
+          const lines = added.map((row) => `${row.operation} ${row.resource} ${row.error?.split(":")[0] ?? "-"}`)
+          assert.sameMembers(lines, [...rows], operation.query)
+          assert.isTrue(added.every(({ actor }) => actor === scope))
+        }
       }
       assert.notInclude(JSON.stringify(yield* entriesOf(url)), SECRET)
     }),

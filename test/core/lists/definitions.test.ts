@@ -76,7 +76,12 @@ describe("lists", () => {
           const { data, errors } = await graphql({
             schema,
             source,
-            contextValue: { services, caller: ANONYMOUS, views: new Views(services) },
+            contextValue: {
+              services,
+              caller: ANONYMOUS,
+              confirm: Effect.succeed(ANONYMOUS),
+              views: new Views(services),
+            },
           })
           return errors?.[0]!.message ?? structuredClone(Object.values<any>(data!)[0])
         })

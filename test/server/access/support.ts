@@ -35,6 +35,7 @@ export const serveScopes = Effect.gen(function* () {
 export interface Operation {
   readonly query: string
   readonly variables?: Record<string, unknown>
+  readonly operationName?: string
 }
 
 export interface Answer {

@@ -6,6 +6,7 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Layer, Logger, Metric, Redacted } from "effect"
 import { TestClock } from "effect/testing"
+import { WebSocket } from "ws"
 import type { Caller } from "../../../server/access/caller.ts"
 import { parseTokens, readTokens, sha256 } from "../../../server/access/tokens-file.ts"
 import { banner } from "../../../server/cli/run-server.ts"
@@ -15,8 +16,9 @@ import { webSocketClient } from "../../support/graphql.ts"
 import { launchNode, temporaryFolder } from "../../support/process.ts"
 import { tickUntil, turns } from "../../support/test-clock.ts"
 import { waitUntil } from "../../support/wait.ts"
+import { checkAlerts } from "../../system/monitoring/promtool.ts"
 import { FakeEngine } from "../fake-engine.ts"
-import { bearer, openEventStream, serve, transports } from "./support.ts"
+import { type Answer, bearer, openEventStream, serve, transports } from "./support.ts"
 
 const BIN = join(import.meta.dirname, "../../../bin/blockwatcher.js")
 
@@ -95,6 +97,26 @@ describe("a server with a tokens file", () => {
     }),
   )
 
+  it.effect("ends the subscriptions of a removed token whose client does not answer the close frame", () =>
+    Effect.gen(function* () {
+      const { url, write, engine } = yield* startWithFile(entry("gone", "read"))
+      const socket = yield* Effect.acquireRelease(
+        Effect.sync(() => new WebSocket(url, "graphql-transport-ws", { headers: bearer("gone-s3cret") })),
+        (one) => Effect.sync(() => one.terminate()),
+      )
+      yield* Effect.promise(() => once(socket, "open"))
+      socket.send(JSON.stringify({ type: "connection_init" }))
+      yield* Effect.promise(() => once(socket, "message"))
+      const payload = { query: "subscription { matches { position } }" }
+      socket.send(JSON.stringify({ type: "subscribe", id: "1", payload }))
+      yield* waitUntil("it runs", () => engine.running === 1)
+      socket.pause()
+      yield* Effect.andThen(write("[]"), twoSeconds)
+      yield* turns(50)
+      assert.strictEqual(engine.running, 0)
+    }),
+  )
+
   it.effect("does not run a request whose body arrives after its token was removed", () =>
     Effect.gen(function* () {
       const { url, write, engine } = yield* startWithFile(entry("gone", "admin"))
@@ -143,6 +165,20 @@ describe("a server with a tokens file", () => {
     }),
   )
 
+  it.effect("raises its alert while the file is refused", () =>
+    Effect.gen(function* () {
+      const { write, metrics } = yield* startWithFile("[]")
+      for (const [text, alerts] of [
+        ["[", ["TokensRefused"]],
+        [entry("ann", "read"), []],
+      ] as const) {
+        yield* Effect.andThen(write(text), twoSeconds)
+        const troubles = (yield* metrics("root")).match(/^blockwatcher_trouble.*/gm)?.join("\n") ?? ""
+        assert.isNull(yield* checkAlerts([troubles, troubles], alerts))
+      }
+    }),
+  )
+
   it.effect("needs a token even if the file has none, and only counts the requests without one", () =>
     Effect.gen(function* () {
       const tokensFile = `${yield* temporaryFolder}/tokens.yaml`
@@ -164,6 +200,23 @@ describe("a server with a tokens file", () => {
 })
 
 describe("a program's authenticate", () => {
+  it.effect.each([
+    [null, "UNAUTHENTICATED"],
+    [{ name: "ann", scope: "read" }, "FORBIDDEN"],
+  ] as const)("stops the later mutations of a request once it answers %j", ([later, code]) =>
+    Effect.gen(function* () {
+      for (const send of Object.values(transports)) {
+        const query = 'mutation { a: pauseSink(id: "alerts") { id } b: resumeSink(id: "alerts") { id } }'
+        const authenticate = (): Effect.Effect<Caller | null> =>
+          Effect.succeed(engine.calls.length === 0 ? { name: "ann", scope: "admin" } : later)
+        const { url, engine } = yield* start({ authenticate })
+        const { errors }: Answer = yield* Effect.promise(() => send(url, "any", { query }))
+        assert.strictEqual(errors?.[0]?.extensions?.code, code)
+        assert.lengthOf(engine.calls, 1)
+      }
+    }),
+  )
+
   it.effect("decides on unknown tokens, and ends subscriptions when it refuses, lowers, fails or hangs", () =>
     Effect.gen(function* () {
       const operator = Effect.succeed<Caller>({ name: "someone", scope: "operate" })
@@ -229,6 +282,7 @@ describe("a tokens file", () => {
     ['- { name: a, scope: read, token: "s3cret }', "invalid YAML"],
     ["- { name: a, scope: read, scope: admin, token: s3cret }", "repeated"],
     [entry("anonymous", "read"), "name is reserved"],
+    [entry("a", "read").replace("name: a", "name: the server"), "name is reserved"],
     [entry("a", "read") + entry("a", "admin"), "entry 2: an earlier entry has the same name"],
     [`${entry("a", "read")}- { name: b, scope: admin, sha256: "${sha256("a-s3cret")}" }`, "the same token"],
   ])("is refused without showing a token: %s", ([text, expected]) =>
