@@ -11,6 +11,7 @@ import type { PluginRefused, SourceRefused, SourceUnavailable } from "../plugin/
 import type { SourceOutcome } from "../plugin/source.ts"
 import type { NewInvalidation } from "../storage/storage.ts"
 import { catalogMonitors } from "./catalog-monitors.ts"
+import { settleDeletedSinks } from "./deleted-sinks.ts"
 import { readinessOf } from "./readiness.ts"
 import { RestartDelay } from "./restart-delay.ts"
 import { SourceCache } from "./source-cache.ts"
@@ -60,6 +61,7 @@ const openPipeline = Effect.gen(function* () {
   }
   const onForkGone = ({ message }: ForkGone) =>
     Effect.andThen(Effect.logInfo(`${message}; reading them again`), mailbox.send({ _tag: "ForkGone" }))
+  yield* settleDeletedSinks
   condition.pipeline = yield* makePipeline(onCheckpoint, onForkGone).pipe(
     Effect.provideService(NetworkMonitors, catalogMonitors(catalog, sinks, network, interests)),
   )

@@ -10,6 +10,7 @@ import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { activeSpan } from "../plugin/tracing.ts"
 import type { SinkHandle } from "../sinks/sink-handle.ts"
 import type { DeliveryRow } from "../storage/storage.ts"
+import { sinkIsMissing } from "./deleted-sinks.ts"
 
 /** Retractions per database read. */
 const PAGE = 256
@@ -35,7 +36,7 @@ const CONSEQUENCE = {
 /** Why a sink's retractions become dead letters without an attempt; null if the network waits for the sink. */
 const refusalOf = (mode: RetractionMode, sink: string, { isMissing, error }: SinkHandle): string | null => {
   if (mode === "pause") return null
-  if (isMissing) return `permanent: sink ${sink} does not exist`
+  if (isMissing) return sinkIsMissing(sink)
   return error !== null && mode === "deletion" ? `permanent: sink ${sink} is FAILED: ${error}` : null
 }
 

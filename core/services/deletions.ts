@@ -157,7 +157,7 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     // Until the pipelines pause, they can still mint a batch that was matched while a monitor used the sink.
     const remove = Effect.gen(function* () {
       yield* requireNoBacklog(`sink "${id}"`, { sink: id }, discard)
-      // In a cluster, the other owners reopen their pipelines and discard the rest before the deletion returns.
+      // In a cluster, the other owners reopen their pipelines before the deletion returns.
       for (const network of cluster.address === null ? supervisors.networks() : []) {
         const { owed, dead } = yield* storage.debts({ network, sink: id })
         if (owed + dead > 0) yield* ownedHere(network)

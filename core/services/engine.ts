@@ -336,14 +336,11 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     yield* refresh(yield* withChangedRereads)
     // A sink that was deleted together with its last use may have got matches since.
     yield* withoutPipeline([...new Set(usedGoneSinks)], Effect.void, { drains: true })
-    let reached = latest.version
-    for (const id of gone.sinks) {
-      // Discard what was minted here after the sink was deleted. `basedOn` protects a sink that was recreated.
-      const discard = Effect.suspend(() => storage.change({ basedOn: reached, discard: [{ sink: id }] }))
-      reached = yield* withoutPipeline(supervisors.networks(), discard)
-      yield* sinks.remove(id)
+    if (gone.sinks.length > 0) {
+      // When the pipelines open again, what is still undelivered becomes dead letters.
+      yield* withoutPipeline(supervisors.networks(), Effect.forEach(gone.sinks, sinks.remove, { discard: true }))
     }
-    version = reached
+    version = latest.version
     // The change may have been a resumeSink, which leaves no trace on a sink that was not paused.
     for (const id of failed) yield* retry("sink", id)
     yield* Effect.logInfo("applied another process's changes to the resources")

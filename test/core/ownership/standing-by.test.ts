@@ -1,7 +1,7 @@
 import { hostname } from "node:os"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Stream } from "effect"
-import { Feed, type FeedItem, Permanent } from "../../../core/index.ts"
+import { DeadLetters, Feed, type FeedItem, Permanent } from "../../../core/index.ts"
 import { Gate } from "../../support/gate.ts"
 import { fast, Sent } from "../../support/host-sinks.ts"
 import { waitForCheckpoint, waitForState } from "../../support/network.ts"
@@ -230,37 +230,58 @@ describe("a process that stands by", () => {
 })
 
 describe("an owner", () => {
-  it.live("leaves no row behind for a sink that another process took out and deleted", () =>
-    Effect.gen(function* () {
-      const path = yield* databaseFile
-      const feed = new ScriptedFeed()
-      const sent = new Sent()
-      const reading = new Gate("open")
-      const away = new Gate("closed")
-      const options = (name: string) => ({
-        plugins: [scriptedSource(feed)],
-        resources: definitions([sent.sink(name, { before: away.pass }), sent.sink(name, { id: "kept" })]),
-        settings: { drainTimeoutMs: 1_000 },
-      })
-      // What others changed comes to the owner late.
-      const owner = yield* startProcess(path, options("owner"), ({ resourcesVersion }) => ({
-        resourcesVersion: Effect.andThen(reading.pass, resourcesVersion),
-      }))
-      yield* waitForState(owner.runtime, "RUNNING")
-      const other = yield* startProcess(path, options("other"))
-      yield* waitForState(other.runtime, "STANDBY")
-      yield* reading.close
-      yield* reading.reached
-      yield* other.resources.putMonitor(allTransfers(["kept"]))
-      yield* other.resources.deleteSink("mine")
-      feed.append([transfer(1)])
-      yield* away.reached
-      yield* reading.open
-      yield* waitForCheckpoint(owner.runtime, "test", 1)
+  /** The owner learns of the deletion only after it has minted a match for the sink, whose receiver hangs. */
+  const mintedForDeletedSink = Effect.gen(function* () {
+    const path = yield* databaseFile
+    const feed = new ScriptedFeed()
+    const sent = new Sent()
+    const reading = new Gate("open")
+    const away = new Gate("closed")
+    const options = (name: string) => ({
+      plugins: [scriptedSource(feed)],
+      resources: definitions([sent.sink(name, { before: away.pass }), sent.sink(name, { id: "kept" })]),
+      settings: { drainTimeoutMs: 200 },
+    })
+    const owner = yield* startProcess(path, options("owner"), ({ resourcesVersion }) => ({
+      resourcesVersion: Effect.andThen(reading.pass, resourcesVersion),
+    }))
+    yield* waitForState(owner.runtime, "RUNNING")
+    const other = yield* startProcess(path, options("other"))
+    yield* waitForState(other.runtime, "STANDBY")
+    yield* reading.close
+    yield* reading.reached
+    yield* other.resources.putMonitor(allTransfers(["kept"]))
+    yield* other.resources.deleteSink("mine")
+    feed.append([transfer(1)])
+    yield* away.reached
+    const continuesIn = Effect.fnUntraced(function* ({ runtime, storage }: typeof owner) {
+      yield* waitForCheckpoint(runtime, "test", 1)
       feed.append([transfer(2)])
-      yield* waitForCheckpoint(owner.runtime, "test", 2)
-      assert.deepStrictEqual(yield* owner.storage.owedSinks("test"), [])
-      assert.deepInclude(yield* networkNow(owner.runtime, "test"), { state: "RUNNING", error: null })
+      yield* waitForCheckpoint(runtime, "test", 2)
+      assert.deepStrictEqual(yield* storage.owedSinks("test"), [])
+      assert.deepInclude(yield* networkNow(runtime, "test"), { state: "RUNNING", error: null })
+      const groups = yield* Context.get(runtime, DeadLetters).groups()
+      assert.deepStrictEqual(
+        groups.map(({ sink, canonical, reason }) => [sink, canonical, reason]),
+        [["mine", 1, "permanent: sink mine does not exist"]],
+      )
+    })
+    return { owner, other, reading, continuesIn }
+  })
+
+  it.live("keeps a dead letter of what it minted for a sink that another process had deleted", () =>
+    Effect.gen(function* () {
+      const { owner, reading, continuesIn } = yield* mintedForDeletedSink
+      yield* reading.open
+      yield* continuesIn(owner)
+    }),
+  )
+
+  it.live("leaves that to the next owner if it stops first", () =>
+    Effect.gen(function* () {
+      const { owner, other, continuesIn } = yield* mintedForDeletedSink
+      yield* owner.close
+      yield* continuesIn(other)
     }),
   )
 })
