@@ -264,6 +264,8 @@ describe("the commands", () => {
       assert.deepStrictEqual(piped.output, {
         stdout:
           "~ network n: config.key\n+ list names: adds 2 values\n- monitor old\n" +
+          "warning: the folder has no monitors, so pruning deletes them all and nothing is watched any more\n" +
+          "" +
           "1 to create, 1 to change, 1 to delete, 0 unchanged\n",
         stderr: "blockwatcher: nothing was changed: pass --yes to confirm the deletion of 1 resource\n",
       })

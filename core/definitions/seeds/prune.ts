@@ -54,6 +54,9 @@ export const prunedBy = (
     for (const [reason, ids] of byReason) {
       if (reason !== null) warnings.push(`these ${kind}s stay, because ${reason}: ${firstFew(ids, MAX_NAMES)}`)
     }
+    if (kind === "monitor" && defined.size === 0 && lacking.length > 0) {
+      warnings.push("the folder has no monitors, so pruning deletes them all and nothing is watched any more")
+    }
     return new Set(byReason.get(null))
   }
   return { deleted: deletedBy(deletedOf), warnings }

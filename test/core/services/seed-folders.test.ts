@@ -169,6 +169,7 @@ describe("pruning", () => {
       for (const used of ['network "test"', 'sink "out"', 'list "names"'])
         assert.include(message, `${used} cannot be pruned: it is used by monitor user`)
       yield* apply([...base, yaml("kustomization.yaml", "resources: []")], prune)
+      assert.include((yield* apply([network(), sink("out")], prune)).warnings.join(), "the folder has no monitors")
     }),
   )
 
