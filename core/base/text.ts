@@ -7,3 +7,7 @@ export const firstFew = (items: ReadonlyArray<string>, count: number, show = (it
   const shown = items.slice(0, count).map(show).join(", ")
   return items.length > count ? `${shown} and ${items.length - count} more` : shown
 }
+
+/** As one word of a shell. */
+export const shellWord = (text: string): string =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`

@@ -391,7 +391,9 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
   const retry = Effect.fnUntraced(function* (kind: ResourceKind, id: string) {
     if (kind === "network") return yield* refresh([id])
     const sink = kind === "sink" ? sinks.get(id) : undefined
-    if (sink === undefined || sinks.handle(id).error === null) return
+    if (sink === undefined) return
+    // What is still wrong shows again at the next attempt.
+    if (sinks.handle(id).error === null) return sinks.handle(id).runtime?.metrics.clearTrouble()
     yield* sinks.put(sink)
     if (sinks.handle(id).error === null) yield* Effect.logInfo(`sink ${id} was FAILED and has started`)
     yield* refresh(catalog.networksOfSink(id))

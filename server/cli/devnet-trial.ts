@@ -1,9 +1,9 @@
 import { join, relative } from "node:path"
 import { Effect, FileSystem } from "effect"
+import { shellWord } from "../../core/base/text.ts"
 import { Resources } from "../../core/index.ts"
 import type { Protocol } from "../devnet/protocol.ts"
 import { packageRoot } from "../package.ts"
-import { shellWord } from "./hints.ts"
 import { seedFile, writeNewFiles } from "./new-files.ts"
 import { idOf, readSeeds } from "./offline.ts"
 

@@ -1,12 +1,9 @@
 import { resolve } from "node:path"
 import { Config, Effect } from "effect"
+import { shellWord } from "../../core/base/text.ts"
 import { packageRoot } from "../package.ts"
 
 /* For the commands that a command suggests. */
-
-/** As one word of a shell. */
-export const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 
 export const configuredSeeds = Config.String("BLOCKWATCHER_SEEDS_DIR").pipe(
   Config.withDefault(""),

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
@@ -94,7 +95,8 @@ describe("blockwatcher status", () => {
       yield* resourcesOf(runtime).pauseSink("resting")
 
       const expected: Record<string, RegExp> = {
-        "network paused network_paused": /network paused: it is paused\n +→ Call resumeNetwork/,
+        "network paused network_paused":
+          /network paused: it is paused\n +→ .*`mutation \{ resumeNetwork\(id: "paused"\)/,
         "network other-chain network_failed": /network other-chain: .*chain.*\n +→ Correct the definition/,
         "network keyless node_refusing_key": /network keyless .*401.*\n +→ Renew the key/,
         "network broken node_down": /network broken .*500.*\n +→ Check the node/,
@@ -102,7 +104,7 @@ describe("blockwatcher status", () => {
         "sink down sink_down": /sink down .*503.*\n +→ Check the receiver/,
         "sink resting sink_paused": /sink resting: it is paused.*\n +→ .*resumeSink/,
         "sink refusing dead_letters":
-          /sink refusing .*it has 1 dead letter: .*401.*\n +→ .*dead-letters replay --group/,
+          /sink refusing .*it has 1 dead letter: .*401.*\n +→ .*dead-letters replay --group '/,
         "monitor divides monitor_error": /monitor divides: .*zero.*\n +→ It misses events/,
         "monitor unheard monitor_warning": /monitor unheard: .*no sink.*\n +→ .*correct its definition/,
         "route nobody route_warning": /route nobody: .*no monitor.*\n +→ .*correct its definition/,
@@ -123,6 +125,30 @@ describe("blockwatcher status", () => {
       assert.match(shown.stdout, /^down +failing +webhook +1 \(oldest/m)
       assert.notInclude(shown.stdout, "\u001B")
       assert.notInclude(shown.stdout, "a-very-secret-key")
+    }),
+  )
+
+  it.live("has remedies that end the faults of a refusing receiver when they are copied", () =>
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(oneTransfer())
+      const receiver = yield* startReceiver()
+      receiver.always(respond(404))
+      const runtime = yield* start({
+        networks: [network("net", [node.url])],
+        sinks: [{ id: "hook", module: "webhook", config: { url: receiver.origin } }],
+        monitors: [monitor("sends", "net", ["hook"])],
+      })
+      const url = yield* serve(runtime)
+      const current = Effect.provideContext(faults, runtime)
+      const quoted = Effect.map(current, (found) => found.flatMap(({ remedy }) => /`(.*)`/.exec(remedy)?.[1] ?? []))
+      const [mutation, replay] = yield* waitFor("both remedies", quoted, ({ length }) => length === 2)
+
+      const line = replay!.replace("blockwatcher dead-letters replay", "printf '%s\\n' dead-letters discard")
+      const words = execFileSync("sh", ["-c", line], { encoding: "utf8" }).trimEnd().split("\n")
+      assert.deepInclude(yield* run(url, words), { code: 0 })
+      const request = { method: "POST", headers: { "content-type": "application/json" } }
+      yield* Effect.promise(() => fetch(url, { ...request, body: JSON.stringify({ query: mutation }) }))
+      assert.deepStrictEqual(yield* current, [])
     }),
   )
 

@@ -87,3 +87,7 @@ export const wordingOf = ({ cause }: Pick<Trouble, "cause">): Wording =>
 
 export const withDetail = (text: string, detail: string | null | undefined): string =>
   detail == null ? text : `${text}: ${detail}`
+
+/** No command resumes, so a remedy has the whole operation. */
+export const sendResume = (kind: "Network" | "Sink", id: string): string =>
+  `send \`mutation { resume${kind}(id: "${id}") { state } }\` to the API`

@@ -2,6 +2,7 @@ import { Clock, Effect } from "effect"
 import { Actions } from "../../actions/actions.ts"
 import type { ActionView } from "../../actions/views.ts"
 import { counted } from "../../base/format.ts"
+import { shellWord } from "../../base/text.ts"
 import { Cluster, type Server } from "../../cluster/cluster.ts"
 import type { RuleStatus } from "../../definitions/views.ts"
 import type { Trouble } from "../../plugin/trouble.ts"
@@ -65,8 +66,8 @@ const ofDeadLetters = ({ id, sink, count, canonical, reason, oldestAt }: DeadLet
   text: `it has ${counted(count, "dead letter")}: ${reason}`,
   remedy:
     canonical > 0
-      ? `Remove the cause, then run \`blockwatcher dead-letters replay --group ${id}\`, or discard them.`
-      : `None can be replayed. Read them with \`blockwatcher dead-letters list --group ${id}\`, then discard them.`,
+      ? `Remove the cause, then run \`blockwatcher dead-letters replay --group ${shellWord(id)}\`, or discard them.`
+      : `None can be replayed. Read them with \`blockwatcher dead-letters list --group ${shellWord(id)}\`, then discard them.`,
   since: oldestAt,
 })
 

@@ -2,7 +2,7 @@ import { counted } from "../../base/format.ts"
 import type { NetworkView } from "../../definitions/views.ts"
 import type { Trouble } from "../../plugin/trouble.ts"
 import type { Health } from "../health.ts"
-import { type Fault, wordingOf } from "./fault.ts"
+import { type Fault, sendResume, wordingOf } from "./fault.ts"
 
 type NetworkHealth = Health["networks"][number]
 type Finding = Omit<Fault, "kind" | "resource">
@@ -22,13 +22,17 @@ const stopped = (cause: string, text: string, remedy: string, since: number | nu
 ]
 
 /** Why a network does not read. The trouble of a node explains its error, and is then no fault of its own. */
-const ofReading = ({ state, error }: NetworkHealth, troubles: ReadonlyArray<Trouble>): ReadonlyArray<Finding> => {
+const ofReading = ({ id, state, error }: NetworkHealth, troubles: ReadonlyArray<Trouble>): ReadonlyArray<Finding> => {
   if (state === "PAUSED") {
-    return stopped("network_paused", "it is paused", "Call resumeNetwork. It continues where it stopped.")
+    return stopped("network_paused", "it is paused", `To continue where it stopped, ${sendResume("Network", id)}.`)
   }
   if (error === null) return troubles.map(ofTrouble)
   if (state === "FAILED") {
-    return stopped("network_failed", error, "Correct the definition, or remove the cause and call resumeNetwork.")
+    return stopped(
+      "network_failed",
+      error,
+      `Correct the definition, or remove the cause and ${sendResume("Network", id)}.`,
+    )
   }
   if (error.startsWith("waits for sink ")) {
     return stopped("network_held", error, "Repair that sink. With a DURABLE buffer, it would not hold up the network.")

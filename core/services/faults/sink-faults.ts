@@ -2,7 +2,7 @@ import { counted, formatDuration } from "../../base/format.ts"
 import type { Trouble } from "../../plugin/trouble.ts"
 import type { SinkActivity } from "../activity.ts"
 import type { Health } from "../health.ts"
-import { type Fault, withDetail, wordingOf } from "./fault.ts"
+import { type Fault, sendResume, withDetail, wordingOf } from "./fault.ts"
 
 /** A backlog of this age is a fault even if every attempt succeeds, in ms. */
 const OLD_BACKLOG_MS = 3_600_000
@@ -27,18 +27,19 @@ export const sinkFault = (
     since: null,
     ...rest,
   })
+  const resume = sendResume("Sink", id)
   if (state === "FAILED") {
     return fault(
       "sink_failed",
       `it cannot start: ${error}`,
-      "Correct the definition, or its secret and call resumeSink.",
+      `Correct the definition, or correct its secret and ${resume}.`,
     )
   }
   if (state === "PAUSED") {
     return fault(
       "sink_paused",
       `it is paused (${error})`,
-      "Call resumeSink once its receiver works. Then replay its dead letters.",
+      `Once its receiver works, ${resume}. Then replay any dead letters.`,
     )
   }
   if (error !== null) {
@@ -49,7 +50,9 @@ export const sinkFault = (
   if (trouble !== undefined && (trouble.cause !== "sink_slow" || waited >= SLOW_BACKLOG_MS)) {
     const { text, remedy } = wordingOf(trouble)
     const isFailing = activity?.isFailing ?? false
-    return fault(trouble.cause, withDetail(text, isFailing ? activity?.lastFailure : null), remedy, {
+    // Without a backlog, the next attempt may be weeks away.
+    const ending = since === null ? ` The next delivery ends this fault; to end it now, ${resume}.` : ""
+    return fault(trouble.cause, withDetail(text, isFailing ? activity?.lastFailure : null), remedy + ending, {
       since: trouble.since,
       severity: trouble.cause === "sink_slow" ? "warning" : "critical",
     })

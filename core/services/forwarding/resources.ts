@@ -119,7 +119,7 @@ export const forwardResources = Effect.gen(function* () {
     deleteRoute: (id) => change(local.deleteRoute(id)),
     deleteSilence: (id) => change(local.deleteSilence(id)),
     pauseSink: (id) => completeSink(change(local.pauseSink(id))),
-    resumeSink: (id) => completeSink(change(local.resumeSink(id))),
+    resumeSink: (id) => completeSink(change(local.resumeSink(id), () => ({ kind: "sink", id }))),
     putList: (input, options) => change(local.putList(input, options)),
     changeList: (id, edit) => change(local.changeList(id, edit)),
     applySeeds: (files, options) =>
