@@ -1,5 +1,6 @@
 import { Clock, Effect, Predicate, Result } from "effect"
 import { actionsProblems } from "../actions/sink.ts"
+import { inTurns } from "../lists/changes.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import { revisionOf } from "../model/canonical.ts"
 import { firstProblems, type Problem, problemsText } from "../model/problem.ts"
@@ -230,20 +231,22 @@ export const checkDefinitions = Effect.fnUntraced(function* (
       return context.plugins.sink(module)?.destination === true
     },
   }
-  const checkEach = <A>(kind: ResourceKind, check: (input: unknown) => Result.Result<A, ReadonlyArray<Problem>>) =>
-    set[`${kind}s`].flatMap((input, index) => {
+  const checkEach = <A>(kind: ResourceKind, check: (input: unknown) => Result.Result<A, ReadonlyArray<Problem>>) => {
+    const passed: Array<A> = []
+    const checkOne = (input: unknown, index: number) => {
       const checked = check(input)
-      if (Result.isSuccess(checked)) return [checked.success]
-      refused.push({ kind, index, problems: checked.failure })
-      return []
-    })
+      if (Result.isSuccess(checked)) passed.push(checked.success)
+      else refused.push({ kind, index, problems: checked.failure })
+    }
+    return Effect.as(inTurns(set[`${kind}s`], checkOne), passed)
+  }
   const now = yield* Clock.currentTimeMillis
   const messageProblems = yield* checkMessages(catalog, set.monitors)
-  const monitors = checkEach("monitor", (input) =>
+  const monitors = yield* checkEach("monitor", (input) =>
     checkMonitor(context, moduleOf, futureSinks, input, messageProblems.get(fieldOf(input, "message"))),
   )
-  const routes = checkEach("route", (input) => checkRoute(input, futureSinks))
-  const silences = checkEach("silence", (input) => checkSilence(input, futureSinks, { now, isStrict }))
+  const routes = yield* checkEach("route", (input) => checkRoute(input, futureSinks))
+  const silences = yield* checkEach("silence", (input) => checkSilence(input, futureSinks, { now, isStrict }))
   const ids = new Map(set.monitors.map((input, index) => [fieldOf(input, "id"), index]))
   const lists = yield* checkLists(context, set.lists, monitors, set.listLocators)
   for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })

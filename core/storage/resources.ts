@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises"
 import type { EntityManager, LockMode } from "@mikro-orm/core"
 import { Clock, Effect, Result, type Schema } from "effect"
 import { errorText } from "../base/error-text.ts"
@@ -29,7 +30,15 @@ import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from ".
 import { removeCounts, resetActivity } from "./operations/monitor-activity.ts"
 import { progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
 import { removeSinkNotes } from "./operations/sink-activity.ts"
-import { deletedIds, type ResourceChanges, type SeedRecord, type Stored, type StoredResources } from "./stored.ts"
+import { execute } from "./orm.ts"
+import {
+  deletedIds,
+  type ResourceChanges,
+  type SeedRecord,
+  type Stored,
+  type StoredMonitor,
+  type StoredResources,
+} from "./stored.ts"
 
 export interface Transactions<Manager extends EntityManager> {
   /** Reads from a consistent snapshot. */
@@ -94,6 +103,72 @@ const rowOf = ({ definition, revision }: Stored<{ readonly id: string }>): Resou
   revision,
 })
 
+/** Rows per statement. */
+const BATCH = 200
+
+/** On SQLite, a statement blocks everything else, so other fibers run in between. */
+const inBatches = async <A>(items: ReadonlyArray<A>, write: (batch: ReadonlyArray<A>) => Promise<void>) => {
+  for (let from = 0; from < items.length; from += BATCH) {
+    if (from > 0) await setImmediate()
+    await write(items.slice(from, from + BATCH))
+  }
+}
+
+/** One statement, without the entities that MikroORM would build and keep. The rows have different keys. */
+const upsert = async (em: EntityManager, table: string, key: string, rows: ReadonlyArray<object>): Promise<void> => {
+  const columns = Object.keys(rows[0]!)
+  const tuple = `(${columns.map(() => "?").join()})`
+  await execute(
+    em,
+    `INSERT INTO ${table} (${columns.join()}) VALUES ${rows.map(() => tuple).join()}
+      ON CONFLICT (${key}) DO UPDATE SET ${columns.map((column) => `${column} = excluded.${column}`).join()}`,
+    ...rows.flatMap(Object.values),
+  )
+}
+
+const putMonitors = async (em: EntityManager, monitors: ReadonlyArray<StoredMonitor>): Promise<void> => {
+  const ids = monitors.map(({ definition }) => definition.id)
+  const found = await em.find(MonitorEntity, { id: { $in: ids } }, { disableIdentityMap: true })
+  const stored = new Map(found.map((row) => [row.id, row]))
+  const rows = new Map<string, object>()
+  for (const { definition, revision, matchRevision, effectiveFrom } of monitors) {
+    const before = stored.get(definition.id) ?? null
+    const isSameRevision = before?.matchRevision === matchRevision
+    if (before !== null && !isSameRevision) {
+      await dropHits(em, definition.id)
+      await resetActivity(em, definition.id)
+    }
+    if (before !== null && !(isSameRevision && definition.enabled)) {
+      await endSeries(em, definition.id, definition.enabled ? "monitor_edited" : "monitor_disabled")
+      await endBackfill(em, definition.id, `the monitor was ${definition.enabled ? "edited" : "disabled"}`)
+    }
+    if (before !== null && before.network !== definition.network) {
+      await removeBackfill(em, definition.id)
+      await removeCounts(em, definition.id)
+    }
+    // A batch or a rollback may have stored `effectiveFrom` since this process read it. Ignore that value if the monitor
+    // was disabled, because it has missed events since.
+    const continued = isSameRevision && isEnabled(before.definition) ? before : null
+    const recorded = definition.enabled ? continued : null
+    rows.set(definition.id, {
+      id: definition.id,
+      network: definition.network,
+      definition: JSON.stringify(definition),
+      revision,
+      match_revision: matchRevision,
+      effective_primary: recorded?.effectivePrimary ?? effectiveFrom?.primary ?? null,
+      effective_secondary: recorded?.effectiveSecondary ?? effectiveFrom?.secondary ?? null,
+      skipped: continued?.skipped ?? null,
+    })
+  }
+  await upsert(em, "monitors", "id", [...rows.values()])
+}
+
+const putSeeds = (em: EntityManager, seeds: ReadonlyArray<SeedRecord>): Promise<void> => {
+  const rows = new Map(seeds.map(({ kind, id, path, hash }) => [`${kind} ${id}`, { kind, id, path, hash }]))
+  return upsert(em, "seeds", "kind, id", [...rows.values()])
+}
+
 /** Writes a set of changes in the current transaction. */
 const apply = async <Manager extends EntityManager>(
   em: Manager,
@@ -102,14 +177,16 @@ const apply = async <Manager extends EntityManager>(
   now: number,
 ): Promise<void> => {
   await release(em, changes, now)
-  for (const id of changes.deleteMonitors ?? []) {
-    await removeHits(em, id)
-    await endSeries(em, id, "monitor_deleted")
-    await removeBackfill(em, id)
-    await resetActivity(em, id)
-    await removeCounts(em, id)
-    await em.nativeDelete(MonitorEntity, { id })
-  }
+  await inBatches(changes.deleteMonitors ?? [], async (ids) => {
+    for (const id of ids) {
+      await removeHits(em, id)
+      await endSeries(em, id, "monitor_deleted")
+      await removeBackfill(em, id)
+      await resetActivity(em, id)
+      await removeCounts(em, id)
+    }
+    await em.nativeDelete(MonitorEntity, { id: { $in: [...ids] } })
+  })
   for (const id of changes.deleteSinks ?? []) {
     await removeReceipts(em, id)
     await endBackfillsOfSink(em, id)
@@ -128,43 +205,16 @@ const apply = async <Manager extends EntityManager>(
   for (const route of changes.putRoutes ?? []) await em.upsert(RouteEntity, rowOf(route))
   for (const silence of changes.putSilences ?? []) await em.upsert(SilenceEntity, rowOf(silence))
   for (const { id, paused } of changes.pauseSinks ?? []) await em.nativeUpdate(SinkEntity, { id }, { paused })
-  for (const { definition, revision, matchRevision, effectiveFrom } of changes.putMonitors ?? []) {
-    const before = await em.findOne(MonitorEntity, { id: definition.id })
-    const isSameRevision = before?.matchRevision === matchRevision
-    if (before !== null && !isSameRevision) {
-      await dropHits(em, definition.id)
-      await resetActivity(em, definition.id)
-    }
-    if (before !== null && !(isSameRevision && definition.enabled)) {
-      await endSeries(em, definition.id, definition.enabled ? "monitor_edited" : "monitor_disabled")
-      await endBackfill(em, definition.id, `the monitor was ${definition.enabled ? "edited" : "disabled"}`)
-    }
-    if (before !== null && before.network !== definition.network) {
-      await removeBackfill(em, definition.id)
-      await removeCounts(em, definition.id)
-    }
-    // A batch or a rollback may have stored `effectiveFrom` since this process read it. Ignore that value if the monitor
-    // was disabled, because it has missed events since.
-    const continued = isSameRevision && isEnabled(before.definition) ? before : null
-    const recorded = definition.enabled ? continued : null
-    await em.upsert(MonitorEntity, {
-      id: definition.id,
-      network: definition.network,
-      definition: JSON.stringify(definition),
-      revision,
-      matchRevision,
-      effectivePrimary: recorded?.effectivePrimary ?? effectiveFrom?.primary ?? null,
-      effectiveSecondary: recorded?.effectiveSecondary ?? effectiveFrom?.secondary ?? null,
-      skipped: continued?.skipped ?? null,
-    })
-  }
+  await inBatches(changes.putMonitors ?? [], (monitors) => putMonitors(em, monitors))
   for (const job of changes.cancelRereads ?? []) await cancelReread(em, job)
   for (const job of changes.startRereads ?? []) await startReread(em, job, now)
   await changeLists(em, changes)
   for (const kind of RESOURCE_KINDS) {
-    for (const id of deletedIds(changes, kind)) await em.nativeUpdate(SeedEntity, { kind, id }, { path: "" })
+    await inBatches(deletedIds(changes, kind), async (ids) => {
+      await em.nativeUpdate(SeedEntity, { kind, id: { $in: [...ids] } }, { path: "" })
+    })
   }
-  for (const seed of changes.seeds ?? []) await em.upsert(SeedEntity, { ...seed })
+  await inBatches(changes.seeds ?? [], (seeds) => putSeeds(em, seeds))
 }
 
 /** The resources, read and changed through MikroORM. */

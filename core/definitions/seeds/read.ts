@@ -59,7 +59,7 @@ export const sizeProblem = ({ kind, path }: Omit<SeedFile, "text">, bytes: numbe
 /** Parses seed files into definitions. The definitions of a file with problems are included where possible. */
 export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>): Effect.fn.Return<ReadSeeds> {
   const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
-  const read = yield* Effect.forEach(files, (file) => {
+  const readOne = (file: SeedFile) => {
     const large = sizeProblem(file, file.text.length)
     if (large !== null) return Effect.succeed<ReadSeeds>({ seeds: [], problems: [large], warnings: [], ignored: [] })
     if (isLinesSeed(file)) return readLines(file)
@@ -68,7 +68,9 @@ export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<S
     return !isJsonSeed(file) && jsonPaths.has(generated)
       ? Effect.succeed(ignored(file, `${generated} has the same name; rename or remove one of them`))
       : readFile(file)
-  })
+  }
+  // Thousands of files take seconds, in which deliveries and the renewal of leases must go on.
+  const read = yield* Effect.forEach(files, (file) => Effect.tap(readOne(file), Effect.yieldNow))
   const seeds = read.flatMap(({ seeds }) => seeds)
   return {
     seeds,

@@ -126,21 +126,34 @@ class YamlValues {
   }
 }
 
-/** Parses YAML 1.2, with merge keys, into JSON values. Empty documents are skipped. */
-export const parse = (text: string): ParsedFile => {
-  const documents: Array<SeedDocument> = []
-  const errors: Array<Diagnostic> = []
-  const warnings: Array<Diagnostic> = []
-  const options = {
+const treesOf = (text: string) =>
+  new Composer({
     schema: "core",
     merge: true,
     stringKeys: true,
     resolveKnownTags: false,
     prettyErrors: false,
     keepSourceTokens: true,
-  }
+    // The library's check for repeated keys takes quadratic time.
+    uniqueKeys: false,
+  }).compose(tokensOf(text.replaceAll(/\r(?!\n)/g, "\n")))
+
+/** Parses YAML 1.2, with merge keys, into JSON values. Empty documents are skipped. */
+export const parse = (text: string): ParsedFile => {
+  const documents: Array<SeedDocument> = []
+  const errors: Array<Diagnostic> = []
+  const warnings: Array<Diagnostic> = []
+  /** Syntax trees are hundreds of times larger than their text, so they are built again if a problem needs a position. */
+  const trees: Array<Document.Parsed> = []
+  const rest = treesOf(text)
+  const offsetsIn =
+    (index: number): SeedDocument["offsetOf"] =>
+    (path) => {
+      while (trees.length <= index) trees.push(rest.next().value!)
+      return offsetOf(trees[index]!.getIn(path, true))
+    }
   const values = new YamlValues()
-  const read = (document: Document.Parsed): void => {
+  const read = (document: Document.Parsed, index: number): void => {
     const syntax = [...document.errors, ...document.warnings].map(({ code, message, pos }) => ({
       offset: pos[0],
       message: MESSAGES[code] ?? message,
@@ -152,12 +165,10 @@ export const parse = (text: string): ParsedFile => {
     warnings.push(...hiddenLines(document))
     keepExactText(document)
     const value = values.of(document.contents)
-    if (value !== null) documents.push({ value, offsetOf: (path) => offsetOf(document.getIn(path, true)) })
+    if (value !== null) documents.push({ value, offsetOf: offsetsIn(index) })
   }
   try {
-    // The library's check for repeated keys takes quadratic time.
-    const composer = new Composer({ ...options, uniqueKeys: false })
-    for (const document of composer.compose(tokensOf(text.replaceAll(/\r(?!\n)/g, "\n")))) read(document)
+    treesOf(text).forEach(read)
   } catch (error) {
     if (!(error instanceof Unreadable)) throw error
     errors.push(error)
