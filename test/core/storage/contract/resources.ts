@@ -124,14 +124,14 @@ export const resources = (test: Test): void => {
       assert.lengthOf((yield* storage.resources).sinks, 1)
     }))
 
-  test("a deleted resource keeps its seed record", () =>
+  test("a deleted resource keeps the hash of its seed, but not the path", () =>
     Effect.gen(function* () {
       const storage = yield* Storage
       const seed = { kind: "sink", id: "log", path: "sinks/log.json", hash: "h1" } as const
       yield* storage.change({ putSinks: [sink("log")], seeds: [seed] })
       yield* storage.change({ deleteSinks: ["log"], discard: [{ sink: "log" }] })
       assert.deepStrictEqual((yield* storage.resources).sinks, [])
-      assert.deepStrictEqual(yield* storage.seeds, [seed])
+      assert.deepStrictEqual(yield* storage.seeds, [{ ...seed, path: "" }])
     }))
 
   test("a deleted network leaves no row, and a new one of its id goes on with the positions", () =>
