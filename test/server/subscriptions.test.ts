@@ -102,6 +102,14 @@ describe("a subscription over WebSocket", () => {
     await feed.close()
   })
 
+  it("carries the feed without checkpoints", async () => {
+    server.engine.publish(emitted(1))
+    const feed = subscribe(server.url, `subscription { feed(after: "0", checkpoints: false) { position } }`)
+    assert.deepEqual(await feed.next(), { feed: { position: "p1" } })
+    assert.deepEqual(server.engine.calls[0]?.input, { kinds: ["MatchEmitted", "MatchRetracted"], after: "0" })
+    await feed.close()
+  })
+
   it("carries retractions and checkpoints alone", async () => {
     const retractions = subscribe(server.url, `subscription { retractions(after: "0") { matchId } }`)
     server.engine.publish(emitted(1), {

@@ -85,9 +85,10 @@ export class LiveMatches {
       onData: ({ feed }) => this.#take(feed),
       onError: (error) => {
         const isLost = LOST_POSITION.has(error.code)
+        const isFirstLoss = isLost && !this.#state.hasMissed
         this.#position = null
         this.#state = { ...this.#state, ...(isLost ? { hasMissed: true } : { error }) }
-        if (isLost) this.resume()
+        if (isFirstLoss) this.resume()
         else this.#resumeLater()
       },
     })
@@ -150,8 +151,10 @@ export class LiveMatches {
       const page = await this.#read(undefined, controller.signal)
       if (controller.signal.aborted) return
       this.#calmPages = this.#buffer.restart(page) ? this.#calmPages + 1 : 0
-      if (!this.#isLoaded) this.#buffer.show()
-      this.#isLoaded = true
+      if (!this.#isLoaded) {
+        this.#isLoaded = true
+        this.show()
+      }
       const isSampling = this.#state.isSampling && this.#calmPages < CALM_PAGES
       this.#state = { ...this.#state, isSampling, error: null }
       this.#position = isSampling ? null : (page.end ?? "0")
@@ -162,7 +165,6 @@ export class LiveMatches {
       this.#state = { ...this.#state, error: error as ApiError }
       this.#resumeLater()
     }
-    this.#paint()
   }
 
   #resumeLater(): void {

@@ -1,0 +1,134 @@
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useApi } from "../../api/queries.ts"
+import { WithScope } from "../../shell/caller.tsx"
+import { paths } from "../../shell/paths.ts"
+import { CopyButton, LinkButton } from "../../ui/button.tsx"
+import { Empty } from "../../ui/empty.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { MessageCard, WholeMessage } from "../../ui/message.tsx"
+import { Notice } from "../../ui/notice.tsx"
+import { Facts, Page, Section } from "../../ui/page.tsx"
+import { counted, formatInteger, formatTime, Json, visible } from "../../ui/values.tsx"
+import { Deliveries } from "./deliveries.tsx"
+import { POLL_MS } from "./live-matches.ts"
+import { MatchDeliveries } from "./outcomes.tsx"
+import "./matches.css"
+
+const MATCH = graphql(
+  `
+    query Match($id: ID!) {
+      match(id: $id) {
+        id
+        retracted
+        event
+        sum
+        count
+        cursor {
+          primary
+        }
+        alert {
+          id
+          key
+          since
+          status
+        }
+        message {
+          ...WholeMessage
+        }
+        ...MatchDeliveries
+      }
+    }
+  `,
+  [WholeMessage, MatchDeliveries],
+)
+
+type Found = NonNullable<ResultOf<typeof MATCH>["match"]>
+
+const Origin = ({ match: { id, monitor, network, cursor, alert, sum, count } }: { readonly match: Found }) => (
+  <div className="panel padded">
+    <Facts
+      items={[
+        [
+          "Monitor",
+          <Link key="monitor" href={paths.monitor(monitor)}>
+            {monitor}
+          </Link>,
+        ],
+        [
+          "Network",
+          <Link key="network" href={paths.network(network)}>
+            {network}
+          </Link>,
+        ],
+        ["Block", formatInteger(cursor.primary)],
+        ["Total", sum !== null && `${formatInteger(sum)} from ${counted(count ?? 0, "hit")}`],
+        ["Alert since", alert && formatTime(Date.parse(alert.since))],
+        ["Alert key", alert?.key ? <code key="key">{visible(alert.key)}</code> : null],
+        [
+          "Resolves",
+          alert?.status === "RESOLVED" && (
+            <Link key="alert" href={paths.match(alert.id)}>
+              The match that fired
+            </Link>
+          ),
+        ],
+        ["Id", <code key="id">{id}</code>],
+      ]}
+    />
+  </div>
+)
+
+const Details = ({ match }: { readonly match: Found }) => (
+  <>
+    {match.retracted && (
+      <Notice tone="warning" title="This match is retracted">
+        A reorganisation or a rewind removed its block, so it no longer holds.
+      </Notice>
+    )}
+    <div className="match-summary">
+      <MessageCard message={match.message} isRetracted={match.retracted} />
+      <Origin match={match} />
+    </div>
+    <Section title="What happened at each sink">
+      <Deliveries match={match} />
+    </Section>
+    <Section title="Event" actions={<CopyButton text={JSON.stringify(match.event, null, 2)} />}>
+      <Json value={match.event} />
+    </Section>
+  </>
+)
+
+export const Match = ({ id }: { readonly id: string }) => {
+  const query = useApi(MATCH, { id }, { everyMs: POLL_MS })
+  const found = query.data?.match
+  return (
+    <Page
+      title={found?.message.title ?? "Match"}
+      parent={{ href: paths.matches(), title: "Matches" }}
+      actions={
+        found && (
+          <>
+            <LinkButton href={paths.matches({ monitor: found.monitor })}>Matches of this monitor</LinkButton>
+            <WithScope scope="OPERATE">
+              <LinkButton href={paths.newSilence({ monitor: found.monitor })}>Silence</LinkButton>
+            </WithScope>
+          </>
+        )
+      }
+    >
+      <Loaded query={query}>
+        {({ match }) =>
+          match === null ? (
+            <Empty title="This match is not stored">
+              The feed keeps matches for a limited time. If the link is new, check that it is complete and that it is
+              for this server.
+            </Empty>
+          ) : (
+            <Details match={match} />
+          )
+        }
+      </Loaded>
+    </Page>
+  )
+}

@@ -1,0 +1,152 @@
+import { useMutation } from "@tanstack/react-query"
+import { useMemo, useRef, useState } from "react"
+import { flushSync } from "react-dom"
+import { Link } from "wouter"
+import { connection } from "../../api/follow.ts"
+import type { Severity } from "../../api/graphql.ts"
+import { useStore } from "../../api/store.ts"
+import { useParameters } from "../../shell/location.ts"
+import { paths } from "../../shell/paths.ts"
+import { Status } from "../../ui/badge.tsx"
+import { Button } from "../../ui/button.tsx"
+import { Empty } from "../../ui/empty.tsx"
+import { Select } from "../../ui/fields.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { Notice } from "../../ui/notice.tsx"
+import { Page } from "../../ui/page.tsx"
+import { MonitorPicker, NetworkSelect } from "../../ui/pickers.tsx"
+import { counted, formatDuration } from "../../ui/values.tsx"
+import { type Filter, POLL_MS, type Size, type View } from "./live-matches.ts"
+import { MatchList, useLiveMatches } from "./match-list.tsx"
+
+const SIZE: Size = { page: 50, limit: 200 }
+
+const SEVERITIES = [
+  { value: "", label: "All severities" },
+  { value: "critical", label: "Critical" },
+  { value: "warning", label: "Warning" },
+  { value: "info", label: "Info" },
+]
+
+const State = ({ view: { error, isSampling }, isPaused }: { readonly view: View; readonly isPaused: boolean }) => {
+  const isLost = useStore(connection) === "lost"
+  if (isLost || error !== null) return <Status tone="bad">Not live</Status>
+  if (isPaused) return <Status tone="neutral">Paused</Status>
+  if (!isSampling) return <Status tone="good">Live</Status>
+  return (
+    <>
+      <Status tone="neutral">Too fast to follow</Status>
+      <span className="muted">
+        Showing the newest {SIZE.page} every {formatDuration(POLL_MS)}. Narrow the filter to see each one.
+      </span>
+    </>
+  )
+}
+
+const Stream = ({ filter }: { readonly filter: Filter }) => {
+  const [isPaused, setPaused] = useState(false)
+  const { live, view, ref, query } = useLiveMatches(filter, SIZE, isPaused)
+  const bar = useRef<HTMLDivElement>(null)
+  const focusBar = () => bar.current?.querySelector<HTMLElement>(":scope > :last-child")?.focus({ preventScroll: true })
+  const showWaiting = () => {
+    focusBar()
+    live.show()
+    scrollTo(0, 0)
+  }
+  const older = useMutation({
+    mutationFn: async () => {
+      const before = view.shown?.rows.length ?? 0
+      await live.readOlder()
+      // The keyboard continues at the first of them. The button may be gone.
+      flushSync(() => {})
+      const links = ref.current?.querySelectorAll<HTMLElement>("li a") ?? []
+      links[Math.min(before, links.length - 1)]?.focus()
+    },
+  })
+  const empty = Object.values(filter).some((value) => value !== undefined) ? (
+    <Empty title="No recent matches pass this filter">
+      New ones appear here as they are found. <Link href={paths.matches()}>Show all matches</Link>
+    </Empty>
+  ) : (
+    <Empty title="No recent matches">
+      They appear here as soon as a <Link href={paths.monitors()}>monitor</Link> finds them.
+    </Empty>
+  )
+  return (
+    <>
+      {view.hasMissed && (
+        <Notice
+          tone="warning"
+          title="Some matches are missing from this list"
+          action={<Button onPress={() => (focusBar(), live.dismissMissed())}>Dismiss</Button>}
+        >
+          The feed no longer had the place where this page stopped, so the list starts again from the newest matches.
+          Deliveries to sinks do not depend on this page.
+        </Notice>
+      )}
+      <div className="match-bar" ref={bar}>
+        <p role="status">
+          <State view={view} isPaused={isPaused} />
+        </p>
+        {view.waiting > 0 && (
+          <Button variant="primary" onPress={showWaiting}>
+            Show {view.isUncounted ? "many new matches" : counted(view.waiting, "new match", "new matches")}
+          </Button>
+        )}
+        <Button onPress={() => (setPaused(!isPaused), isPaused && showWaiting())}>
+          {isPaused ? "Resume" : "Pause"}
+        </Button>
+      </div>
+      <div className="section" ref={ref}>
+        <Loaded query={query}>
+          {({ rows, hasOlder }) => (
+            <>
+              <MatchList rows={rows} empty={empty} />
+              {older.error && (
+                <Notice tone="bad" title="The older matches could not be read">
+                  {older.error.message}
+                </Notice>
+              )}
+              {hasOlder && (
+                <div>
+                  <Button isPending={older.isPending} onPress={() => older.mutate()}>
+                    Show older matches
+                  </Button>
+                </div>
+              )}
+            </>
+          )}
+        </Loaded>
+      </div>
+    </>
+  )
+}
+
+export const Matches = () => {
+  const [{ network = "", monitor = "", severity = "" }, set] = useParameters()
+  const filter = useMemo<Filter>(
+    () => ({
+      network: network || undefined,
+      monitor: monitor || undefined,
+      // The server refuses one that it does not know.
+      severity: severity ? [severity.toUpperCase() as Severity] : undefined,
+    }),
+    [network, monitor, severity],
+  )
+  return (
+    <Page title="Matches">
+      <div className="filters">
+        <NetworkSelect label="Network" isLabelHidden value={network} onChange={(id) => set({ network: id })} />
+        <MonitorPicker label="Monitor" isLabelHidden value={monitor} onChange={(id) => set({ monitor: id })} />
+        <Select
+          label="Severity"
+          isLabelHidden
+          options={SEVERITIES}
+          value={severity.toLowerCase()}
+          onChange={(value) => set({ severity: value })}
+        />
+      </div>
+      <Stream key={JSON.stringify(filter)} filter={filter} />
+    </Page>
+  )
+}

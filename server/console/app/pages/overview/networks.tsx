@@ -1,0 +1,72 @@
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { paths } from "../../shell/paths.ts"
+import { capitalised, Status, type Tone } from "../../ui/badge.tsx"
+import { Sparkline } from "../../ui/plots.tsx"
+import { counted } from "../../ui/values.tsx"
+import { troubledFirst } from "./order.ts"
+
+export const NETWORKS = graphql(`
+  query NetworkLags {
+    networks {
+      id
+      state
+      error
+      lag
+      monitorCount
+    }
+  }
+`)
+
+type Network = ResultOf<typeof NETWORKS>["networks"][number]
+
+const SAMPLES = 60
+
+/** A few blocks of lag are normal. */
+const LEAST_SCALE = 10
+
+/** The server keeps no history of the lag, so the tab does, also while another page is shown. */
+let history = { at: 0, lags: new Map<string, ReadonlyArray<number>>() }
+
+/** Adds the reading of one time to the history, once. */
+const recorded = (networks: ReadonlyArray<Network>, at: number) => {
+  if (at > history.at) {
+    const lags = networks.map(({ id, lag }) => {
+      const earlier = history.lags.get(id) ?? []
+      return [id, lag === null ? earlier : [...earlier, Number(lag)].slice(-SAMPLES)] as const
+    })
+    history = { at, lags: new Map(lags) }
+  }
+  return history.lags
+}
+
+const stateOf = ({ state, error }: Network): readonly [Tone, string] => {
+  if (state === "FAILED") return ["bad", "Failed"]
+  if (state === "PAUSED") return ["warning", "Paused"]
+  if (error !== null) return ["bad", "Retrying"]
+  return [state === "RUNNING" ? "good" : "neutral", capitalised(state)]
+}
+
+export const Networks = ({ networks, at }: { readonly networks: ReadonlyArray<Network>; readonly at: number }) => {
+  const lags = recorded(networks, at)
+  return (
+    <ul className="overview-networks">
+      {troubledFirst(networks, stateOf).map((network) => {
+        const { id, lag } = network
+        const [tone, state] = stateOf(network)
+        return (
+          <li key={id} className="panel">
+            <Link href={paths.network(id)} className="overview-name truncate" title={id}>
+              {id}
+            </Link>
+            <Status tone={tone}>{state}</Status>
+            <span className="muted truncate">
+              {lag === null ? "Lag unknown" : `Lag ${counted(Number(lag), "block")}`}
+            </span>
+            <Sparkline label={`Lag of ${id}`} values={lags.get(id) ?? []} scale={LEAST_SCALE} />
+          </li>
+        )
+      })}
+    </ul>
+  )
+}

@@ -1,0 +1,7 @@
+import type { Tone } from "../../ui/badge.tsx"
+
+const RANKS: Readonly<Record<Tone, number>> = { bad: 0, warning: 1, neutral: 2, good: 2 }
+
+/** The others keep their order, so that they do not move about. */
+export const troubledFirst = <A>(all: ReadonlyArray<A>, stateOf: (one: A) => readonly [Tone, string]): Array<A> =>
+  all.toSorted((a, b) => RANKS[stateOf(a)[0]] - RANKS[stateOf(b)[0]])

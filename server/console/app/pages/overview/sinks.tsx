@@ -1,0 +1,54 @@
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { paths } from "../../shell/paths.ts"
+import { Status, type Tone } from "../../ui/badge.tsx"
+import { Empty } from "../../ui/empty.tsx"
+import { Table } from "../../ui/table.tsx"
+import { formatInteger, Time } from "../../ui/values.tsx"
+import { troubledFirst } from "./order.ts"
+
+export const SINKS = graphql(`
+  query SinkBacklogs {
+    sinks {
+      id
+      state
+      failing
+      backlog
+      oldestWaitingAt
+      lastDeliveredAt
+    }
+  }
+`)
+
+type Sink = ResultOf<typeof SINKS>["sinks"][number]
+
+const stateOf = ({ state, failing }: Sink): readonly [Tone, string] => {
+  if (state === "FAILED") return ["bad", "Failed"]
+  if (state === "PAUSED") return ["warning", "Paused"]
+  return failing ? ["bad", "Failing"] : ["good", "Running"]
+}
+
+export const Sinks = ({ sinks }: { readonly sinks: ReadonlyArray<Sink> }) =>
+  sinks.length === 0 ? (
+    <Empty title="No sinks">
+      Matches appear only here and in the feed until there is a <Link href={paths.sinks()}>sink</Link>.
+    </Empty>
+  ) : (
+    <Table
+      label="Sinks"
+      rows={troubledFirst(sinks, stateOf)}
+      keyOf={({ id }) => id}
+      columns={[
+        { title: "Sink", cell: ({ id }) => <Link href={paths.sink(id)}>{id}</Link> },
+        { title: "State", cell: (sink) => <Status tone={stateOf(sink)[0]}>{stateOf(sink)[1]}</Status> },
+        { title: "Backlog", kind: "number", cell: ({ backlog }) => formatInteger(backlog) },
+        {
+          title: "Oldest waiting",
+          kind: "number",
+          isMinor: true,
+          cell: ({ oldestWaitingAt }) => <Time value={oldestWaitingAt} missing="none" />,
+        },
+        { title: "Last delivery", kind: "number", cell: ({ lastDeliveredAt }) => <Time value={lastDeliveredAt} /> },
+      ]}
+    />
+  )
