@@ -10,6 +10,7 @@ import { Activity } from "../activity.ts"
 import { Blockwatcher } from "../blockwatcher.ts"
 import { type DeadLetterGroup, DeadLetters } from "../dead-letters.ts"
 import type { Health } from "../health.ts"
+import type { RereadView } from "../reread-view.ts"
 import { Resources } from "../resources.ts"
 import { type Fault, withDetail, wordingOf } from "./fault.ts"
 import { monitorFaults } from "./monitor-faults.ts"
@@ -71,6 +72,19 @@ const ofDeadLetters = ({ id, sink, count, canonical, reason, oldestAt }: DeadLet
   since: oldestAt,
 })
 
+/** Nobody may be waiting for a recheck that has outlived its request. */
+const ofRecheck = ({ id, state, error, skipped, ...whole }: RereadView): ReadonlyArray<Fault> => {
+  if (error === null || state === "RUNNING" || state === "CANCELLED") return []
+  const missed = state === "FAILED" ? [{ from: whole.from, to: whole.to ?? whole.from }] : skipped
+  const [from, to] = [Math.min(...missed.map((range) => range.from)), Math.max(...missed.map((range) => range.to))]
+  const command = `blockwatcher recheck --network ${id} --from ${from} --to ${to}`
+  const remedy = `Remove the cause, then run \`${command}\`. Any later recheck of this network replaces this result.`
+  const text = `its last recheck is incomplete: ${error}`
+  return [
+    { kind: "network", resource: id, cause: "recheck_incomplete", severity: "warning", text, remedy, since: null },
+  ]
+}
+
 const ofRules = (kind: "route" | "silence", rules: ReadonlyArray<RuleStatus & { readonly id: string }>) =>
   rules.flatMap(({ id, warning }): ReadonlyArray<Fault> => {
     if (warning === null) return []
@@ -118,6 +132,7 @@ export const faults: Effect.Effect<
       monitors: read(resources.monitorsWithProblems),
       backfills: read(resources.backfills),
       deadLetters: read(DeadLetters.use((letters) => letters.groups({}, LETTER_GROUPS))),
+      rechecks: read(resources.rechecks),
       routes: read(resources.routes),
       silences: read(resources.silences),
       sinks: read(Activity.use((activity) => activity.sinks(health.sinks.map(({ id }) => id)))),
@@ -149,6 +164,7 @@ export const faults: Effect.Effect<
     ),
     ...parts.deadLetters.map(ofDeadLetters),
     ...monitorFaults(health, parts.monitors, parts.backfills),
+    ...parts.rechecks.flatMap(ofRecheck),
     ...ofRules("route", parts.routes),
     ...ofRules("silence", parts.silences),
     ...parts.actions.flatMap(ofAction),

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
-import { Blockwatcher, type HostSink, type RecheckRange, Storage } from "../../../core/index.ts"
+import { Blockwatcher, faults, type HostSink, type RecheckRange, Storage } from "../../../core/index.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
@@ -54,6 +54,9 @@ const setUp = Effect.fnUntraced(function* (
     received,
     resources,
     caughtUp,
+    incomplete: Effect.map(Effect.provideContext(faults, runtime), (found) =>
+      found.filter(({ cause }) => cause === "recheck_incomplete"),
+    ),
     recheck: (range: RecheckRange) => resources.recheckNetwork("net", range),
     receives: Effect.fnUntraced(function* (...expected: ReadonlyArray<string>) {
       yield* waitUntil("the matches arrive", () => received.length >= expected.length)
@@ -142,10 +145,12 @@ describe("a recheck", () => {
       const chain = new SimulatedChain().mine(1, [transfer(99, 1, 2, 1), created(20)])
       const moved = (block: number) => [transfer(20, 1, 2, block)]
       const made = monitor("made", { factory: { address: FACTORY, event: CREATED, param: "pool" } })
-      const { recheck, receives } = yield* setUp(chain.mine(2, moved).mine(70), [1], [made])
+      const { recheck, receives, incomplete } = yield* setUp(chain.mine(2, moved).mine(70), [1], [made])
       const { unchecked } = yield* recheck({ from: 1, to: 2 })
       assert.deepInclude(unchecked[0], { from: 3, to: 73 })
+      assert.include((yield* incomplete)[0]!.remedy, "`blockwatcher recheck --network net --from 3 --to 73`")
       yield* recheck({ from: 3, to: 3 })
+      assert.isEmpty(yield* incomplete)
       chain.mine(1, moved)
       yield* receives("made:2", "made:3", "made:74")
     }),
