@@ -1,0 +1,48 @@
+import { useState } from "react"
+import { WithScope } from "../../shell/caller.tsx"
+import { Button } from "../../ui/button.tsx"
+import { Dialog } from "../../ui/dialog.tsx"
+import { Notice } from "../../ui/notice.tsx"
+import { counted } from "../../ui/values.tsx"
+import { useIsBusy } from "./job-panel.tsx"
+import { type Plan, startJob } from "./job.ts"
+
+interface Discard {
+  readonly plan: Plan
+  readonly retractions: number
+}
+
+interface Props {
+  /** It is called when the question opens, so that the answer is about the number that was asked. */
+  readonly discard: () => Discard
+  readonly "aria-label"?: string
+  readonly children: string
+}
+
+export const DiscardButton = ({ discard, ...props }: Props) => {
+  const [asked, setAsked] = useState<Discard | null>(null)
+  const close = () => setAsked(null)
+  return (
+    <WithScope scope="ADMIN">
+      <Button {...props} isDisabled={useIsBusy()} onPress={() => setAsked(discard())} />
+      {asked && (
+        <Dialog title={`Discard ${counted(asked.plan.total, "dead letter")}?`} role="alertdialog" onClose={close}>
+          <p>What you discard is never sent, and cannot be restored. Newer dead letters are kept.</p>
+          {asked.retractions > 0 && (
+            <Notice tone="warning" title={`This includes ${counted(asked.retractions, "retraction")}`}>
+              The receiver may go on holding a match that is no longer true. Try to resend retractions first.
+            </Notice>
+          )}
+          <div className="row end">
+            <Button autoFocus onPress={close}>
+              Cancel
+            </Button>
+            <Button variant="danger" onPress={() => (close(), void startJob(asked.plan))}>
+              Discard
+            </Button>
+          </div>
+        </Dialog>
+      )}
+    </WithScope>
+  )
+}

@@ -1,0 +1,117 @@
+import { useState } from "react"
+import { graphql } from "../../api/graphql.ts"
+import { useChange } from "../../api/queries.ts"
+import { Button } from "../../ui/button.tsx"
+import { Dialog } from "../../ui/dialog.tsx"
+import { Form, Select, TextField } from "../../ui/fields.tsx"
+import { Notice } from "../../ui/notice.tsx"
+import { Facts } from "../../ui/page.tsx"
+import { formatTime } from "../../ui/values.tsx"
+
+const RESOLVE = graphql(`
+  mutation ResolveActionDelivery($id: ID!, $done: Boolean!, $result: JSON) {
+    resolveActionDelivery(id: $id, done: $done, result: $result) {
+      id
+    }
+  }
+`)
+
+interface Props {
+  readonly delivery: {
+    readonly id: string
+    readonly calls: ReadonlyArray<Readonly<Record<"operation" | "key" | "state" | "sentAt", string>>>
+  }
+  readonly onResolved: () => void
+}
+
+const OUTCOMES = [
+  { value: "", label: "Choose…" },
+  { value: "done", label: "Yes: continue without sending it" },
+  { value: "not done", label: "No: send the call again" },
+]
+
+/** Throws for text that is not JSON, and for a number that JavaScript would round. */
+const parseResult = (text: string): unknown =>
+  JSON.parse(text.trim() || "null", (_, value: unknown) => {
+    if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value
+    throw new Error("Write large numbers in quotes, so that they keep every digit.")
+  })
+
+const ResolveDialog = ({ delivery: { id, calls }, onResolved, onClose }: Props & { readonly onClose: () => void }) => {
+  const [outcome, setOutcome] = useState("")
+  const [text, setText] = useState("")
+  const [errors, setErrors] = useState<{ readonly outcome?: string; readonly result?: string }>({})
+  const { mutateAsync, isPending, error } = useChange(RESOLVE)
+  const done = outcome === "done"
+  const submit = () => {
+    if (outcome === "") return setErrors({ outcome: "Ask the provider, and choose its answer." })
+    try {
+      const result = done ? parseResult(text) : undefined
+      setErrors({})
+      // The dialog shows `error`.
+      mutateAsync({ id, done, result }).then(
+        () => (onClose(), onResolved()),
+        () => {},
+      )
+    } catch (cause) {
+      setErrors({ result: (cause as Error).message })
+    }
+  }
+  return (
+    <Dialog title={`Resolve ${id}`} onClose={onClose}>
+      {calls
+        .filter(({ state }) => state === "INTENT")
+        .map(({ operation, key, sentAt }) => (
+          <Facts
+            key={key}
+            items={[
+              ["Call", operation],
+              ["Idempotency key", <code key="key">{key}</code>],
+              ["Sent", formatTime(Date.parse(sentAt))],
+            ]}
+          />
+        ))}
+      <Form onSubmit={submit}>
+        <Select
+          label="Did the provider carry out the call?"
+          description="After a wrong no, it happens twice. After a wrong yes, it never happens."
+          options={OUTCOMES}
+          value={outcome}
+          onChange={setOutcome}
+          error={errors.outcome}
+        />
+        {done && (
+          <TextField
+            label="The provider's result"
+            description="As JSON, if the operation has a result."
+            rows={3}
+            isCode
+            value={text}
+            onChange={setText}
+            error={errors.result}
+          />
+        )}
+        {error && <Notice tone="bad">{error.message}</Notice>}
+        <div className="row end">
+          <Button onPress={onClose}>Cancel</Button>
+          <Button type="submit" variant="primary" isPending={isPending}>
+            Resolve
+          </Button>
+        </div>
+      </Form>
+    </Dialog>
+  )
+}
+
+/** Records what became of a call whose outcome is unknown. */
+export const ResolveButton = (props: Props) => {
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <>
+      <Button aria-label={`Resolve ${props.delivery.id}`} onPress={() => setOpen(true)}>
+        Resolve
+      </Button>
+      {isOpen && <ResolveDialog {...props} onClose={() => setOpen(false)} />}
+    </>
+  )
+}

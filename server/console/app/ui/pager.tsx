@@ -1,0 +1,56 @@
+import { type ReactNode, useState } from "react"
+
+export interface Paging {
+  /** Null on the first page. */
+  readonly cursor: string | null
+  /** From 0. */
+  readonly page: number
+  readonly forward: (cursor: string) => void
+  readonly back: () => void
+}
+
+/** The place in a list that is read with cursors. It starts again when the filter changes. */
+export const usePaging = (filter: object): Paging => {
+  const key = JSON.stringify(filter)
+  const [state, setState] = useState({ key, cursors: [] as ReadonlyArray<string> })
+  if (state.key !== key) setState({ key, cursors: [] })
+  const cursors = state.key === key ? state.cursors : []
+  return {
+    cursor: cursors.at(-1) ?? null,
+    page: cursors.length,
+    forward: (cursor) => cursors.includes(cursor) || setState({ key, cursors: [...cursors, cursor] }),
+    back: () => setState({ key, cursors: cursors.slice(0, -1) }),
+  }
+}
+
+interface Props {
+  readonly paging: Paging
+  /** The cursor of the next page, if there is one. */
+  readonly next: string | null
+  readonly labels?: readonly [back: string, forward: string]
+  /** Such as the total. */
+  readonly children?: ReactNode
+}
+
+/** Read its pages with `keepPrevious`, so that it stays. At either end, a button is off and keeps the focus. */
+export const Pager = ({ paging: { page, back, forward }, next, labels = ["Previous", "Next"], children }: Props) => (
+  <div className="row spread">
+    <span className="muted" role="status">
+      {children}
+    </span>
+    {(page > 0 || next !== null) && (
+      <div className="row">
+        <span className="muted">Page {page + 1}</span>
+        <button type="button" className="button" aria-disabled={page === 0} onClick={back}>
+          {labels[0]}
+        </button>
+        <button type="button" className="button" aria-disabled={next === null} onClick={() => next && forward(next)}>
+          {labels[1]}
+        </button>
+      </div>
+    )}
+  </div>
+)
+
+export const nextOf = (info: { readonly hasNextPage: boolean; readonly endCursor: string | null }): string | null =>
+  info.hasNextPage ? info.endCursor : null
