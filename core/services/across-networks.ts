@@ -10,6 +10,8 @@ export interface DiscardOptions {
   readonly all?: boolean
   /** The most to discard, the oldest of a network first. */
   readonly first?: number
+  /** Keeps those whose `createdAt` is later, so that none is discarded that the operator has not seen. */
+  readonly until?: Date
 }
 
 /** The result of a bulk replay. */
@@ -30,7 +32,7 @@ export type OfNetwork = LetterSelection & { readonly network: string }
 /** The bulk operations, for one network. */
 export interface NetworkLetters {
   readonly replayAll: (selection: OfNetwork, first: number, after: string | null) => Replayed
-  readonly discardAll: (selection: OfNetwork, first: number | undefined) => Discarded
+  readonly discardAll: (selection: OfNetwork, limits: Omit<DiscardOptions, "all">) => Discarded
 }
 
 const MAX_REPLAYS = 10_000
@@ -91,9 +93,9 @@ export const acrossNetworks = (
     }
   }),
 
-  discardAll: Effect.fnUntraced(function* (selection, { all = false, first } = {}) {
+  discardAll: Effect.fnUntraced(function* (selection, { all = false, ...limits } = {}) {
     if (selection.network !== undefined)
-      return yield* one.discardAll({ ...selection, network: selection.network }, first)
+      return yield* one.discardAll({ ...selection, network: selection.network }, limits)
     if (namesNothing(selection) && !all) {
       const reason =
         "nothing was discarded: name a network, sink, monitor or group, or set `all` to discard from all of them"
@@ -102,8 +104,8 @@ export const acrossNetworks = (
     let discarded = 0
     for (const { network, letters } of yield* networksOf(selection)) {
       // Not those that arrive meanwhile: the operator has not seen them.
-      const wanted = Math.min(letters, (first ?? Infinity) - discarded)
-      if (wanted > 0) discarded += yield* one.discardAll({ ...selection, network }, wanted)
+      const first = Math.min(letters, (limits.first ?? Infinity) - discarded)
+      if (first > 0) discarded += yield* one.discardAll({ ...selection, network }, { ...limits, first })
     }
     return discarded
   }),

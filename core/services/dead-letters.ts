@@ -196,7 +196,7 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       return { ...counts, endCursor: end === null ? null : deadLetterCursor(end) }
     }),
 
-    discardAll: Effect.fn("DeadLetters.discardAll")(function* (selection, first = Infinity) {
+    discardAll: Effect.fn("DeadLetters.discardAll")(function* (selection, { first = Infinity, until }) {
       const { owner, replays } = yield* tenureOf(selection.network)
       const filter = { ...(yield* checked(selection)), network: selection.network }
       // Limit it to the current count: the operator has not seen dead letters that arrive meanwhile.
@@ -207,8 +207,8 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
         const keys = yield* storage.deadLetterKeys(filter, { after, limit: Math.min(left, STEP) })
         if (keys.length === 0) break
         after = keys.at(-1)![1]
-        const seqs = keys.map(([seq]) => seq)
-        left -= seqs.length
+        const seqs = keys.flatMap(([seq, , createdAt]) => (createdAt > (until?.getTime() ?? Infinity) ? [] : [seq]))
+        left = seqs.length === 0 ? 0 : left - seqs.length
         discarded += yield* replays.holding(seqs, (held) =>
           held.length === 0 ? Effect.succeed(0) : storage.discard(owner, held),
         )

@@ -87,8 +87,8 @@ export const kindsOf = ({ kind, ended }: Pick<LetterFilter, "kind" | "ended">): 
       (ended === undefined || ended === (of !== "match")),
   )
 
-/** Identifies a dead letter and gives its order. */
-export type DeadLetterKey = readonly [seq: number, died: number]
+/** Identifies a dead letter and gives its order and its `createdAt`. */
+export type DeadLetterKey = readonly [seq: number, died: number, createdAt: number]
 
 /** A retraction that is a dead letter. */
 export interface DeadRetraction {

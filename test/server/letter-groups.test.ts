@@ -102,4 +102,17 @@ describe("dead letters of all networks", () => {
       assert.deepStrictEqual(yield* counts, [])
     }),
   )
+
+  it.live("are kept by a discard if they are newer than `until`", () =>
+    Effect.gen(function* () {
+      const { ask, counts } = yield* serve
+      const { deadLetters } = yield* ask("{ deadLetters { edges { node { createdAt } } } }")
+      const times: Array<string> = deadLetters.edges.map(({ node }: any) => node.createdAt).toSorted()
+      const discard = (until: string) =>
+        ask(`mutation ($until: DateTime) { n: discardDeadLetters(all: true, until: $until) }`, { until })
+      assert.deepStrictEqual(yield* discard(new Date(Date.parse(times[0]!) - 1).toISOString()), { n: 0 })
+      assert.deepStrictEqual(yield* discard(times[5]!), { n: 6 })
+      assert.deepStrictEqual(yield* counts, [4])
+    }),
+  )
 })

@@ -36,6 +36,9 @@ it.live("a server ignores other tools' files, follows routes/, and offers routes
     const routed = yield* waitFor("the route applies", monitor, (data) => data.monitor.warning === null)
     assert.deepStrictEqual(routed.monitor, { sinks: [], effectiveSinks: [{ id: "log" }], warning: null })
 
+    const rules = `{ monitor(id: "blocks") { routes { id } silences { id } warning(silences: false) } }`
+    assert.deepStrictEqual((yield* ask(rules)).monitor, { routes: [{ id: "all" }], silences: [], warning: null })
+
     const put = yield* ask(`mutation {
       putMonitor(input: { id: "other", network: "main", selector: { kind: "block" }, enabled: false }) { effectiveSinks { id } }
       putRoute(input: { id: "page", match: { severity: CRITICAL, labels: { team: "a" }, networks: null }, sinks: ["log"] }) {
@@ -60,6 +63,7 @@ it.live("a server ignores other tools' files, follows routes/, and offers routes
       routes: [{ id: "page" }],
       silences: [{ id: "quiet" }],
     })
+    assert.deepStrictEqual((yield* ask(rules)).monitor.routes, [])
     for (const [mutation, code] of [
       [`putSilence(input: { id: "s", match: {}, until: "${FAR_FUTURE}", sinks: ["log"] }) { id }`, "INVALID"],
       [`putSilence(input: { id: "quiet", match: {}, until: "${FAR_FUTURE}", ifRevision: "old" }) { id }`, "CONFLICT"],

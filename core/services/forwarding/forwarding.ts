@@ -1,4 +1,4 @@
-import { Context, Effect, FiberMap, Queue, RcMap, Scope, Stream } from "effect"
+import { Context, Effect, FiberMap, Queue, RcMap, Scope, Stream, Struct } from "effect"
 import { Actions } from "../../actions/actions.ts"
 import type { DeliveryChange } from "../../actions/views.ts"
 import { parseDeadLetterId } from "../../storage/dead-letter-id.ts"
@@ -75,8 +75,8 @@ const forwardDeadLetters = Effect.gen(function* () {
   const replayAll = owners.serve(operations.replayDeadLetters, replayHere)
   const replaySelection = owners.serve(operations.replaySelection, replayHere)
   const discard = owners.serve(operations.discardDeadLetter, (_, id) => local.discard(id))
-  const discardHere = (network: string, { first, ...selection }: typeof operations.discardSelection.input.Type) =>
-    local.discardAll({ ...selection, network }, first === undefined ? {} : { first })
+  const discardHere = (network: string, input: typeof operations.discardSelection.input.Type) =>
+    local.discardAll({ ...Struct.omit(input, ["first", "until"]), network }, Struct.pick(input, ["first", "until"]))
   const discardAll = owners.serve(operations.discardDeadLetters, discardHere)
   const discardSelection = owners.serve(operations.discardSelection, discardHere)
 
@@ -89,10 +89,10 @@ const forwardDeadLetters = Effect.gen(function* () {
         const send = (kind ?? ended ?? group) === undefined ? replayAll : replaySelection
         return send(network, { ...selection, first, after })
       },
-      discardAll: (selection, first) =>
-        (selection.group ?? first) === undefined
+      discardAll: (selection, limits) =>
+        (selection.group ?? limits.first ?? limits.until) === undefined
           ? discardAll(selection.network, selection)
-          : discardSelection(selection.network, { ...selection, ...(first !== undefined && { first }) }),
+          : discardSelection(selection.network, { ...selection, ...limits }),
     }),
     // Without the owner, only `whyNot` can be wrong: it misses the replays in progress.
     list: (request) =>

@@ -265,7 +265,7 @@ export const replaySelection = {
 export const discardSelection = {
   ...discardDeadLetters,
   name: "discardSelection",
-  input: Schema.Struct({ ...selection, first: optional(Schema.Number) }),
+  input: Schema.Struct({ ...selection, first: optional(Schema.Number), until: optional(Schema.Date) }),
 }
 
 export const offerRetractions = { ...stepwise, name: "offerRetractions", input: Schema.String, output: Schema.Int }

@@ -235,7 +235,7 @@ const lettersSql = (
 
 export const deadLettersSql = (parts: LetterParts): Sql => lettersSql(parts, LETTER_COLUMNS, MATCH_OF)
 
-export const letterKeysSql = (parts: LetterParts): Sql => lettersSql(parts, "d.seq, d.died AS died")
+export const letterKeysSql = (parts: LetterParts): Sql => lettersSql(parts, "d.seq, d.died AS died, d.settled_at")
 
 /** Counts the next dead letters and returns the last `died`. `upTo` is the parameter after the filter values. */
 export const lettersBetweenSql = (parts: LetterParts): Sql => {

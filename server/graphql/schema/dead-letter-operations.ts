@@ -116,13 +116,19 @@ mutation("discardDeadLetters", {
       required: false,
       description: "The most to discard. For progress, repeat it until it returns fewer.",
     }),
+    until: arg({
+      type: "DateTime",
+      required: false,
+      description:
+        "Keeps those whose `createdAt` is later. Pass a group's `newestAt` to discard only what you have seen.",
+    }),
   },
-  resolve: ({ all, first, ...args }) => {
+  resolve: ({ all, first, until, ...args }) => {
     const selection = selectionOf(args)
     if (first != null && first < 1) throw invalid([{ path: "first", message: `is ${first}; it must be at least 1` }])
     if (namesNothing(selection) && all !== true)
       throw invalid([{ path: "all", message: "must be true if no network, sink, monitor or group is given" }])
-    return DeadLetters.use((letters) => letters.discardAll(selection, defined({ all, first })))
+    return DeadLetters.use((letters) => letters.discardAll(selection, defined({ all, first, until })))
   },
 })
 

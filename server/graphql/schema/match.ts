@@ -39,7 +39,7 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
   }),
 })
 
-const HoldingSilenceType = builder.objectRef<HoldingSilence>("HoldingSilence").implement({
+export const HoldingSilenceType = builder.objectRef<HoldingSilence>("HoldingSilence").implement({
   description: "A silence that holds for a monitor now.",
   fields: (t) => ({
     id: t.exposeID("id", { description: "The silence's id." }),

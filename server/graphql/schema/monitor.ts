@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { NotFound } from "../../../core/definitions/error.ts"
+import { withoutSilences } from "../../../core/definitions/rule-warnings.ts"
 import { severityOf } from "../../../core/model/resource.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
@@ -73,8 +74,12 @@ MonitorType.implement({
         "Why it misses events: it does not compile, its events do not decode, a read has no value, blocks were " +
         "skipped, or its predicate or gate failed on an event. Also what it waits for before it takes effect.",
     }),
-    warning: t.exposeString("warning", {
+    warning: t.string({
       nullable: true,
+      args: {
+        silences: t.arg.boolean({ required: false, defaultValue: true, description: "False leaves out its silences." }),
+      },
+      resolve: ({ warning }, { silences }) => (silences === false ? withoutSilences(warning) : warning),
       description:
         "A probable mistake, such as an address without code, a predicate that may not do what was meant, or that it " +
         "reaches no sink. Also until when it is silenced.",

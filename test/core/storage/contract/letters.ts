@@ -14,7 +14,7 @@ const list = Effect.fnUntraced(function* (storage: Storage["Service"], filter: P
   assert.strictEqual(yield* storage.deadLetterCount(whole), found.length)
   assert.deepStrictEqual(
     yield* storage.deadLetterKeys(whole, page),
-    found.map(({ seq, died }) => [seq, died]),
+    found.map(({ seq, died, createdAt }) => [seq, died, createdAt]),
   )
   const between = { after: 0, upTo: Number.MAX_SAFE_INTEGER, limit: 1000 }
   const last = found.at(-1)?.died ?? 0

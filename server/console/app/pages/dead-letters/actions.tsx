@@ -180,7 +180,9 @@ const Deliveries = ({ counts }: { readonly counts: Readonly<Record<State, number
             onChange={(value) => setParameters({ deliveries: value.toLowerCase() })}
           />
           {mayOperate && counts[state] > 0 && (
-            <JobButton plan={() => ({ ...RETRYING, total: counts[state], steps: retryAll(state) })}>Retry all</JobButton>
+            <JobButton plan={() => ({ ...RETRYING, total: counts[state], steps: retryAll(state) })}>
+              Retry all
+            </JobButton>
           )}
         </>
       }
@@ -240,7 +242,9 @@ export const ActionDeliveries = () => {
     <Loaded query={query}>
       {({ actions }) => {
         const count = (state: State) =>
-          actions.flatMap(({ counts }) => counts).reduce((sum, one) => sum + (one.state === state ? one.deliveries : 0), 0)
+          actions
+            .flatMap(({ counts }) => counts)
+            .reduce((sum, one) => sum + (one.state === state ? one.deliveries : 0), 0)
         return actions.length > 0 && <Deliveries counts={{ PARKED: count("PARKED"), FAILED: count("FAILED") }} />
       }}
     </Loaded>

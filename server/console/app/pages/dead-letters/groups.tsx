@@ -20,7 +20,10 @@ const REMEDIES: ReadonlyArray<readonly [RegExp, string]> = [
   [/^permanent: sink paused/, "Resume the sink, then replay."],
   [/^permanent: sink .* does not exist/, "Create the sink again and resend, or correct the receiver and discard."],
   [/^permanent: (reads|token)\b/, "No node gave the state, so these events may not match. Check them before a replay."],
-  [/^permanent: (predicate|gate)\b/, "The monitor failed on these events, so they may not match. Check them before a replay."],
+  [
+    /^permanent: (predicate|gate)\b/,
+    "The monitor failed on these events, so they may not match. Check them before a replay.",
+  ],
   [/^permanent/, "Fix the sink or its receiver, then replay."],
 ]
 

@@ -123,7 +123,11 @@ export const Letters = ({ filter }: { readonly filter: Filter }) => {
                 ),
               },
               { title: "Monitor", cell: ({ monitor }) => <Link href={paths.monitor(monitor)}>{monitor}</Link> },
-              { title: "Reason", isMinor: true, cell: ({ reason }) => <p className="letters-reason">{visible(reason)}</p> },
+              {
+                title: "Reason",
+                isMinor: true,
+                cell: ({ reason }) => <p className="letters-reason">{visible(reason)}</p>,
+              },
               { title: "Attempts", kind: "number", cell: ({ attempts }) => attempts },
               { title: "Failed", kind: "number", cell: ({ createdAt }) => <Time value={createdAt} /> },
               { title: "Actions", kind: "actions", cell: buttons },

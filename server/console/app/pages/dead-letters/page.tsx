@@ -42,7 +42,9 @@ const BulkButtons = (selection: Selection) => (
         Replay all
       </JobButton>
     )}
-    <DiscardButton discard={() => ({ plan: discardAll(selection), retractions: sumOf(selection.groups, "retractions") })}>
+    <DiscardButton
+      discard={() => ({ plan: discardAll(selection), retractions: sumOf(selection.groups, "retractions") })}
+    >
       Discard all
     </DiscardButton>
   </WithScope>
@@ -89,7 +91,9 @@ const View = ({ filter, onFilter }: { readonly filter: Filter; readonly onFilter
   return (
     <Page
       title={group === undefined ? "Dead letters" : "Dead letters of one cause"}
-      parent={group === undefined ? undefined : { href: paths.deadLetters({ network, sink, monitor }), title: "All causes" }}
+      parent={
+        group === undefined ? undefined : { href: paths.deadLetters({ network, sink, monitor }), title: "All causes" }
+      }
       description={group === undefined && "Deliveries that failed for good. Repair the cause, then replay them."}
     >
       <div className="filters">
@@ -115,6 +119,10 @@ export const DeadLettersPage = () => {
   )
   // A group is a page of its own, so the focus moves to its heading.
   return (
-    <View key={group} filter={{ network, sink, monitor, group }} onFilter={(changed) => setParameters({ ...changed })} />
+    <View
+      key={group}
+      filter={{ network, sink, monitor, group }}
+      onFilter={(changed) => setParameters({ ...changed })}
+    />
   )
 }

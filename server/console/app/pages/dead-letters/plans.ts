@@ -158,7 +158,7 @@ const DISCARD_STEP = 2_000
 
 async function* discardSteps({ filter, total, groups }: Selection): Steps {
   const until = groups.reduce((newest, { newestAt }) => (newestAt > newest ? newestAt : newest), "")
-  for (let left = total; left > 0; ) {
+  for (let left = total; left > 0;) {
     const { discardDeadLetters } = await request(DISCARD, { ...filter, until, first: Math.min(left, DISCARD_STEP) })
     if (discardDeadLetters === 0) return yield { reasons: ["The others are being replayed, or were already gone."] }
     left -= discardDeadLetters

@@ -1,0 +1,36 @@
+import { MatchIndex } from "../../../core/model/match-index.ts"
+import { Feed } from "../../../core/services/feed.ts"
+import type { RouteView } from "../../../core/services/resources.ts"
+import { READS_DATABASE } from "../batches.ts"
+import { builder } from "../builder.ts"
+import { run } from "../run.ts"
+import { HoldingSilenceType } from "./match.ts"
+import { MonitorType } from "./refs.ts"
+import { RouteType } from "./routing.ts"
+
+/** One index for all monitors of an operation. */
+const indexes = new WeakMap<object, MatchIndex<RouteView, ReadonlyArray<RouteView>>>()
+
+const indexOf = (routes: ReadonlyMap<string, RouteView>) => {
+  const index = indexes.get(routes) ?? new MatchIndex(routes.values(), (selecting) => selecting)
+  indexes.set(routes, index)
+  return index
+}
+
+builder.objectFields(MonitorType, (t) => ({
+  routes: t.field({
+    type: [RouteType],
+    description: "The routes that select it.",
+    resolve: (monitor, _, { views }) => views.use("routes", (routes) => indexOf(routes).of(monitor)),
+  }),
+  silences: t.field({
+    type: [HoldingSilenceType],
+    description: "The silences that keep its matches from destinations now.",
+    extensions: READS_DATABASE,
+    resolve: ({ id }, _, context) =>
+      run(
+        context,
+        Feed.use((feed) => feed.silences(id)),
+      ),
+  }),
+}))
