@@ -29,6 +29,8 @@ interface ConfirmProps {
   /** Tells the buttons of several rows apart. */
   readonly "aria-label"?: string
   readonly question: string
+  /** That of the button that confirms. */
+  readonly variant?: "danger" | "primary"
   /** The dialog stays open and shows the error if this rejects. */
   readonly onConfirm: () => Promise<unknown>
   /** What will happen. */
@@ -36,7 +38,7 @@ interface ConfirmProps {
 }
 
 /** A button for a destructive step, which asks first. */
-export const ConfirmButton = ({ label, question, onConfirm, children, ...props }: ConfirmProps) => {
+export const ConfirmButton = ({ label, question, variant = "danger", onConfirm, children, ...props }: ConfirmProps) => {
   const [isOpen, setOpen] = useState(false)
   const close = () => setOpen(false)
   const { mutate, isPending, error, reset } = useMutation({ mutationFn: onConfirm, onSuccess: close })
@@ -53,7 +55,7 @@ export const ConfirmButton = ({ label, question, onConfirm, children, ...props }
             <Button autoFocus onPress={close}>
               Cancel
             </Button>
-            <Button variant="danger" isPending={isPending} onPress={() => mutate()}>
+            <Button variant={variant} isPending={isPending} onPress={() => mutate()}>
               {label}
             </Button>
           </div>

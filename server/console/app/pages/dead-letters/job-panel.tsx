@@ -40,7 +40,7 @@ const Panel = ({ job }: { readonly job: Job }) => {
   // The button that started it may be gone when it ends.
   useEffect(() => panel.current?.focus(), [])
   return (
-    <section ref={panel} tabIndex={-1} aria-label={job.name} className="notice letters-job" data-tone={toneOf(job)}>
+    <section ref={panel} tabIndex={-1} aria-label={job.name} className="notice" data-tone={toneOf(job)}>
       <div>
         <strong role="status">
           {job.name} {STATES[job.state]}

@@ -1,0 +1,62 @@
+import { entriesOf, Value } from "../../ui/entries.tsx"
+
+/** What has gone from a key, and what has come. A side without a value is undefined. */
+export interface Change {
+  readonly path: string
+  readonly word: "added" | "removed" | "changed" | "reordered"
+  readonly removed: unknown
+  readonly added: unknown
+}
+
+const without = (items: ReadonlyArray<unknown>, others: ReadonlyArray<unknown>) => {
+  const known = new Set(others.map((item) => JSON.stringify(item)))
+  const rest = items.filter((item) => !known.has(JSON.stringify(item)))
+  return rest.length > 0 ? rest : undefined
+}
+
+const changeOf = (path: string, before: unknown, after: unknown): Change => {
+  const whole = { path, removed: before, added: after }
+  if (before === undefined || after === undefined) return { ...whole, word: before === undefined ? "added" : "removed" }
+  if (!Array.isArray(before) || !Array.isArray(after)) return { ...whole, word: "changed" }
+  // One new address among hundreds must stand out.
+  const [removed, added] = [without(before, after), without(after, before)]
+  return (removed ?? added) ? { path, word: "changed", removed, added } : { ...whole, word: "reordered" }
+}
+
+/** In a definition, null is the same as no key. */
+const valuesOf = (definition: unknown) => new Map(entriesOf(definition).filter(([, value]) => value !== null))
+
+export const changesOf = (before: unknown, after: unknown): ReadonlyArray<Change> => {
+  const [old, current] = [valuesOf(before), valuesOf(after)]
+  return [...new Set([...current.keys(), ...old.keys()])]
+    .filter((path) => JSON.stringify(old.get(path)) !== JSON.stringify(current.get(path)))
+    .map((path) => changeOf(path, old.get(path), current.get(path)))
+}
+
+export const Difference = ({ changes }: { readonly changes: ReadonlyArray<Change> }) => (
+  <dl className="audit-difference">
+    {changes.map(({ path, word, removed, added }) => (
+      <div key={path}>
+        <dt>
+          <code>{path}</code> <span className="hint">{word}</span>
+        </dt>
+        {removed !== undefined && (
+          <dd data-tone="bad">
+            <span role="img" aria-label="Before">
+              −
+            </span>
+            <Value value={removed} />
+          </dd>
+        )}
+        {added !== undefined && (
+          <dd data-tone="good">
+            <span role="img" aria-label="After">
+              +
+            </span>
+            <Value value={added} />
+          </dd>
+        )}
+      </div>
+    ))}
+  </dl>
+)

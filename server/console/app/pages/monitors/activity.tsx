@@ -1,0 +1,105 @@
+import type { ReactNode } from "react"
+import { graphql } from "../../api/graphql.ts"
+import { useApi } from "../../api/queries.ts"
+import { useParameters } from "../../shell/location.ts"
+import { Select } from "../../ui/fields.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { Section } from "../../ui/page.tsx"
+import { CountPlot } from "../../ui/plots.tsx"
+import { formatInteger, Time } from "../../ui/values.tsx"
+import type { Monitor, OfMonitor } from "./monitor.ts"
+import { lastSteps, PERIODS } from "./periods.ts"
+
+const COUNTS = graphql(`
+  query MonitorCounts($monitor: ID!, $since: DateTime!, $step: String!) {
+    matchCounts(monitor: $monitor, since: $since, step: $step) {
+      time
+      count
+    }
+  }
+`)
+
+/** Where the events stop, if none has become a match. */
+const stopOf = ({ activity: { events, hits, matches }, enabled, gate }: Monitor): string | null => {
+  if (matches !== "0") return null
+  if (events === "0") {
+    const never = "It has never seen an event."
+    return enabled ? `${never} If you expect one, check the network, address and event of its selector.` : never
+  }
+  if (hits === "0") return "Its selector finds events, but none has passed its predicate."
+  return gate === null ? null : "It has hits, but its gate has not made a match of them."
+}
+
+const Stage = ({
+  name,
+  count,
+  children,
+}: {
+  readonly name: string
+  readonly count: string
+  readonly children: ReactNode
+}) => (
+  <div>
+    <dt>{name}</dt>
+    <dd className="monitors-count">{formatInteger(count)}</dd>
+    <dd className="hint">{children}</dd>
+  </div>
+)
+
+const last = (time: string | null) =>
+  time !== null && (
+    <>
+      , last <Time value={time} />
+    </>
+  )
+
+export const Activity = ({ monitor }: OfMonitor) => {
+  const { events, hits, matches, lastEventAt, lastMatchAt } = monitor.activity
+  const [parameters, setParameters] = useParameters()
+  const period = PERIODS.find(({ value }) => value === parameters["period"]) ?? PERIODS[1]
+  const variables = { monitor: monitor.id, ...lastSteps(period.steps, period.minutes) }
+  const query = useApi(COUNTS, variables, { everyMs: 10_000, keepPrevious: true })
+  const stop = stopOf(monitor)
+  return (
+    <Section
+      title="Activity"
+      description="The totals start again when its network, selector, predicate or gate changes."
+      actions={
+        <Select
+          label="Period of the plot"
+          isLabelHidden
+          options={PERIODS}
+          value={period.value}
+          onChange={(value) => setParameters({ period: value })}
+        />
+      }
+    >
+      <div className="panel monitors-activity">
+        <dl>
+          <Stage name="Events" count={events}>
+            Found by its selector{last(lastEventAt)}
+          </Stage>
+          <Stage name="Hits" count={hits}>
+            {monitor.predicate === null ? "It has no predicate" : "Passed its predicate"}
+          </Stage>
+          <Stage name="Matches" count={matches}>
+            {monitor.gate === null ? "It has no gate" : "Passed its gate"}
+            {last(lastMatchAt)}
+          </Stage>
+        </dl>
+        <div className="padded stack">
+          {stop && <strong>{stop}</strong>}
+          <Loaded query={query}>
+            {({ matchCounts }) =>
+              matchCounts.some(({ count }) => count > 0) ? (
+                <CountPlot label={`Matches: ${period.label}`} counts={matchCounts} />
+              ) : (
+                <p className="muted">No matches in the {period.label.toLowerCase()}.</p>
+              )
+            }
+          </Loaded>
+        </div>
+      </div>
+    </Section>
+  )
+}

@@ -1,0 +1,98 @@
+import { useState } from "react"
+import { useLocation } from "wouter"
+import { graphql, type VariablesOf } from "../../api/graphql.ts"
+import { useChange } from "../../api/queries.ts"
+import { request } from "../../api/request.ts"
+import { WithScope } from "../../shell/caller.tsx"
+import { paths } from "../../shell/paths.ts"
+import { LinkButton } from "../../ui/button.tsx"
+import { ConfirmButton } from "../../ui/dialog.tsx"
+import { SeedNotice } from "../../ui/editing.tsx"
+import { Checkbox } from "../../ui/fields.tsx"
+import { toast } from "../../ui/toast.tsx"
+import type { OfMonitor } from "./monitor.ts"
+
+const INPUT = graphql(`
+  query MonitorInput($id: ID!) {
+    monitor(id: $id) {
+      input
+    }
+  }
+`)
+
+const PUT = graphql(`
+  mutation SwitchMonitor($input: MonitorInput!) {
+    putMonitor(input: $input) {
+      id
+    }
+  }
+`)
+
+const DELETE = graphql(`
+  mutation DeleteMonitor($id: ID!, $discard: Boolean) {
+    deleteMonitor(id: $id, discard: $discard)
+  }
+`)
+
+const Switch = ({ monitor: { id, enabled, revision, seed } }: OfMonitor) => {
+  const put = useChange(PUT)
+  const label = enabled ? "Disable" : "Enable"
+  const change = async () => {
+    const { monitor } = await request(INPUT, { id })
+    if (monitor === null) throw new Error("Someone has deleted this monitor.")
+    const input = monitor.input as VariablesOf<typeof PUT>["input"]
+    await put.mutateAsync({ input: { ...input, enabled: !enabled, ifRevision: revision } })
+    toast(`${id} is ${label.toLowerCase()}d.`)
+  }
+  return (
+    <ConfirmButton
+      label={label}
+      question={`${label} ${id}?`}
+      variant={enabled ? "danger" : "primary"}
+      onConfirm={change}
+    >
+      <p>
+        {enabled
+          ? "It misses all events until it is enabled again, and its open alerts are resolved. To stop only its messages, silence it."
+          : "It sees events from now on, but not those that it has missed."}
+      </p>
+      <SeedNotice seed={seed} />
+    </ConfirmButton>
+  )
+}
+
+const Delete = ({ monitor: { id, seed } }: OfMonitor) => {
+  const [discard, setDiscard] = useState(false)
+  const [, navigate] = useLocation()
+  const remove = async () => {
+    await request(DELETE, { id, discard })
+    toast(`${id} is deleted.`)
+    navigate(paths.monitors())
+  }
+  return (
+    <ConfirmButton label="Delete" question={`Delete ${id}?`} onConfirm={remove}>
+      <p>It stops watching, and its open alerts are resolved. This cannot be undone.</p>
+      {seed !== null && (
+        <p>
+          It comes from a seed. Also remove it from <code>{seed}</code>, or it may return.
+        </p>
+      )}
+      <Checkbox isSelected={discard} onChange={setDiscard}>
+        Also discard its undelivered matches and dead letters
+      </Checkbox>
+    </ConfirmButton>
+  )
+}
+
+export const Controls = ({ monitor }: OfMonitor) => (
+  <WithScope scope="OPERATE">
+    <LinkButton href={paths.newSilence({ monitor: monitor.id })}>Silence</LinkButton>
+    <WithScope scope="ADMIN">
+      <Switch monitor={monitor} />
+      <Delete monitor={monitor} />
+      <LinkButton variant="primary" href={paths.editMonitor(monitor.id)}>
+        Edit
+      </LinkButton>
+    </WithScope>
+  </WithScope>
+)

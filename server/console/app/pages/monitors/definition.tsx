@@ -1,0 +1,96 @@
+import type { ReactNode } from "react"
+import { Link } from "wouter"
+import { WithScope } from "../../shell/caller.tsx"
+import { paths } from "../../shell/paths.ts"
+import { SeverityBadge } from "../../ui/badge.tsx"
+import { CopyAsSeed } from "../../ui/editing.tsx"
+import { factsOf, Value } from "../../ui/entries.tsx"
+import { Facts, Section } from "../../ui/page.tsx"
+import { counted, formatDuration, formatInteger, visible } from "../../ui/values.tsx"
+import type { Monitor, OfMonitor } from "./monitor.ts"
+
+type Gate = NonNullable<Monitor["gate"]>
+
+const GATES: Readonly<Record<Gate["type"], (gate: Gate) => string>> = {
+  THRESHOLD: ({ count, windowMs }) => `Matches after ${counted(count ?? 0, "hit")} within ${formatDuration(windowMs)}.`,
+  MAX_ONCE: ({ windowMs }) => `Matches at most once in ${formatDuration(windowMs)}.`,
+  SUM: ({ above, window }) => `Matches when a total exceeds ${formatInteger(above ?? 0)} within ${window}.`,
+  EDGE: () => "Fires an alert when the predicate begins to hold, and resolves it when that ends.",
+  ABSENCE: ({ window }) => `Fires an alert when no hit comes for ${window}.`,
+}
+
+const code = (value: unknown): ReactNode => value != null && <Value value={value} />
+
+const gateFacts = (gate: Gate) =>
+  [
+    ["Gate", GATES[gate.type](gate)],
+    ["Total of", code(gate.of)],
+    ["For each", code(gate.by)],
+    ["Expected keys", code(gate.keys)],
+    ["Clock starts at", code(gate.opens)],
+    ["Resolves when", code(gate.resolves)],
+  ] as const
+
+/** `min_value` as `Min value`. What follows a dot is a name of the user's. */
+const selectorName = (path: string): string =>
+  path.replace(/^[^.]+/, (key) => key[0]!.toUpperCase() + key.slice(1).replaceAll("_", " "))
+
+export const Definition = ({ monitor }: OfMonitor) => {
+  const { id, network, severity, selector, predicate, gate, message, seed, effectiveFrom } = monitor
+  const labels = Object.entries(monitor.labels as Readonly<Record<string, string>>).map((pair) => pair.join("="))
+  return (
+    <Section
+      title="Definition"
+      actions={
+        <>
+          <WithScope scope="ADMIN">
+            <Link href={paths.auditLog({ resource: id })}>Changes</Link>
+          </WithScope>
+          <CopyAsSeed kind="MONITOR" id={id} />
+        </>
+      }
+    >
+      <div className="panel padded">
+        <Facts
+          items={[
+            ["Id", code(id)],
+            ["Severity", <SeverityBadge key="severity" severity={severity} />],
+            [
+              "Network",
+              <Link key="network" href={paths.network(network.id)}>
+                {network.id}
+              </Link>,
+            ],
+            ...factsOf(selector).map(([path, value]) => [selectorName(path), value] as const),
+            ["Predicate", code(predicate)],
+            ...(gate === null ? [] : gateFacts(gate)),
+            ["Message", code(message)],
+            [
+              "Labels",
+              labels.length > 0 && (
+                <div className="row">
+                  {labels.map((text) => (
+                    <Link key={text} href={paths.monitors({ text })}>
+                      {visible(text)}
+                    </Link>
+                  ))}
+                </div>
+              ),
+            ],
+            ["In effect", effectiveFrom && `After block ${formatInteger(effectiveFrom.primary)}`],
+            ["Seed", code(seed)],
+          ]}
+        />
+      </div>
+    </Section>
+  )
+}
+
+export const LastSample = ({ monitor: { activity } }: OfMonitor) =>
+  activity.lastSample !== null && (
+    <Section title="Last sample">
+      <div className="panel padded">
+        <Facts items={factsOf(activity.lastSample)} />
+      </div>
+    </Section>
+  )

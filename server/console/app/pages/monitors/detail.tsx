@@ -1,0 +1,112 @@
+import { Link } from "wouter"
+import { useApi } from "../../api/queries.ts"
+import { WithScope } from "../../shell/caller.tsx"
+import { paths } from "../../shell/paths.ts"
+import { Badge } from "../../ui/badge.tsx"
+import { LinkButton } from "../../ui/button.tsx"
+import { Empty } from "../../ui/empty.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { Notice } from "../../ui/notice.tsx"
+import { Page, Section } from "../../ui/page.tsx"
+import { visible } from "../../ui/values.tsx"
+import { RecentMatches } from "../matches/match-list.tsx"
+import { Activity } from "./activity.tsx"
+import { Backfill } from "./backfill.tsx"
+import { Controls } from "./controls.tsx"
+import { Definition, LastSample } from "./definition.tsx"
+import { Explain } from "./explain.tsx"
+import { MONITOR, type OfMonitor } from "./monitor.ts"
+import { Recipients } from "./recipients.tsx"
+import { statesOf } from "./state.ts"
+import "./monitors.css"
+
+const Problems = ({ monitor: { enabled, error, warning, network } }: OfMonitor) => (
+  <>
+    {!enabled && (
+      <Notice tone="neutral" title="This monitor is disabled">
+        It sees no events until it is enabled.
+      </Notice>
+    )}
+    {(network.state === "FAILED" || network.state === "PAUSED") && (
+      <Notice
+        tone={network.state === "FAILED" ? "bad" : "warning"}
+        title={`Its network ${network.state === "FAILED" ? "has failed" : "is paused"}`}
+        action={<LinkButton href={paths.network(network.id)}>Open the network</LinkButton>}
+      >
+        It sees no new events until {network.id} runs again.
+      </Notice>
+    )}
+    {error !== null && (
+      <Notice tone="bad" title="It may miss events">
+        {visible(error)}
+      </Notice>
+    )}
+    {warning !== null && (
+      <Notice tone="warning" title="This is probably a mistake">
+        {visible(warning)}
+      </Notice>
+    )}
+  </>
+)
+
+const Content = ({ monitor }: OfMonitor) => (
+  <>
+    <Problems monitor={monitor} />
+    <Activity monitor={monitor} />
+    <WithScope scope="OPERATE">
+      <Explain monitor={monitor.id} />
+    </WithScope>
+    <div className="columns">
+      <Definition monitor={monitor} />
+      <div className="page">
+        <Recipients monitor={monitor} />
+        <Backfill monitor={monitor} />
+        <LastSample monitor={monitor} />
+      </div>
+    </div>
+    <Section
+      title="Recent matches"
+      actions={<Link href={paths.matches({ monitor: monitor.id })}>All its matches</Link>}
+    >
+      <RecentMatches monitor={monitor.id} />
+    </Section>
+  </>
+)
+
+const Badges = ({ monitor }: OfMonitor) => (
+  <>
+    {statesOf(monitor).map(([tone, name]) => (
+      <Badge key={name} tone={tone}>
+        {name}
+      </Badge>
+    ))}
+  </>
+)
+
+export const MonitorPage = ({ id }: { readonly id: string }) => {
+  const query = useApi(MONITOR, { id }, { everyMs: 5_000 })
+  const monitor = query.data?.monitor
+  return (
+    <Page
+      title={visible(monitor?.title ?? id)}
+      parent={{ href: paths.monitors(), title: "Monitors" }}
+      badges={monitor && <Badges monitor={monitor} />}
+      actions={monitor && <Controls monitor={monitor} />}
+    >
+      <Loaded query={query}>
+        {() =>
+          monitor ? (
+            <Content monitor={monitor} />
+          ) : (
+            <Empty
+              title="There is no such monitor"
+              action={<LinkButton href={paths.monitors()}>Search the monitors</LinkButton>}
+            >
+              It may have been deleted.
+            </Empty>
+          )
+        }
+      </Loaded>
+    </Page>
+  )
+}

@@ -1,0 +1,151 @@
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useApi } from "../../api/queries.ts"
+import { WithScope } from "../../shell/caller.tsx"
+import { useParameters } from "../../shell/location.ts"
+import { paths } from "../../shell/paths.ts"
+import { SeverityBadge, Status } from "../../ui/badge.tsx"
+import { LinkButton } from "../../ui/button.tsx"
+import { Empty } from "../../ui/empty.tsx"
+import { Checkbox, TextField } from "../../ui/fields.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { Page } from "../../ui/page.tsx"
+import { nextOf, Pager, usePaging } from "../../ui/pager.tsx"
+import { NetworkSelect, useSettled } from "../../ui/pickers.tsx"
+import { Sparkline } from "../../ui/plots.tsx"
+import { type Column, Table } from "../../ui/table.tsx"
+import { counted, formatInteger, Time, visible } from "../../ui/values.tsx"
+import { lastSteps } from "./periods.ts"
+import { MonitorState, statesOf } from "./state.ts"
+import "./monitors.css"
+
+const SEARCH = graphql(
+  `
+    query SearchMonitors(
+      $text: String
+      $network: ID
+      $withProblems: Boolean
+      $after: String
+      $since: DateTime!
+      $step: String!
+    ) {
+      searchMonitors(text: $text, network: $network, withProblems: $withProblems, after: $after, first: 50) {
+        totalCount
+        pageInfo {
+          hasNextPage
+          endCursor
+        }
+        edges {
+          node {
+            id
+            title
+            severity
+            ...MonitorState
+            activity {
+              events
+              matches
+              lastMatchAt
+            }
+            matchCounts(since: $since, step: $step) {
+              count
+            }
+          }
+        }
+      }
+    }
+  `,
+  [MonitorState],
+)
+
+type Monitor = ResultOf<typeof SEARCH>["searchMonitors"]["edges"][number]["node"]
+
+const COLUMNS: ReadonlyArray<Column<Monitor>> = [
+  {
+    title: "Monitor",
+    cell: ({ id, title, enabled, error, warning }) => (
+      <>
+        <Link href={paths.monitor(id)}>{visible(title)}</Link> {title !== id && <span className="muted">{id}</span>}
+        {enabled && <p className="hint monitors-problem">{visible(error ?? warning ?? "")}</p>}
+      </>
+    ),
+  },
+  {
+    title: "State",
+    cell: (monitor) =>
+      statesOf(monitor).map(([tone, name]) => (
+        <div key={name}>
+          <Status tone={tone}>{name}</Status>
+        </div>
+      )),
+  },
+  { title: "Severity", cell: ({ severity }) => <SeverityBadge severity={severity} /> },
+  { title: "Network", isMinor: true, cell: ({ network }) => network.id },
+  { title: "Events", kind: "number", isMinor: true, cell: ({ activity }) => formatInteger(activity.events) },
+  { title: "Matches", kind: "number", isMinor: true, cell: ({ activity }) => formatInteger(activity.matches) },
+  { title: "Last match", kind: "number", cell: ({ activity }) => <Time value={activity.lastMatchAt} /> },
+  {
+    title: "Last 24 h",
+    kind: "number",
+    isMinor: true,
+    cell: ({ matchCounts }) => <Sparkline label="Matches per hour" values={matchCounts.map(({ count }) => count)} />,
+  },
+]
+
+export const MonitorsPage = () => {
+  const [{ text = "", network = "", problems = "" }, setParameters] = useParameters()
+  const withProblems = !["", "false"].includes(problems)
+  const filter = { text: useSettled(text.trim()) || null, network: network || null, withProblems }
+  const paging = usePaging(filter)
+  const variables = { ...filter, ...lastSteps(24, 60), after: paging.cursor }
+  const query = useApi(SEARCH, variables, { everyMs: 10_000, keepPrevious: true })
+  const create = (
+    <WithScope scope="ADMIN">
+      <LinkButton variant="primary" href={paths.newMonitor({ network })}>
+        New monitor
+      </LinkButton>
+    </WithScope>
+  )
+  const empty = Object.values(filter).some(Boolean) ? (
+    <Empty title="No monitor is found">A search reads ids, titles, labels, addresses and the names of events.</Empty>
+  ) : (
+    <Empty title="No monitors yet">A monitor says what to look for on a network, and where its matches go.</Empty>
+  )
+  return (
+    <Page title="Monitors" actions={create}>
+      <div className="filters">
+        <TextField
+          label="Search"
+          isLabelHidden
+          type="search"
+          placeholder="Name, address, event or label"
+          maxLength={500}
+          value={text}
+          onChange={(value) => setParameters({ text: value })}
+        />
+        <NetworkSelect
+          label="Network"
+          isLabelHidden
+          value={network}
+          onChange={(id) => setParameters({ network: id })}
+        />
+        <Checkbox isSelected={withProblems} onChange={(isOn) => setParameters({ problems: isOn ? "true" : null })}>
+          With problems
+        </Checkbox>
+      </div>
+      <Loaded query={query}>
+        {({ searchMonitors: { edges, pageInfo, totalCount } }) => (
+          <div className="section">
+            <Pager paging={paging} next={nextOf(pageInfo)}>
+              {counted(totalCount, "monitor")}
+            </Pager>
+            {totalCount === 0 ? (
+              empty
+            ) : (
+              <Table label="Monitors" columns={COLUMNS} rows={edges.map(({ node }) => node)} keyOf={({ id }) => id} />
+            )}
+          </div>
+        )}
+      </Loaded>
+    </Page>
+  )
+}

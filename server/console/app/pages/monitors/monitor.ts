@@ -1,0 +1,76 @@
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { MonitorState } from "./state.ts"
+
+export const MONITOR = graphql(
+  `
+    query Monitor($id: ID!) {
+      monitor(id: $id) {
+        id
+        title
+        severity
+        ...MonitorState
+        labels
+        message
+        selector
+        predicate
+        seed
+        revision
+        effectiveFrom {
+          primary
+        }
+        gate {
+          type
+          by
+          count
+          windowMs
+          window
+          of
+          above
+          resolves
+          opens
+          keys
+        }
+        sinks {
+          id
+        }
+        effectiveSinks {
+          id
+          module
+          state
+          failing
+        }
+        routes {
+          id
+          sinks {
+            id
+          }
+        }
+        activity {
+          events
+          hits
+          matches
+          lastEventAt
+          lastMatchAt
+          lastSample
+        }
+        backfill {
+          state
+          from
+          to
+          next
+          matches
+          error
+          problems
+          waitingFor
+        }
+      }
+    }
+  `,
+  [MonitorState],
+)
+
+export type Monitor = NonNullable<ResultOf<typeof MONITOR>["monitor"]>
+
+export interface OfMonitor {
+  readonly monitor: Monitor
+}
