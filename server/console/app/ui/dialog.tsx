@@ -1,5 +1,5 @@
 import { useMutation } from "@tanstack/react-query"
-import { type ReactNode, useState } from "react"
+import { type ReactNode, useEffect, useState } from "react"
 import { Dialog as AriaDialog, Heading, Modal, ModalOverlay } from "react-aria-components"
 import { Button } from "./button.tsx"
 import { Notice } from "./notice.tsx"
@@ -11,17 +11,29 @@ interface DialogProps {
   readonly children: ReactNode
 }
 
+/** React Aria returns the focus to the button in the next frame. If that is gone with its row, the heading gets it. */
+const keepFocus = (): void =>
+  void requestAnimationFrame(() =>
+    requestAnimationFrame(() => {
+      if (document.activeElement === document.body)
+        document.querySelector<HTMLElement>("main h1")?.focus({ preventScroll: true })
+    }),
+  )
+
 /** It is open while it is rendered. */
-export const Dialog = ({ title, role, onClose, children }: DialogProps) => (
-  <ModalOverlay className="overlay" isOpen isDismissable onOpenChange={onClose}>
-    <Modal className="modal panel">
-      <AriaDialog className="stack" role={role}>
-        <Heading slot="title">{title}</Heading>
-        {children}
-      </AriaDialog>
-    </Modal>
-  </ModalOverlay>
-)
+export const Dialog = ({ title, role, onClose, children }: DialogProps) => {
+  useEffect(() => keepFocus, [])
+  return (
+    <ModalOverlay className="overlay" isOpen isDismissable onOpenChange={onClose}>
+      <Modal className="modal panel">
+        <AriaDialog className="stack" role={role}>
+          <Heading slot="title">{title}</Heading>
+          {children}
+        </AriaDialog>
+      </Modal>
+    </ModalOverlay>
+  )
+}
 
 interface ConfirmProps {
   /** The text of the button, and of the one that confirms. */

@@ -7,6 +7,8 @@ export interface Column<Row> {
   readonly kind?: "number" | "actions"
   /** Left out on a phone. */
   readonly isMinor?: boolean
+  /** Takes twice the room on a phone, as for a sentence. */
+  readonly isWide?: boolean
 }
 
 interface Props<Row> {
@@ -35,8 +37,14 @@ export const Table = <Row,>({ label, columns, rows, keyOf }: Props<Row>) => {
         <tbody>
           {rows.map((row) => (
             <tr key={keyOf(row)}>
-              {shown.map(({ title, cell, kind, isMinor }) => (
-                <td key={title} data-title={title} data-kind={kind} data-minor={isMinor || undefined}>
+              {shown.map(({ title, cell, kind, isMinor, isWide }) => (
+                <td
+                  key={title}
+                  data-title={title}
+                  data-kind={kind}
+                  data-minor={isMinor || undefined}
+                  data-wide={isWide || undefined}
+                >
                   {cell(row)}
                 </td>
               ))}

@@ -1,0 +1,114 @@
+import { useState } from "react"
+import { graphql } from "../../api/graphql.ts"
+import { useChange } from "../../api/queries.ts"
+import { Button } from "../../ui/button.tsx"
+import { ConfirmButton } from "../../ui/dialog.tsx"
+import { problemsOf, Refusal } from "../../ui/editing.tsx"
+import { Checkbox, Form } from "../../ui/fields.tsx"
+import { errorAt, problemsUnder } from "../../ui/problems.ts"
+import { TimeField } from "../../ui/time-field.tsx"
+import { toast } from "../../ui/toast.tsx"
+import { Code, counted, formatInteger } from "../../ui/values.tsx"
+import { usePasted, ValuesField } from "./values-field.tsx"
+
+const CHANGE = graphql(`
+  mutation ChangeList($id: ID!, $add: [String!], $remove: [String!], $since: DateTime) {
+    changeList(id: $id, add: $add, remove: $remove, since: $since) {
+      count
+    }
+  }
+`)
+
+export interface List {
+  readonly id: string
+  readonly count: number
+}
+
+/** Both counts, because others may change the list at the same time. */
+const counts = (before: number, after: number): string =>
+  `The list had ${counted(before, "value")}, and ${before === after ? "still" : "now"} has ${formatInteger(after)}.`
+
+const MAX_SHOWN = 10
+
+interface RemoveProps {
+  readonly list: List
+  readonly values: ReadonlyArray<string>
+  readonly "aria-label"?: string
+  readonly onRemoved?: () => void
+}
+
+export const RemoveButton = ({ list: { id, count }, values, onRemoved, ...props }: RemoveProps) => {
+  const change = useChange(CHANGE)
+  const remove = async () => {
+    const { changeList } = await change.mutateAsync({ id, remove: [...values] })
+    toast(counts(count, changeList.count), count - changeList.count < values.length ? "warning" : "good")
+    onRemoved?.()
+  }
+  const rest = values.length > MAX_SHOWN ? [`and ${formatInteger(values.length - MAX_SHOWN)} more`] : []
+  return (
+    <ConfirmButton
+      {...props}
+      label="Remove"
+      question={`Remove ${counted(values.length, "value")} from ${id}?`}
+      onConfirm={remove}
+    >
+      <Code>{[...values.slice(0, MAX_SHOWN), ...rest].join("\n")}</Code>
+      <p>
+        This counts from the next block, for every monitor that uses the list. A payment to a removed deposit address is
+        not seen.
+      </p>
+    </ConfirmButton>
+  )
+}
+
+export const ChangeForm = ({ list }: { readonly list: List }) => {
+  const pasted = usePasted()
+  const [since, setSince] = useState<string | null>(null)
+  const [isTried, setTried] = useState(false)
+  const change = useChange(CHANGE)
+  const problems = problemsOf(change.error)
+  const hasValues = pasted.values.length > 0 && !pasted.isTooLong
+  const isSinceWrong = since !== null && !(Date.parse(since) <= Date.now())
+  const clear = () => (pasted.setText(""), setSince(null), setTried(false), change.reset())
+  const add = () => {
+    setTried(true)
+    if (!hasValues || isSinceWrong) return
+    change.mutate(
+      { id: list.id, add: pasted.values, since: since && new Date(since).toISOString() },
+      { onSuccess: ({ changeList }) => (toast(`Added. ${counts(list.count, changeList.count)}`), clear()) },
+    )
+  }
+  return (
+    <Form onSubmit={add}>
+      <ValuesField
+        pasted={pasted}
+        problems={
+          isTried && !hasValues ? [{ path: "", message: "Paste a value first." }] : problemsUnder(problems, "add")
+        }
+      />
+      <Checkbox isSelected={since !== null} onChange={(isSelected) => setSince(isSelected ? "" : null)}>
+        Also find earlier matches of the added values
+      </Checkbox>
+      {since !== null && (
+        <TimeField
+          label="Since"
+          description="A minute before an address was given out. Earlier payments then arrive late, once, but none from before a monitor was last edited."
+          error={isTried && isSinceWrong ? "Choose a date and time in the past." : errorAt(problems, "since")}
+          value={since}
+          onChange={setSince}
+        />
+      )}
+      <Refusal error={change.error} fields={["add", "since"]} />
+      <div className="row">
+        <Button type="submit" variant="primary" isPending={change.isPending}>
+          Add
+        </Button>
+        {hasValues ? (
+          <RemoveButton list={list} values={pasted.values} onRemoved={clear} />
+        ) : (
+          <Button onPress={() => setTried(true)}>Remove</Button>
+        )}
+      </div>
+    </Form>
+  )
+}

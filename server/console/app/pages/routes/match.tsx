@@ -1,0 +1,110 @@
+import { Fragment, type ReactNode } from "react"
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { paths } from "../../shell/paths.ts"
+import { capitalised } from "../../ui/badge.tsx"
+import { visible } from "../../ui/values.tsx"
+import "./rules.css"
+
+/* What routes and silences have in common: a `match` that selects monitors, and sinks. */
+
+export const WholeMatcher = graphql(`
+  fragment WholeMatcher on Matcher {
+    severity
+    labels
+    networks
+    monitors
+  }
+`)
+
+export type Matcher = ResultOf<typeof WholeMatcher>
+
+export const EVERY_MONITOR: Matcher = { severity: null, labels: null, networks: null, monitors: null }
+
+export const SEVERITIES = ["CRITICAL", "WARNING", "INFO"] as const
+
+/** The API refuses an empty list. Null allows any value. */
+export const orNull = <A,>(values: ReadonlyArray<A>): Array<A> | null => (values.length === 0 ? null : [...values])
+
+const labelsOf = ({ labels }: Matcher) => Object.entries(labels ?? {}).map(([name, value]) => `${name}=${value}`)
+
+export const selectsAll = (match: Matcher): boolean =>
+  match.monitors === null &&
+  match.networks === null &&
+  labelsOf(match).length === 0 &&
+  SEVERITIES.every((severity) => match.severity?.includes(severity) ?? true)
+
+const MAX_NAMES = 5
+
+interface NamesProps {
+  readonly names: ReadonlyArray<string>
+  /** How many there are, if `names` has only the first. */
+  readonly count?: number
+  readonly joiner?: "and" | "or"
+  readonly pathOf?: (name: string) => string
+}
+
+/** `a, b and c`, or the first few and how many more. */
+export const Names = ({ names, count = names.length, joiner = "and", pathOf }: NamesProps) => {
+  const shown: Array<ReactNode> = names
+    .slice(0, MAX_NAMES)
+    .map((name) => (pathOf ? <Link href={pathOf(name)}>{name}</Link> : <code>{visible(name)}</code>))
+  if (count > shown.length) shown.push(`${(count - shown.length).toLocaleString("en-US")} more`)
+  return shown.map((name, i) => (
+    <Fragment key={i}>
+      {i > 0 && (i === shown.length - 1 ? ` ${joiner} ` : ", ")}
+      {name}
+    </Fragment>
+  ))
+}
+
+/** `all critical monitors on base with the label team=security`. */
+export const MatchInWords = ({ match, isSentence }: { readonly match: Matcher; readonly isSentence?: boolean }) => {
+  const { monitors, networks, severity } = match
+  const labels = labelsOf(match)
+  const severities = SEVERITIES.filter((one) => severity?.includes(one)).map((one) => one.toLowerCase())
+  const first = (word: string) => (isSentence ? capitalised(word) : word)
+  const isNarrowed = networks !== null || severity !== null || labels.length > 0
+  return (
+    <>
+      {monitors === null ? (
+        `${first("all")} ${severities.join(" and ")} monitors`
+      ) : (
+        <>
+          {first("the")} {monitors.length === 1 ? "monitor " : "monitors "}
+          <Names names={monitors} pathOf={paths.monitor} />
+          {isNarrowed && `, if ${severities.join(" or ")}`}
+        </>
+      )}
+      {networks !== null && (
+        <>
+          {" on "}
+          <Names names={networks} joiner="or" pathOf={paths.network} />
+        </>
+      )}
+      {labels.length > 0 && (
+        <>
+          {labels.length === 1 ? " with the label " : " with the labels "}
+          <Names names={labels} />
+        </>
+      )}
+    </>
+  )
+}
+
+export const idsOf = (resources: ReadonlyArray<{ readonly id: string }>): Array<string> => resources.map(({ id }) => id)
+
+export const RuleWarning = ({ warning }: { readonly warning: string | null }) =>
+  warning !== null && (
+    <p className="rule-warning" data-tone="warning">
+      <strong>Warning:</strong> {warning}
+    </p>
+  )
+
+/** For the question before a resource is deleted. */
+export const SeedRemains = ({ seed }: { readonly seed: string | null }) =>
+  seed !== null && (
+    <p>
+      Also remove it from the seed <code>{seed}</code>, or it can come back.
+    </p>
+  )

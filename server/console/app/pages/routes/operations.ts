@@ -1,0 +1,44 @@
+import { graphql } from "../../api/graphql.ts"
+import { WholeMatcher } from "./match.tsx"
+
+export const ROUTES = graphql(
+  `
+    query Routes {
+      routes {
+        id
+        revision
+        seed
+        warning
+        match {
+          ...WholeMatcher
+        }
+        sinks {
+          id
+        }
+      }
+    }
+  `,
+  [WholeMatcher],
+)
+
+export const SINKS = graphql(`
+  query SinksOfRoute {
+    sinks {
+      id
+    }
+  }
+`)
+
+export const PUT_ROUTE = graphql(`
+  mutation PutRoute($input: RouteInput!) {
+    putRoute(input: $input) {
+      id
+    }
+  }
+`)
+
+export const DELETE_ROUTE = graphql(`
+  mutation DeleteRoute($id: ID!) {
+    deleteRoute(id: $id)
+  }
+`)
