@@ -31,6 +31,7 @@ export {
 export type { InspectedProxy, Inspection, MonitorDraft, Preset, PresetParameter, PresetValues } from "./preset.ts"
 export { excerpt } from "./secrets-excerpt.ts"
 export { fieldProblems, resolveField, type ResolvedField } from "./secrets-field.ts"
+export type { RecognisedNode } from "./recognised-node.ts"
 export { secretsOf, type Sent } from "./secrets-sent.ts"
 export { isBrokenReference, isSecretReference, SecretReference, Secrets, SecretUnavailable } from "./secrets.ts"
 export {

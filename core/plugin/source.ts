@@ -10,6 +10,7 @@ import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
 import type { ListUse, ListViews } from "./lists.ts"
 import type { Inspection, Preset } from "./preset.ts"
 import type { Located, Subject } from "./locate.ts"
+import type { RecognisedNode } from "./recognised-node.ts"
 import type { Secrets } from "./secrets.ts"
 import type { Wording } from "./wording.ts"
 
@@ -368,6 +369,8 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly wording?: Wording<Config, Selector>
   /** Loads its presets. It runs only when they are asked for. Its sources then need `inspect`. */
   readonly presets?: Effect.Effect<ReadonlyArray<Preset>>
+  /** Asks the node at a URL, or at a reference to one, for the config of a new network. */
+  readonly recognise?: (url: string) => Effect.Effect<RecognisedNode, PluginRefused, Egress | Secrets>
   /** Builds the source. Validate and acquire resources here, but emit nothing and change nothing external. */
   readonly make: (config: Config) => Effect.Effect<Source<Selector>, PluginRefused, Scope.Scope | Egress | Secrets>
 }
@@ -401,6 +404,7 @@ export const SourcePlugin = {
           | "warnings"
           | "wording"
           | "presets"
+          | "recognise"
         >
       >,
   ): SourcePlugin<Config, Selector> => ({

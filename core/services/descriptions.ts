@@ -18,6 +18,8 @@ import { Engine } from "./engine.ts"
 export interface PluginDescription {
   /** Whether it is a sink for people. */
   readonly destination: boolean
+  /** Whether it is a source that can make a config from a node's URL. */
+  readonly recognisesNodes: boolean
   readonly configSchema: JsonObject | null
   /** Null for a sink. */
   readonly selectorSchema: JsonObject | null
@@ -51,6 +53,7 @@ const described = new WeakMap<Plugin, PluginDescription>()
 const descriptionOf = (plugin: Plugin): PluginDescription => {
   const description = described.get(plugin) ?? {
     destination: plugin.kind === "sink" && plugin.destination === true,
+    recognisesNodes: plugin.kind === "source" && plugin.recognise !== undefined,
     configSchema: jsonSchemaOf(plugin.config, plugin.sensitive),
     selectorSchema: plugin.kind === "source" ? jsonSchemaOf(plugin.selector) : null,
   }

@@ -15,6 +15,8 @@ export interface MonitorSearch {
   readonly network?: string
   /** Only those that a route or silence with this `match` would select. */
   readonly match?: MonitorMatch
+  /** Only those that send to this sink, by themselves or through a route. */
+  readonly sink?: string
   /** Only those with an `error` or a `warning`. */
   readonly withProblems?: boolean
   /** Default: 50. */
@@ -98,6 +100,11 @@ export const makeMonitorQueries = Effect.fnUntraced(function* (
     return network === undefined ? found : found.filter(({ stored }) => stored.definition.network === network)
   })
 
+  const sendingTo = (entries: ReadonlyArray<MonitorEntry>, sink: string | undefined) =>
+    sink === undefined
+      ? entries
+      : entries.filter(({ stored }) => engine.catalog.effectiveSinks(stored.definition).includes(sink))
+
   return {
     monitorsById: (ids) => Effect.suspend(() => viewsOf(ids.flatMap((id) => monitors.get(id) ?? []))),
     monitorsWithProblems: Effect.flatMap(withProblems, viewsOf),
@@ -108,7 +115,7 @@ export const makeMonitorQueries = Effect.fnUntraced(function* (
         return yield* refusal("text", `has ${text.length} characters; at most ${MAX_TEXT} are accepted`)
       }
       if (!Number.isInteger(first) || first < 1) return yield* refusal("first", `is ${first}; it must be at least 1`)
-      const found = selectedBy(yield* select(search), search.match)
+      const found = sendingTo(selectedBy(yield* select(search), search.match), search.sink)
       const start = after === undefined ? 0 : yield* indexAfter(found, after)
       const views = yield* viewsOf(found.slice(start, start + first))
       const items = views.map((node) => ({ cursor: cursorOf(node.id), node }))

@@ -42,6 +42,7 @@ import { makeRecheckCommands, type RecheckCommands } from "./rechecks.ts"
 import { makeRewind, type RewindOptions } from "./rewind.ts"
 import { makeSeedFolderCommands, type SeedFolderCommands } from "./seed-folders.ts"
 import { testMonitor } from "./test-monitor.ts"
+import { makeRecogniseNode, type RecogniseNode } from "./recognise-node.ts"
 import { makeSinkTrials, type SinkTrials } from "./try-sink.ts"
 import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
 
@@ -130,6 +131,7 @@ export class Resources extends Context.Service<
         input: unknown,
         primary: number,
       ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
+      readonly recogniseNode: RecogniseNode
       /** The presets of all source plugins. */
       readonly presets: Effect.Effect<ReadonlyArray<PresetView>>
       /** What an address is, its ABI if one is found, and the presets that fit it; nothing is stored. */
@@ -280,6 +282,7 @@ const makeResources = Effect.fnUntraced(function* () {
     ...(yield* makeSinkTrials),
     ...monitorQueries,
     ...(yield* makeDescriptions),
+    recogniseNode: yield* makeRecogniseNode,
     watchChanges: yield* makeWatchChanges(monitorQueries),
     networks: Effect.suspend(() => networksOf([...catalog.networks.values()])),
     monitors: Effect.map(Clock.currentTimeMillis, (now) =>

@@ -64,6 +64,45 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
     assert.include(errors[0]?.message, "match.monitors")
   })
 
+  test("an empty ifRevision only creates", async (url) => {
+    const puts = { Sink: { id: "once", module: "log", config: {} }, List: { id: "once", values: [] } }
+    for (const [kind, input] of Object.entries(puts)) {
+      const put = () =>
+        graphql(url, `mutation ($input: ${kind}Input!) { put${kind}(input: $input) { id } }`, {
+          input: { ...input, ifRevision: "" },
+        })
+      assert.deepStrictEqual((await put()).errors, [])
+      assert.strictEqual((await put()).errors[0]?.message, `${kind.toLowerCase()} "once" already exists`)
+    }
+  })
+
+  test("a search finds the monitors that reach a sink through a route", async (url) => {
+    const count = async () =>
+      (await graphqlData(url, '{ searchMonitors(sink: "routed") { totalCount } }')).searchMonitors.totalCount
+    await graphqlData(url, 'mutation { putSink(input: { id: "routed", module: "log", config: {} }) { id } }')
+    assert.strictEqual(await count(), 0)
+    await graphqlData(
+      url,
+      'mutation { putRoute(input: { id: "two", match: { monitors: ["m1", "m2"] }, sinks: ["routed"] }) { id } }',
+    )
+    assert.strictEqual(await count(), 2)
+  })
+
+  test("a node that cannot be recognised is refused without its key", async (url) => {
+    const query = "query ($module: String!, $url: String!) { recogniseNode(module: $module, url: $url) { config } }"
+    const cases = [
+      ["evm-rpc", url.replace("/graphql", "/k3y-of-the-provider"), /url: the node cannot be used/],
+      ["evm-rpc", "env:NO_SUCH_NODE_URL", /url: secret env:NO_SUCH_NODE_URL/],
+      ["evm-rpc", "", /url: the node's URL is not valid/],
+      ["http-json", url, /module: cannot recognise/],
+    ] as const
+    for (const [module, node, message] of cases) {
+      const { errors } = await graphql(url, query, { module, url: node })
+      assert.match(errors[0]!.message, message)
+      assert.notInclude(JSON.stringify(errors), "k3y")
+    }
+  })
+
   test("GraphiQL's examples are valid, and its queries run", async (url) => {
     for (const example of EXAMPLES) {
       assert.deepStrictEqual(validate(schema, parse(example)), [], example)

@@ -249,6 +249,7 @@ export class FakeEngine {
         watchChanges: Effect.die("changes need a real engine"),
         describePlugin: () => Effect.succeed(null),
         describeSelector: () => Effect.die("a description needs a real plugin"),
+        recogniseNode: () => Effect.die("a node needs a real plugin"),
         monitorCounts: Effect.die("counts need a real engine"),
         searchMonitors: () => Effect.die("a search needs a real engine"),
         sinks: this.#list(() => this.sinks),
@@ -405,7 +406,9 @@ export class FakeEngine {
         changes: Stream.never,
       }),
     ),
-    Layer.sync(Blockwatcher, () => Blockwatcher.of({ health: Effect.sync(() => this.health), troubles: Effect.succeed([]) })),
+    Layer.sync(Blockwatcher, () =>
+      Blockwatcher.of({ health: Effect.sync(() => this.health), troubles: Effect.succeed([]) }),
+    ),
     Layer.sync(Seeds, () => {
       const check = (files: ReadonlyArray<SeedFile>) =>
         Effect.suspend(() => {

@@ -44,6 +44,11 @@ export default SourcePlugin.make({
   describe: describeSelector,
   wording: evmWording,
   presets: Effect.promise(async () => (await import("./presets/presets.ts")).PRESETS),
+  recognise: (url) =>
+    Effect.flatMap(
+      Effect.promise(() => import("./recognise.ts")),
+      (loaded) => loaded.recogniseEvm(url),
+    ),
   warnings: (selector, config) => missedPayments(selector, config.chain_id),
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress

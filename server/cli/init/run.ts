@@ -2,8 +2,9 @@ import { join } from "node:path"
 import { Console, Effect, FileSystem, Layer, Option, References, Schema } from "effect"
 import { shellWord } from "../../../core/base/text.ts"
 import { NetworkDefinition } from "../../../core/model/resource.ts"
-import { Egress, Secrets } from "../../../core/plugin/index.ts"
-import { failed } from "../client/command-failed.ts"
+import { Egress, type RecognisedNode, Secrets } from "../../../core/plugin/index.ts"
+import { recogniseEvm } from "../../../plugins/sources/evm-rpc/recognise.ts"
+import { CommandFailed, failed } from "../client/command-failed.ts"
 import { isServerUp } from "../client/is-up.ts"
 import { table } from "../client/table.ts"
 import { runtimeOptions } from "../engine.ts"
@@ -12,8 +13,6 @@ import { type NewFile, seedFile, writeNewFiles } from "../new-files.ts"
 import { idOf, offlineEnvironment, type ReadSeeds, readSeeds } from "../offline.ts"
 import { askText, askUntilAccepted, canAsk, readSettings } from "../questions.ts"
 import { addToDotEnv, readDotEnv } from "./dot-env-file.ts"
-import { recogniseEvm } from "./evm.ts"
-import type { RecognisedNode } from "./node.ts"
 import { chooseSink } from "./sink.ts"
 import { Variables } from "./variables.ts"
 
@@ -34,7 +33,11 @@ const chooseNode = Effect.fnUntraced(function* (url: Option.Option<string>) {
   const services = yield* Layer.build(
     Layer.merge(Egress.layer({ loopback: false, allow: [], ...egress }), Secrets.layer),
   )
-  const recognise = (written: string) => Effect.provideContext(recogniseEvm(written.trim()), services)
+  const recognise = (written: string) =>
+    recogniseEvm(written.trim()).pipe(
+      Effect.mapError((cause) => new CommandFailed({ cause, reason: cause.reason })),
+      Effect.provideContext(services),
+    )
   if (Option.isSome(url)) return yield* recognise(url.value)
   return yield* askUntilAccepted(
     askText("The node's URL (hidden, as it may hold a key)", { isSecret: true }),
@@ -48,11 +51,18 @@ const refuseTaken = (seeds: ReadSeeds, kind: "network" | "sink" | "route", id: s
   return failed(`${join(seeds.directory, seed.path)} already has the ${kind} ${id}, so nothing was written; ${advice}`)
 }
 
+/** The node's URLs may hold a key, so they go into `.env`. */
+const withReferences = (id: string, config: RecognisedNode["config"], variables: Variables) => ({
+  ...config,
+  urls: (config["urls"] as ReadonlyArray<string>).map((url) => variables.refer(`${id}_RPC_URL`, url)),
+  ...(typeof config["ws_url"] === "string" && { ws_url: variables.refer(`${id}_WS_URL`, config["ws_url"]) }),
+})
+
 const networkFile = (id: string, node: RecognisedNode, variables: Variables): NewFile =>
   seedFile(`networks/${id}.yaml`, [
     {
       header: ["A network says which chain to read. The values of env: references are in .env."],
-      definition: { id, module: node.module, config: node.config(id, variables) },
+      definition: { id, module: "evm-rpc", config: withReferences(id, node.config, variables) },
       comments: Object.fromEntries(Object.entries(node.comments).map(([key, text]) => [`config.${key}`, text])),
     },
   ])

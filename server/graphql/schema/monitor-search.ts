@@ -47,6 +47,7 @@ builder.queryField("searchMonitors", (t) =>
           "an address or the name of an event. At most 500 characters.",
       }),
       network: t.arg.id({ required: false, description: "Only those that watch this network." }),
+      sink: t.arg.id({ required: false, description: "Only those with this among their `effectiveSinks`." }),
       match: t.arg({
         type: MatcherInput,
         required: false,

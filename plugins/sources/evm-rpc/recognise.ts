@@ -1,14 +1,16 @@
 import { Effect, Option, Redacted, Schema } from "effect"
 import type { Chain } from "viem"
-import { formatDuration } from "../../../core/base/format.ts"
-import { Egress, Secrets, secretsOf } from "../../../core/plugin/index.ts"
-import { isSecretReference } from "../../../core/plugin/secrets.ts"
-import type { RpcFailure } from "../../../plugins/sources/evm-rpc/rpc/errors.ts"
-import { makeTransport } from "../../../plugins/sources/evm-rpc/rpc/transport.ts"
-import { CommandFailed, failed } from "../client/command-failed.ts"
-import type { RecognisedNode } from "./node.ts"
-
-/* All that `init` knows of EVM chains. */
+import {
+  Egress,
+  formatDuration,
+  isSecretReference,
+  PluginRefused,
+  type RecognisedNode,
+  Secrets,
+  secretsOf,
+} from "../../../core/plugin/index.ts"
+import type { RpcFailure } from "./rpc/errors.ts"
+import { makeTransport } from "./rpc/transport.ts"
 
 const ANSWER_SECONDS = 10
 const LOCAL_CHAINS = new Set([1337, 31_337])
@@ -22,6 +24,13 @@ const MEASURED_BLOCKS = 100
 
 const Quantity = Schema.String.check(Schema.isPattern(/^0x[\da-f]{1,13}$/i))
 const Header = Schema.Struct({ number: Quantity, timestamp: Quantity })
+
+const refused = (reason: string) => new PluginRefused({ reason })
+
+const resolve = (reference: string) =>
+  Secrets.use((secrets) => secrets.resolve(reference)).pipe(
+    Effect.mapError((cause) => new PluginRefused({ cause, reason: cause.message })),
+  )
 
 /** Only a public name without a scheme is taken to have TLS. */
 const withScheme = (text: string): string => {
@@ -84,13 +93,13 @@ const idOf = (name: string): string =>
 /** Asks the node at a URL, or at a reference to one, which chain it serves, and chooses the settings for it. */
 export const recogniseEvm = Effect.fnUntraced(function* (written: string) {
   const isReference = isSecretReference(written)
-  const text = isReference ? Redacted.value(yield* (yield* Secrets).resolve(written)).trim() : written
+  const text = isReference ? Redacted.value(yield* resolve(written)).trim() : written
   const given = /[\s\p{Cc}]|%(?![\da-f]{2})/iu.test(text) ? null : URL.parse(withScheme(text))
   if (given === null || !/^(?:http|ws)s?:$/.test(given.protocol))
-    return yield* failed("the node's URL is not valid; write it as https://HOST/PATH or http://127.0.0.1:8545")
+    return yield* refused("the node's URL is not valid; write it as https://HOST/PATH or http://127.0.0.1:8545")
   const isSocket = given.protocol.startsWith("ws")
   if (isReference && !/^https?:\/\//i.test(text))
-    return yield* failed(`${written} must hold a URL that starts with http:// or https://`)
+    return yield* refused(`${written} must hold a URL that starts with http:// or https://`)
   const url = isSocket ? httpBeside(given) : given
   const call = yield* connect(url)
   const [id, head] = yield* Effect.all([
@@ -99,7 +108,7 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string) {
   ]).pipe(
     Effect.mapError(
       (cause) =>
-        new CommandFailed({ cause, reason: `the node cannot be used: ${cause.reason}. ${adviceFor(cause, isSocket)}` }),
+        new PluginRefused({ cause, reason: `the node cannot be used: ${cause.reason}. ${adviceFor(cause, isSocket)}` }),
     ),
   )
   const [chainId, height] = [Number(id), Number(head.number)]
@@ -130,16 +139,15 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string) {
   return {
     id: idOf(name ?? "") || `chain-${chainId}`,
     summary: `chain ${chainId}${name === null || name === "local" ? "" : ` (${name})`}, at block ${height}. ${wait}`,
-    module: "evm-rpc",
-    config: (network, variables) => ({
+    config: {
       chain_id: chainId,
-      urls: [variables.refer(`${network}_RPC_URL`, isReference ? written : url.href)],
-      ...(isSocket && { ws_url: variables.refer(`${network}_WS_URL`, given.href) }),
+      urls: [isReference ? written : url.href],
+      ...(isSocket && { ws_url: given.href }),
       confirmations,
       start: "latest",
       poll_interval_ms: isLocal ? 250 : 1000,
       ...(chainId === POLYGON && !isLocal && { audit: "receipts" }),
-    }),
+    },
     comments: {
       urls: "Add more nodes, and the network outlasts the failure of one.",
       ws_url: "Announces new blocks between polls.",

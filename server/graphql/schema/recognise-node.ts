@@ -1,0 +1,31 @@
+import type { RecognisedNode } from "../../../core/plugin/recognised-node.ts"
+import { Resources } from "../../../core/services/resources.ts"
+import { builder } from "../builder.ts"
+import { readPage } from "../run.ts"
+import { needs } from "../scopes.ts"
+
+const RecognisedNodeType = builder.objectRef<RecognisedNode>("RecognisedNode").implement({
+  description: "What a node serves, and the network that suits it.",
+  fields: (t) => ({
+    id: t.exposeID("id", { description: "An id that suits the chain, such as `ethereum`. It may be taken." }),
+    summary: t.exposeString("summary", { description: "Its chain, its newest block, and when blocks will be read." }),
+    config: t.expose("config", { type: "JSON", description: "For `putNetwork`. It holds the given URL or reference." }),
+  }),
+})
+
+builder.queryField("recogniseNode", (t) =>
+  t.field({
+    extensions: needs("admin"),
+    type: RecognisedNodeType,
+    description: "Asks a node which chain it serves, and chooses the config that `init` would. Nothing is stored.",
+    args: {
+      module: t.arg.string({ description: "The source plugin, such as `evm-rpc`." }),
+      url: t.arg.string({ description: "The node's URL, or a secret reference to it." }),
+    },
+    resolve: (_, { module, url }, context) =>
+      readPage(
+        context,
+        Resources.use((resources) => resources.recogniseNode(module, url)),
+      ),
+  }),
+)
