@@ -23,6 +23,7 @@ export const paths = {
   networks: view("/networks"),
   network: item("/networks"),
   editNetwork: item("/networks", "/edit"),
+  /** `module` */
   newNetwork: view("/new-network"),
   sinks: view("/sinks"),
   sink: item("/sinks"),

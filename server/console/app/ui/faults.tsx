@@ -60,7 +60,8 @@ const repairOf = (fault: Fault, mayEdit: boolean): { readonly href: string; read
 /** The API's remedies name mutations and commands, for which the console has buttons. */
 const inConsoleWords = (remedy: string): string =>
   remedy
-    .replace(/\b([Cc])all resume(?:Sink|Network)/, (_, c) => (c === "C" ? "Resume it" : "resume it"))
+    .replace(/; to end it now, send `[^`]*` to the API/, "")
+    .replace(/send `mutation \{ resume[^`]*` to the API/, "resume it")
     .replace(/run `blockwatcher dead-letters replay[^`]*`/, "replay them")
     .replace(/ with `blockwatcher dead-letters list[^`]*`/, "")
 

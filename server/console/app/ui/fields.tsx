@@ -17,9 +17,21 @@ interface FieldProps {
   readonly error?: string
 }
 
+/** Moves the focus to a field that is marked `data-unreadable`, and says whether there is one. */
+const focusUnreadable = (form: HTMLFormElement): boolean => {
+  const field = form.querySelector<HTMLElement>("[data-unreadable] :is(input, textarea)")
+  for (const fold of form.querySelectorAll("details")) fold.open ||= fold.contains(field)
+  field?.focus()
+  return field !== null
+}
+
 export const Form = ({ onSubmit, children }: { readonly onSubmit: () => void; readonly children: ReactNode }) => (
   // Native validation would keep a form with an error of the server from being sent again.
-  <AriaForm className="form" validationBehavior="aria" onSubmit={(event) => (event.preventDefault(), onSubmit())}>
+  <AriaForm
+    className="form"
+    validationBehavior="aria"
+    onSubmit={(event) => (event.preventDefault(), focusUnreadable(event.currentTarget) || onSubmit())}
+  >
     {children}
   </AriaForm>
 )

@@ -5,7 +5,7 @@ import { Button } from "../button.tsx"
 import { TextField } from "../fields.tsx"
 import { isAt, problemsText, problemsUnder } from "../problems.ts"
 import { useDraft } from "./draft.ts"
-import type { ControlProps } from "./scalar-fields.tsx"
+import { type ControlProps, unreadable } from "./scalar-fields.tsx"
 import { isMask } from "./schema.ts"
 import { trimmed } from "./text.ts"
 
@@ -84,7 +84,7 @@ export const RowsField = ({ nameLabel, isSecret, control, ...props }: RowsProps)
                 isCode
                 placeholder={nameLabel}
                 isReadOnly={isSecret && isMask(row.value)}
-                error={nameError(row, i)}
+                {...unreadable(nameError(row, i))}
                 value={row.name}
                 onChange={(name) => change(row, { name })}
               />

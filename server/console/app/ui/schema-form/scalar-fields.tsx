@@ -31,6 +31,9 @@ const common = ({ label, isLabelHidden, description, isRequired, problems }: Con
   error: problemsText(problems),
 })
 
+/** For text that cannot become a value. The form is not sent until it is corrected. */
+export const unreadable = (error: string | undefined) => error !== undefined && { error, "data-unreadable": true }
+
 export const ScalarField = ({ members, ...props }: WithMembers) => {
   const [isLong] = useState(() => /template$/i.test(props.label) || String(props.value).includes("\n"))
   const [text, setText] = useDraft(props, textOfScalar, (typed) =>
@@ -39,7 +42,7 @@ export const ScalarField = ({ members, ...props }: WithMembers) => {
   return (
     <TextField
       {...common(props)}
-      error={numberError(members, props.value) ?? problemsText(props.problems)}
+      {...unreadable(numberError(members, props.value))}
       placeholder={textOfScalar(props.fallback)}
       rows={isLong ? 5 : undefined}
       isCode={isLong}
@@ -165,7 +168,7 @@ export const JsonField = (props: ControlProps) => {
   return (
     <TextField
       {...common(props)}
-      error={readJson(text).error ?? problemsText(props.problems)}
+      {...unreadable(readJson(text).error)}
       placeholder="JSON"
       rows={5}
       isCode

@@ -46,9 +46,10 @@ const ObjectFields = ({ schema, value, onChange, problems, common }: ObjectProps
   // Fields must not move or vanish while someone types.
   const [given] = useState(() => Object.keys(value))
   const unknown = given.filter((key) => !Object.hasOwn(properties, key))
-  const usual =
-    common ?? (known.length <= FEW_KEYS ? known : known.some((key) => required.includes(key)) ? [] : known.slice(0, 1))
-  const first = known.filter((key) => required.includes(key) || usual.includes(key) || given.includes(key))
+  const usual = common ?? (known.some((key) => required.includes(key)) ? [] : known.slice(0, 1))
+  const first = known.filter(
+    (key) => known.length <= FEW_KEYS || [required, usual, given].some((keys) => keys.includes(key)),
+  )
   const folded = known.filter((key) => !first.includes(key))
   const set = (key: string, inner: unknown) => {
     const entries = Object.entries({ ...constants, ...value, [key]: inner })
@@ -101,7 +102,7 @@ const ShapeField = ({
       return (
         <RowsField
           {...props}
-          nameLabel={shape.kind === "map" ? "Name" : undefined}
+          nameLabel={shape.nameLabel}
           isSecret={isSecret}
           control={(item) => <SchemaField {...item} schema={shape.item} />}
         />

@@ -11,6 +11,7 @@ export interface JsonSchema {
   readonly items?: JsonSchema | false
   readonly prefixItems?: ReadonlyArray<JsonSchema>
   readonly properties?: Readonly<Record<string, JsonSchema>>
+  readonly propertyNames?: JsonSchema
   readonly required?: ReadonlyArray<string>
   readonly additionalProperties?: JsonSchema | false
 }
@@ -64,7 +65,7 @@ export type Shape = { readonly label: string } & (
   | { readonly kind: "scalar"; readonly members: ReadonlyArray<JsonSchema> }
   /** A list of scalars. With `isSingleBare`, one alone needs no list. */
   | { readonly kind: "lines"; readonly members: ReadonlyArray<JsonSchema>; readonly isSingleBare: boolean }
-  | { readonly kind: "list" | "map"; readonly item: JsonSchema }
+  | { readonly kind: "list" | "map"; readonly item: JsonSchema; readonly nameLabel?: string }
   | { readonly kind: "object"; readonly schema: JsonSchema }
   | { readonly kind: "json" }
 )
@@ -90,7 +91,13 @@ const shapeOfMember = (member: JsonSchema, isSecret: boolean): Shape => {
   }
   if (member.type !== "object" || isOpaque(member)) return JSON_SHAPE
   const keys = Object.keys(member.properties ?? {})
-  if (keys.length === 0) return { kind: "map", label: "By name", item: member.additionalProperties || {} }
+  if (keys.length === 0)
+    return {
+      kind: "map",
+      label: "By name",
+      item: member.additionalProperties || {},
+      nameLabel: member.propertyNames?.title ?? "Name",
+    }
   const name = Object.values(constantsOf(member))[0] ?? (member.required?.length === 1 ? member.required[0] : undefined)
   const label = name === undefined ? labelOf(keys.length > 2 ? "settings" : keys.join(", ")) : labelOf(String(name))
   return { kind: "object", label: member.title ?? label, schema: member }

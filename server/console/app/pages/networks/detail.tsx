@@ -1,0 +1,240 @@
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useApi } from "../../api/queries.ts"
+import { request } from "../../api/request.ts"
+import { WithScope } from "../../shell/caller.tsx"
+import { paths } from "../../shell/paths.ts"
+import { Badge } from "../../ui/badge.tsx"
+import { LinkButton } from "../../ui/button.tsx"
+import { CopyAsSeed } from "../../ui/editing.tsx"
+import { Faults } from "../../ui/faults.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { NextStep } from "../../ui/next-step.tsx"
+import { Facts, Page, Section } from "../../ui/page.tsx"
+import { CountPlot } from "../../ui/plots.tsx"
+import { DeleteButton, PauseButton } from "../../ui/resource-actions.tsx"
+import { configFacts } from "../../ui/schema-form/config-facts.tsx"
+import { counted, ExternalLink, Time, useNow, visible } from "../../ui/values.tsx"
+import { RecentMatches } from "../matches/match-list.tsx"
+import { NetworkDefinition } from "./definition.ts"
+import { Recheck, RecheckProgress } from "./recheck.tsx"
+import { Blocks, NETWORKS, networkState, NoSuchNetwork } from "./state.tsx"
+
+const NETWORK = graphql(
+  `
+    query NetworkPage($id: ID!) {
+      network(id: $id) {
+        id
+        state
+        error
+        lag
+        waitingFor
+        monitorCount
+        deadLetterCount
+        head {
+          primary
+        }
+        checkpoint {
+          updatedAt
+          cursor {
+            primary
+          }
+        }
+        recheck {
+          ...RecheckProgress
+        }
+      }
+    }
+  `,
+  [RecheckProgress],
+)
+
+/** Apart from the state, as thousands of names need no polling. */
+const SETTINGS = graphql(
+  `
+    query NetworkSettings($id: ID!) {
+      network(id: $id) {
+        ...NetworkDefinition
+      }
+    }
+  `,
+  [NetworkDefinition],
+)
+
+const COUNTS = graphql(`
+  query NetworkMatchCounts($id: ID!, $since: DateTime!) {
+    matchCounts(network: $id, since: $since, step: "30m") {
+      time
+      count
+    }
+  }
+`)
+
+const PAUSE = graphql(`
+  mutation PauseNetwork($id: ID!) {
+    pauseNetwork(id: $id) {
+      id
+    }
+  }
+`)
+
+const RESUME = graphql(`
+  mutation ResumeNetwork($id: ID!) {
+    resumeNetwork(id: $id) {
+      id
+    }
+  }
+`)
+
+const DELETE = graphql(`
+  mutation DeleteNetwork($id: ID!, $discard: Boolean) {
+    deleteNetwork(id: $id, discard: $discard)
+  }
+`)
+
+type Network = NonNullable<ResultOf<typeof NETWORK>["network"]>
+
+const Reading = ({ id, head, checkpoint, lag, waitingFor, monitorCount, deadLetterCount }: Network) => (
+  <Facts
+    items={[
+      ["Head", <Blocks key="head" value={head?.primary} />],
+      [
+        "Checkpoint",
+        <>
+          <Blocks value={checkpoint?.cursor.primary} />
+          {checkpoint && (
+            <span className="muted">
+              {" · "}
+              <Time value={checkpoint.updatedAt} />
+            </span>
+          )}
+        </>,
+      ],
+      ["Lag", lag && counted(Number(lag), "block")],
+      ["Waits for", waitingFor && visible(waitingFor)],
+      [
+        "Monitors",
+        monitorCount === 0 ? (
+          "0"
+        ) : (
+          <Link key="link" href={paths.monitors({ network: id })}>
+            {counted(monitorCount, "monitor")}
+          </Link>
+        ),
+      ],
+      [
+        "Dead letters",
+        deadLetterCount === 0 ? (
+          "0"
+        ) : (
+          <Link key="link" href={paths.deadLetters({ network: id })}>
+            {counted(deadLetterCount, "dead letter")}
+          </Link>
+        ),
+      ],
+    ]}
+  />
+)
+
+const Settings = ({ module, seed, config, explorer, names, journalDepth }: NetworkDefinition) => {
+  const named = Object.keys(names ?? {}).length
+  return (
+    <Facts
+      items={[
+        ["Plugin", module],
+        ["Seed", seed && <code key="seed">{seed}</code>],
+        ...configFacts(config),
+        [
+          "Explorer",
+          explorer && (
+            <ExternalLink key="link" href={explorer}>
+              {explorer}
+            </ExternalLink>
+          ),
+        ],
+        ["Names", named > 0 && counted(named, "address", "addresses")],
+        ["Journal depth", journalDepth !== null && counted(journalDepth, "block")],
+      ]}
+    />
+  )
+}
+
+const STEP_MS = 30 * 60_000
+
+const MatchesOverTime = ({ id }: { readonly id: string }) => {
+  const since = new Date((Math.floor(useNow() / STEP_MS) - 47) * STEP_MS).toISOString()
+  return (
+    <Loaded query={useApi(COUNTS, { id, since }, { everyMs: 30_000, keepPrevious: true })}>
+      {({ matchCounts }) => (
+        <div className="panel padded">
+          <CountPlot label="Matches in the last 24 hours" counts={matchCounts} />
+        </div>
+      )}
+    </Loaded>
+  )
+}
+
+export default function NetworkPage({ id }: { readonly id: string }) {
+  const query = useApi(NETWORK, { id }, { everyMs: 5_000 })
+  const settings = useApi(SETTINGS, { id })
+  const network = query.data?.network
+  const seed = settings.data?.network?.seed
+  const actions = network && (
+    <>
+      <WithScope scope="OPERATE">
+        <PauseButton
+          name={id}
+          state={network.state}
+          onPause={() => request(PAUSE, { id })}
+          onResume={() => request(RESUME, { id })}
+        >
+          Its monitors see nothing until you resume it. It then continues where it stopped.
+        </PauseButton>
+      </WithScope>
+      <CopyAsSeed kind="NETWORK" id={id} />
+      <WithScope scope="ADMIN">
+        <LinkButton href={paths.editNetwork(id)}>Edit</LinkButton>
+        <DeleteButton name={id} next={paths.networks()} onDelete={(discard) => request(DELETE, { id, discard })}>
+          {`Its settings, checkpoint and matches are lost.${seed == null ? "" : ` Also remove it from ${seed}, or it may come back.`}`}
+        </DeleteButton>
+      </WithScope>
+    </>
+  )
+  return (
+    <Page title={id} parent={NETWORKS} badges={network && <Badge {...networkState(network)} />} actions={actions}>
+      <Loaded query={query}>
+        {() =>
+          network == null ? (
+            <NoSuchNetwork />
+          ) : (
+            <>
+              <NextStep network={id} />
+              <Faults kind="NETWORK" resource={id} />
+              <div className="columns">
+                <Section title="Reading">
+                  <div className="panel padded">
+                    <Reading {...network} />
+                  </div>
+                </Section>
+                <Section title="Settings">
+                  <div className="panel padded">
+                    <Loaded query={settings}>{(read) => read.network && <Settings {...read.network} />}</Loaded>
+                  </div>
+                </Section>
+              </div>
+              <Section
+                title="Matches"
+                description="In the last 24 hours."
+                actions={<LinkButton href={paths.matches({ network: id })}>All matches</LinkButton>}
+              >
+                <MatchesOverTime id={id} />
+                <RecentMatches network={id} />
+              </Section>
+              <Recheck id={id} recheck={network.recheck} />
+            </>
+          )
+        }
+      </Loaded>
+    </Page>
+  )
+}

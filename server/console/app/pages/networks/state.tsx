@@ -1,0 +1,30 @@
+import { Link } from "wouter"
+import { paths } from "../../shell/paths.ts"
+import { capitalised, type Tone } from "../../ui/badge.tsx"
+import { Empty } from "../../ui/empty.tsx"
+import { formatInteger } from "../../ui/values.tsx"
+
+export const NETWORKS = { href: paths.networks(), title: "Networks" }
+
+interface Health {
+  readonly state: string
+  readonly error: string | null
+}
+
+/** The properties of a `Badge` or `Status`. */
+export const networkState = ({ state, error }: Health): { readonly tone: Tone; readonly children: string } => {
+  if (state === "FAILED") return { tone: "bad", children: "Failed" }
+  if (state === "PAUSED") return { tone: "warning", children: "Paused" }
+  if (error !== null) return { tone: "bad", children: "Retrying" }
+  if (state === "INVALIDATING") return { tone: "neutral", children: "Rolling back" }
+  return { tone: state === "RUNNING" ? "good" : "neutral", children: capitalised(state) }
+}
+
+export const Blocks = ({ value }: { readonly value: string | null | undefined }) =>
+  value == null ? <span className="muted">unknown</span> : formatInteger(value)
+
+export const NoSuchNetwork = () => (
+  <Empty title="There is no such network">
+    It may have been deleted. <Link href={paths.networks()}>See all networks</Link>.
+  </Empty>
+)

@@ -1,0 +1,68 @@
+import type { JsonObject, JsonSchema } from "../../ui/schema-form/schema.ts"
+import type { SinkDefinition } from "./definition.ts"
+
+const integer = (title: string, more: JsonSchema = {}): JsonSchema => ({
+  type: "integer",
+  maximum: 2 ** 31 - 1,
+  title,
+  ...more,
+})
+
+const group = (title: string, description: string, properties: JsonSchema["properties"]): JsonSchema => ({
+  type: "object",
+  title,
+  description,
+  properties,
+})
+
+/** The keys of `SinkInput` that say how matches are delivered. */
+export const policiesSchema = (isDestination: boolean) => ({
+  type: "object",
+  properties: {
+    buffer: {
+      enum: ["DURABLE", "MEMORY"],
+      default: isDestination ? "DURABLE" : "MEMORY",
+      description: "A durable buffer outlasts any outage of the receiver. With one in memory, the network waits.",
+    },
+    retry: group("Retry", "The delay doubles with each attempt.", {
+      maxAttempts: integer("Attempts", { default: 8 }),
+      initialBackoffMs: integer("First delay (ms)", { default: 200 }),
+      maxBackoffMs: integer("Longest delay (ms)", { default: 30_000 }),
+    }),
+    throttle: group("Throttle", "Off while empty. Further matches wait in a durable buffer, or become dead letters.", {
+      maxDeliveries: integer("Deliveries per window"),
+      windowMs: integer("Window (ms)"),
+    }),
+    aggregate: group("Digest", "Off while empty. It collects matches and delivers them together.", {
+      maxBatch: integer("Matches per digest"),
+      windowMs: integer("Longest wait (ms)"),
+    }),
+    concurrency: integer("Concurrency", {
+      default: 1,
+      description: "Deliveries at a time for each network. Above 1, matches may arrive out of order.",
+    }),
+    resets: {
+      type: "boolean",
+      default: false,
+      description: "Whether it gets a reset after a restore. The receiver must understand it.",
+    },
+  },
+})
+
+export const POLICIES = Object.keys(policiesSchema(false).properties)
+
+export const policiesOf = ({
+  buffer,
+  retry,
+  throttle,
+  aggregate,
+  concurrency,
+  resets,
+}: SinkDefinition): JsonObject => ({
+  buffer,
+  retry,
+  throttle,
+  aggregate,
+  concurrency,
+  ...(resets && { resets }),
+})
