@@ -30,7 +30,10 @@ const FOR_TESTS = ["@effect/vitest", "effect/testing", "effect/Schema"]
 
 /** Everything that the program and its examples import of packages, such as `effect/cli`. */
 const importedByProgram = async (): Promise<ReadonlyArray<string>> => {
-  const files = globSync("{core,plugins,server,examples}/**/*.ts", { cwd: root, exclude: ["server/console/app/**"] })
+  const files = globSync("{core,plugins,server,examples}/**/*.ts", {
+    cwd: root,
+    exclude: ["server/console/{app/**,vite.config.ts}"],
+  })
   const sources = await Promise.all(files.map((file) => readFile(join(root, file), "utf8")))
   const imported = sources.flatMap((source) => [
     ...source.matchAll(/^(?:import|export)\s+(?!type\b)(?:[^"';]*?\sfrom\s+)?"([^".][^"]*)"/gm),
