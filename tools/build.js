@@ -1,20 +1,30 @@
-// Compiles the package into dist/. JavaScript, because it can run before Node 24 is installed.
+// Compiles the package and its console into dist/. JavaScript, because it can run before Node 24 is installed.
 import { spawnSync } from "node:child_process"
 import { existsSync, realpathSync, rmSync } from "node:fs"
+import { resolve } from "node:path"
 
 const TSC = "node_modules/typescript/bin/tsc"
+const VITE = "node_modules/vite/bin/vite.js"
 
 // `prepare` is the only script that npm runs for a git dependency. It also runs after `npm ci` in a checkout, which
 // runs the sources and needs no build.
 const { npm_lifecycle_event: script, npm_config_local_prefix: project = "." } = process.env
 if (script === "prepare" && existsSync(project) && realpathSync(project) === realpathSync(".")) process.exit(0)
 
-if (!existsSync(TSC)) {
+if (!existsSync(TSC) || !existsSync(VITE)) {
   console.error("blockwatcher cannot be built without its development dependencies. Run `npm ci` first.")
   process.exit(1)
 }
 
+const run = (...args) => {
+  // Another NODE_ENV would bundle React's development build.
+  const { status } = spawnSync(process.execPath, args, {
+    stdio: "inherit",
+    env: { ...process.env, NODE_ENV: "production" },
+  })
+  if (status !== 0) process.exit(status ?? 1)
+}
+
 rmSync("dist", { recursive: true, force: true })
-process.exit(
-  spawnSync(process.execPath, [TSC, "-p", "tsconfig.build.json", "--noCheck"], { stdio: "inherit" }).status ?? 1,
-)
+run(TSC, "-p", "tsconfig.build.json", "--noCheck")
+run(VITE, "build", "--config", "server/console/vite.config.ts", "--outDir", resolve("dist/console"))

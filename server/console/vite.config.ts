@@ -1,18 +1,34 @@
-import type { UserConfig } from "vite"
+import { readFileSync } from "node:fs"
+import { defineConfig, type Plugin } from "vite"
 
-export default {
+const FONT_LICENSE = new URL(import.meta.resolve("@fontsource-variable/inter/LICENSE"))
+
+/** Vite lists only the licences of bundled code. */
+const fontLicense: Plugin = {
+  name: "font-license",
+  generateBundle() {
+    this.emitFile({ type: "asset", fileName: "font-license.txt", source: readFileSync(FONT_LICENSE) })
+  },
+}
+
+export default defineConfig({
   root: `${import.meta.dirname}/app`,
   // Relative, so that the page works under any path prefix.
   base: "./",
   logLevel: "warn",
+  plugins: [fontLicense],
   build: {
     // The CSP allows no data: URLs.
     assetsInlineLimit: 0,
+    // A test limits what the first view loads.
+    chunkSizeWarningLimit: Infinity,
     emptyOutDir: true,
+    license: { fileName: "licenses.md" },
     modulePreload: { polyfill: false },
+    reportCompressedSize: false,
     rolldownOptions: {
       // "use client" means nothing without server rendering.
       onLog: (level, log, report) => log.code === "MODULE_LEVEL_DIRECTIVE" || report(level, log),
     },
   },
-} satisfies UserConfig
+})

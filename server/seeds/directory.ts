@@ -12,7 +12,7 @@ const FOLDERS = new Map(RESOURCE_KINDS.map((kind): [string, ResourceKind] => [`$
 const isHidden = (name: string): boolean => (isJsonSeed({ path: name }) ? /^\.[_.#]/.test(name) : name.startsWith("."))
 
 /** A file or folder that is not a seed file. */
-interface Ignored {
+export interface Ignored {
   readonly path: string
   /** It includes the path. */
   readonly message: string

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { assert, describe, expect, it, onTestFinished } from "vitest"
 import { parse } from "yaml"
+import { assertServesConsole } from "../support/console-files.ts"
 import { findProgram, howToInstall, MissingProgram } from "../support/programs.ts"
 import { buildImage } from "./dockerfile.ts"
 
@@ -66,6 +67,7 @@ describe("deployment", () => {
     env.BLOCKWATCHER_PORT = listening.exec(output)![1]!
     const check = () => spawnSync(healthCheck[0]!, healthCheck.slice(1), { env }).status
     assert.strictEqual(check(), 0)
+    await assertServesConsole(`http://127.0.0.1:${env.BLOCKWATCHER_PORT}/`)
     assert.isTrue(existsSync(join(folder, "data/blockwatcher.db")))
 
     server.kill("SIGTERM")

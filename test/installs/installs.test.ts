@@ -7,6 +7,7 @@ import { type Address, pad, toEventSelector, toHex } from "viem"
 import { assert, beforeAll, describe, vi } from "vitest"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
+import { assertServesConsole } from "../support/console-files.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
 import { clone, installFromGit, installTarball, installWithPnpm, OLDEST_EFFECT, pack } from "./install.ts"
@@ -186,25 +187,28 @@ describe.each([
       "dist/core/index.d.ts",
       "dist/plugins/sources/evm-rpc/index.js",
       "dist/server/cli/main.js",
+      "dist/console/licenses.md",
+      "dist/console/font-license.txt",
       "server/devnet/simulated/seeds/networks/devnet.json",
       "bin/blockwatcher.js",
       "README.md",
       "LICENSE",
     ])
-    const source = /(?<!\.d)\.ts$|^(test|bench|tools|core|plugins|server)\/(?!.*\/seeds\/).*\./
+    const source = /(?<!\.d)\.tsx?$|^(test|bench|tools|core|plugins|server)\/(?!.*\/seeds\/).*\./
     assert.deepStrictEqual(
       paths.filter((path) => source.test(path)),
       [],
     )
   })
 
-  it.concurrent("brings no second Node and no second effect", () => {
+  it.concurrent("brings no second Node, no second effect, and nothing that builds the console", () => {
     const copies = (name: string) =>
       globSync(project === pnpm ? `.pnpm/${name}@*` : `{,*/node_modules/,@*/*/node_modules/}${name}`, {
         cwd: project.path("node_modules"),
       })
     assert.isEmpty(copies("node-{linux,darwin,bin,win}-*"))
     assert.lengthOf(copies("effect"), 1)
+    assert.isEmpty(copies("{react,vite}"))
     assert.strictEqual(project.versionOf("effect") === OLDEST_EFFECT, project !== git)
     if (project === tarball) assert.isEmpty(globSync("node_modules/blockwatcher/node_modules", { cwd: project.folder }))
   })
@@ -244,6 +248,12 @@ describe.each([
       data.plugins,
       ["file", "ticker", "evm-rpc", "webhook"].map((name) => ({ name, error: null })),
     )
+    assert.strictEqual(await server.stop(), 0)
+  })
+
+  it.concurrent("serves the console", async () => {
+    const server = project.start([COMMAND, "serve"], { BLOCKWATCHER_DATABASE_URL: "memory:" })
+    await assertServesConsole(await server.until(/(?<=console is at )\S+/))
     assert.strictEqual(await server.stop(), 0)
   })
 
