@@ -1,5 +1,6 @@
 import { ConfigProvider, Effect, FileSystem, Option, type Redacted, Result, Schema } from "effect"
 import type { ClusterOptions } from "../core/cluster/options.ts"
+import { parsePublicUrl } from "../core/message/console-links.ts"
 import { readTokens } from "./access/tokens-file.ts"
 import { CLUSTER_VARIABLES, readCluster } from "./environment/cluster.ts"
 import { readVariable, type Variable } from "./environment/reader.ts"
@@ -42,6 +43,8 @@ export interface Environment {
   readonly tokensFile: string | null
   /** The origins whose pages may call the API. */
   readonly allowedOrigins: ReadonlyArray<string>
+  /** Where people open the console, for links in messages. */
+  readonly publicUrl: string | null
   readonly scriptsDir: string | null
   /** CIDRs that plugins may connect to, in addition to public addresses. */
   readonly egressAllow: ReadonlyArray<string>
@@ -124,6 +127,7 @@ export const readEnvironment = Effect.fnUntraced(function* (defaults: Environmen
     apiToken: yield* read<Redacted.Redacted | null>("API_TOKEN", parseTokenSetting, null),
     tokensFile: yield* read<string | null>("TOKENS_FILE", parseTokensPath, null),
     allowedOrigins: yield* read("ALLOWED_ORIGINS", parseOrigins, []),
+    publicUrl: yield* read<string | null>("PUBLIC_URL", parsePublicUrl, null),
     scriptsDir: yield* directory("SCRIPTS_DIR", null),
     egressAllow: yield* read<ReadonlyArray<string>>("EGRESS_ALLOW", parseCidrs, []),
     drainTimeoutMs: yield* read("DRAIN_TIMEOUT_MS", parseInteger(0, 3_600_000), 20_000),

@@ -4,7 +4,7 @@ import type { Plugins } from "../plugin/registry.ts"
 import type { Catalog } from "./catalog.ts"
 
 /** Messages for the monitors and networks of a catalog. */
-export const catalogMessages = (catalog: Catalog, plugins: Plugins["Service"]): Messages => ({
+export const catalogMessages = (catalog: Catalog, plugins: Plugins["Service"], publicUrl?: string): Messages => ({
   of: (matches, options) =>
     Effect.suspend(() => {
       const match = matches.at(-1)!
@@ -12,7 +12,13 @@ export const catalogMessages = (catalog: Catalog, plugins: Plugins["Service"]): 
       const network = catalog.networks.get(match.network)?.definition
       const message = messageOf(
         matches,
-        { monitor, network, source: network && plugins.source(network.module) },
+        {
+          monitor,
+          network,
+          source: network && plugins.source(network.module),
+          // The matches of a tested monitor are not stored.
+          publicUrl: options?.monitor === undefined ? publicUrl : undefined,
+        },
         options,
       )
       // A template that fails gives its monitor a warning.

@@ -4,6 +4,7 @@ import type { Message, MessageField, MessageLink } from "../model/message.ts"
 import { severityOf } from "../model/resource.ts"
 import type { Alert, Match } from "../model/sink-event.ts"
 import type { WordedEvent } from "../plugin/wording.ts"
+import { consoleLinks } from "./console-links.ts"
 import { wordMatches } from "./gates.ts"
 import { type Origin, type Words, wordsOf } from "./words.ts"
 
@@ -19,7 +20,7 @@ export interface RenderOptions {
   readonly sentence?: string | undefined
 }
 
-/** Lengths and counts. A value has room for any 256-bit amount with its unit. Marks are added to `title` and `text`. */
+/** Lengths and counts. A value has room for any 256-bit amount with its unit. Marks and the console's links come on top. */
 export const LIMITS = { title: 200, text: 1_000, fields: 25, name: 60, value: 400, links: 5, url: 500 } as const
 
 /** The latest time that a `Date` can hold. */
@@ -95,7 +96,8 @@ const linksOf = ({ links = [] }: WordedEvent, own: ReadonlyArray<URL>): Readonly
 
 /** Renders one match, or the members of a gate's digest (at least one). It is pure and never throws. */
 export const renderMessage = (matches: ReadonlyArray<Match>, origin: Origin, options: RenderOptions = {}): Message => {
-  const { alert, monitor: id, network } = matches.at(-1)!
+  const match = matches.at(-1)!
+  const { alert, monitor: id, network } = match
   const { retracted = false, test = false } = options
   const sentence = oneLine(options.sentence ?? "", LIMITS.text)
   // The selector and gate of an edited monitor say nothing about its earlier alert.
@@ -104,12 +106,14 @@ export const renderMessage = (matches: ReadonlyArray<Match>, origin: Origin, opt
   const worded = wordMatches(matches, monitor, words)
   const time = typeof worded.time === "number" && Math.abs(worded.time) <= MAX_TIME ? worded.time : null
   const testMark = test ? "Test: " : ""
+  const links = linksOf(worded, ownUrlsIn(sentence, origin.monitor))
   return {
     title: testMark + (oneLine(origin.monitor?.title ?? "", LIMITS.title) || id),
     severity: severityOf(origin.monitor),
     text: testMark + marksOf(alert, time, retracted) + (sentence || words.harmless(worded.text, LIMITS.text)),
     fields: fieldsOf(worded, words),
-    links: linksOf(worded, ownUrlsIn(sentence, origin.monitor)),
+    // The first link stays the message's URL, and some destinations show only three.
+    links: origin.publicUrl === undefined ? links : links.toSpliced(1, 0, ...consoleLinks(origin.publicUrl, match)),
     time,
     status: alert?.status ?? "match",
     retracted,

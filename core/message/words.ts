@@ -13,6 +13,8 @@ export interface Origin {
   readonly monitor?: MonitorDefinition | undefined
   readonly network?: NetworkDefinition | undefined
   readonly source?: SourcePlugin | undefined
+  /** The address of the console that has the match. */
+  readonly publicUrl?: string | undefined
 }
 
 /** A source's words, or plain ones where it has none. Nothing here throws, and no text is harmless yet. */

@@ -24,6 +24,7 @@ import { type Conflict, Refused } from "../definitions/error.ts"
 import { hostDefinition, hostPlugin, isHostSink } from "../definitions/host-sink.ts"
 import type { ResourceInputs, SinkServices } from "../definitions/inputs.ts"
 import { FeedHub } from "../feed/hub.ts"
+import { parsePublicUrl } from "../message/console-links.ts"
 import { firstProblems, under } from "../model/problem.ts"
 import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
@@ -64,6 +65,8 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   readonly egress?: EgressPolicy
   /** Spreads the networks over all runtimes on this PostgreSQL database that set this option. */
   readonly cluster?: ClusterOptions | undefined
+  /** The address at which people open the console. Messages then link to their match and to a silence there. */
+  readonly publicUrl?: string | undefined
   readonly settings?: Partial<EngineSettings>
   /**
    * The program's durable actions. Each runs once per event that it subscribes to. If there are any, the sink `actions`
@@ -91,6 +94,14 @@ const layerCluster = (options: ClusterOptions | undefined): Layer.Layer<never, R
           Effect.promise(() => import("../cluster/join.ts")),
           ({ join }) => join(options),
         ),
+      )
+
+const checkPublicUrl = (text: string | undefined): Effect.Effect<string | undefined, Refused> =>
+  text === undefined
+    ? Effect.undefined
+    : Effect.mapError(
+        Effect.fromResult(parsePublicUrl(text)),
+        (message) => new Refused({ resource: "the runtime's options", problems: [{ path: "publicUrl", message }] }),
       )
 
 /** The running engine. */
@@ -133,7 +144,8 @@ export class Blockwatcher extends Context.Service<
       Layer.provide(Secrets.layer, NodeFileSystem.layer),
     )
     const cluster = layerCluster(options.cluster)
-    const engine = Engine.layer(settings).pipe(
+    const engine = Effect.map(checkPublicUrl(options.publicUrl), (publicUrl) => Engine.layer(settings, publicUrl)).pipe(
+      Layer.unwrap,
       Layer.provideMerge(FeedHub.layer),
       Layer.provideMerge(cluster),
       Layer.provideMerge(foundation),

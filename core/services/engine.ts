@@ -102,8 +102,9 @@ export class Engine extends Context.Service<
 >()("blockwatcher/Engine") {
   static readonly layer = (
     settings: EngineSettings,
+    publicUrl?: string,
   ): Layer.Layer<Engine, StorageError, Storage | Plugins | FeedHub | Egress | Secrets> =>
-    Layer.effect(Engine, makeEngine(settings))
+    Layer.effect(Engine, makeEngine(settings, publicUrl))
 }
 
 /** How many times a change is retried after losing a race with another process. */
@@ -119,7 +120,7 @@ const THE_SERVER: Requester = { actor: ACTORS.server, operation: null }
 
 const versionOf = ({ network, monitor, run, state }: Reread): string => `${network} ${monitor} ${run} ${state}`
 
-const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
+const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, publicUrl: string | undefined) {
   const storage = yield* Storage
   const plugins = yield* Plugins
   const context = yield* Effect.context<Storage | Plugins | FeedHub | Egress | Secrets>()
@@ -138,7 +139,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings) {
     return module !== undefined && plugins.sink(module)?.destination === true
   })
   const sinks = yield* makeSinkRegistry().pipe(Scope.provide(scope))
-  const messages = catalogMessages(catalog, plugins)
+  const messages = catalogMessages(catalog, plugins, publicUrl)
   const holder = makeHolder()
 
   const syncLists = Effect.provideService(catalog.lists.sync, Storage, storage)

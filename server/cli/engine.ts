@@ -34,6 +34,7 @@ export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenErr
   egress: { loopback: isLoopback(environment.host), allow: environment.egressAllow },
   heartbeat: environment.heartbeatUrl === null ? undefined : sendHeartbeat(environment.heartbeatUrl),
   cluster: environment.cluster,
+  publicUrl: environment.publicUrl ?? undefined,
   settings: {
     journalDepth: environment.journalDepth,
     feedRetention: environment.feedRetention,

@@ -84,7 +84,7 @@ export const parseCidrs = (text: string): Parsed<ReadonlyArray<string>> => {
 /** Formats a value for error messages, hiding tokens, and passwords and parameters of URLs. */
 export const displayed = (name: string, text: string): string => {
   if (name === "API_TOKEN" || name === "HEARTBEAT_URL") return text === "" ? "empty" : "a value that is not shown"
-  if (name !== "DATABASE_URL") return JSON.stringify(text)
+  if (name !== "DATABASE_URL" && name !== "PUBLIC_URL") return JSON.stringify(text)
   return JSON.stringify(withoutSecrets(text))
 }
 

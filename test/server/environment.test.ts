@@ -46,6 +46,7 @@ describe("the environment", () => {
       egressAllow: [],
       drainTimeoutMs: 20_000,
       heartbeatUrl: null,
+      publicUrl: null,
       tracing: null,
     })
   })
@@ -55,6 +56,13 @@ describe("the environment", () => {
     assert.deepEqual(problems, [
       "BLOCKWATCHER_HEARTBEAT_URL is a value that is not shown: expected an absolute http:// or https:// URL",
     ])
+  })
+
+  it("reads a public URL, and refuses one with a password without showing that", async () => {
+    const { environment } = await read({ BLOCKWATCHER_PUBLIC_URL: "https://ops.example.com/watch/" })
+    assert.strictEqual(environment?.publicUrl, "https://ops.example.com/watch")
+    const { problems } = await read({ BLOCKWATCHER_PUBLIC_URL: "https://me:s3cret@ops.example.com" })
+    assert.match(problems.join(), /^BLOCKWATCHER_PUBLIC_URL is "https:\/\/me:\*\*\*@ops.example.com": expected no user/)
   })
 
   it("is read from the BLOCKWATCHER_ variables", async () => {
@@ -94,6 +102,7 @@ describe("the environment", () => {
         egressAllow: ["10.0.0.0/8", "fd00::/8"],
         drainTimeoutMs: 0,
         heartbeatUrl: null,
+        publicUrl: null,
         tracing: null,
       },
     )

@@ -73,7 +73,7 @@ export const shorten = (text: string, limit: number): string => {
 }
 
 const MAX_FIELDS = 20
-const MAX_LINKS = 4
+const MAX_LINKS = 6
 const MAX_URL_LENGTH = 400
 
 /** Encodes what would end a link in some markup. Null if it is not a web address, or too long. */
@@ -107,7 +107,7 @@ const MAX_DIVISOR = 16
 
 /**
  * Formats as much of a card as `fits` accepts. Texts are shortened before `format` escapes them, and the last fields
- * are left out first. `format` gets at most 20 fields and 4 links, whose URLs are safe in any markup.
+ * are left out first. `format` gets at most 20 fields and 6 links, whose URLs are safe in any markup.
  */
 export const fitted = <Body>(card: Card, format: (card: Card) => Body, fits: (body: Body) => boolean): Body => {
   for (let divisor = 1; ; divisor *= 2) {

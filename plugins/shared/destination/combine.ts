@@ -121,7 +121,10 @@ export const combined = (groups: ReadonlyArray<Group>): Card => {
       url: card.links[0]?.url ?? null,
     })),
     omitted: entries.length - shown.length,
-    links: [],
+    // Such as the one that silences a noisy monitor. The first is in the fields.
+    links: entries[0]!.card.links
+      .slice(1)
+      .filter(({ url }) => entries.every(({ card }) => card.links.some((link) => link.url === url))),
     context: Array.dedupe(monitors.map(([{ network }]) => network)).join(", "),
   }
 }

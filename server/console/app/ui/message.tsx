@@ -24,6 +24,9 @@ export const WholeMessage = graphql(`
 
 type Message = ResultOf<typeof WholeMessage>
 
+/** A message's links into the console are for chats. */
+const leadsElsewhere = ({ url }: Message["links"][number]): boolean => !/\/#\/(matches\/|new-silence\?)/.test(url)
+
 export const MessageBadge = ({ status, severity }: Pick<Message, "status" | "severity">) =>
   status === "RESOLVED" ? <Badge tone="good">Resolved</Badge> : <SeverityBadge severity={severity} />
 
@@ -56,9 +59,9 @@ export const MessageCard = ({
         </span>,
       ])}
     />
-    {message.links.length > 0 && (
+    {message.links.some(leadsElsewhere) && (
       <div className="row">
-        {message.links.map(({ name, url }) => (
+        {message.links.filter(leadsElsewhere).map(({ name, url }) => (
           <ExternalLink key={url} href={url}>
             {name}
           </ExternalLink>
