@@ -9,6 +9,8 @@ const PLUGIN_CONTRACT = ["core/base", "core/model", "core/plugin"]
 const PLUGIN_API = "core/plugin/index.ts"
 const PLUGIN_BASE = [PLUGIN_API, "plugins/shared"]
 const EVM_RPC = "plugins/sources/evm-rpc"
+/** It runs in the browser and uses only the public API. */
+const CONSOLE_APP = "server/console/app"
 
 /** Each of `names` may import those before it, and `base`. */
 const layers = (parent: string, names: ReadonlyArray<string>, base: ReadonlyArray<string>) => {
@@ -74,6 +76,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "plugins/sources/evm-mempool": [...PLUGIN_BASE, EVM_RPC],
   "plugins/shared": [PLUGIN_API],
   plugins: PLUGIN_BASE,
+  [CONSOLE_APP]: ["core/base/format.ts"],
   server: ["core", "plugins"],
 }
 
@@ -96,6 +99,7 @@ const violation = (file: string, imported: string): string | undefined => {
   const target = join(dirname(file), imported)
   const home = homeOf(file)
   if (home === undefined) return "this folder has no rule; add one to tools/import-rule.ts"
+  if (isWithin(target, CONSOLE_APP) && home.own !== CONSOLE_APP) return "the console's app runs only in the browser"
   if (isWithin(target, home.own)) return undefined
   const folders = allowed[home.rule] ?? []
   if (folders.some((folder) => isWithin(target, folder))) return undefined
@@ -142,7 +146,7 @@ export const sourcesIn = (...folders: ReadonlyArray<string>): ReadonlyMap<string
   new Map(
     folders
       .flatMap((folder) => readdirSync(join(root, folder), { recursive: true, withFileTypes: true }))
-      .filter((entry) => entry.isFile() && entry.name.endsWith(".ts"))
+      .filter((entry) => entry.isFile() && /\.tsx?$/.test(entry.name))
       .map((entry) => relative(root, join(entry.parentPath, entry.name)).replaceAll("\\", "/"))
       .toSorted()
       .map((file) => [file, readFileSync(join(root, file), "utf8")]),

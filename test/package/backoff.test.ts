@@ -32,7 +32,11 @@ describe("backoff", () => {
   })
 
   it("is computed by one function", () => {
-    const found = [...sourcesIn("core", "plugins", "server")].flatMap(([file, source]) =>
+    // The console's app may not import that function.
+    const sources = [...sourcesIn("core", "plugins", "server")].filter(
+      ([file]) => !file.startsWith("server/console/app/"),
+    )
+    const found = sources.flatMap(([file, source]) =>
       growsIn(source)
         .filter((line) => !NO_BACKOFF.test(line))
         .map(() => file),

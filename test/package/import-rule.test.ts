@@ -34,6 +34,9 @@ describe("the import rule", () => {
     ["plugins/sources/evm-rpc/wire/logs.ts", "../rpc/client.ts"],
     ["plugins/sources/evm-rpc/reading/chain.ts", "../run.ts"],
     ["server/http.ts", "../test/support/x.ts"],
+    ["server/console/app/ui/a.tsx", "../../../../core/model/cursor.ts"],
+    ["server/console/app/main.tsx", "../serve.ts"],
+    ["server/console/serve.ts", "./app/shell/paths.ts"],
     ["core/services/feed.ts", "viem"],
     ["core/services/feed.ts", "graphql-yoga"],
     ["core/plugin/source.ts", "@pothos/core"],
@@ -56,6 +59,8 @@ describe("the import rule", () => {
     ["server/graphql/schema.ts", "../../core/services/feed.ts"],
     ["server/graphql/schema.ts", "graphql"],
     ["server/cli/engine.ts", "../../plugins/sinks/script/directory.ts"],
+    ["server/console/app/ui/a.tsx", "../../../../core/base/format.ts"],
+    ["server/console/app/ui/a.tsx", "../shell/paths.ts"],
     ["core/services/feed.ts", "effect"],
   ])("lets %s import %s", (file, specifier) => {
     expect(imported(file, `import { a } from "${specifier}"`)).toStrictEqual([])
