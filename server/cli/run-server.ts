@@ -64,10 +64,11 @@ export interface Demo {
 /** The text printed once the server is up. */
 export const banner = (input: {
   readonly url: string
+  readonly consoleUrl: string
   readonly environment: Environment
   readonly devnet?: Demo
 }): string => {
-  const { url, environment, devnet } = input
+  const { url, consoleUrl, environment, devnet } = input
   const { apiToken, tokensFile, tracing } = environment
   const access = [
     ...(apiToken === null ? [] : ["BLOCKWATCHER_API_TOKEN"]),
@@ -75,9 +76,9 @@ export const banner = (input: {
   ]
   const lines = [
     "",
-    `  blockwatcher is up: open ${url} in a browser`,
+    `  blockwatcher is up, and its console is at ${consoleUrl}`,
     "",
-    "  Its tabs show an overview, live matches, retractions and a new monitor.",
+    `  For GraphiQL, open ${url} in a browser.`,
     "  From a script:",
     `    curl ${url} -H 'content-type: application/json' \\`,
     ...(access.length === 0 ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
@@ -90,6 +91,7 @@ export const banner = (input: {
     `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
     ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
     ...(devnet?.trial?.contracts ?? []),
+    ...(environment.publicUrl === null ? [] : [`  links    in messages lead to ${environment.publicUrl}/`]),
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
     ...(access.length === 0 ? [] : [`  access   by ${access.join(" and ")}`]),
     ...(access.length === 0 && !isLoopback(environment.host)
@@ -114,11 +116,11 @@ export const runServer = <E>(
 ) =>
   Effect.flatMap(Deferred.make<void>(), (ready) =>
     Effect.gen(function* () {
-      const { url } = yield* GraphqlServer
+      const { url, consoleUrl } = yield* GraphqlServer
       if (environment.seedsDir !== null) yield* followSeeds(environment.seedsDir)
       yield* Deferred.succeed(ready, undefined)
-      yield* printText(banner({ url, environment, ...(devnet === undefined ? {} : { devnet }) }))
-      if (devnet !== undefined) yield* StatusLine.use((pin) => pin(`open ${url} in a browser; Ctrl-C stops`))
+      yield* printText(banner({ url, consoleUrl, environment, ...(devnet === undefined ? {} : { devnet }) }))
+      if (devnet !== undefined) yield* StatusLine.use((pin) => pin(`open ${consoleUrl} in a browser; Ctrl-C stops`))
       return yield* devnet?.trial?.follow ?? Effect.never
     }).pipe(
       Effect.scoped,

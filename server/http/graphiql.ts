@@ -2,7 +2,6 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { Clock, Effect } from "effect"
-import { GRAPHQL_PATH } from "../graphql/yoga.ts"
 import { COUNTDOWN, COUNTDOWN_HEADER, ReorgSchedule } from "./graphiql-countdown.ts"
 import { EXAMPLES } from "./graphiql-examples.ts"
 import { acceptsGzip } from "./reply.ts"
@@ -31,9 +30,9 @@ const render = async (
   const { renderGraphiQL } = await import("@graphql-yoga/render-graphiql")
   const headers = hasToken ? JSON.stringify({ authorization: "Bearer <the API token>" }, null, 2) : null
   const plain = Buffer.from(
+    // Without an endpoint it calls its own path, which also holds behind a proxy with a prefix.
     renderGraphiQL({
       title: "blockwatcher",
-      endpoint: GRAPHQL_PATH,
       subscriptionsProtocol: "WS",
       ...(headers === null ? {} : { defaultHeaders: headers }),
       defaultTabs: EXAMPLES.map((query) => ({ query, headers })),

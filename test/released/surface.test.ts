@@ -11,10 +11,13 @@ const root = join(import.meta.dirname, "../..")
 
 const schemaIn = (folder: string) => buildSchema(readFileSync(join(folder, "schema.graphql"), "utf8"))
 
+/** The one change that is meant: `/` led a browser to GraphiQL, and is now the console. */
+const asToday = (line: string) => line.replace(/^(\/ \w+ token:) 302 \/graphql$/, "$1 200 text/html")
+
 const assertKept = (release: Release, part: string, today: ReadonlyArray<string>) => {
   const released: ReadonlyArray<string> = JSON.parse(readFileSync(recorded(release, "surface.json"), "utf8"))[part]
   assert.isNotEmpty(released)
-  assert.deepStrictEqual(missing(released, today), [], release)
+  assert.deepStrictEqual(missing(released.map(asToday), today), [], release)
 }
 
 describe("the package keeps every release's", () => {

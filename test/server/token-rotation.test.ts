@@ -39,7 +39,9 @@ describe("an API token in a file", () => {
       const file = `${yield* temporaryFolder}/the $token`
       writeFileSync(file, "\uFEFFfirst\r\n")
       const environment = yield* readEnvironment().pipe(withToken(`file:${file}`))
-      const [header] = /"authorization: .*"/.exec(banner({ url: "http://127.0.0.1:4000/graphql", environment }))!
+      const [header] = /"authorization: .*"/.exec(
+        banner({ url: "http://127.0.0.1:4000/graphql", consoleUrl: "", environment }),
+      )!
       const env = { PATH: process.env["PATH"], BLOCKWATCHER_API_TOKEN: `file:${file}` }
       const sent = execFileSync("/bin/sh", ["-c", `printf %s ${header}`], { env, encoding: "utf8" })
       assert.strictEqual(sent, "authorization: Bearer first")

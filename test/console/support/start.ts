@@ -22,7 +22,7 @@ const NETWORK_ERROR = /^(Failed to load resource|WebSocket connection to)/
 
 /** Starts a runtime with the built-in plugins, its server and a browser. They end with the scope. */
 export const startConsole = Effect.fnUntraced(
-  function* ({ tokens = false, ...options }: ConsoleOptions = {}) {
+  function* ({ tokens = false, ...options }: ConsoleOptions) {
     const { context, outside } = yield* launchBrowser
     const runtime = yield* startRuntime({
       pluginDirectories: builtInDirectories,

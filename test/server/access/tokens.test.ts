@@ -310,7 +310,7 @@ describe("a tokens file", () => {
         BLOCKWATCHER_HOST: "0.0.0.0",
         BLOCKWATCHER_ALLOWED_ORIGINS: "*",
       })
-      const text = banner({ url: "http://localhost:4000/graphql", environment })
+      const text = banner({ url: "http://localhost:4000/graphql", consoleUrl: "", environment })
       assert.include(text, `by the tokens in ${file}`)
       assert.notInclude(text, "OPEN")
     }),

@@ -1,0 +1,137 @@
+import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs"
+import { once } from "node:events"
+import { createServer, get, type IncomingMessage } from "node:http"
+import type { AddressInfo } from "node:net"
+import { join } from "node:path"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Logger, Redacted } from "effect"
+import { TestClock } from "effect/testing"
+import { makeConsole } from "../../../server/console/serve.ts"
+import { packageRoot } from "../../../server/package.ts"
+import { assertServesConsole } from "../../support/console-files.ts"
+import { temporaryFolder, writeFiles } from "../../support/process.ts"
+import { serveFake } from "../serve-fake.ts"
+
+const CACHE = "node_modules/.cache/blockwatcher-console"
+const MAIN = "server/console/app/main.ts"
+
+/** A checkout with a tiny console. */
+const checkout = Effect.fnUntraced(function* ({ hasVite = true } = {}) {
+  const root = yield* temporaryFolder
+  yield* writeFiles(root, {
+    "package.json": { type: "module" },
+    "server/console/vite.config.ts": "export default { root: `${import.meta.dirname}/app`, base: './' }",
+    "server/console/app/index.html": '<script type="module" src="./main.ts"></script>',
+    [MAIN]: "alert('first')",
+  })
+  mkdirSync(join(root, "node_modules"))
+  if (hasVite) symlinkSync(join(packageRoot, "node_modules/vite"), join(root, "node_modules/vite"))
+  return root
+})
+
+/** Serves the console of a folder, and returns a function that gets a path. */
+const serve = Effect.fnUntraced(function* (root: string) {
+  const answer = yield* makeConsole(root)
+  const run = Effect.runForkWith(yield* Effect.provide(Effect.context<never>(), Logger.layer([])))
+  const server = createServer((request, response) => run(answer(request.url!, request, response)))
+  yield* Effect.acquireRelease(
+    Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
+    () => Effect.sync(() => server.close().closeAllConnections()),
+  )
+  return (path: string) =>
+    Effect.promise(async () => {
+      const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`)
+      return { status: response.status, text: await response.text() }
+    })
+})
+
+const scriptOf = Effect.fnUntraced(function* (ask: Effect.Success<ReturnType<typeof serve>>) {
+  const { text } = yield* ask("/")
+  return (yield* ask(/\/assets\/[^"]+/.exec(text)?.[0] ?? assert.fail(text))).text
+})
+
+describe("in a checkout, the console", () => {
+  it.live("is built for the first request, by several servers at once, and again only after a change", () =>
+    Effect.gen(function* () {
+      const root = yield* checkout()
+      const servers = [yield* serve(root), yield* serve(root)]
+      assert.isFalse(existsSync(join(root, CACHE)))
+      for (const script of yield* Effect.forEach(servers, scriptOf, { concurrency: 2 })) assert.include(script, "first")
+      const [build, ...others] = readdirSync(join(root, CACHE))
+      assert.isEmpty(others)
+
+      yield* writeFiles(root, { [`${CACHE}/${build}/index.html`]: "cached" })
+      assert.strictEqual((yield* (yield* serve(root))("/")).text, "cached")
+
+      yield* writeFiles(root, { [MAIN]: "alert('second')" })
+      assert.include(yield* scriptOf(yield* serve(root)), "second")
+      assert.include(yield* scriptOf(servers[0]!), "first")
+    }),
+  )
+
+  it.effect("says why its build failed, and is built again after a while", () =>
+    Effect.gen(function* () {
+      const root = yield* checkout()
+      yield* writeFiles(root, { [MAIN]: 'import "./absent.ts"' })
+      const ask = yield* serve(root)
+      const { status, text } = yield* ask("/")
+      assert.strictEqual(status, 503)
+      assert.match(text, /build failed[^]*absent\.ts[^]*GraphiQL work/)
+      assert.isEmpty(readdirSync(join(root, CACHE)))
+
+      yield* writeFiles(root, { [MAIN]: "alert('repaired')" })
+      assert.strictEqual((yield* ask("/")).status, 503)
+      yield* TestClock.adjust("11 seconds")
+      assert.include(yield* scriptOf(ask), "repaired")
+    }),
+  )
+
+  it.live("says that it needs the development dependencies, or a folder to write to", () =>
+    Effect.gen(function* () {
+      const bare = yield* serve(yield* checkout({ hasVite: false }))
+      assert.include((yield* bare("/")).text, "npm ci --include=dev")
+      // Permissions would not stop root.
+      const root = yield* checkout()
+      yield* writeFiles(root, { "node_modules/.cache": "a file" })
+      assert.include((yield* (yield* serve(root))("/")).text, `must be able to write to ${CACHE}`)
+    }),
+  )
+})
+
+describe("the server", () => {
+  it("gives the console to anyone, with a strict policy, and no other file", async ({ onTestFinished }) => {
+    const { origin, address, close } = await serveFake({ token: Redacted.make("s3cret") })
+    onTestFinished(close)
+    const files = await assertServesConsole(`${origin}/`)
+
+    const nonces = new Set<string>()
+    for (const path of ["/", "/?from=chat"]) {
+      const page = await fetch(origin + path)
+      const policy = page.headers.get("content-security-policy")!
+      const nonce = /'nonce-([^']{20,})'/.exec(policy)![1]!
+      nonces.add(nonce)
+      assert.notMatch(policy, /unsafe|\*|data:/)
+      assert.match(policy, /^default-src 'none'.*frame-ancestors 'none'/)
+      assert.strictEqual(page.headers.get("cache-control"), "no-store")
+      assert.include(await page.text(), `content="${nonce}"`)
+    }
+    assert.strictEqual(nonces.size, 2)
+
+    const script = files.find(({ pathname }) => pathname.endsWith(".js"))!
+    const headersFor = async (encoding: string) =>
+      Object.fromEntries((await fetch(script, { method: "HEAD", headers: { "accept-encoding": encoding } })).headers)
+    assert.include(await headersFor("br, gzip"), {
+      "content-encoding": "gzip",
+      "content-type": "text/javascript; charset=utf-8",
+      "cache-control": "public, max-age=31536000, immutable",
+    })
+    for (const encoding of ["identity", "gzip;q=0"]) assert.notProperty(await headersFor(encoding), "content-encoding")
+
+    // `fetch` would resolve the dots itself.
+    for (const path of ["/assets/", "/assets/../index.html", "/assets/%2e%2e/index.html", "/assets/%", "/main.tsx"]) {
+      const response = await new Promise<IncomingMessage>((resolve) => get({ ...address, path }, resolve))
+      assert.strictEqual(response.resume().statusCode, 404, path)
+    }
+    assert.strictEqual((await fetch(origin, { method: "POST" })).status, 404)
+  })
+})
