@@ -53,7 +53,7 @@ describe("the served console", () => {
       (response) => response.url() === `${proxy.url}/graphql` && response.request().method() === "POST",
     )
     await press(page, "link", "GraphiQL")
-    await page.locator(".graphiql-container").waitFor()
+    await page.locator(".graphiql-execute-button").waitFor()
     assert.strictEqual((await introspected).status(), 200)
   })
 
