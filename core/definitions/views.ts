@@ -36,6 +36,8 @@ export interface MonitorView extends MonitorDefinition {
   readonly selector: JsonObject
   /** Its own. Empty if the definition has none. */
   readonly sinks: ReadonlyArray<string>
+  /** Set if its definition has `sinks: []`, which says that it needs none. */
+  readonly needsNoSink?: true
   /** Its own and those of its routes. */
   readonly effectiveSinks: ReadonlyArray<string>
   readonly revision: string

@@ -2,8 +2,11 @@ import { Effect, Result, Schema } from "effect"
 import { readSelector } from "../definitions/compile-monitor.ts"
 import { decodeDefinition } from "../definitions/decode-definition.ts"
 import { NotFound, Refused } from "../definitions/error.ts"
+import { messageProblemOf } from "../message/messages.ts"
 import type { FieldHints, JsonObject } from "../model/fields.ts"
+import type { Message } from "../model/message.ts"
 import { MonitorDefinition } from "../model/resource.ts"
+import type { Match } from "../model/sink-event.ts"
 import { jsonSchemaOf } from "../plugin/json-schema.ts"
 import type { Plugin, PluginReport } from "../plugin/registry.ts"
 import {
@@ -35,7 +38,13 @@ export interface SelectorVocabulary {
   readonly lists: ReadonlyArray<string>
 }
 
-/** What editors and forms need. Neither contacts a node or resolves a secret. */
+export interface MessagePreview {
+  readonly message: Message
+  /** Why the monitor's template failed, so that the message has the default sentence. */
+  readonly problem: string | null
+}
+
+/** What editors and forms need. None contacts a node or resolves a secret. */
 export interface Descriptions {
   /** Null unless a plugin of this kind and name is loaded. */
   readonly describePlugin: (plugin: Pick<PluginReport, "kind" | "name">) => Effect.Effect<PluginDescription | null>
@@ -43,6 +52,8 @@ export interface Descriptions {
     network: string,
     selector: unknown,
   ) => Effect.Effect<SelectorVocabulary, Refused | NotFound>
+  /** The message that a monitor, stored or not, gives one match or the members of a digest. */
+  readonly previewMessage: (monitor: unknown, matches: ReadonlyArray<Match>) => Effect.Effect<MessagePreview, Refused>
 }
 
 /** A selector has the same limits here as in a monitor. */
@@ -61,7 +72,7 @@ const descriptionOf = (plugin: Plugin): PluginDescription => {
   return description
 }
 
-export const makeDescriptions = Engine.useSync(({ catalog, plugins }): Descriptions => ({
+export const makeDescriptions = Engine.useSync(({ catalog, plugins, messages }): Descriptions => ({
   describePlugin: ({ kind, name }) =>
     Effect.sync(() => {
       const plugin = kind === "unknown" ? undefined : plugins[kind](name)
@@ -80,5 +91,11 @@ export const makeDescriptions = Engine.useSync(({ catalog, plugins }): Descripti
     const { fields, hints = {} } = read.success.shape
     const lists = [...catalog.lists.all.keys()].toSorted()
     return { fields: describeFields(fields), hints, functions: describeFunctions(), lists }
+  }),
+  previewMessage: Effect.fnUntraced(function* (input, matches) {
+    const { definition: monitor, problems } = decodeDefinition(MonitorDefinition, input)
+    if (monitor === null) return yield* new Refused({ resource: "the monitor", problems })
+    const own = matches.map((match) => ({ ...match, monitor: monitor.id }))
+    return { message: yield* messages.of(own, { monitor }), problem: messageProblemOf(monitor) }
   }),
 }))

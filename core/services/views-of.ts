@@ -49,6 +49,7 @@ export const monitorView = (around: Surroundings, entry: MonitorEntry, now: numb
   ...entry.stored.definition,
   selector: entry.stored.definition.selector as JsonObject,
   sinks: entry.stored.definition.sinks ?? [],
+  ...(entry.stored.definition.sinks?.length === 0 && { needsNoSink: true }),
   effectiveSinks: around.catalog.effectiveSinks(entry.stored.definition),
   revision: entry.stored.revision,
   effectiveFrom: entry.effectiveFrom,

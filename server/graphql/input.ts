@@ -20,6 +20,18 @@ export const toDefinition = (input: Input): Input =>
       .map(([field, value]) => [field, NESTED.has(field) ? present(value as Input) : value]),
   )
 
+interface WithEnums {
+  readonly severity?: string
+  readonly gate?: { readonly type: string; readonly above?: string | number } | null
+}
+
+/** A monitor's definition as a `MonitorInput`, whose enums are in upper case. */
+export const toMonitorInput = <D extends WithEnums>({ severity, gate, ...rest }: D): Input => ({
+  ...rest,
+  ...(severity && { severity: severity.toUpperCase() }),
+  ...(gate && { gate: { ...gate, type: gate.type.toUpperCase(), ...defined({ above: gate.above?.toString() }) } }),
+})
+
 export const VALIDATE_ONLY = {
   required: false,
   defaultValue: false,

@@ -204,6 +204,52 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
     assert.deepInclude(error.extensions.problems[0], { start, end: start + 5 })
   })
 
+  test("a check gives problems as data, and writes nothing", async (url) => {
+    const CHECK = `query ($input: MonitorInput!) { checkMonitor(input: $input) { warning problems { path start end } } }`
+    const check = async (more: object) =>
+      (await graphqlData(url, CHECK, { input: monitor("draft", more) })).checkMonitor
+    assert.deepStrictEqual(await check({ predicate: "args.valeu > 1" }), {
+      warning: null,
+      problems: [{ path: "predicate", start: 5, end: 10 }],
+    })
+    assert.include((await check({})).warning, "reaches no sink")
+    const stored = await graphqlData(
+      url,
+      `{ monitor(id: "draft") { id } auditLog(resource: "draft") { edges { cursor } } }`,
+    )
+    assert.deepStrictEqual(stored, { monitor: null, auditLog: { edges: [] } })
+  })
+
+  test("a monitor's input can be put again without a change", async (url) => {
+    const put = async (input: object) =>
+      (await graphqlData(url, PUT.replace("{ id }", "{ input revision }"), { input })).putMonitor
+    for (const more of [
+      {},
+      { sinks: [], gate: { type: "THRESHOLD", count: 2, windowMs: 1500 } },
+      { title: "T", severity: "INFO", labels: { a: "b" }, message: "m", predicate: "true" },
+      { gate: { type: "SUM", of: "args.value", above: "5", window: "1h", by: "args.to" } },
+    ]) {
+      const stored = await put(monitor("again", more))
+      assert.containsAllKeys(stored.input, ["id", ...Object.keys(more)])
+      assert.deepStrictEqual(await put(stored.input), stored)
+    }
+  })
+
+  test("a preview words a match with a template that is not stored", async (url) => {
+    const PREVIEW = `query ($input: MonitorInput!, $payloads: [String!]!) {
+      previewMessage(input: $input, payloads: $payloads) { problem message { title text } } }`
+    const payload = JSON.stringify({ id: "a", monitor: "old", network: "main", event: { args: { value: "1500000" } } })
+    const preview = (message: string, payloads = [payload]) =>
+      graphql(url, PREVIEW, { input: monitor("draft", { message }), payloads })
+    assert.deepStrictEqual((await preview("{{ event.args.value | units(6) }} left")).data.previewMessage, {
+      problem: null,
+      message: { title: "draft", text: "1.5 left" },
+    })
+    assert.include((await preview("{{ event.no.such }}")).data.previewMessage.problem, "the default sentence is used")
+    for (const payloads of [[], ["{"], ["{}"], ["[".repeat(100_000)]])
+      assert.strictEqual((await preview("x", payloads)).errors[0]?.extensions?.code, "INVALID")
+  })
+
   test("a subscription reports changes", async (url) => {
     const changes = subscribe(url, "subscription { changes { kind id what } }")
     try {

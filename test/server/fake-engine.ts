@@ -250,6 +250,7 @@ export class FakeEngine {
         describePlugin: () => Effect.succeed(null),
         describeSelector: () => Effect.die("a description needs a real plugin"),
         recogniseNode: () => Effect.die("a node needs a real plugin"),
+        previewMessage: () => Effect.die("a preview needs a real engine"),
         monitorCounts: Effect.die("counts need a real engine"),
         searchMonitors: () => Effect.die("a search needs a real engine"),
         sinks: this.#list(() => this.sinks),

@@ -1,11 +1,11 @@
-import { Effect } from "effect"
+import { Effect, Struct } from "effect"
 import { NotFound } from "../../../core/definitions/error.ts"
 import { withoutSilences } from "../../../core/definitions/rule-warnings.ts"
-import { severityOf } from "../../../core/model/resource.ts"
+import { MonitorDefinition, severityOf } from "../../../core/model/resource.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
-import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { DISCARD, toDefinition, toMonitorInput, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { CursorType } from "./cursor.ts"
 import { GateInput, GateType } from "./gate.ts"
@@ -62,6 +62,14 @@ MonitorType.implement({
     }),
     enabled: t.exposeBoolean("enabled", { description: "Whether the monitor is active." }),
     revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
+    input: t.field({
+      type: "JSON",
+      description: "Its definition as a `MonitorInput`, to be changed and put again.",
+      resolve: (monitor) => {
+        const { sinks, ...rest } = Struct.pick(monitor, Struct.keys(MonitorDefinition.fields))
+        return toMonitorInput(sinks.length > 0 || monitor.needsNoSink ? { ...rest, sinks } : rest)
+      },
+    }),
     effectiveFrom: t.field({
       type: CursorType,
       nullable: true,

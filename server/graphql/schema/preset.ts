@@ -2,6 +2,7 @@ import type { InspectedProxy, PresetParameter } from "../../../core/plugin/prese
 import type { GeneratedMonitor, InspectionView, PresetView, Suggestion } from "../../../core/services/presets.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
+import { toMonitorInput } from "../input.ts"
 import { readPage, run } from "../run.ts"
 import { needs } from "../scopes.ts"
 
@@ -40,11 +41,7 @@ const GeneratedMonitorType = builder.objectRef<GeneratedMonitor>("GeneratedMonit
     input: t.field({
       type: "JSON",
       description: "The monitor as a `MonitorInput`.",
-      resolve: ({ definition: { severity, gate, ...rest } }) => ({
-        ...rest,
-        severity: severity.toUpperCase(),
-        ...(gate && { gate: { ...gate, type: gate.type.toUpperCase() } }),
-      }),
+      resolve: ({ definition }) => toMonitorInput(definition),
     }),
     yaml: t.string({
       description: "The monitor as a seed file with comments.",
