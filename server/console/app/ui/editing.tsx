@@ -1,3 +1,4 @@
+import type { UseQueryResult } from "@tanstack/react-query"
 import { useEffect, useRef, useState } from "react"
 import { graphql } from "../api/graphql.ts"
 import { useApi } from "../api/queries.ts"
@@ -32,8 +33,12 @@ interface Resource {
   readonly id: string
 }
 
-const SeedDialog = ({ kind, id, onClose }: Resource & { readonly onClose: () => void }) => {
-  const query = useApi(SEED_YAML, { kind, id }, { once: true })
+interface SeedDialogProps extends Resource {
+  readonly query: UseQueryResult<{ readonly seedYaml: string }>
+  readonly onClose: () => void
+}
+
+export const SeedDialog = ({ kind, id, query, onClose }: SeedDialogProps) => {
   return (
     <Dialog title={`${id} as a seed`} onClose={onClose}>
       <p className="muted">
@@ -48,12 +53,16 @@ const SeedDialog = ({ kind, id, onClose }: Resource & { readonly onClose: () => 
   )
 }
 
+const StoredSeed = (props: Omit<SeedDialogProps, "query">) => (
+  <SeedDialog {...props} query={useApi(SEED_YAML, { kind: props.kind, id: props.id }, { once: true })} />
+)
+
 export const CopyAsSeed = ({ kind, id }: Resource) => {
   const [isOpen, setOpen] = useState(false)
   return (
     <>
       <Button onPress={() => setOpen(true)}>Copy as seed</Button>
-      {isOpen && <SeedDialog kind={kind} id={id} onClose={() => setOpen(false)} />}
+      {isOpen && <StoredSeed kind={kind} id={id} onClose={() => setOpen(false)} />}
     </>
   )
 }

@@ -1,0 +1,152 @@
+import { useState } from "react"
+import { useLocation } from "wouter"
+import { graphql } from "../../api/graphql.ts"
+import { useApi, useChange } from "../../api/queries.ts"
+import { ApiError, type Problem } from "../../api/request.ts"
+import { paths } from "../../shell/paths.ts"
+import { Button } from "../../ui/button.tsx"
+import { ConfirmButton } from "../../ui/dialog.tsx"
+import { NEW, problemsOf, Refusal, SeedDialog } from "../../ui/editing.tsx"
+import { Form } from "../../ui/fields.tsx"
+import { Notice } from "../../ui/notice.tsx"
+import { toast } from "../../ui/toast.tsx"
+import { BacktestSection } from "./backtest.tsx"
+import { forTrying, isTyped, useCheck } from "./check.ts"
+import { DraftFields, FIELDS } from "./draft-fields.tsx"
+import { type Draft, draftOf, inputOf, matchingOf, type MonitorInput } from "./draft.ts"
+import { useKeptDraft } from "./kept-draft.ts"
+import { PreviewSection } from "./preview.tsx"
+import { useBacktest } from "./run-backtest.ts"
+import type { Sources } from "./sources.ts"
+import "./editor.css"
+
+export const SAVE = graphql(`
+  mutation SaveMonitor($input: MonitorInput!) {
+    putMonitor(input: $input) {
+      id
+    }
+  }
+`)
+
+const SEED = graphql(`
+  query DraftSeed($input: MonitorInput!) {
+    seedYaml: monitorSeedYaml(input: $input)
+  }
+`)
+
+const DraftSeed = ({ input, onClose }: { readonly input: MonitorInput; readonly onClose: () => void }) => (
+  <SeedDialog kind="MONITOR" id={input.id} query={useApi(SEED, { input }, { once: true })} onClose={onClose} />
+)
+
+const refusal = (problems: ReadonlyArray<Problem>) => new ApiError({ message: "", extensions: { problems } })
+
+const NO_ID: Problem = { path: "id", message: "Give the monitor a title or an id." }
+
+interface Props {
+  readonly sources: Sources
+  /** Under which an unsaved draft is kept. */
+  readonly name: string
+  /** What to start from. For a stored monitor, it has the `ifRevision`. */
+  readonly initial: MonitorInput
+}
+
+export const Editor = ({ sources, name, initial }: Props) => {
+  const [, navigate] = useLocation()
+  const { draft, start, isRestored, change, forget, startAgain } = useKeptDraft(name, () => draftOf(initial))
+  const { input, problems: unreadable } = inputOf(draft)
+  const { ifRevision = NEW } = draft.base
+  const isStored = ifRevision !== NEW
+  const check = useCheck(input)
+  const save = useChange(SAVE)
+  const backtests = useBacktest()
+  const [isUsed, setUsed] = useState(isStored)
+  const [refused, setRefused] = useState<ApiError | null>(null)
+  const [isSeedOpen, setSeedOpen] = useState(false)
+
+  const checked = check.problems.filter(({ path }) => !unreadable.some((problem) => problem.path === path))
+  const live = [...unreadable, ...checked.filter((problem) => isUsed || isTyped(input, problem))]
+  const ofRefusal = problemsOf(refused).filter(({ path }) => !live.some((problem) => problem.path === path))
+  const edit = (changed: Partial<Draft>) => (setRefused(null), change(changed))
+  const restart = () => (setRefused(null), startAgain())
+
+  /** Runs a step, unless the API could not be told all of the draft. */
+  const attempt = (step: () => void, problems = input.id === "" ? [...unreadable, NO_ID] : unreadable) => {
+    setUsed(true)
+    setRefused(problems.length > 0 ? refusal(problems) : null)
+    if (problems.length === 0) step()
+  }
+  const submit = () =>
+    save.mutate(
+      { input: { ...input, ifRevision } },
+      {
+        onError: setRefused,
+        onSuccess: ({ putMonitor: { id } }) => {
+          forget()
+          toast(`The monitor ${id} is saved.`)
+          navigate(paths.monitor(id))
+        },
+      },
+    )
+
+  const isRematched = isStored && matchingOf(input) !== matchingOf(inputOf(draftOf(draft.base)).input)
+  const isOutdated = backtests.backtest !== undefined && matchingOf(backtests.backtest.input) !== matchingOf(input)
+  const discard = (
+    <ConfirmButton label="Discard the draft" question="Discard the draft?" onConfirm={async () => restart()}>
+      What you have not saved is lost.
+    </ConfirmButton>
+  )
+  return (
+    <div className="editor">
+      {isRestored && (
+        <Notice tone="neutral" action={discard}>
+          This is the draft that you left without saving.
+        </Notice>
+      )}
+      {isStored && initial.ifRevision !== ifRevision && refused === null && !save.isPending && (
+        <Notice tone="warning" title="Someone else has changed this monitor" action={!isRestored && discard}>
+          This draft is of the earlier definition, so saving it will be refused.
+        </Notice>
+      )}
+      <Form onSubmit={() => save.isPending || attempt(submit)}>
+        <div className="editor-main">
+          <DraftFields
+            key={start}
+            {...{ sources, draft, input, isStored }}
+            onChange={edit}
+            problems={[...live, ...ofRefusal]}
+            isChecked={check.isCurrent || refused !== null}
+          />
+        </div>
+        <div className="editor-side">
+          <BacktestSection
+            backtest={backtests.backtest}
+            isOutdated={isOutdated}
+            onStart={(last) => attempt(() => backtests.start(forTrying(input), last), unreadable)}
+            onCancel={backtests.cancel}
+          />
+          <PreviewSection backtest={backtests.backtest} valid={check.valid} />
+        </div>
+        <div className="editor-end stack">
+          {check.error && (
+            <Notice tone="warning" title="The draft could not be checked" children={check.error.message} />
+          )}
+          {check.warning !== null && <Notice tone="warning" title="This may be a mistake" children={check.warning} />}
+          {isRematched && (
+            <Notice tone="neutral" title="This edit changes what the monitor matches">
+              It holds from the next block, and earlier matches stay.
+              {draft.base.gate && " The gate starts again: held hits are dropped, and open alerts resolve."}
+            </Notice>
+          )}
+          <Refusal error={refused} fields={FIELDS} onReload={restart} />
+          <div className="row">
+            <Button type="submit" variant="primary" isPending={save.isPending}>
+              {isStored ? "Save" : "Create monitor"}
+            </Button>
+            <Button onPress={() => attempt(() => setSeedOpen(true))}>Copy as seed</Button>
+          </div>
+        </div>
+      </Form>
+      {isSeedOpen && <DraftSeed input={input} onClose={() => setSeedOpen(false)} />}
+    </div>
+  )
+}

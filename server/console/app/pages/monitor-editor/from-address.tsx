@@ -1,0 +1,61 @@
+import { useState } from "react"
+import { useApi } from "../../api/queries.ts"
+import { useParameters } from "../../shell/location.ts"
+import { Button } from "../../ui/button.tsx"
+import { Form, Select, TextField } from "../../ui/fields.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { trimmed } from "../../ui/schema-form/text.ts"
+import { addressOf } from "./draft.ts"
+import { INSPECT, Presets, type PresetsProps } from "./presets.tsx"
+
+interface Props extends Omit<PresetsProps, "inspection"> {
+  /** Those whose plugin has presets. */
+  readonly networks: ReadonlyArray<string>
+  readonly network: string
+}
+
+/** Asks for an address, and offers the presets that fit it. */
+export const FromAddress = ({ networks, network, ...props }: Props) => {
+  const [{ address = "" }, setParameters] = useParameters()
+  const [typed, setTyped] = useState({ address, text: address })
+  const text = typed.address === address ? typed.text : address
+  const query = useApi(INSPECT, { network, address }, { once: true, enabled: address !== "" })
+  const inspect = (written: string) => {
+    setTyped({ address: trimmed(written), text: written })
+    setParameters({ network, address: trimmed(written) })
+  }
+  const type = (written: string) =>
+    addressOf({ address: trimmed(written) }) ? inspect(written) : setTyped({ address, text: written })
+  const problem = query.error?.problems.find(({ path }) => path === "address")?.message
+  return (
+    <div className="editor-presets">
+      <Form onSubmit={() => (trimmed(text) === address && query.isError ? void query.refetch() : inspect(text))}>
+        <div className="editor-address">
+          <Select
+            label="Network"
+            options={networks.map((id) => ({ value: id, label: id }))}
+            value={network}
+            onChange={(id) => setParameters({ network: id })}
+          />
+          <TextField
+            label="Address"
+            isCode
+            placeholder="0x…"
+            value={text}
+            onChange={type}
+            description="A contract or a wallet. You get the presets that fit it."
+            error={trimmed(text) === address ? problem : undefined}
+          />
+          <Button type="submit" isPending={query.isFetching}>
+            Inspect
+          </Button>
+        </div>
+      </Form>
+      {address !== "" && problem === undefined && (
+        <Loaded query={query}>
+          {({ inspectAddress }) => <Presets key={network + address} inspection={inspectAddress} {...props} />}
+        </Loaded>
+      )}
+    </div>
+  )
+}

@@ -1,0 +1,88 @@
+import { Fragment, useState } from "react"
+import type { Problem } from "../../api/request.ts"
+import { Select } from "../../ui/fields.tsx"
+import { errorAt, isAt } from "../../ui/problems.ts"
+import { SchemaFields } from "../../ui/schema-form/schema-fields.tsx"
+import { type JsonSchema, labelOf } from "../../ui/schema-form/schema.ts"
+import { addressOf, type Selector } from "./draft.ts"
+import { SignaturesField } from "./signatures-field.tsx"
+import { kindsOf } from "./sources.ts"
+
+/** The optional keys that are not folded away. */
+const COMMON = ["address", "from", "to", "min_value", "every", "include"]
+
+const pick = <A,>(object: Readonly<Record<string, A>>, isPicked: (key: string) => boolean) =>
+  Object.fromEntries(Object.entries(object).filter(([key, value]) => value !== undefined && isPicked(key)))
+
+interface Props {
+  readonly schema: JsonSchema | null
+  readonly network: string
+  readonly knownAddress: string | undefined
+  readonly value: Selector
+  readonly onChange: (selector: Selector) => void
+  /** Their paths start at the selector. */
+  readonly problems: ReadonlyArray<Problem>
+}
+
+const KindFields = ({ schema, value, onChange, problems, ...props }: Props & { readonly schema: JsonSchema }) => {
+  const { properties = {} } = schema
+  const item = (["event", "function"] as const).find((key) => key in properties && "abi" in properties)
+  if (item === undefined) return <SchemaFields {...{ schema, value, onChange, problems }} common={COMMON} />
+  const part = (isShown: (key: string) => boolean) => {
+    const isOwn = (key: string) => key === "kind" || isShown(key)
+    return (
+      <SchemaFields
+        schema={{ ...schema, properties: pick(properties, isOwn) }}
+        common={COMMON}
+        value={pick(value, isOwn)}
+        onChange={(own) => onChange({ kind: value["kind"], ...pick(value, (key) => !isOwn(key)), ...own })}
+        problems={problems.filter(({ path }) => isShown(path.split(".", 1)[0]!))}
+      />
+    )
+  }
+  return (
+    <>
+      {part((key) => key === "address")}
+      <SignaturesField
+        {...props}
+        kind={item}
+        address={addressOf(value)}
+        value={value[item]}
+        onChange={(signatures) => onChange(pick({ ...value, [item]: signatures }, () => true))}
+        error={errorAt(problems, item)}
+      />
+      {part((key) => key !== "address" && key !== item)}
+    </>
+  )
+}
+
+/** The selector's kind and its fields, from the plugin's schema. */
+export const SelectorFields = (props: Props) => {
+  const { schema, value, onChange, problems } = props
+  // The arrow keys pass through the other kinds, which must not drop what was typed.
+  const [left, setLeft] = useState<Readonly<Record<string, Selector>>>({})
+  const kinds = kindsOf(schema)
+  if (kinds.size === 0) return <SchemaFields {...{ schema, value, onChange, problems }} />
+  const kind = String(value["kind"] ?? "")
+  const member = kinds.get(kind)
+  const choose = (next: string) => {
+    const isShared = (key: string) => COMMON.includes(key) && key in (kinds.get(next)?.properties ?? {})
+    setLeft({ ...left, [kind]: value })
+    onChange({ ...left[next], kind: next, ...pick(value, isShared) })
+  }
+  return (
+    <>
+      <Select
+        label="Kind"
+        description={member?.properties?.["kind"]?.description}
+        options={[...kinds.keys()].map((one) => ({ value: one, label: labelOf(one) }))}
+        value={kind}
+        onChange={choose}
+        error={errorAt(problems, "kind")}
+      />
+      <Fragment key={kind}>
+        {member && <KindFields {...props} schema={member} problems={problems.filter((one) => !isAt(one, "kind"))} />}
+      </Fragment>
+    </>
+  )
+}
