@@ -45,7 +45,9 @@ const State = ({ view: { error, isSampling }, isPaused }: { readonly view: View;
 
 const Stream = ({ filter }: { readonly filter: Filter }) => {
   const [isPaused, setPaused] = useState(false)
-  const { live, view, ref, query } = useLiveMatches(filter, SIZE, isPaused)
+  // The button for the waiting matches must not disappear while it has the focus.
+  const [isOnButton, setOnButton] = useState(false)
+  const { live, view, ref, query } = useLiveMatches(filter, SIZE, isPaused || isOnButton)
   const bar = useRef<HTMLDivElement>(null)
   const focusBar = () => bar.current?.querySelector<HTMLElement>(":scope > :last-child")?.focus({ preventScroll: true })
   const showWaiting = () => {
@@ -89,7 +91,7 @@ const Stream = ({ filter }: { readonly filter: Filter }) => {
           <State view={view} isPaused={isPaused} />
         </p>
         {view.waiting > 0 && (
-          <Button variant="primary" onPress={showWaiting}>
+          <Button variant="primary" onPress={showWaiting} onFocusChange={setOnButton}>
             Show {view.isUncounted ? "many new matches" : counted(view.waiting, "new match", "new matches")}
           </Button>
         )}
