@@ -21,6 +21,7 @@ const MATCH = graphql(
       match(id: $id) {
         id
         retracted
+        time
         event
         sum
         count
@@ -45,7 +46,7 @@ const MATCH = graphql(
 
 type Found = NonNullable<ResultOf<typeof MATCH>["match"]>
 
-const Origin = ({ match: { id, monitor, network, cursor, alert, sum, count } }: { readonly match: Found }) => (
+const Origin = ({ match: { id, monitor, network, time, cursor, alert, sum, count } }: { readonly match: Found }) => (
   <div className="panel padded">
     <Facts
       items={[
@@ -61,6 +62,7 @@ const Origin = ({ match: { id, monitor, network, cursor, alert, sum, count } }: 
             {network}
           </Link>,
         ],
+        ["Time", time && formatTime(Date.parse(time))],
         ["Block", formatInteger(cursor.primary)],
         ["Total", sum !== null && `${formatInteger(sum)} from ${counted(count ?? 0, "hit")}`],
         ["Alert since", alert && formatTime(Date.parse(alert.since))],

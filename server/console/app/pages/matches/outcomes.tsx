@@ -10,6 +10,9 @@ export const MatchDeliveries = graphql(`
   fragment MatchDeliveries on Match {
     monitor
     network
+    alert {
+      status
+    }
     deliveries {
       sink
       state
@@ -86,7 +89,10 @@ const waitingFor = (id: string, { sinks, network }: Surroundings): Pick<Outcome,
   if (sink?.state === "FAILED")
     return { tone: "bad", why: <>It is sent when the sink's config is repaired.{quoted(sink.error)}</> }
   if (network?.state === "PAUSED" || network?.state === "FAILED")
-    return { tone: "warning", why: `It is sent when the network runs again, which is ${network.state.toLowerCase()}.` }
+    return {
+      tone: "warning",
+      why: `Its network ${network.state === "PAUSED" ? "is paused" : "has failed"}. It is sent when that runs again.`,
+    }
   if (sink?.failing) return { tone: "bad", why: <>The sink is failing, and keeps trying.{quoted(sink.lastFailure)}</> }
   if (sink?.aggregate)
     return { tone: "neutral", why: `The sink collects a digest for up to ${formatDuration(sink.aggregate.windowMs)}.` }
@@ -138,7 +144,10 @@ const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit
       const silence = match.silences.find(({ sinks }) => sinks.includes(sink))
       const why = (
         <>
-          A silence kept it from this destination, and it will not be sent later.{" "}
+          A silence kept it from this destination.{" "}
+          {match.alert?.status === "FIRING"
+            ? "It is sent only if its alert outlasts the silence."
+            : "It is not sent later."}{" "}
           {silence === undefined ? (
             "No silence holds now."
           ) : (
@@ -166,14 +175,16 @@ const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit
   }
 }
 
-/** Its deliveries, the monitor's other sinks, and the destinations that the monitor does not reach. */
+/** Its deliveries with the failed ones first, the monitor's other sinks, and the destinations that the monitor does not reach. */
 export const outcomesOf = (match: Match, around: Surroundings): ReadonlyArray<Outcome> => {
   const stored = new Set(match.deliveries.map(({ sink }) => sink))
   const reached = new Set(around.monitor?.effectiveSinks.map(({ id }) => id))
   const destinations = new Set(around.plugins.filter(({ destination }) => destination).map(({ name }) => name))
   const others = around.sinks.filter(({ id }) => !stored.has(id))
   return [
-    ...match.deliveries.map((delivery) => ({ sink: delivery.sink, ...outcomeOf(delivery, match, around) })),
+    ...match.deliveries
+      .map((delivery) => ({ sink: delivery.sink, ...outcomeOf(delivery, match, around) }))
+      .toSorted((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad")),
     ...others
       .filter(({ id }) => reached.has(id))
       .map(({ id }): Outcome => {

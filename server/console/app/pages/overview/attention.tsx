@@ -52,9 +52,9 @@ const Row = ({ alert: { id, monitor, network, alert, message, silences } }: { re
     <div>
       <div className="row">
         <SeverityBadge severity={message.severity} />
-        <Link href={paths.match(id)} className="overview-name">
-          {message.title}
-        </Link>
+        <strong>
+          <Link href={paths.match(id)}>{message.title}</Link>
+        </strong>
         <span className="muted">
           {network} · began <Time value={alert?.since} />
         </span>

@@ -40,10 +40,11 @@ const recorded = (networks: ReadonlyArray<Network>, at: number) => {
   return history.lags
 }
 
-const stateOf = ({ state, error }: Network): readonly [Tone, string] => {
+const stateOf = ({ state, error, monitorCount }: Network): readonly [Tone, string] => {
   if (state === "FAILED") return ["bad", "Failed"]
   if (state === "PAUSED") return ["warning", "Paused"]
-  if (error !== null) return ["bad", "Retrying"]
+  if (monitorCount === 0) return ["neutral", "No monitors"]
+  if (error !== null) return ["warning", state === "RUNNING" ? "Retrying" : capitalised(state)]
   return [state === "RUNNING" ? "good" : "neutral", capitalised(state)]
 }
 
