@@ -186,10 +186,11 @@ describe("the console's overview and matches", () => {
     await listed(page).toEqual(texts(230, 1))
 
     feeds.fast.append(transfers(231, 900))
-    await page.getByText("Too fast to follow").waitFor()
+    await page.getByText("may have been retracted since").waitFor()
     await page.getByRole("button", { name: "Show many new matches" }).waitFor()
     await listed(page).toEqual(texts(230, 1))
     await page.getByRole("button", { name: "Show many new matches" }).click()
+    await page.getByText("Showing the newest 50 every 5 s").waitFor()
     await listed(page).toEqual(texts(900, 851))
   })
 

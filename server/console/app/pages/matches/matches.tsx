@@ -28,9 +28,22 @@ const SEVERITIES = [
   { value: "info", label: "Info" },
 ]
 
-const State = ({ view: { error, isSampling }, isPaused }: { readonly view: View; readonly isPaused: boolean }) => {
+const State = ({
+  view: { error, isSampling, isUncounted },
+  isPaused,
+}: {
+  readonly view: View
+  readonly isPaused: boolean
+}) => {
   const isLost = useStore(connection) === "lost"
   if (isLost || error !== null) return <Status tone="bad">Not live</Status>
+  if (isUncounted)
+    return (
+      <>
+        <Status tone="neutral">{isPaused ? "Paused" : "Too fast to follow"}</Status>
+        <span className="muted">The matches below may have been retracted since.</span>
+      </>
+    )
   if (isPaused) return <Status tone="neutral">Paused</Status>
   if (!isSampling) return <Status tone="good">Live</Status>
   return (
