@@ -54,6 +54,7 @@ describe("the console's overview and matches", () => {
     await page.getByRole("link", { name: "Add a network" }).waitFor()
     await putNetwork("first")
     await page.getByText("Done: first").waitFor()
+    await page.getByRole("region", { name: "Networks" }).getByText("Idle").waitFor()
     await putSlack("chat")
     await page.getByText("Done: chat").waitFor()
     const next = await reach(page, "link", "Add a monitor")
@@ -125,7 +126,7 @@ describe("the console's overview and matches", () => {
     let line: "open" | "cut" | "stale" = "open"
     let following: string | null = null
     await page.routeWebSocket(/graphql/, (route) => {
-      if (line === "cut") return route.close()
+      if (line === "cut") return void route.close()
       socket = route
       const server = route.connectToServer()
       route.onMessage((text) => {

@@ -15,6 +15,7 @@ interface Health {
 export const networkState = ({ state, error }: Health): { readonly tone: Tone; readonly children: string } => {
   if (state === "FAILED") return { tone: "bad", children: "Failed" }
   if (state === "PAUSED") return { tone: "warning", children: "Paused" }
+  if (error?.includes("waits for an enabled monitor")) return { tone: "neutral", children: "Idle" }
   if (error !== null) return { tone: "bad", children: "Retrying" }
   if (state === "INVALIDATING") return { tone: "neutral", children: "Rolling back" }
   return { tone: state === "RUNNING" ? "good" : "neutral", children: capitalised(state) }

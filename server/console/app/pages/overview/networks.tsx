@@ -1,9 +1,10 @@
 import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { paths } from "../../shell/paths.ts"
-import { capitalised, Status, type Tone } from "../../ui/badge.tsx"
+import { Status } from "../../ui/badge.tsx"
 import { Sparkline } from "../../ui/plots.tsx"
 import { counted } from "../../ui/values.tsx"
+import { networkState } from "../networks/state.tsx"
 import { troubledFirst } from "./order.ts"
 
 export const NETWORKS = graphql(`
@@ -40,27 +41,18 @@ const recorded = (networks: ReadonlyArray<Network>, at: number) => {
   return history.lags
 }
 
-const stateOf = ({ state, error, monitorCount }: Network): readonly [Tone, string] => {
-  if (state === "FAILED") return ["bad", "Failed"]
-  if (state === "PAUSED") return ["warning", "Paused"]
-  if (monitorCount === 0) return ["neutral", "No monitors"]
-  if (error !== null) return ["warning", state === "RUNNING" ? "Retrying" : capitalised(state)]
-  return [state === "RUNNING" ? "good" : "neutral", capitalised(state)]
-}
-
 export const Networks = ({ networks, at }: { readonly networks: ReadonlyArray<Network>; readonly at: number }) => {
   const lags = recorded(networks, at)
   return (
     <ul className="overview-networks">
-      {troubledFirst(networks, stateOf).map((network) => {
+      {troubledFirst(networks, networkState).map((network) => {
         const { id, lag } = network
-        const [tone, state] = stateOf(network)
         return (
           <li key={id} className="panel">
             <Link href={paths.network(id)} className="overview-name truncate" title={id}>
               {id}
             </Link>
-            <Status tone={tone}>{state}</Status>
+            <Status {...networkState(network)} />
             <span className="muted truncate">
               {lag === null ? "Lag unknown" : `Lag ${counted(Number(lag), "block")}`}
             </span>

@@ -1,10 +1,11 @@
 import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { paths } from "../../shell/paths.ts"
-import { Status, type Tone } from "../../ui/badge.tsx"
+import { Status } from "../../ui/badge.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Table } from "../../ui/table.tsx"
 import { formatInteger, Time } from "../../ui/values.tsx"
+import { sinkState } from "../sinks/state.tsx"
 import { troubledFirst } from "./order.ts"
 
 export const SINKS = graphql(`
@@ -12,6 +13,7 @@ export const SINKS = graphql(`
     sinks {
       id
       state
+      error
       failing
       backlog
       oldestWaitingAt
@@ -22,12 +24,6 @@ export const SINKS = graphql(`
 
 type Sink = ResultOf<typeof SINKS>["sinks"][number]
 
-const stateOf = ({ state, failing }: Sink): readonly [Tone, string] => {
-  if (state === "FAILED") return ["bad", "Failed"]
-  if (state === "PAUSED") return ["warning", "Paused"]
-  return failing ? ["bad", "Failing"] : ["good", "Running"]
-}
-
 export const Sinks = ({ sinks }: { readonly sinks: ReadonlyArray<Sink> }) =>
   sinks.length === 0 ? (
     <Empty title="No sinks">
@@ -36,11 +32,11 @@ export const Sinks = ({ sinks }: { readonly sinks: ReadonlyArray<Sink> }) =>
   ) : (
     <Table
       label="Sinks"
-      rows={troubledFirst(sinks, stateOf)}
+      rows={troubledFirst(sinks, sinkState)}
       keyOf={({ id }) => id}
       columns={[
         { title: "Sink", cell: ({ id }) => <Link href={paths.sink(id)}>{id}</Link> },
-        { title: "State", cell: (sink) => <Status tone={stateOf(sink)[0]}>{stateOf(sink)[1]}</Status> },
+        { title: "State", cell: (sink) => <Status {...sinkState(sink)} /> },
         { title: "Backlog", kind: "number", cell: ({ backlog }) => formatInteger(backlog) },
         {
           title: "Oldest waiting",
