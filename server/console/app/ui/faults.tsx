@@ -7,7 +7,7 @@ import { capitalised, SeverityBadge } from "./badge.tsx"
 import { LinkButton } from "./button.tsx"
 import "./faults.css"
 import { Loaded } from "./loaded.tsx"
-import { Time, visible } from "./values.tsx"
+import { sentence, Time } from "./values.tsx"
 
 export const FAULTS = graphql(`
   query Faults {
@@ -64,8 +64,6 @@ const inConsoleWords = (remedy: string): string =>
     .replace(/send `mutation \{ resume[^`]*` to the API/, "resume it")
     .replace(/run `blockwatcher dead-letters replay[^`]*`/, "replay them")
     .replace(/ with `blockwatcher dead-letters list[^`]*`/, "")
-
-const sentence = (text: string): string => visible(text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()))
 
 const FaultItem = ({ fault, isNamed }: { readonly fault: Fault; readonly isNamed: boolean }) => {
   const repair = repairOf(fault, useHasScope("ADMIN"))

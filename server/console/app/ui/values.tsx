@@ -42,6 +42,10 @@ export const visible = (text: string): string =>
     (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`,
   )
 
+/** A text of the server, with a capital letter if it starts with a word. */
+export const sentence = (text: string): string =>
+  visible(text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()))
+
 /** A block of code. It wraps, so it needs no scrolling. */
 export const Code = ({ children }: { readonly children: string }) => (
   <pre className="code-block">{visible(children)}</pre>

@@ -1,9 +1,9 @@
 import { entriesOf, Value } from "../../ui/entries.tsx"
 
 /** What has gone from a key, and what has come. A side without a value is undefined. */
-export interface Change {
+interface Change {
   readonly path: string
-  readonly word: "added" | "removed" | "changed" | "reordered"
+  readonly word: string
   readonly removed: unknown
   readonly added: unknown
 }
@@ -20,7 +20,8 @@ const changeOf = (path: string, before: unknown, after: unknown): Change => {
   if (!Array.isArray(before) || !Array.isArray(after)) return { ...whole, word: "changed" }
   // One new address among hundreds must stand out.
   const [removed, added] = [without(before, after), without(after, before)]
-  return (removed ?? added) ? { path, word: "changed", removed, added } : { ...whole, word: "reordered" }
+  if ((removed ?? added) === undefined) return { ...whole, word: "reordered" }
+  return { path, removed, added, word: `items ${removed && added ? "changed" : added ? "added" : "removed"}` }
 }
 
 /** In a definition, null is the same as no key. */

@@ -14,7 +14,7 @@ import { Section } from "../../ui/page.tsx"
 import { nextOf, Pager, usePaging } from "../../ui/pager.tsx"
 import { Table } from "../../ui/table.tsx"
 import { toast } from "../../ui/toast.tsx"
-import { formatInteger, Time, visible } from "../../ui/values.tsx"
+import { formatInteger, sentence, Time } from "../../ui/values.tsx"
 import { JobButton } from "./job-panel.tsx"
 import type { Plan } from "./job.ts"
 import { ResolveButton } from "./resolve.tsx"
@@ -74,10 +74,9 @@ const RETRY = graphql(`
 `)
 
 const RETRY_ALL = graphql(`
-  mutation RetryActionDeliveries($state: ActionDeliveryState, $after: String) {
-    retryActionDeliveries(state: $state, after: $after) {
+  mutation RetryActionDeliveries($after: String) {
+    retryActionDeliveries(state: FAILED, after: $after) {
       changed
-      skipped
       endCursor
     }
   }
@@ -101,7 +100,6 @@ const REMEDIES: Readonly<Record<string, string>> = {
   attempts_exhausted: "Fix the error, then retry.",
   unknown_action: "Restore the action and retry, or cancel.",
   event_chain_limit: "Break the loop of events, then cancel.",
-  outcome_unknown: "Ask the provider whether it carried out the call, then resolve.",
   call_refused: "Retry to ask the provider again, or cancel.",
   call_diverged: "Fix the action and retry, or correct the data and cancel.",
   payload_unreadable: "Deploy a version that reads the payload, then retry.",
@@ -115,12 +113,12 @@ async function* retryOne(id: string): Plan["steps"] {
   yield { succeeded: 1 }
 }
 
-async function* retryAll(state: State): Plan["steps"] {
+/** Parked ones are retried one by one, because each may repeat a payment. */
+async function* retryFailed(): Plan["steps"] {
   let after: string | null = null
   do {
-    const { retryActionDeliveries: step }: ResultOf<typeof RETRY_ALL> = await request(RETRY_ALL, { state, after })
-    const reasons = step.skipped > 0 ? ["Those with an unknown outcome must be resolved one by one."] : []
-    yield { succeeded: step.changed, reasons }
+    const { retryActionDeliveries: step }: ResultOf<typeof RETRY_ALL> = await request(RETRY_ALL, { after })
+    yield { succeeded: step.changed }
     after = step.endCursor
   } while (after !== null)
 }
@@ -169,7 +167,7 @@ const Deliveries = ({ counts }: { readonly counts: Readonly<Record<State, number
   return (
     <Section
       title="Deliveries to actions"
-      description="A parked delivery waits for an operator. A failed one is removed after the retention period."
+      description="Parked ones wait for an operator, and failed ones are removed in time. The filters above do not apply."
       actions={
         <>
           <Select
@@ -179,10 +177,8 @@ const Deliveries = ({ counts }: { readonly counts: Readonly<Record<State, number
             value={state}
             onChange={(value) => setParameters({ deliveries: value.toLowerCase() })}
           />
-          {mayOperate && counts[state] > 0 && (
-            <JobButton plan={() => ({ ...RETRYING, total: counts[state], steps: retryAll(state) })}>
-              Retry all
-            </JobButton>
+          {mayOperate && state === "FAILED" && counts.FAILED > 0 && (
+            <JobButton plan={() => ({ ...RETRYING, total: counts[state], steps: retryFailed() })}>Retry all</JobButton>
           )}
         </>
       }
@@ -203,7 +199,7 @@ const Deliveries = ({ counts }: { readonly counts: Readonly<Record<State, number
                       title: "Cause",
                       cell: ({ code, reason }) => (
                         <>
-                          <p>{visible(reason ?? code ?? "")}</p>
+                          <p>{sentence(reason ?? code ?? "")}</p>
                           <p className="hint">{REMEDIES[code ?? ""]}</p>
                         </>
                       ),

@@ -2,7 +2,7 @@ import { useEffect, useRef } from "react"
 import { useStore } from "../../api/store.ts"
 import type { Tone } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
-import { formatInteger, visible } from "../../ui/values.tsx"
+import { formatInteger, sentence } from "../../ui/values.tsx"
 import { currentJob, isActive, type Job, startJob, stopJob, type Plan } from "./job.ts"
 
 const STATES: Readonly<Record<Job["state"], string>> = {
@@ -38,7 +38,9 @@ const dismiss = () => {
 const Panel = ({ job }: { readonly job: Job }) => {
   const panel = useRef<HTMLElement>(null)
   // The button that started it may be gone when it ends.
-  useEffect(() => panel.current?.focus(), [])
+  useEffect(() => {
+    if (isActive(currentJob.get())) panel.current?.focus()
+  }, [])
   return (
     <section ref={panel} tabIndex={-1} aria-label={job.name} className="notice" data-tone={toneOf(job)}>
       <div>
@@ -53,7 +55,7 @@ const Panel = ({ job }: { readonly job: Job }) => {
           </>
         )}
         {job.reasons.map((reason) => (
-          <p key={reason}>{visible(reason)}</p>
+          <p key={reason}>{sentence(reason)}</p>
         ))}
       </div>
       <Button isPending={job.state === "stopping"} onPress={isActive(job) ? stopJob : dismiss}>

@@ -86,9 +86,6 @@ export const Letters = ({ filter }: { readonly filter: Filter }) => {
   const [opened, setOpened] = useState<Letter | null>(null)
   const buttons = (letter: Letter) => (
     <div className="row">
-      <Button aria-label={`Payload: ${nameOf(letter)}`} onPress={() => setOpened(letter)}>
-        Payload
-      </Button>
       <WithScope scope="OPERATE">
         {letter.whyNot === null && (
           <JobButton aria-label={`Replay: ${nameOf(letter)}`} plan={() => replayOne(letter.id)}>
@@ -102,12 +99,18 @@ export const Letters = ({ filter }: { readonly filter: Filter }) => {
           Discard
         </DiscardButton>
       </WithScope>
+      <Button aria-label={`Payload: ${nameOf(letter)}`} onPress={() => setOpened(letter)}>
+        Payload
+      </Button>
     </div>
   )
   return (
     <Loaded query={query}>
       {({ deadLetters: { edges, pageInfo } }) => (
         <div className="section">
+          <Pager paging={paging} next={nextOf(pageInfo)}>
+            {edges.length === 0 ? "None are left on this page." : "Oldest first"}
+          </Pager>
           <Table
             label="Dead letters"
             rows={edges.map(({ node }) => node)}
@@ -133,9 +136,6 @@ export const Letters = ({ filter }: { readonly filter: Filter }) => {
               { title: "Actions", kind: "actions", cell: buttons },
             ]}
           />
-          <Pager paging={paging} next={nextOf(pageInfo)}>
-            {edges.length === 0 ? "None are left on this page." : "Oldest first"}
-          </Pager>
           {opened && <Details letter={opened} onClose={() => setOpened(null)} />}
         </div>
       )}

@@ -28,8 +28,7 @@ const Retractions = ({ groups }: Selection) => {
   return (
     count > 0 && (
       <Notice tone="warning" title={`${counted(count, "retraction")} did not arrive`} action={resend}>
-        A receiver may still hold matches that are no longer true. Resending sends all dead retractions of these sinks
-        and networks, in order, and should come before a replay.
+        Receivers may still hold matches that are no longer true. Resend all retractions of these sinks before a replay.
       </Notice>
     )
   )

@@ -88,13 +88,13 @@ export const Activity = ({ monitor }: OfMonitor) => {
           </Stage>
         </dl>
         <div className="padded stack">
-          {stop && <strong>{stop}</strong>}
+          {stop && <p>{stop}</p>}
           <Loaded query={query}>
             {({ matchCounts }) =>
               matchCounts.some(({ count }) => count > 0) ? (
                 <CountPlot label={`Matches: ${period.label}`} counts={matchCounts} />
               ) : (
-                <p className="muted">No matches in the {period.label.toLowerCase()}.</p>
+                stop === null && <p className="muted">No matches in the {period.label.toLowerCase()}.</p>
               )
             }
           </Loaded>

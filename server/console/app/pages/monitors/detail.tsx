@@ -8,7 +8,7 @@ import { Empty } from "../../ui/empty.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page, Section } from "../../ui/page.tsx"
-import { visible } from "../../ui/values.tsx"
+import { sentence, visible } from "../../ui/values.tsx"
 import { RecentMatches } from "../matches/match-list.tsx"
 import { Activity } from "./activity.tsx"
 import { Backfill } from "./backfill.tsx"
@@ -38,12 +38,12 @@ const Problems = ({ monitor: { enabled, error, warning, network } }: OfMonitor) 
     )}
     {error !== null && (
       <Notice tone="bad" title="It may miss events">
-        {visible(error)}
+        {sentence(error)}
       </Notice>
     )}
     {warning !== null && (
       <Notice tone="warning" title="This is probably a mistake">
-        {visible(warning)}
+        {sentence(warning)}
       </Notice>
     )}
   </>
@@ -56,7 +56,7 @@ const Content = ({ monitor }: OfMonitor) => (
     <WithScope scope="OPERATE">
       <Explain monitor={monitor.id} />
     </WithScope>
-    <div className="columns">
+    <div className="columns monitors-columns">
       <Definition monitor={monitor} />
       <div className="page">
         <Recipients monitor={monitor} />

@@ -55,12 +55,12 @@ const Verdict = ({ monitor, explanation }: { readonly monitor: string; readonly 
   const [tone, name] = isUnstored ? (["warning", "Fits, but no match is stored"] as const) : VERDICTS[verdict]
   return (
     <li>
-      <div className="row">
+      <div className="row spread">
         <Badge tone={tone}>{name}</Badge>
-        {summary !== null && <strong>{visible(summary)}</strong>}
         {matchId !== null && <Link href={paths.match(matchId)}>Open the match</Link>}
       </div>
       <p>{visible(text)}</p>
+      {summary !== null && <p className="muted">{visible(summary)}</p>}
       <Facts
         items={deliveries.map(({ sink, state, reason }) => [
           sink,

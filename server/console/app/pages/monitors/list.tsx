@@ -4,7 +4,7 @@ import { useApi } from "../../api/queries.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
-import { SeverityBadge, Status } from "../../ui/badge.tsx"
+import { capitalised, Status } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Checkbox, TextField } from "../../ui/fields.tsx"
@@ -14,7 +14,7 @@ import { nextOf, Pager, usePaging } from "../../ui/pager.tsx"
 import { NetworkSelect, useSettled } from "../../ui/pickers.tsx"
 import { Sparkline } from "../../ui/plots.tsx"
 import { type Column, Table } from "../../ui/table.tsx"
-import { counted, formatInteger, Time, visible } from "../../ui/values.tsx"
+import { counted, formatInteger, sentence, Time, visible } from "../../ui/values.tsx"
 import { lastSteps } from "./periods.ts"
 import { MonitorState, statesOf } from "./state.ts"
 import "./monitors.css"
@@ -65,7 +65,7 @@ const COLUMNS: ReadonlyArray<Column<Monitor>> = [
     cell: ({ id, title, enabled, error, warning }) => (
       <>
         <Link href={paths.monitor(id)}>{visible(title)}</Link> {title !== id && <span className="muted">{id}</span>}
-        {enabled && <p className="hint monitors-problem">{visible(error ?? warning ?? "")}</p>}
+        {enabled && <p className="hint monitors-problem">{sentence(error ?? warning ?? "")}</p>}
       </>
     ),
   },
@@ -78,7 +78,13 @@ const COLUMNS: ReadonlyArray<Column<Monitor>> = [
         </div>
       )),
   },
-  { title: "Severity", cell: ({ severity }) => <SeverityBadge severity={severity} /> },
+  // Without colour, or every row would look like a warning.
+  {
+    title: "Severity",
+    cell: ({ severity }) => (
+      <span className={severity === "CRITICAL" ? undefined : "muted"}>{capitalised(severity)}</span>
+    ),
+  },
   { title: "Network", isMinor: true, cell: ({ network }) => network.id },
   { title: "Events", kind: "number", isMinor: true, cell: ({ activity }) => formatInteger(activity.events) },
   { title: "Matches", kind: "number", isMinor: true, cell: ({ activity }) => formatInteger(activity.matches) },
@@ -87,7 +93,10 @@ const COLUMNS: ReadonlyArray<Column<Monitor>> = [
     title: "Last 24 h",
     kind: "number",
     isMinor: true,
-    cell: ({ matchCounts }) => <Sparkline label="Matches per hour" values={matchCounts.map(({ count }) => count)} />,
+    cell: ({ matchCounts }) =>
+      matchCounts.some(({ count }) => count > 0) && (
+        <Sparkline label="Matches per hour" values={matchCounts.map(({ count }) => count)} />
+      ),
   },
 ]
 
