@@ -50,10 +50,12 @@ interface Props {
   readonly schema: unknown
   /** A new network has no revision. */
   readonly start: Pick<NetworkDefinition, "id" | "module" | "config"> & Partial<NetworkDefinition>
+  /** Whether the config was made from a node, and so needs no look. */
+  readonly isRecognised?: boolean
   readonly onReload?: () => void
 }
 
-export const NetworkForm = ({ schema, start, onReload }: Props) => {
+export const NetworkForm = ({ schema, start, isRecognised, onReload }: Props) => {
   const { module, revision = NEW, names, explorer, journalDepth } = start
   const [, navigate] = useLocation()
   const [id, setId] = useState(start.id)
@@ -67,6 +69,16 @@ export const NetworkForm = ({ schema, start, onReload }: Props) => {
     )
   const problems = problemsOf(put.error)
   const ofGeneral = problems.filter((problem) => GENERAL_KEYS.some((key) => isAt(problem, key)))
+  const ofConfig = problemsUnder(problems, "config")
+  const configFields = (
+    <SchemaFields
+      schema={schema}
+      common={"url" in (start.config as JsonObject) ? [] : ["urls"]}
+      value={config}
+      onChange={setConfig}
+      problems={ofConfig}
+    />
+  )
   return (
     <Form onSubmit={save}>
       <SeedNotice seed={start.seed} />
@@ -81,13 +93,13 @@ export const NetworkForm = ({ schema, start, onReload }: Props) => {
           onChange={setId}
         />
       )}
-      <SchemaFields
-        schema={schema}
-        common={"url" in (start.config as JsonObject) ? [] : ["urls"]}
-        value={config}
-        onChange={setConfig}
-        problems={problemsUnder(problems, "config")}
-      />
+      {isRecognised ? (
+        <Fold title="Node and confirmations" isNeeded={ofConfig.length > 0}>
+          {configFields}
+        </Fold>
+      ) : (
+        configFields
+      )}
       <Fold title="Names, explorer and journal" isNeeded={ofGeneral.length > 0}>
         <SchemaFields schema={GENERAL} value={general} onChange={setGeneral} problems={ofGeneral} />
       </Fold>

@@ -48,7 +48,7 @@ const NewNetwork = ({ plugin: { name: module, configSchema, recognisesNodes } }:
         <Notice tone="good" title="The node answers">
           It serves {visible(summary)}
         </Notice>
-        <NetworkForm schema={configSchema} start={{ id, module, config }} />
+        <NetworkForm schema={configSchema} start={{ id, module, config }} isRecognised />
       </>
     )
   }

@@ -30,12 +30,12 @@ export const policiesSchema = (isDestination: boolean) => ({
       maxBackoffMs: integer("Longest delay (ms)", { default: 30_000 }),
     }),
     throttle: group("Throttle", "Off while empty. Further matches wait in a durable buffer, or become dead letters.", {
-      maxDeliveries: integer("Deliveries per window"),
-      windowMs: integer("Window (ms)"),
+      maxDeliveries: integer("Deliveries per window", { description: "60 if only the window is given." }),
+      windowMs: integer("Window (ms)", { description: "A minute by default." }),
     }),
     aggregate: group("Digest", "Off while empty. It collects matches and delivers them together.", {
-      maxBatch: integer("Matches per digest"),
-      windowMs: integer("Longest wait (ms)"),
+      maxBatch: integer("Matches per digest", { description: "100 if only the wait is given." }),
+      windowMs: integer("Longest wait (ms)", { description: "30 seconds by default." }),
     }),
     concurrency: integer("Concurrency", {
       default: 1,

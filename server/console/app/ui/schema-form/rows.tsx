@@ -33,6 +33,9 @@ interface Row {
 let rowCount = 0
 const rowOf = (name: string, value: unknown): Row => ({ key: rowCount++, name, value })
 
+const holdsMask = (value: unknown): boolean =>
+  isMask(value) || (typeof value === "object" && Object.values(value ?? {}).some(holdsMask))
+
 interface RowsProps extends ControlProps {
   /** Makes it a map, and says what its keys are. */
   readonly nameLabel?: string
@@ -69,9 +72,9 @@ export const RowsField = ({ nameLabel, isSecret, control, ...props }: RowsProps)
       return row.value === undefined ? undefined : `The ${nameLabel?.toLowerCase()} is missing.`
     return rows.findIndex((one) => pathOf(one) === pathOf(row)) < i ? "This is given twice." : undefined
   }
-  // The server finds a stored secret by its position, so of those with equal masks it can drop only the last.
+  // The server finds a stored secret by its position, unless its mask tells it from the others.
   const isRemovable = (row: Row, i: number) =>
-    isMap || !isMask(row.value) || !rows.slice(i + 1).some(({ value }) => value === row.value)
+    isMap || !rows.slice(i + 1).some(({ value }) => (isMask(value) ? value === row.value : holdsMask(value)))
   return (
     <Group {...props} problems={problems.filter((problem) => !rows.some((row) => isAt(problem, pathOf(row) || ".")))}>
       <div ref={place} className="schema-rows">
@@ -107,6 +110,9 @@ export const RowsField = ({ nameLabel, isSecret, control, ...props }: RowsProps)
             </Button>
           </div>
         ))}
+        {!rows.every(isRemovable) && (
+          <span className="hint">To remove an earlier entry, first type the secrets of the later ones again.</span>
+        )}
         <Button
           aria-label={`Add to ${label}`}
           onPress={() =>

@@ -80,6 +80,10 @@ const ObjectFields = ({ schema, value, onChange, problems, common }: ObjectProps
   )
 }
 
+/** A few numbers fit side by side. */
+const isCompact = ({ properties = {} }: JsonSchema): boolean =>
+  Object.keys(properties).length <= 3 && Object.values(properties).every(({ type }) => type === "integer")
+
 const ShapeField = ({
   shape,
   isSecret,
@@ -110,7 +114,7 @@ const ShapeField = ({
     case "object":
       return (
         <Group {...props} problems={[]}>
-          <div className="schema-nested">
+          <div className="schema-nested" data-compact={isCompact(shape.schema) || undefined}>
             <ObjectFields
               schema={shape.schema}
               value={isObject(props.value) ? props.value : {}}
