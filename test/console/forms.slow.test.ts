@@ -235,6 +235,9 @@ describe("the console's networks and sinks", () => {
   it("say why a sink gets nothing, and offer to discard only after a conflict", async () => {
     await put("Monitor", { id: "transfers", network: "local", selector: { kind: "event", event: TRANSFER }, sinks: [] })
     const page = await app.open("/sinks/beeper")
+    await press(page, "link", "Add a route")
+    assert.isTrue(await page.getByRole("checkbox", { name: "beeper" }).isChecked())
+    await page.goBack()
     await page.getByText("No monitor sends to this sink").waitFor()
     await press(page, "button", "Delete")
     const dialog = page.getByRole("alertdialog")
@@ -247,6 +250,18 @@ describe("the console's networks and sinks", () => {
     await heading(page, "Sinks")
     await assertUsable(page)
     assert.isNull(await stored("sink", "beeper", "id"))
+  })
+
+  it("check and test a destination, and name the silence that holds for it", async () => {
+    await put("Sink", { id: "chat", module: "slack", config: { url: `${receiver.origin}/revoked` } })
+    await put("Silence", { id: "maintenance", match: {}, until: new Date(Date.now() + 3_600_000).toISOString() })
+    const page = await app.open("/sinks/chat")
+    await page.getByText(/silenced by maintenance \(ends in/).waitFor()
+    await press(page, "button", "Check")
+    await page.getByText(/^The check (failed|cannot tell)/).waitFor()
+    await press(page, "button", "Send a test")
+    await page.getByText("The test failed").waitFor()
+    await assertAccessible(page)
   })
 
   it("show a token only the controls that it may use", async () => {

@@ -32,6 +32,7 @@ export const paths = {
   newSink: view("/new-sink"),
   routes: view("/routes"),
   editRoute: item("/routes", "/edit"),
+  /** `sink` */
   newRoute: view("/new-route"),
   silences: view("/silences"),
   editSilence: item("/silences", "/edit"),

@@ -68,20 +68,25 @@ const inConsoleWords = (remedy: string): string =>
 const FaultItem = ({ fault, isNamed }: { readonly fault: Fault; readonly isNamed: boolean }) => {
   const repair = repairOf(fault, useHasScope("ADMIN"))
   const page = pageOf(fault)
+  const text = sentence(fault.text.replace("; call resumeSink to resume it", ""))
   const name = `${capitalised(fault.kind)} ${fault.resource ?? ""}`.trim()
   return (
     <li>
       <div>
         <div className="row">
           <SeverityBadge severity={fault.severity} />
-          {isNamed && <strong>{page === undefined ? name : <Link href={page}>{name}</Link>}</strong>}
+          {isNamed ? (
+            <strong>{page === undefined ? name : <Link href={page}>{name}</Link>}</strong>
+          ) : (
+            <span>{text}</span>
+          )}
           {fault.since !== null && (
             <span className="muted">
               began <Time value={fault.since} />
             </span>
           )}
         </div>
-        <p>{sentence(fault.text)}</p>
+        {isNamed && <p>{text}</p>}
         <p className="muted">
           {inConsoleWords(fault.remedy)
             .split("`")

@@ -51,7 +51,7 @@ export default function NetworksPage() {
           ) : (
             <Table
               label="Networks"
-              rows={networks}
+              rows={networks.toSorted((a, b) => a.id.localeCompare(b.id))}
               keyOf={({ id }) => id}
               columns={[
                 { title: "Network", cell: ({ id }) => <Link href={paths.network(id)}>{id}</Link> },

@@ -2,6 +2,7 @@ import { useState } from "react"
 import { useLocation } from "wouter"
 import type { ResultOf } from "../../api/graphql.ts"
 import { useApi, useChange } from "../../api/queries.ts"
+import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
 import { Button, LinkButton } from "../../ui/button.tsx"
 import { CopyAsSeed, NEW, problemsOf, Refusal, SeedNotice } from "../../ui/editing.tsx"
@@ -21,7 +22,8 @@ const RouteForm = ({ stored, onReload }: { readonly stored?: Route; readonly onR
   const [, navigate] = useLocation()
   const [id, setId] = useState(stored?.id ?? "")
   const [match, setMatch] = useState(stored?.match ?? EVERY_MONITOR)
-  const [sinks, setSinks] = useState<ReadonlyArray<string>>(idsOf(stored?.sinks ?? []))
+  const [{ sink }] = useParameters()
+  const [sinks, setSinks] = useState<ReadonlyArray<string>>(idsOf(stored?.sinks ?? (sink ? [{ id: sink }] : [])))
   const put = useChange(PUT_ROUTE)
   const problems = problemsOf(put.error)
   const save = () =>

@@ -51,7 +51,7 @@ export default function SinksPage() {
           ) : (
             <Table
               label="Sinks"
-              rows={sinks}
+              rows={sinks.toSorted((a, b) => a.id.localeCompare(b.id))}
               keyOf={({ id }) => id}
               columns={[
                 { title: "Sink", cell: ({ id }) => <Link href={paths.sink(id)}>{id}</Link> },
