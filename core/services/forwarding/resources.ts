@@ -76,6 +76,7 @@ export const forwardResources = Effect.gen(function* () {
     watchChanges: yield* makeWatchChanges({ ...monitorQueries, networks: status.networks, sinks: status.sinks }),
     describePlugin: local.describePlugin,
     describeSelector: local.describeSelector,
+    recogniseNode: local.recogniseNode,
     previewMessage: local.previewMessage,
     sinks: Effect.flatMap(local.sinks, status.sinks),
     routes: local.routes,
