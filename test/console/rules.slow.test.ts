@@ -58,7 +58,7 @@ describe("silences, routes and lists in the console", () => {
         alerting("oracle", "Price"),
       ],
       routes: [{ id: "seeded", match: { severity: ["info"] }, sinks: ["hook"] }],
-      lists: [{ id: "deposits", values: Array.from({ length: 30 }, (_, i) => address(i + 1)) }],
+      lists: [{ id: "deposits", values: Array.from({ length: 16 }, (_, i) => address(i + 1)) }],
     },
   })
 
@@ -134,7 +134,7 @@ describe("silences, routes and lists in the console", () => {
     await assertFitsPhone(page)
     await fill(page, "Name", "page")
     await page.keyboard.press("Enter")
-    await sees(page, /^The monitor vault, if critical on test with the label team=security$/)
+    await sees(page, /^The monitor vault \(if critical on test with the label team=security\)$/)
 
     await press(page, "link", "Edit page")
     await press(page, "button", "Remove vault")
@@ -163,7 +163,7 @@ describe("silences, routes and lists in the console", () => {
     await press(page, "link", "Cancel")
     await press(page, "link", "deposits")
     await press(page, "button", "Next")
-    await sees(page, address(30))
+    await sees(page, address(16))
 
     await fill(page, "Is this value in it?", ` ${address(255).toUpperCase()}\u200b`)
     await sees(page, "No, it is not in the list")
@@ -181,13 +181,13 @@ describe("silences, routes and lists in the console", () => {
     const sent = page.waitForRequest((request) => /"since":"2024-0/.test(request.postData() ?? ""))
     await press(page, "button", "Add")
     await sent
-    await sees(page, "The list had 30 values, and now has 32.")
+    await sees(page, "The list had 16 values, and now has 18.")
     await sees(page, "Yes, it is in the list")
 
     await fill(field, "Values", address(255))
     await press(page, "button", "Remove")
     await sees(page, "Remove 1 value from deposits?")
-    assert.strictEqual((await app.api("{ lists { count } }")).lists[0].count, 32)
+    assert.strictEqual((await app.api("{ lists { count } }")).lists[0].count, 18)
     await confirm(page, "Remove")
     await sees(page, "No, it is not in the list")
 
@@ -199,26 +199,25 @@ describe("silences, routes and lists in the console", () => {
     await press(page, "button", "Delete list")
     await sees(page, "This deletes its 2 values")
     await confirm(page, "Delete list")
-    assert.deepEqual((await app.api("{ lists { id count } }")).lists, [{ id: "deposits", count: 31 }])
+    assert.deepEqual((await app.api("{ lists { id count } }")).lists, [{ id: "deposits", count: 17 }])
   })
 
   it("shows each token only the controls that it may use", async () => {
     await app.api(`mutation { putSilence(input: { id: "quiet", match: {}, until: "2099-01-01T00:00:00Z" }) { id } }`)
-    for (const [scope, view, expected] of [
-      ["read", "/silences", []],
-      ["read", "/routes", []],
-      ["read", "/lists", []],
-      ["read", "/lists/deposits", ["Previous", "Next"]],
-      ["operate", "/routes", []],
-      ["operate", "/lists/deposits", ["Add", "Remove", "Previous", "Next"]],
-    ] as const) {
-      const page = await app.open(view, scope)
-      await page.getByRole("table").waitFor()
-      const controls = await page.locator("main :is(button, .button)").allTextContents()
-      assert.sameMembers([...new Set(controls)], [...expected], `${scope} ${view}`)
-      await page.close()
+    const controlsOf = async (page: Page, view: string, table: string) => {
+      await page.goto(`${app.consoleUrl}#${view}`)
+      await page.getByRole("table", { name: table }).waitFor()
+      return [...new Set(await page.locator("main :is(button, .button)").allTextContents())]
     }
-    await sees(await app.open("/new-silence?monitor=vault", "read"), "needs a token with the scope operate")
-    await sees(await app.open("/routes/seeded/edit", "operate"), "needs a token with the scope admin")
+    const reader = await app.open("/new-silence?monitor=vault", "read")
+    await sees(reader, "needs a token with the scope operate")
+    assert.deepEqual(await controlsOf(reader, "/silences", "Silences"), [])
+    assert.deepEqual(await controlsOf(reader, "/routes", "Routes"), [])
+    assert.deepEqual(await controlsOf(reader, "/lists", "Lists"), [])
+    assert.deepEqual(await controlsOf(reader, "/lists/deposits", "Values"), ["Previous", "Next"])
+    const operator = await app.open("/routes/seeded/edit", "operate")
+    await sees(operator, "needs a token with the scope admin")
+    assert.deepEqual(await controlsOf(operator, "/routes", "Routes"), [])
+    assert.deepEqual(await controlsOf(operator, "/lists/deposits", "Values"), ["Add", "Remove", "Previous", "Next"])
   })
 })

@@ -7,7 +7,7 @@ export interface Column<Row> {
   readonly kind?: "number" | "actions"
   /** Left out on a phone. */
   readonly isMinor?: boolean
-  /** Takes twice the room on a phone, as for a sentence. */
+  /** Takes the whole width on a phone, as for a sentence. */
   readonly isWide?: boolean
 }
 

@@ -43,8 +43,8 @@ export const ValuesField = ({ pasted: { text, setText, values, strays, isTooLong
       onChange={setText}
     />
     {strays.length > 0 && (
-      <Notice tone="warning" title="Some values are not like the others">
-        Not hex: <Names names={strays} />. Delete a heading or a second column, or it counts as values.
+      <Notice tone="warning" title="Some of these values are not hex">
+        Check <Names names={strays} />. A heading or a second column would count as values.
       </Notice>
     )}
   </>

@@ -32,7 +32,7 @@ export const Lookup = ({ list: { id } }: { readonly list: List }) => {
       <TextField
         label="Is this value in it?"
         isCode
-        placeholder="The whole value. Hex may be in any case"
+        placeholder="The whole value"
         value={typed}
         onChange={(text) => setParameters({ value: text })}
       />
@@ -61,7 +61,7 @@ const VALUES = graphql(`
   }
 `)
 
-const PAGE = 25
+const PAGE = 15
 
 export const Values = ({ list }: { readonly list: List }) => {
   // The last value of each earlier page.
@@ -73,26 +73,6 @@ export const Values = ({ list }: { readonly list: List }) => {
   if (list.count === 0) return <Empty title="This list is empty">A selector that names it selects nothing.</Empty>
   return (
     <>
-      {(last !== undefined || cursors.length > 0) && (
-        <div className="row spread list-pager">
-          <span className="muted" role="status">
-            Page {formatInteger(cursors.length + 1)} of{" "}
-            {formatInteger(Math.max(cursors.length + 1, Math.ceil(list.count / PAGE)))}, oldest first
-          </span>
-          {/* They stay enabled, so that the last step does not take the focus away. */}
-          <div className="row">
-            <Button aria-disabled={cursors.length === 0} onPress={() => setCursors(cursors.slice(0, -1))}>
-              Previous
-            </Button>
-            <Button
-              aria-disabled={last === undefined}
-              onPress={() => last !== undefined && !query.isPlaceholderData && setCursors([...cursors, last])}
-            >
-              Next
-            </Button>
-          </div>
-        </div>
-      )}
       <Loaded query={query}>
         {() => (
           <div className="list-values">
@@ -112,6 +92,26 @@ export const Values = ({ list }: { readonly list: List }) => {
           </div>
         )}
       </Loaded>
+      {(last !== undefined || cursors.length > 0) && (
+        <div className="row spread">
+          <span className="muted" role="status">
+            Page {formatInteger(cursors.length + 1)} of{" "}
+            {formatInteger(Math.max(cursors.length + 1, Math.ceil(list.count / PAGE)))}, oldest first
+          </span>
+          {/* They stay enabled, so that the last step does not take the focus away. */}
+          <div className="row">
+            <Button aria-disabled={cursors.length === 0} onPress={() => setCursors(cursors.slice(0, -1))}>
+              Previous
+            </Button>
+            <Button
+              aria-disabled={last === undefined}
+              onPress={() => last !== undefined && !query.isPlaceholderData && setCursors([...cursors, last])}
+            >
+              Next
+            </Button>
+          </div>
+        </div>
+      )}
     </>
   )
 }

@@ -2,7 +2,6 @@ import { useEffect, useRef, useState } from "react"
 import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import type { Problem } from "../../api/request.ts"
-import { paths } from "../../shell/paths.ts"
 import { capitalised } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
 import { Checkboxes, TextField } from "../../ui/fields.tsx"
@@ -87,7 +86,7 @@ interface Props {
 export const MatchFields = ({ value, onChange, problems }: Props) => (
   <fieldset className="panel padded rule-match">
     <legend className="label">Which monitors</legend>
-    <p className="hint">A monitor must fit all of these. One that is left empty allows any.</p>
+    <p className="hint">A monitor must fit every field that you fill in.</p>
     <MonitorsField
       label="Monitors"
       error={errorAt(problems, "monitors")}
@@ -164,7 +163,7 @@ export const SelectedNow = ({ match }: { readonly match: Matcher }) => {
           totalCount !== match.monitors?.length && (
             <p className="muted">
               This selects {counted(totalCount, "monitor")} now:{" "}
-              <Names names={edges.map(({ node }) => node.id)} count={totalCount} pathOf={paths.monitor} />.
+              <Names names={edges.map(({ node }) => node.id)} count={totalCount} />.
             </p>
           )
         )

@@ -46,9 +46,15 @@ interface NamesProps {
 
 /** `a, b and c`, or the first few and how many more. */
 export const Names = ({ names, count = names.length, joiner = "and", pathOf }: NamesProps) => {
-  const shown: Array<ReactNode> = names
-    .slice(0, MAX_NAMES)
-    .map((name) => (pathOf ? <Link href={pathOf(name)}>{name}</Link> : <code>{visible(name)}</code>))
+  const shown: Array<ReactNode> = names.slice(0, MAX_NAMES).map((name) =>
+    pathOf ? (
+      <Link className="rule-name" href={pathOf(name)}>
+        {visible(name)}
+      </Link>
+    ) : (
+      <span className="rule-name">{visible(name)}</span>
+    ),
+  )
   if (count > shown.length) shown.push(`${(count - shown.length).toLocaleString("en-US")} more`)
   return shown.map((name, i) => (
     <Fragment key={i}>
@@ -58,13 +64,13 @@ export const Names = ({ names, count = names.length, joiner = "and", pathOf }: N
   ))
 }
 
-/** `all critical monitors on base with the label team=security`. */
-export const MatchInWords = ({ match, isSentence }: { readonly match: Matcher; readonly isSentence?: boolean }) => {
+/** `all critical monitors on base with the label team=security`. Only in a table it has links: in a form, they would drop the edits. */
+export const MatchInWords = ({ match, isInTable }: { readonly match: Matcher; readonly isInTable?: boolean }) => {
   const { monitors, networks, severity } = match
   const labels = labelsOf(match)
   const severities = SEVERITIES.filter((one) => severity?.includes(one)).map((one) => one.toLowerCase())
-  const first = (word: string) => (isSentence ? capitalised(word) : word)
-  const isNarrowed = networks !== null || severity !== null || labels.length > 0
+  const first = (word: string) => (isInTable ? capitalised(word) : word)
+  const isNarrowed = monitors !== null && (networks !== null || severity !== null || labels.length > 0)
   return (
     <>
       {monitors === null ? (
@@ -72,14 +78,14 @@ export const MatchInWords = ({ match, isSentence }: { readonly match: Matcher; r
       ) : (
         <>
           {first("the")} {monitors.length === 1 ? "monitor " : "monitors "}
-          <Names names={monitors} pathOf={paths.monitor} />
-          {isNarrowed && `, if ${severities.join(" or ")}`}
+          <Names names={monitors} pathOf={isInTable ? paths.monitor : undefined} />
+          {isNarrowed && ` (if ${severities.join(" or ")}`}
         </>
       )}
       {networks !== null && (
         <>
           {" on "}
-          <Names names={networks} joiner="or" pathOf={paths.network} />
+          <Names names={networks} joiner="or" pathOf={isInTable ? paths.network : undefined} />
         </>
       )}
       {labels.length > 0 && (
@@ -88,6 +94,7 @@ export const MatchInWords = ({ match, isSentence }: { readonly match: Matcher; r
           <Names names={labels} />
         </>
       )}
+      {isNarrowed && ")"}
     </>
   )
 }
@@ -97,7 +104,7 @@ export const idsOf = (resources: ReadonlyArray<{ readonly id: string }>): Array<
 export const RuleWarning = ({ warning }: { readonly warning: string | null }) =>
   warning !== null && (
     <p className="rule-warning" data-tone="warning">
-      <strong>Warning:</strong> {warning}
+      <strong>Warning:</strong> {warning.replaceAll(/\bmatch\.\w+: /g, "")}
     </p>
   )
 

@@ -65,7 +65,7 @@ const RouteForm = ({ stored, onReload }: { readonly stored?: Route; readonly onR
       <div className="rule-summary" role="status">
         <p className="lead">
           Matches of <MatchInWords match={match} /> also go to{" "}
-          {sinks.length === 0 ? "the sinks that you choose" : <Names names={sinks} pathOf={paths.sink} />}.
+          {sinks.length === 0 ? "the sinks that you choose" : <Names names={sinks} />}.
         </p>
         <SelectedNow match={match} />
       </div>

@@ -19,7 +19,7 @@ export const RouteList = () => {
   return (
     <Page
       title="Routes"
-      description="A route adds sinks to every monitor that it selects. A match goes once to each, in no order."
+      description="A route adds sinks to every monitor that it selects. Each sink gets a match only once."
       actions={
         mayEdit && (
           <LinkButton variant="primary" href={paths.newRoute()}>
@@ -37,16 +37,16 @@ export const RouteList = () => {
           ) : (
             <Table
               label="Routes"
-              rows={routes}
+              rows={routes.toSorted((a, b) => a.id.localeCompare(b.id))}
               keyOf={({ id }) => id}
               columns={[
-                { title: "Route", cell: ({ id }) => <strong>{id}</strong> },
+                { title: "Route", cell: ({ id }) => <span className="rule-id">{id}</span> },
                 {
                   title: "Selects",
                   isWide: true,
                   cell: ({ match, warning }) => (
                     <>
-                      <MatchInWords match={match} isSentence />
+                      <MatchInWords match={match} isInTable />
                       <RuleWarning warning={warning} />
                     </>
                   ),
@@ -72,9 +72,8 @@ export const RouteList = () => {
                         onConfirm={() => deletion.mutateAsync({ id }).then(() => toast(`Deleted the route ${id}.`))}
                       >
                         <p>
-                          New matches of <MatchInWords match={match} /> no longer go to{" "}
-                          <Names names={idsOf(sinks)} pathOf={paths.sink} />, unless the monitor or another route sends
-                          them there. Earlier matches are still delivered.
+                          New matches of <MatchInWords match={match} /> no longer go to <Names names={idsOf(sinks)} />,
+                          unless the monitor or another route sends them there. Earlier matches are still delivered.
                         </p>
                         <SeedRemains seed={seed} />
                       </ConfirmButton>

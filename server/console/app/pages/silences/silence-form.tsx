@@ -6,7 +6,7 @@ import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
 import { Button, LinkButton } from "../../ui/button.tsx"
 import { Dialog } from "../../ui/dialog.tsx"
-import { NEW, problemsOf, Refusal, SeedNotice } from "../../ui/editing.tsx"
+import { CopyAsSeed, NEW, problemsOf, Refusal, SeedNotice } from "../../ui/editing.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Form, TextField } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
@@ -44,7 +44,7 @@ const Sentence = ({ match, sinks, until }: Draft) => (
       "No destination gets a message"
     ) : (
       <>
-        <Names names={sinks} pathOf={paths.sink} /> {sinks.length === 1 ? "gets" : "get"} no message
+        <Names names={sinks} /> {sinks.length === 1 ? "gets" : "get"} no message
       </>
     )}{" "}
     from {selectsAll(match) ? "any monitor" : <MatchInWords match={match} />} until{" "}
@@ -121,7 +121,8 @@ const SilenceForm = ({ stored, initial, onReload }: Props) => {
       <Sentence {...draft} />
       <SelectedNow match={match} />
       <p className="muted">
-        Only messages to people are silenced. Webhooks and other sinks still get every match, and so does the feed.
+        Only destinations are silenced: webhooks and other sinks get every match. What was already sent is still
+        resolved or retracted.
       </p>
     </div>
   )
@@ -190,7 +191,7 @@ export const EditSilence = ({ id }: { readonly id: string }) => {
   const query = useApi(SILENCES, {}, { once: true })
   const stored = query.data?.silences.find((silence) => silence.id === id)
   return (
-    <Page title={`Edit ${id}`} parent={PARENT}>
+    <Page title={`Edit ${id}`} parent={PARENT} actions={stored?.seed && <CopyAsSeed kind="SILENCE" id={id} />}>
       <Loaded query={query}>
         {() =>
           stored ? (

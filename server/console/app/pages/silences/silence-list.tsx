@@ -46,7 +46,7 @@ export const SilenceList = () => {
                   cell: ({ id, match, warning }) => (
                     <>
                       <p className="rule-words">
-                        <MatchInWords match={match} isSentence />
+                        <MatchInWords match={match} isInTable />
                       </p>
                       <p className="hint">{id}</p>
                       <RuleWarning warning={warning ?? (selectsAll(match) ? "it silences every monitor" : null)} />
@@ -59,7 +59,6 @@ export const SilenceList = () => {
                 },
                 {
                   title: "Ends",
-                  isWide: true,
                   cell: ({ until }) => (
                     <>
                       <Time value={until} />
