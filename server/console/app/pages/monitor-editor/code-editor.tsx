@@ -55,7 +55,7 @@ export default function CodeEditor({ id, value, onChange, example, vocabulary, p
           classes,
           history(),
           keymap.of([...defaultKeymap, ...historyKeymap]),
-          placeholder(example),
+          placeholder(`e.g. ${example}`),
           autocompletion({ override: [(context) => completions(context)], icons: false, interactionDelay: 0 }),
           EditorView.updateListener.of(({ docChanged, state }) => docChanged && report(state.doc.toString())),
         ],

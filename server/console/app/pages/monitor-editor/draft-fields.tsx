@@ -113,7 +113,7 @@ export const DraftFields = ({ sources, draft, input, isStored, onChange, problem
           label="Message"
           isCode
           rows={2}
-          placeholder="{{ event.args.value | units(6) }} USDC left the treasury"
+          placeholder="e.g. {{ event.args.value | units(6) }} USDC left the treasury"
           description="Optional. A template in place of the default sentence."
         />
       </Part>
@@ -129,11 +129,11 @@ export const DraftFields = ({ sources, draft, input, isStored, onChange, problem
           label="Labels"
           isCode
           rows={2}
-          placeholder="team=security"
+          placeholder="e.g. team=security"
           description="Optional. One on each line. Routes and silences select monitors by them."
         />
       </Part>
-      <div className="panel padded editor-fields">
+      <div className={isStored ? undefined : "panel padded editor-fields"}>
         {!isStored && (
           <TextField
             label="Id"

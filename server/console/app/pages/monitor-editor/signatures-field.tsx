@@ -102,7 +102,7 @@ export const SignaturesField = ({ kind, network, address, knownAddress, value, o
         label={title}
         isCode
         rows={2}
-        placeholder={example}
+        placeholder={`e.g. ${example}`}
         value={text}
         onChange={write}
         description={`One signature on each line${kind === "event" ? ", or * for every log of the address" : ""}.`}
