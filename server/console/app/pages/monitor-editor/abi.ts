@@ -25,7 +25,8 @@ export const splitSignatures = (text: string): ReadonlyArray<string> => {
   const signatures: Array<string> = []
   let depth = 0
   for (const line of text.replaceAll(/\/\/.*/g, "").split("\n")) {
-    signatures.push(depth > 0 ? `${signatures.pop()} ${line.trim()}`.replace(/\( | \)$/, (s) => s.trim()) : line.trim())
+    const joined = depth > 0 ? `${signatures.pop()} ${line}` : line
+    signatures.push(joined.trim().replaceAll(/\s+/g, " ").replaceAll("( ", "(").replaceAll(" )", ")"))
     depth = Math.max(0, depth + line.split("(").length - line.split(")").length)
   }
   return signatures.filter(Boolean)

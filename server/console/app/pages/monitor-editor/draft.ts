@@ -78,6 +78,7 @@ export const idOf = ({ id, title }: Draft): string =>
     .normalize("NFKD")
     .replaceAll(/\p{M}/gu, "")
     .toLowerCase()
+    .replaceAll("ß", "ss")
     .replaceAll(/[^a-z\d]+/g, "-")
     .slice(0, 64)
     .replaceAll(/^-|-$/g, "")

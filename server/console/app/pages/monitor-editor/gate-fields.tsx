@@ -27,7 +27,9 @@ export const GateFields = ({ gate, onChange, lists, problems }: Props) => {
     onChange: (text: string) => onChange({ ...gate, [key]: text }),
   })
   const text = (key: GateKey, label: string, description: string) => (
-    <TextField {...bind(key)} label={label} description={description} error={errorAt(problems, `gate.${key}`)} />
+    <div className={key === "above" ? undefined : "editor-short"}>
+      <TextField {...bind(key)} label={label} description={description} error={errorAt(problems, `gate.${key}`)} />
+    </div>
   )
   const expression = (key: GateKey, label: string, example: string, description: string) => (
     <ExpressionField {...bind(key)} path={`gate.${key}`} label={label} example={example} description={description} />

@@ -51,6 +51,10 @@ const COUNT = graphql(`
   }
 `)
 
+/** The API's notes and descriptions are worded as parts of a sentence. */
+export const sentence = (text: string): string =>
+  text.replace(/^./, (first) => first.toUpperCase()).replace(/(?<!\.)$/, ".")
+
 export const inputsOf = (monitors: Suggestion["monitors"]) => monitors.map(({ input }) => input as MonitorInput)
 
 /** How often monitors would have fired lately. They share one read of the chain. */
@@ -118,7 +122,7 @@ export const PresetRow = (props: Props) => {
                 isRequired={one.required}
                 isCode={one.type === "address"}
                 placeholder={one.default ?? undefined}
-                description={one.description}
+                description={sentence(one.description)}
                 value={typed[one.name] ?? ""}
                 onChange={(text) => setTyped({ ...typed, [one.name]: text })}
                 error={isUsed && missing.includes(one) ? "This needs a value." : errorAt(problems, one.name)}

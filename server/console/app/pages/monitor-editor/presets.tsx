@@ -12,10 +12,10 @@ import { Form } from "../../ui/fields.tsx"
 import { Section } from "../../ui/page.tsx"
 import { labelOf } from "../../ui/schema-form/schema.ts"
 import { toast } from "../../ui/toast.tsx"
-import { counted, visible } from "../../ui/values.tsx"
+import { counted, shortHex, visible } from "../../ui/values.tsx"
 import type { MonitorInput } from "./draft.ts"
 import { SAVE } from "./editor.tsx"
-import { type Generated, inputsOf, Offered, PresetRow, useCounts } from "./preset-row.tsx"
+import { type Generated, inputsOf, Offered, PresetRow, sentence, useCounts } from "./preset-row.tsx"
 import { SinksField } from "./sinks-field.tsx"
 
 export const INSPECT = graphql(
@@ -101,6 +101,7 @@ export const Presets = ({ inspection, onOpen, ...props }: PresetsProps) => {
       },
     })
   })
+  useEffect(() => setRefused(null), [ticked, generated])
   // Saving waits for the monitors of values that were just typed.
   const isReady = isDue && ticked.every((name) => generated[name] !== "pending")
   useEffect(() => void (isReady && submit()), [isReady])
@@ -108,10 +109,10 @@ export const Presets = ({ inspection, onOpen, ...props }: PresetsProps) => {
   return (
     <Form onSubmit={() => setDue(!save.isPending)}>
       <div role="status">
-        <p className="lead">{visible(summary)}</p>
+        <p className="lead">{visible(summary.replace(address, shortHex(address)))}</p>
         {notes.map((note) => (
           <p key={note} className="hint">
-            {visible(note.replace(/^./, (first) => first.toUpperCase()))}.
+            {sentence(visible(note))}
           </p>
         ))}
       </div>
@@ -119,7 +120,7 @@ export const Presets = ({ inspection, onOpen, ...props }: PresetsProps) => {
         <Empty title="No preset fits this address">Choose “Write your own” to watch its events or calls.</Empty>
       ) : (
         <>
-          <Section title="Presets" actions={<span className="muted">Would have fired</span>}>
+          <Section title="Presets" description="With how often each would have fired lately.">
             <ul className="panel">
               {suggestions.map((suggestion) => {
                 const { name } = suggestion.preset

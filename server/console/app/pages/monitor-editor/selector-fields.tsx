@@ -26,6 +26,8 @@ interface Props {
 
 const KindFields = ({ schema, value, onChange, problems, ...props }: Props & { readonly schema: JsonSchema }) => {
   const { properties = {} } = schema
+  // New monitors get their signatures ticked in an ABI, and store only those.
+  const [hasAbi] = useState("abi" in value)
   const item = (["event", "function"] as const).find((key) => key in properties && "abi" in properties)
   if (item === undefined) return <SchemaFields {...{ schema, value, onChange, problems }} common={COMMON} />
   const part = (isShown: (key: string) => boolean) => {
@@ -51,7 +53,7 @@ const KindFields = ({ schema, value, onChange, problems, ...props }: Props & { r
         onChange={(signatures) => onChange(pick({ ...value, [item]: signatures }, () => true))}
         error={errorAt(problems, item)}
       />
-      {part((key) => key !== "address" && key !== item)}
+      {part((key) => key !== "address" && key !== item && (hasAbi || key !== "abi"))}
     </>
   )
 }

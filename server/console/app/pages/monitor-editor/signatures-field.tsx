@@ -72,21 +72,23 @@ export const SignaturesField = ({ kind, network, address, knownAddress, value, o
           <span className={lookup.error ? "field-error" : "hint"} role="status">
             {lookup.isFetching && "Looking for the contract's ABI…"}
             {lookup.error && `The ABI could not be looked up: ${lookup.error.message}`}
-            {inspection && inspection.summary + noAbi}
+            {inspection && visible(inspection.summary.replace(/^0x\w+/, "It")) + noAbi}
           </span>
         </div>
       )}
       <Fold title="Paste an ABI">
-        <TextField
-          label="Pasted ABI"
-          isLabelHidden
-          isCode
-          rows={3}
-          value={pasted}
-          onChange={setPasted}
-          description="An ABI, a Foundry or Hardhat artifact, or an interface. Only what you tick is saved."
-          error={(pasted.trim() !== "" && unusable) || undefined}
-        />
+        <div className="editor-pasted">
+          <TextField
+            label="Pasted ABI"
+            isLabelHidden
+            isCode
+            rows={3}
+            value={pasted}
+            onChange={setPasted}
+            description="An ABI, a Foundry or Hardhat artifact, or an interface. Only what you tick is saved."
+            error={(pasted.trim() !== "" && unusable) || undefined}
+          />
+        </div>
       </Fold>
       {offered !== null && offered.length > 0 && (
         <div className="editor-abi">

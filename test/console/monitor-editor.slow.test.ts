@@ -1,0 +1,184 @@
+import { Effect } from "effect"
+import type { Page } from "playwright-core"
+import type { Address } from "viem"
+import { assert, describe, it } from "vitest"
+import { ACCOUNT, anvil } from "../support/anvil.ts"
+import { startReceiver } from "../support/receiver.ts"
+import { openZeppelin, StandardContracts } from "../support/standard-contracts.ts"
+import { assertAccessible, assertFitsPhone, choose, fill, press, reach, useConsole } from "./support.ts"
+
+const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
+const PUT = "mutation ($input: MonitorInput!) { putMonitor(input: $input) { id } }"
+
+const shows = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor()
+
+describe("the monitor editor", () => {
+  let token: Address
+  const app = useConsole(
+    Effect.gen(function* () {
+      const node = yield* anvil()
+      yield* Effect.promise(async () => {
+        const contracts = new StandardContracts(node)
+        token = await contracts.token()
+        for (const amount of [5n, 2_000n, 70n, 250_000n]) {
+          await node.client.increaseTime({ seconds: 600 })
+          await contracts.send(token, "mint(address,uint256)", ACCOUNT, amount * 10n ** 6n)
+        }
+      })
+      const stuck = yield* startReceiver()
+      stuck.always({ kind: "hang" })
+      const config = { chain_id: 31_337, urls: [node.url], confirmations: 0, abi_services: false }
+      return {
+        resources: {
+          networks: [
+            { id: "local", module: "evm-rpc", config },
+            { id: "stuck", module: "evm-rpc", config: { ...config, urls: [stuck.origin] } },
+          ],
+          sinks: ["ops", "pager"].map((id) => ({ id, module: "log", config: {} })),
+          routes: [{ id: "urgent", match: { severity: ["critical"] }, sinks: ["pager"] }],
+          lists: [{ id: "wallets", values: [ACCOUNT] }],
+        },
+      }
+    }),
+  )
+  const stored = async (id: string) => (await app.api(`{ monitor(id: "${id}") { input } }`)).monitor.input
+
+  it("offers the presets of an address with their counts, and saves the ticked ones", async () => {
+    const page = await app.open("/new-monitor")
+    await fill(page, "Address", "0x12")
+    await page.keyboard.press("Enter")
+    await shows(page, "is not an address")
+    await fill(page, "Address", ` ${token.toLowerCase()}\u200b`)
+    await press(page, "checkbox", /^Owner changed/)
+    await press(page, "checkbox", /^Large mint/)
+    await press(page, "button", "Create 1 monitor")
+    await shows(page, "Complete or untick: Large mint.")
+    await fill(page, "Amount", "1,000")
+    await page
+      .getByRole("listitem")
+      .filter({ hasText: "Large mint" })
+      .getByText(/^2 times in/)
+      .waitFor()
+    await shows(page, "sends these matches to pager")
+    await assertAccessible(page)
+    await assertFitsPhone(page)
+
+    await press(page.getByRole("listitem").filter({ hasText: "Large mint" }), "button", /^Edit/)
+    await page.getByRole("textbox", { name: "Predicate" }).getByText("'1000'").waitFor()
+    await page.goBack()
+
+    await press(page, "checkbox", /^ops/)
+    await press(page, "button", "Create 2 monitors")
+    await page.waitForURL(/#\/monitors\?/)
+    const { monitors } = await app.api("{ monitors { predicate sinks { id } } }")
+    assert.deepEqual(
+      monitors.map(({ sinks }: any) => sinks),
+      [[{ id: "ops" }], [{ id: "ops" }]],
+    )
+    assert.include(JSON.stringify(monitors), "'1000'")
+  })
+
+  it("writes one with completion, a marked error, a backtest and a preview", async () => {
+    const page = await app.open(`/new-monitor?address=${token}&way=write`)
+    await shows(page, "No ABI was found")
+    await page.getByText("Paste an ABI", { exact: true }).press("Enter")
+    await fill(page, "Pasted ABI", JSON.stringify(openZeppelin("ERC20")))
+    await press(page, "checkbox", /^Transfer/)
+    await shows(page, "Ctrl+Space lists")
+
+    await fill(page, "Predicate", "args.valeu > 1")
+    assert.strictEqual(await page.locator(".cm-lintRange-error").textContent(), "valeu")
+    await fill(page, "Predicate", "")
+    const complete = async (typed: string, option: RegExp) => {
+      await page.keyboard.type(typed)
+      await page.getByRole("option", { name: option, selected: true }).waitFor()
+      await page.keyboard.press("Enter")
+    }
+    await complete("valu", /^args\.value/)
+    await complete(" > units('100', 6) && args.to in list('w", /^wallets/)
+    await fill(page, "Title", "Große Transfers")
+    await shows(page, "Nobody gets these matches")
+    await choose(page, "Severity", "Critical")
+    await shows(page, "sends these matches to pager")
+
+    await press(page, "button", "Run a backtest")
+    await shows(page, /^2 matches in blocks/)
+    await fill(page, "Message", "{{ event.args.value | units(6) }} USD arrived")
+    await page.getByRole("article").getByText("250000 USD arrived").waitFor()
+    await choose(page, "Gate", "Max once: a cooldown")
+    await shows(page, "This result is of an earlier draft")
+    await fill(page, "Window", "soon")
+    await press(page, "button", "Create monitor")
+    await shows(page, "Correct the marked fields")
+    await assertAccessible(page)
+    await assertFitsPhone(page)
+    await fill(page, "Window", "15 min")
+
+    await press(page, "link", "Overview")
+    await page.getByRole("heading", { name: "Overview" }).waitFor()
+    await page.goBack()
+    await shows(page, "the draft that you left")
+    await fill(page, "Id", "whales")
+    await press(page, "button", "Copy as seed")
+    await page.getByRole("dialog").getByText("id: whales").waitFor()
+    await page.keyboard.press("Escape")
+    await press(page, "button", "Create monitor")
+    await page.waitForURL(/#\/monitors\/whales$/)
+    assert.deepEqual(await stored("whales"), {
+      id: "whales",
+      network: "local",
+      title: "Große Transfers",
+      severity: "CRITICAL",
+      message: "{{ event.args.value | units(6) }} USD arrived",
+      selector: { kind: "event", address: token, event: TRANSFER },
+      predicate: "args.value > units('100', 6) && args.to in list('wallets')",
+      gate: { type: "MAX_ONCE", windowMs: 900_000, by: null },
+      enabled: true,
+    })
+    const { auditLog } = await app.api(`{ auditLog(resource: "whales") { edges { cursor } } }`)
+    assert.lengthOf(auditLog.edges, 1, "checks while typing are not audited")
+  })
+
+  it("overwrites neither a taken id nor someone else's edit, and loses no key", async () => {
+    const input = {
+      id: "vault",
+      network: "local",
+      sinks: [],
+      labels: { team: "a=b" },
+      selector: {
+        kind: "event",
+        address: [token],
+        event: { type: "event", name: "Paused", inputs: [{ name: "account", type: "address" }] },
+        reads: { supply: { address: "$address", function: "function totalSupply() view returns (uint256)" } },
+      },
+      predicate: "// A comment.\r\nreads.supply > 0",
+      gate: { type: "ABSENCE", window: "25h", by: "args.account", keys: { list: "wallets" } },
+    }
+    await app.api(PUT, { input })
+    const page = await app.open("/new-monitor?way=write")
+    await choose(page, "Network", "stuck")
+    await choose(page, "Kind", "Block")
+    await press(page, "button", "Run a backtest")
+    await press(page, "button", "Cancel the backtest")
+    await shows(page, "Cancelled.")
+    await fill(page, "Title", "Vault")
+    await page.keyboard.press("Enter")
+    await shows(page, "already exists")
+
+    await page.evaluate(`location.hash = "/monitors/vault/edit"`)
+    await fill(page, "Separately by", "args.account ")
+    await shows(page, "This edit changes what the monitor matches")
+    await app.api(PUT, { input: { ...input, severity: "INFO" } })
+    const theirs = await stored("vault")
+    await press(page, "button", "Save")
+    await reach(page, "button", "Load the newer definition")
+    assert.deepEqual(await stored("vault"), theirs)
+    await assertAccessible(page)
+
+    await press(page, "button", "Load the newer definition")
+    await fill(page, "Title", "Mine")
+    await press(page, "button", "Save")
+    await page.waitForURL(/#\/monitors\/vault$/)
+    assert.deepEqual(await stored("vault"), { ...theirs, title: "Mine" })
+  })
+})
