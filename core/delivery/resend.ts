@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Predicate, Scope, type Semaphore } from "effect"
 import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { DeliveryError } from "../plugin/error.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
@@ -12,6 +12,11 @@ import type { SinkCalls } from "./sink-calls.ts"
 /** How many of the first retractions are done with, or the error if the first is to be tried again. */
 type Resent = number | DeliveryError
 
+/** A failed attempt that is made again with only so many retractions, to find the one that the sink refuses. */
+interface Fewer {
+  readonly fewer: number
+}
+
 /** Sends the first retractions, as many as the sink takes in one attempt, and stores the results. */
 export type Resend = (
   retractions: ReadonlyArray<DeadRetraction>,
@@ -22,10 +27,12 @@ export const makeResend = (sender: {
   readonly sink: string
   readonly offering: OfferContext
   readonly calls: SinkCalls
+  /** Held from the read of the dead letters until their outcomes are stored. */
+  readonly resending: Semaphore.Semaphore
   readonly settleLetter: (kind: Row["kind"], outcome: Outcome) => Effect.Effect<boolean, NetworkFault>
   readonly pauseIfGone: (dead: Dead, runtime: SinkRuntime) => Effect.Effect<void>
 }): Resend => {
-  const { sink, offering, calls, settleLetter, pauseIfGone } = sender
+  const { sink, offering, calls, resending, settleLetter, pauseIfGone } = sender
   const { network, owner, lease, storage, metrics, sinkHandle } = offering.owned
   const handle = sinkHandle(sink)
 
@@ -40,9 +47,18 @@ export const makeResend = (sender: {
     return letters
   })
 
-  const resend: Resend = Effect.fnUntraced(function* (retractions, runtime) {
+  const resendOnce = Effect.fnUntraced(function* (
+    retractions: ReadonlyArray<DeadRetraction>,
+    runtime: SinkRuntime,
+  ): Effect.fn.Return<Resent | Fewer, NetworkFault, Scope.Scope> {
+    const scope = yield* Effect.scope
     let offered: ReadonlyArray<DeadLetterRow> = []
     const attempt = Effect.gen(function* () {
+      // Only in its turn, so that no operator waits for the sink's rate.
+      yield* Scope.provide(
+        Effect.acquireRelease(resending.take(1), () => resending.release(1), { interruptible: true }),
+        scope,
+      )
       const letters = yield* readLetters(retractions)
       if (letters.length === 0) return null
       const offer = new Offer(
@@ -70,9 +86,7 @@ export const makeResend = (sender: {
     }
     const [first] = offered
     if (first === undefined) return answer
-    if (offered.length > 1 && mayBlameAnother(answer)) {
-      return yield* resend(retractions.slice(0, Math.ceil(offered.length / 2)), runtime)
-    }
+    if (offered.length > 1 && mayBlameAnother(answer)) return { fewer: Math.ceil(offered.length / 2) }
     const dead = deadOf(answer, runtime)
     const outcome = outcomeOf(first.seq, first.attempts + 1, dead)
     if (dead.cause === "transient") {
@@ -86,7 +100,14 @@ export const makeResend = (sender: {
     ).pipe(Effect.annotateLogs({ sink, match: first.matchId }))
     yield* pauseIfGone(dead, runtime)
     return 1
-  })
+  }, Effect.scoped)
+
+  const resend: Resend = (retractions, runtime) =>
+    Effect.flatMap(resendOnce(retractions, runtime), (resent) =>
+      Predicate.hasProperty(resent, "fewer")
+        ? resend(retractions.slice(0, resent.fewer), runtime)
+        : Effect.succeed(resent),
+    )
 
   return resend
 }

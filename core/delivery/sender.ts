@@ -1,4 +1,4 @@
-import { Clock, Context, Effect, Random } from "effect"
+import { Clock, Context, Effect, Random, Semaphore } from "effect"
 import { type Retry, retryDelayMs } from "../model/policy.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeliveryError } from "../plugin/error.ts"
@@ -62,6 +62,8 @@ export interface Sender extends Pick<SinkCalls, "refresh" | "reset"> {
    */
   readonly pauseIfGone: (dead: Dead, runtime: SinkRuntime) => Effect.Effect<void>
   readonly resender: Pick<Resender, "refresh" | "run">
+  /** Runs a write that requeues dead retractions while none is being resent, which would then be sent twice. */
+  readonly betweenResends: <A, E>(write: Effect.Effect<A, E>) => Effect.Effect<A, E>
   readonly receipts: Pick<SinkReceipts, "stored">
 }
 
@@ -216,7 +218,8 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
       isGone(dead) && handle.runtime === runtime ? onGone(sink, dead.failure!.reason) : Effect.void,
     )
 
-  const resend = makeResend({ sink, offering, calls, settleLetter, pauseIfGone })
+  const resending = Semaphore.makeUnsafe(1)
+  const resend = makeResend({ sink, offering, calls, resending, settleLetter, pauseIfGone })
   const resender = makeResender(sink, resend, context)
 
   return {
@@ -227,6 +230,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     settleLetter,
     pauseIfGone,
     resender,
+    betweenResends: resending.withPermits(1),
     receipts,
   }
 }

@@ -69,8 +69,9 @@ export interface Tenure {
   readonly owner: Owner
   readonly lease: HeldLease
   readonly replays: Replays
-  /** Runs a write that makes rows undelivered again, and has those rows sent. */
+  /** Runs a write that makes a sink's dead retractions undelivered again, and has them sent. */
   readonly offer: <E>(
+    sink: string,
     write: Effect.Effect<ReadonlyArray<DeliveryRow>, E>,
   ) => Effect.Effect<ReadonlyArray<DeliveryRow>, E>
 }
@@ -313,7 +314,7 @@ export const makeLifecycle = Effect.gen(function* () {
     return !isFinished
   }, Effect.scoped)
 
-  const offer: Tenure["offer"] = (write) =>
+  const requeue = <E>(write: Effect.Effect<ReadonlyArray<DeliveryRow>, E>) =>
     write.pipe(
       Effect.tap((rows) => condition.pipeline?.requeue(rows) ?? Effect.void),
       opening.withPermits(1),
@@ -325,7 +326,8 @@ export const makeLifecycle = Effect.gen(function* () {
     const { owner, lease } = yield* OwnedNetwork
     const replays = yield* makeReplays()
     if (replaysEnded) replays.end()
-    tenure = { owner, lease, replays, offer }
+    const senders = yield* Senders
+    tenure = { owner, lease, replays, offer: (sink, write) => requeue(senders.of(sink).betweenResends(write)) }
     yield* reloadMonitors
     yield* deliverOutboxBacklog
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, condition.holds, parseAddress))

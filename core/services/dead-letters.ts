@@ -295,7 +295,7 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
       // Retractions can fail again while this loop runs, so stop at the first repeated one.
       const seen = new Set<number>()
       while (true) {
-        const rows = yield* offer(storage.offerRetractions(owner, sink, STEP))
+        const rows = yield* offer(sink, storage.offerRetractions(owner, sink, STEP))
         const before = seen.size
         for (const { seq } of rows) seen.add(seq)
         if (rows.length < STEP || seen.size - before < rows.length) break

@@ -1,6 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
+import { Transient } from "../../../core/index.ts"
 import { lettersOf, startWithLetters, waitForLetters } from "../../support/dead-letters.ts"
+import { held } from "../../support/gate.ts"
 import { refuser, waitForWords } from "../../support/host-sinks.ts"
 import { waitForEnd, waitForState } from "../../support/network.ts"
 import { resourcesOf } from "../../support/runtime.ts"
@@ -29,6 +31,28 @@ describe("retractions that died", () => {
       yield* waitForLetters(runtime, 4)
       assert.deepStrictEqual(kinds(yield* lettersOf(runtime)), Array(4).fill("match"))
       assert.strictEqual(yield* deadLetters.offerRetractions("test", "a"), 0)
+    }),
+  )
+
+  it.live("are not sent twice if they are requested while they are resent automatically", () =>
+    Effect.gen(function* () {
+      const a = refuser("a")
+      const { feed, runtime, deadLetters } = yield* startWithLetters(2, [a])
+      a.answer(() => new Transient({ reason: "busy" }))
+      feed.fork(1, "x", [], [])
+      yield* waitForLetters(runtime, 3)
+      const resend = held()
+      a.answer(() => resend.wait)
+      // The next match makes it resend the retraction first.
+      feed.append([transfer(3)])
+      yield* resend.begun
+      const offering = yield* Effect.forkChild(deadLetters.offerRetractions("test", "a"), { startImmediately: true })
+      // Writes are made in order, so an offer that does not wait is stored before this one.
+      yield* deadLetters.discardAll({ network: "test", kind: "match" })
+      yield* resend.letGo
+      assert.strictEqual(yield* Fiber.join(offering), 0)
+      feed.append([transfer(4)])
+      yield* waitForWords(a, ["-2", "+3", "+4"])
     }),
   )
 
