@@ -1,3 +1,4 @@
+import { unescape } from "node:querystring"
 import { Effect } from "effect"
 import type { Catalog } from "../definitions/catalog.ts"
 import { NotFound } from "../definitions/error.ts"
@@ -11,8 +12,12 @@ export interface LetterSelection extends Partial<Omit<LetterFilter, "summary">> 
   readonly group?: string
 }
 
+/** What would not survive being printed and copied. */
+const ESCAPED = /[%\p{Cc}\p{Cf}\u2028\u2029]|\s$/gu
+
 /** No id of a sink has a colon. */
-export const groupId = ({ sink, summary }: Pick<LetterGroup, "sink" | "summary">): string => `${sink}:${summary}`
+export const groupId = ({ sink, summary }: Pick<LetterGroup, "sink" | "summary">): string =>
+  `${sink}:${summary.replace(ESCAPED, encodeURIComponent)}`
 
 /** Whether it selects by nothing but kind. */
 export const namesNothing = ({ network, sink, monitor, group }: LetterSelection): boolean =>
@@ -20,9 +25,9 @@ export const namesNothing = ({ network, sink, monitor, group }: LetterSelection)
 
 const withGroup = ({ group, ...filter }: LetterSelection): Effect.Effect<Partial<LetterFilter>, NotFound> => {
   if (group === undefined) return Effect.succeed(filter)
-  const [, sink, summary] = /^([^:]+):([^\0]*)$/.exec(group) ?? []
+  const [, sink, summary] = /^([^:]+):(.*)$/s.exec(group) ?? []
   if (sink !== undefined && (filter.sink ?? sink) === sink)
-    return Effect.succeed({ ...filter, sink, summary: summary! })
+    return Effect.succeed({ ...filter, sink, summary: unescape(summary!) })
   const ofSink = filter.sink === undefined ? "" : ` of sink "${filter.sink}"`
   return Effect.fail(new NotFound({ resource: `dead-letter group "${group}"${ofSink}` }))
 }

@@ -11,6 +11,7 @@ import { held } from "../support/gate.ts"
 import { graphql } from "../support/graphql.ts"
 import { refuser, waitForWords } from "../support/host-sinks.ts"
 import { resourcesOf } from "../support/runtime.ts"
+import { transfer } from "../support/scripted-network.ts"
 import { waitUntil } from "../support/wait.ts"
 
 const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
@@ -242,6 +243,23 @@ describe("blockwatcher dead-letters", () => {
       assert.deepEqual([ended.code, ended.stdout], [0, "1 dead letters are discarded\n"])
       const gone = yield* run("discard", "--network", "test")
       assert.deepEqual([gone.code, gone.stdout], [0, "1 dead letters are discarded\n"])
+      yield* waitForLetters(runtime, 0)
+    }),
+  )
+
+  it.live("shows groups whose ids select their dead letters when they are copied, and discards all", () =>
+    Effect.gen(function* () {
+      const { a, feed, runtime, url } = yield* serve(3)
+      const run = (...args: ReadonlyArray<string>) => cli([...args, "--url", url], { BLOCKWATCHER_API_TOKEN: TOKEN })
+      a.answer(() => new Permanent({ reason: "100%0A full\n\ttry later " }))
+      feed.append([transfer(4), transfer(5)])
+      yield* waitForLetters(runtime, 5)
+      const [heading, ...lines] = (yield* run("groups")).stdout.trimEnd().split("\n")
+      assert.match(lines[0]!, /^3 +test +20\S+Z +20\S+Z +a:permanent: no$/)
+      a.accept()
+      const replayed = yield* run("replay", "--group", lines[1]!.slice(heading!.indexOf("GROUP")))
+      assert.strictEqual(replayed.stdout, "2 delivered, 0 failed, 0 skipped\n")
+      assert.strictEqual((yield* run("discard", "--all")).stdout, "3 dead letters are discarded\n")
       yield* waitForLetters(runtime, 0)
     }),
   )

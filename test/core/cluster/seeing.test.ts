@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
+import { lettersIn } from "../../support/dead-letters.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
 import { waitFor, waitUntil } from "../../support/wait.ts"
 import { makeHarness } from "./harness.ts"
@@ -50,5 +51,62 @@ it.live("any server finds and reports the problems and states that only an owner
     seen.clear()
     yield* owner.resources.pauseNetwork(network)
     yield* sees(`network ${network} STATE`)
+  }),
+)
+
+it.live("any server lists, replays and discards just the selected dead letters of all networks", () =>
+  Effect.gen(function* () {
+    const { start, feed, mine, networks, spreadOver } = yield* makeHarness(postgres.server, 2)
+    const [one, other] = [yield* start(), yield* start()]
+    yield* spreadOver(one, other)
+    const letters = lettersIn(one.runtime)
+    const counted = (counts: ReadonlyArray<number>) =>
+      waitFor(
+        "they are counted",
+        letters.groups(),
+        (groups) => groups.map(({ count }) => count).join() === counts.join(),
+      )
+
+    // On each network, three die of a pause and are replayable, and two of a predicate.
+    for (const network of networks) {
+      const selector = { name: "x" }
+      yield* one.resources.putMonitor({
+        id: `x-${network}`,
+        network,
+        selector,
+        predicate: "1 / args.value > 0",
+        sinks: ["receiver"],
+      })
+    }
+    yield* waitFor(
+      "they take effect",
+      Effect.andThen(
+        Effect.sync(() => feed.append([])),
+        one.resources.monitors,
+      ),
+      (monitors) => monitors.every(({ effectiveFrom }) => effectiveFrom !== null),
+    )
+    // Both, so that neither has yet to learn of it.
+    for (const { resources } of [one, other]) yield* resources.pauseSink("receiver")
+    mine(3)
+    feed.append([
+      { name: "x", value: 0n },
+      { name: "x", value: 0n },
+    ])
+    const [paused, failed] = yield* counted([6, 4])
+    for (const { resources } of [one, other]) yield* resources.resumeSink("receiver")
+
+    const remote = other.owned()[0]!
+    assert.strictEqual(
+      (yield* letters.list({ network: remote, group: failed!.id, first: 9, after: null })).totalCount,
+      2,
+    )
+    assert.strictEqual((yield* letters.replayAll({ kind: "retracted" }, 9)).delivered, 0)
+    assert.strictEqual(yield* letters.discardAll({ network: remote, group: failed!.id }, { first: 1 }), 1)
+    assert.strictEqual(yield* letters.discardAll({ group: failed!.id }), 3)
+    const first = yield* letters.replayAll({ group: paused!.id }, 4)
+    const rest = yield* letters.replayAll({ group: paused!.id }, 4, first.endCursor)
+    assert.deepStrictEqual([first.delivered, rest.delivered, rest.endCursor], [4, 2, null])
+    yield* counted([])
   }),
 )
