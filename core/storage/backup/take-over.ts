@@ -80,6 +80,8 @@ export const takeOver = (native: Native): TakenOver => {
   // As with any change of a monitor. A recheck would skip the events of these hits.
   native.exec(`DELETE FROM main.gate_hits
     WHERE consumed = 0 AND (monitor, revision) NOT IN (SELECT id, match_revision FROM main.monitors)`)
+  native.exec(`DELETE FROM main.monitor_activity WHERE ${TAKEN} AND monitor NOT IN (
+    SELECT id FROM main.monitors JOIN replaced.monitors USING (id, match_revision))`)
   native.exec(`UPDATE main.alert_series SET end_reason = 'monitor_edited' WHERE end_reason IS NULL
     AND (monitor, revision) NOT IN (SELECT id, match_revision FROM main.monitors
       WHERE json_valid(definition) AND definition ->> 'enabled')`)

@@ -56,6 +56,18 @@ describe.each(DATABASES)("taking over on %s", (name) => {
     }),
   )
 
+  it.live("does not credit a monitor with the activity of its later revision", () =>
+    Effect.gen(function* () {
+      const { path, file } = yield* withBackup
+      const active = () => sql(path, "SELECT monitor FROM monitor_activity ORDER BY monitor")
+      const others = active().slice(1)
+      assert.isNotEmpty(others)
+      sql(path, "UPDATE monitors SET match_revision = 'later' WHERE id = (SELECT min(monitor) FROM monitor_activity)")
+      yield* restoreInto(path, file, "auto")
+      assert.deepStrictEqual(active(), others)
+    }),
+  )
+
   it.live("does not hide a newer backup after an older one was restored", () =>
     Effect.gen(function* () {
       const { path, file } = yield* withBackup
