@@ -100,9 +100,14 @@ const firstPage = Effect.fnUntraced(function* (request: MatchesRequest, monitors
   return { items, hasNextPage: hasMore, hasPreviousPage: false, endCursor } satisfies MatchPage
 })
 
-/** Rows are numbered as they are stored, which orders the matches that have no time. */
-const isNewer = (a: MatchKey, b: MatchKey): boolean =>
-  a.time === null || b.time === null || a.time === b.time ? a.pk > b.pk : a.time > b.time
+/** The time of a delayed match would hold back all that its network found before it. */
+const timeOf = ({ time, isDelayed }: MatchKey): number | null => (isDelayed ? null : time)
+
+/** Rows are numbered as they are stored, which orders the matches that their times do not. */
+const isNewer = (a: MatchKey, b: MatchKey): boolean => {
+  const [timeA, timeB] = [timeOf(a), timeOf(b)]
+  return timeA === null || timeB === null || timeA === timeB ? a.pk > b.pk : timeA > timeB
+}
 
 /** The newest matches. Each network keeps the order of its feed, and networks are merged by event time. */
 const lastPage = Effect.fnUntraced(function* (request: MatchesRequest, monitors: MonitorTable, extent: Extent) {
@@ -142,6 +147,11 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (request: Matches
   const ends = yield* storage.feedEnds(network)
   const ahead = aheadOf(after.positions, ends) ?? (before && aheadOf(before.positions, ends))
   if (ahead !== null) return yield* ahead
+  // A restore renumbers the feed, so that nothing would come before an older cursor.
+  const restored =
+    before &&
+    staleness(before.positions, itemFilter(request, [], monitors), yield* storage.feedStates(network, new Map()))
+  if (restored !== null) return yield* restored
 
   const isLast = request.last !== undefined
   const upTo = before === null ? ((isLast ? null : after.bound) ?? newestOf(ends)) : positionsBefore(before)

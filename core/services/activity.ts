@@ -97,10 +97,8 @@ export class Activity extends Context.Service<
 
       matchCounts: Effect.fnUntraced(function* ({ network = null, monitor, ...range }) {
         const steps = yield* stepsOf(range)
-        // No id has a NUL, and PostgreSQL would fail on one.
-        const counts = [network, monitor].some((id) => id?.includes("\0"))
-          ? null
-          : monitor === undefined
+        const counts =
+          monitor === undefined
             ? yield* storage.networkCounts(network, steps)
             : (yield* storage.monitorCounts(network, [monitor], steps)).get(monitor)
         if (counts != null) return withTimes(steps, counts)

@@ -4,9 +4,11 @@ import { GraphqlServer } from "../../server/http.ts"
 import { graphql, graphqlData, subscribe } from "../support/graphql.ts"
 import { refuser } from "../support/host-sinks.ts"
 import { waitForCheckpoint } from "../support/network.ts"
+import { acceptingPlugin, FAR_FUTURE } from "../support/routing.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { allTransfers, definitions, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
+import { waitFor } from "../support/wait.ts"
 
 /** A server whose critical monitor `all` delivers to `good` and `bad`. The monitor `quiet` is only in the feed. */
 const serve = Effect.gen(function* () {
@@ -18,7 +20,7 @@ const serve = Effect.gen(function* () {
     allTransfers([], { id: "quiet", severity: "info" }),
   ]
   const resources = { ...definitions([good.sink, bad.sink]), monitors }
-  const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], resources })
+  const runtime = yield* startRuntime({ plugins: [scriptedSource(feed), acceptingPlugin("chat", true)], resources })
   const layer = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 1_000 })
   const { url } = Context.get(yield* Layer.build(Layer.provide(layer, Layer.succeedContext(runtime))), GraphqlServer)
   const ask = (query: string) => Effect.promise(() => graphqlData(url, query, {}))
@@ -56,6 +58,29 @@ describe("matches in GraphQL", () => {
       feed.append([transfer(4)])
       assert.deepStrictEqual(yield* valuesAfter(pageInfo.endCursor, 1), ["all 4"])
       assert.deepStrictEqual(yield* valuesAfter(empty.pageInfo.endCursor, 4), ["all 1", "all 2", "all 3", "all 4"])
+    }),
+  )
+
+  it.live("name the silences that keep them from destinations", () =>
+    Effect.gen(function* () {
+      const { feed, runtime, ask } = yield* serve
+      const resources = resourcesOf(runtime)
+      for (const id of ["chat", "pager"]) yield* resources.putSink({ id, module: "chat", config: {} })
+      yield* resources.putRoute({ id: "people", match: { severity: "critical" }, sinks: ["chat", "pager"] })
+      yield* resources.putSilence({ id: "night", match: {}, until: FAR_FUTURE, sinks: ["pager"] })
+      const sent = `{ matches(monitor: "all", last: 1) { edges { node { silences { id sinks } deliveries { sink state } } } } }`
+      // A batch that began before the changes does not see them.
+      let block = 0
+      const next = Effect.gen(function* () {
+        feed.append([transfer(++block)])
+        yield* waitForCheckpoint(runtime, "test", block)
+        return (yield* ask(sent)).matches.edges[0].node
+      })
+      const stateAt = (node: any, id: string) => node.deliveries.find(({ sink }: any) => sink === id)?.state
+      const node = yield* waitFor("it is silenced", next, (one) => stateAt(one, "pager") === "SILENCED")
+      assert.deepStrictEqual([node.silences, stateAt(node, "chat")], [[{ id: "night", sinks: ["pager"] }], "DELIVERED"])
+      yield* resources.deleteSilence("night")
+      assert.isEmpty((yield* ask(sent)).matches.edges[0].node.silences)
     }),
   )
 

@@ -16,6 +16,7 @@ import { all, type Database, ONCE, type Queries, type Read, run, type Write } fr
 import { among, anyOf, equalities, FENCE, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
 import { type DeliveryRow, type DeliveryTuple, type Outcome, SENT_PAYLOAD, toDeliveryRow } from "./deliveries.ts"
 import { letterNetworks, SUMMARY } from "./letter-groups.ts"
+import { MAY_MISS_LATER_LIFE } from "./match-search.ts"
 import { ACTION_COLUMNS, type ActionRowTuple, toNewEvent } from "./outbox.ts"
 import { putReceipts } from "./receipts.ts"
 
@@ -151,14 +152,12 @@ export const letterSql = {
   deadLetter: sql`SELECT ${LETTER_COLUMNS} FROM deliveries d ${MATCH_OF} WHERE d.seq = $1 AND ${isLetterOf("$2")}`,
   letterCounts: sql`SELECT sink, monitor, sum(letters) FROM dead_letter_counts WHERE network = $1
     GROUP BY sink, monitor HAVING sum(letters) > 0 ORDER BY sink, monitor`,
-  // A match row is kept while the feed shows it, and a later life comes after the retraction in the feed.
   deadRetractions: sql`SELECT d.seq, d.died, m.id, m.life, d.reason, d.cause, ${SENT_PAYLOAD},
       (SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l ${indexedBy("deliveries_journal")}
           WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
           AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead', 'silenced') ${FENCE})
         THEN 'unsent' ELSE 'sent' END ${LATER_LIFE} LIMIT 1),
-      CAST(EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor AND t.kind = 'match'
-        AND t.position > coalesce(m.ended_position, 0)) AS integer)
+      CAST(${MAY_MISS_LATER_LIFE} AS integer)
     FROM deliveries d ${indexedBy("deliveries_dead_retracted_sink")} ${MATCH_OF}
     WHERE d.network = $1 AND d.sink = $2 AND d.died > $3 AND d.kind = 'retracted' ORDER BY d.died LIMIT $4`,
   retractionOwed: {

@@ -18,6 +18,8 @@ export interface MatchKey {
   readonly monitor: string
   readonly time: number | null
   readonly isRetracted: boolean
+  /** It was found late or held by a gate, so earlier matches in the feed may have later times. */
+  readonly isDelayed: boolean
 }
 
 /** One life of a match. */
@@ -41,7 +43,7 @@ export interface MatchSearchOperations {
   readonly positionInPeriod: (range: PositionRange, since: number, until: number) => Read<number | null>
   /** The rows that still exist, in no order. */
   readonly matchRows: (pks: ReadonlyArray<number>) => Read<ReadonlyArray<MatchRow>>
-  /** The newest stored life of a match, also if it has left the feed. */
+  /** The newest life of a match, also if it has left the feed. Null if that life is pruned, or may be. */
   readonly matchById: (id: string) => Read<MatchRow | null>
 }
 
@@ -49,10 +51,17 @@ export interface MatchSearchOperations {
 const ID_SPAN = "16384"
 const TIME_SPAN = "8192"
 
-const KEY = "pk, position, monitor, event_time, ended"
+const KEY = "pk, position, monitor, event_time, ended, CAST(late = 1 OR kept_primary IS NOT NULL AS integer)"
 const ROW = "pk, life, ended, primary_pos, secondary_pos, event_time, payload"
 
-type KeyTuple = readonly [pk: number, position: number, monitor: string, time: number | null, ended: 0 | 1]
+type KeyTuple = readonly [
+  pk: number,
+  position: number,
+  monitor: string,
+  time: number | null,
+  ended: 0 | 1,
+  delayed: 0 | 1,
+]
 type RowTuple = readonly [number, number, 0 | 1, number, number, number | null, string]
 
 type Order = "ASC" | "DESC"
@@ -95,6 +104,13 @@ const SPANS_OF_ROWS = `WITH RECURSIVE spans(n) AS (
 
 const HAS_ID = `pk / ${ID_SPAN} = n AND substr(id, 1, 8) = substr($1, 1, 8)`
 
+/**
+ * A later life of the retracted match `m` may be pruned. A match row is kept while the feed shows it, and a later life
+ * comes after the retraction in the feed.
+ */
+export const MAY_MISS_LATER_LIFE = `EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor
+  AND t.kind = 'match' AND t.position > coalesce(m.ended_position, 0))`
+
 export const matchSearchSql = {
   oldestKeys: keys("ASC"),
   newestKeys: keys("DESC"),
@@ -116,14 +132,16 @@ export const matchSearchSql = {
     postgres: `${SPANS_OF_ROWS} SELECT ${ROW} FROM spans CROSS JOIN LATERAL (SELECT id, ${ROW} FROM matches WHERE ${HAS_ID} OFFSET 0) m
       WHERE id = $1 ORDER BY life DESC LIMIT 1`,
   },
+  mayMissLaterLife: sql`SELECT CAST(${MAY_MISS_LATER_LIFE} AS integer) FROM matches m WHERE m.pk = $1`,
 }
 
-const toKey = ([pk, position, monitor, time, ended]: KeyTuple): MatchKey => ({
+const toKey = ([pk, position, monitor, time, ended, delayed]: KeyTuple): MatchKey => ({
   pk,
   position,
   monitor,
   time,
   isRetracted: ended === 1,
+  isDelayed: delayed === 1,
 })
 
 const toRow = ([pk, life, ended, primary, secondary, time, payload]: RowTuple): MatchRow => ({
@@ -155,6 +173,8 @@ function* keysOfSeveral(
       .map(([monitor]) => monitor)
   }
   const found = yield* all<KeyTuple>(matchSearchSql.keysAt, network, positions)
+  // Some were trimmed meanwhile, and a short result would end the search.
+  if (found.length < positions.length) return yield* keysOfSeveral(range, limit, monitors)
   return found.toSorted(([, a], [, b]) => sign * (a - b))
 }
 
@@ -170,10 +190,10 @@ function* keysOf(
   return yield* all(newestFirst ? newestKeysOf : oldestKeysOf, network, after, upTo, limit, monitors[0]!)
 }
 
-export const matchSearchOperations = ({ read, storable }: Database): MatchSearchOperations => ({
+export const matchSearchOperations = ({ read }: Database): MatchSearchOperations => ({
   matchKeys: (range, limit, monitors) =>
     read("matchKeys", function* () {
-      return (yield* keysOf(range, limit, monitors?.map(storable))).map(toKey)
+      return (yield* keysOf(range, limit, monitors)).map(toKey)
     }),
 
   positionInPeriod: ({ network, after, upTo, newestFirst }, since, until) =>
@@ -189,7 +209,11 @@ export const matchSearchOperations = ({ read, storable }: Database): MatchSearch
 
   matchById: (id) =>
     read("matchById", function* () {
-      const [found] = yield* all<RowTuple>(matchSearchSql.matchById, storable(id))
-      return found === undefined ? null : toRow(found)
+      const [found] = yield* all<RowTuple>(matchSearchSql.matchById, id)
+      if (found === undefined) return null
+      const row = toRow(found)
+      if (!row.isRetracted) return row
+      const [mayMiss] = yield* all<[0 | 1]>(matchSearchSql.mayMissLaterLife, row.pk)
+      return mayMiss?.[0] === 0 ? row : null
     }),
 })

@@ -82,39 +82,36 @@ const toOpenAlert = ([network, primary, secondary, series, key, monitor, json]: 
 /** Every network's id is between these. */
 const ALL_NETWORKS = ["", "\u{10ffff}"] as const
 
-export const openAlertOperations = ({ read, storable }: Database): OpenAlertOperations => {
-  const networksOf = ({ network }: AlertFilter) =>
-    network === undefined ? ALL_NETWORKS : ([storable(network), storable(network)] as const)
+const networksOf = ({ network }: AlertFilter) => (network === undefined ? ALL_NETWORKS : ([network, network] as const))
 
-  function* page(filter: AlertFilter, after: AlertPlace | null, limit: number): Queries<ReadonlyArray<AlertTuple>> {
-    const [first, last] = networksOf(filter)
-    const [network, primary, secondary, series, key] =
-      after !== null && after[0] >= first ? after : [first, Number.MIN_SAFE_INTEGER, 0, 0, ""]
-    const rest = [primary, secondary, series, storable(key), limit]
-    return filter.monitor === undefined
-      ? yield* all(openAlertSql.openAlerts, storable(network), last, ...rest)
-      : yield* all(openAlertSql.openAlertsOf, storable(network), last, storable(filter.monitor), ...rest)
-  }
-
-  return {
-    openAlerts: (filter, after, limit) =>
-      read("openAlerts", function* () {
-        return (yield* page(filter, after, limit)).map(toOpenAlert)
-      }),
-
-    openAlertCount: (filter) =>
-      read("openAlertCount", function* () {
-        const [row] =
-          filter.monitor === undefined
-            ? yield* all<[number]>(openAlertSql.openAlertCount, ...networksOf(filter))
-            : yield* all<[number]>(openAlertSql.openAlertCountOf, ...networksOf(filter), storable(filter.monitor))
-        return row![0]
-      }),
-
-    openAlert: (id) =>
-      read("openAlert", function* () {
-        const found = yield* all<AlertTuple>(openAlertSql.openAlert, storable(id))
-        return found.map(toOpenAlert).find(({ alert }) => alert.id === id) ?? null
-      }),
-  }
+function* page(filter: AlertFilter, after: AlertPlace | null, limit: number): Queries<ReadonlyArray<AlertTuple>> {
+  const [first, last] = networksOf(filter)
+  const [network, primary, secondary, series, key] =
+    after !== null && after[0] >= first ? after : [first, Number.MIN_SAFE_INTEGER, 0, 0, ""]
+  const rest = [primary, secondary, series, key, limit]
+  return filter.monitor === undefined
+    ? yield* all(openAlertSql.openAlerts, network, last, ...rest)
+    : yield* all(openAlertSql.openAlertsOf, network, last, filter.monitor, ...rest)
 }
+
+export const openAlertOperations = ({ read }: Database): OpenAlertOperations => ({
+  openAlerts: (filter, after, limit) =>
+    read("openAlerts", function* () {
+      return (yield* page(filter, after, limit)).map(toOpenAlert)
+    }),
+
+  openAlertCount: (filter) =>
+    read("openAlertCount", function* () {
+      const [row] =
+        filter.monitor === undefined
+          ? yield* all<[number]>(openAlertSql.openAlertCount, ...networksOf(filter))
+          : yield* all<[number]>(openAlertSql.openAlertCountOf, ...networksOf(filter), filter.monitor)
+      return row![0]
+    }),
+
+  openAlert: (id) =>
+    read("openAlert", function* () {
+      const found = yield* all<AlertTuple>(openAlertSql.openAlert, id)
+      return found.map(toOpenAlert).find(({ alert }) => alert.id === id) ?? null
+    }),
+})

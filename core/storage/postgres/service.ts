@@ -17,7 +17,7 @@ import { openOrm } from "./orm.ts"
 import { mint, mintLate } from "./queries/mint.ts"
 import { makeNumbers } from "./queries/numbers.ts"
 import { rowChanges } from "./queries/remove.ts"
-import { runQueries, runWrites } from "./queries/runner.ts"
+import { runReads, runWrites } from "./queries/runner.ts"
 import { settle } from "./queries/settle.ts"
 import { sql } from "./queries/sql.ts"
 import { unusable } from "./unusable.ts"
@@ -69,7 +69,7 @@ const make = Effect.fnUntraced(function* (
 
   const shared = sharedOperations({
     generation,
-    read: (operation, queries) => read(operation, (session) => runQueries(session, queries())),
+    read: (operation, queries) => read(operation, (session) => runReads(session, queries())),
     write: (operation, owner, writes, options) =>
       at((now) => writeAs(operation, owner, (group) => runWrites(group, writes(group.network, now)), options)),
     storable,

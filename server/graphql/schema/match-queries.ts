@@ -82,7 +82,8 @@ builder.queryFields((t) => {
       type: MatchConnectionType,
       description:
         "The matches that are still in the feed, oldest first. With `first`, they are ordered by network, and later " +
-        "pages leave out what was found after the first page was read. With `last`, networks are merged by event time.",
+        "pages leave out what was found after the first page was read. With `last`, networks are merged by event time, " +
+        "and a match that was found late or held by a gate comes where it was stored.",
       args: {
         ...page,
         last: t.arg.int({ required: false, description: "Reads the newest 1 to 1000 matches. It overrides `first`." }),

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
-import { layerSqlite, type SinkEvent } from "../../../core/index.ts"
+import { alertsPage } from "../../../core/feed/open-alerts.ts"
+import { layerSqlite, type SinkEvent, Storage } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { receiver, valueOf, waitForWords } from "../../support/host-sinks.ts"
@@ -159,6 +160,12 @@ describe("a backfill", () => {
       const world = yield* makeWorld(inMemory, { monitor, sinks: [pager("live").sink, past.sink] })
       yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
       const { matches } = yield* waitFor("it has begun", world.job, (job) => job.matches > 0)
+      // Only the alerts of the live blocks are open now.
+      for (const filter of [{}, { monitor: "m" }]) {
+        const open = yield* Effect.provideService(alertsPage(filter), Storage, world.storage())
+        const values = open.items.map(({ match }) => Number(valueOf(match.event)))
+        assert.deepStrictEqual([values, open.totalCount], [numbers(31, 40), 10])
+      }
       yield* world.edit({ title: "Another title" })
       assert.strictEqual((yield* world.job).state, "RUNNING")
       yield* change === null ? world.resources().cancelBackfill("m") : world.edit(change)

@@ -92,7 +92,12 @@ export class FeedTable implements Written {
             ({ position, monitor }) => position > after && position <= upTo && (monitors?.includes(monitor) ?? true),
           )
           .slice(0, limit)
-          .map((item) => ({ ...item, pk: this.#matches.indexOf(item), isRetracted: ended.has(item.matchId) }))
+          .map((item) => ({
+            ...item,
+            pk: this.#matches.indexOf(item),
+            isRetracted: ended.has(item.matchId),
+            isDelayed: false,
+          }))
       }),
     matchRows: (pks) => this.#read(() => pks.map((pk) => ({ ...this.#matches[pk]!, pk, isRetracted: false }))),
     feedEnds: (network) =>

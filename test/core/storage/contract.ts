@@ -14,6 +14,7 @@ import { lookups } from "./contract/lookups.ts"
 import { minting } from "./contract/minting.ts"
 import { orm } from "./contract/orm.ts"
 import { ownership } from "./contract/ownership.ts"
+import { paging } from "./contract/paging.ts"
 import { progress } from "./contract/progress.ts"
 import { pruning } from "./contract/pruning.ts"
 import { records } from "./contract/records.ts"
@@ -36,6 +37,7 @@ const parts = {
   letters,
   feed,
   searches,
+  paging,
   retracting,
   deadRetractions,
   takenBack,

@@ -1,8 +1,9 @@
 import { Effect } from "effect"
-import type { Queries, Query, Writes } from "../../queries.ts"
+import type { Queries, Query, Value, Writes } from "../../queries.ts"
 import type { Session } from "../connection.ts"
 import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
+import { storable } from "../native.ts"
 import { insertsOf } from "./inserts.ts"
 
 type Running<A = unknown> = Effect.Effect<A, QueryFailed>
@@ -22,6 +23,15 @@ const resume = Effect.fnUntraced(function* <Step, A>(
 /** Runs the logic that both databases share. */
 export const runQueries = <A>(session: Session, queries: Queries<A>): Running<A> =>
   resume(queries, (query) => execute(session, query))
+
+const storableScalar = <A>(value: A) => (typeof value === "string" ? storable(value) : value)
+
+const storableValue = (value: Value): Value =>
+  Array.isArray(value) ? value.map(storableScalar) : storableScalar(value)
+
+/** Reads look for names that come from outside. One that the database cannot store finds nothing, and does not fail. */
+export const runReads = <A>(session: Session, queries: Queries<A>): Running<A> =>
+  resume(queries, (query) => execute(session, { ...query, values: query.values.map(storableValue) }))
 
 export const runWrites = <A>(group: Group, writes: Writes<A>): Running<A> =>
   resume(writes, (step) => (typeof step === "function" ? step(insertsOf(group)) : execute(group.session, step)))

@@ -73,8 +73,11 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
         assert.deepStrictEqual(networks, [{ id: "net", cursor: endOf(6), isLost: true }])
         yield* run(database, (runtime) =>
           Effect.gen(function* () {
-            for (const old of positions)
-              assert.strictEqual((yield* Effect.flip(pageAfter(old)(runtime)))._tag, "StalePosition")
+            for (const old of positions) {
+              const pageBefore = Context.get(runtime, Feed).matches({ last: 1000, before: old })
+              for (const page of [pageAfter(old)(runtime), pageBefore])
+                assert.strictEqual((yield* Effect.flip(page))._tag, "StalePosition")
+            }
             const { items, endCursor } = yield* pageAfter("0")(runtime)
             assert.lengthOf(items, chain.head.number)
             assert.lengthOf((yield* pageAfter(items[0]!.cursor)(runtime)).items, items.length - 1)

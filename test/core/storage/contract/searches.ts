@@ -7,8 +7,8 @@ import { findMatch } from "../../../../core/feed/lookups.ts"
 import { alertsPage } from "../../../../core/feed/open-alerts.ts"
 import type { Severity } from "../../../../core/model/message.ts"
 import type { KeyState } from "../../../../core/storage/storage.ts"
-import { at, batch, match, monitor, network } from "../builders.ts"
-import { rollBack, settleAll, started, type Test } from "./steps.ts"
+import { at, batch, late, match, monitor, network } from "../builders.ts"
+import { deliveredRange, rollBack, settleAll, started, type Test } from "./steps.ts"
 
 const SEVERITIES: Record<string, Severity> = { busy: "info", rare: "critical", rarer: "critical", once: "warning" }
 
@@ -115,6 +115,45 @@ export const searches = (test: Test): void => {
         }
       }
       assert.strictEqual(yield* read({ first: 1, last: 3 }), "789")
+    }))
+
+  test("a match that is found long after its event hides no newer match of its network", () =>
+    Effect.gen(function* () {
+      const [a, b] = [yield* started("a"), yield* started("b")]
+      const timed = (time: number) => match(at(time), { id: `${time}`, time })
+      yield* b.storage.mint(b.owner, batch([4, 5, 6].map(timed)))
+      yield* a.storage.mint(a.owner, batch([7, 8].map(timed), { anchors: [{ primary: 1, hash: "one" }] }))
+      yield* a.storage.mintLate(a.owner, late([{ ...timed(1), hash: "one" }]))
+      yield* b.storage.mint(b.owner, batch([timed(9)]))
+      assert.deepStrictEqual(idsOf(yield* matchesPage({ last: 4 }, monitors)), ["7", "8", "1", "9"])
+    }))
+
+  test("a match whose later life may be pruned is not reported as retracted", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const mint = Effect.map(storage.mint(owner, batch([match(at(1))])), ({ rows }) => rows)
+      // The dead letter keeps the row of the first life.
+      yield* settleAll(owner, yield* mint, "permanent: no")
+      yield* rollBack(owner, at(0))
+      const retracted = Effect.map(findMatch("m-1-0"), (found) => found?.retracted)
+      assert.isTrue(yield* retracted)
+      yield* settleAll(owner, yield* mint)
+      assert.isFalse(yield* retracted)
+      yield* deliveredRange(owner, 2, 5)
+      while (yield* storage.prune(owner, { journalDepth: 0, feedRetention: 1, actionRetention: 0, limit: 100 }));
+      assert.isUndefined(yield* retracted)
+    }))
+
+  test("a name with a NUL finds nothing", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      yield* settleAll(owner, (yield* storage.mint(owner, batch([match(at(1))]))).rows, "permanent: no")
+      for (const filter of [{ network: "net\0" }, { monitor: "transfers\0" }]) {
+        assert.isEmpty((yield* matchesPage(filter, monitors)).items)
+        assert.isEmpty((yield* alertsPage(filter)).items)
+        assert.isEmpty(yield* storage.letterGroups(filter, 9))
+        assert.strictEqual(yield* storage.deadLetterCount({ network: "net", ...filter }), 0)
+      }
     }))
 
   test("groups of dead letters follow every death, replay, retraction and discard", () =>
