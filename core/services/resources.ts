@@ -1,18 +1,15 @@
-import { Clock, Context, Effect, Layer, Predicate, Result, Stream } from "effect"
-import { isBuiltInSink, undeletable, unpausable } from "../actions/sink.ts"
+import { Clock, Context, Effect, Layer, Result, Stream } from "effect"
+import { isBuiltInSink, unpausable } from "../actions/sink.ts"
 import type { BacktestItem } from "../backtest/items.ts"
 import type { BacktestRange } from "../backtest/range.ts"
 import type { BacktestError } from "../backtest/run.ts"
-import { firstFew } from "../base/text.ts"
-import { checkConflicts } from "../definitions/check-conflicts.ts"
-import { checkDefinitions, type CheckedSet, type DefinitionSet } from "../definitions/check-definitions.ts"
 import { compileMonitor } from "../definitions/compile-monitor.ts"
-import { Conflict, NotFound, Refused } from "../definitions/error.ts"
+import { Conflict, NotFound, type Refused } from "../definitions/error.ts"
 import type { MatchView, MonitorView, NetworkView, RouteView, SilenceView, SinkView } from "../definitions/views.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { Message } from "../model/message.ts"
-import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
+import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import type { Match } from "../model/sink-event.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/error.ts"
@@ -24,7 +21,7 @@ import type { Stored } from "../storage/stored.ts"
 import { type BackfillCommands, makeBackfillCommands } from "./backfills.ts"
 import { makeBacktests } from "./backtests.ts"
 import { makeWatchChanges, type WatchChanges } from "./changes.ts"
-import type { RuleIds } from "./deletions.ts"
+import { type DeleteCommands, makeDeleteCommands } from "./delete-commands.ts"
 import { type Descriptions, makeDescriptions } from "./descriptions.ts"
 import { Engine } from "./engine.ts"
 import { type Explain, makeExplain } from "./explain.ts"
@@ -38,6 +35,7 @@ import {
   listPresets,
   type PresetView,
 } from "./presets.ts"
+import { checkOne, makePutCommands, type PutCommands } from "./put-commands.ts"
 import { makeRecheckCommands, type RecheckCommands } from "./rechecks.ts"
 import { makeRewind, type RewindOptions } from "./rewind.ts"
 import { makeSeedFolderCommands, type SeedFolderCommands } from "./seed-folders.ts"
@@ -47,17 +45,9 @@ import { makeSinkTrials, type SinkTrials } from "./try-sink.ts"
 import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
 
 export type * from "../definitions/views.ts"
+export type { PutOptions } from "./put-commands.ts"
 
-export interface PutOptions {
-  /** Fails with `Conflict` unless the stored resource has this revision. Empty text stands for none: it only creates. */
-  readonly ifRevision?: string
-  /** Validates the input and returns the result without storing it. */
-  readonly validateOnly?: boolean
-}
-
-type Put<A> = Effect.Effect<A, Refused | Conflict | StorageError>
 type Change<A> = Effect.Effect<A, Conflict | NotFound | NotOwner | StorageError>
-type Delete = Effect.Effect<void, Conflict | NotFound | StorageError | NotOwner>
 
 /**
  * Reads and changes resources of every kind. Inputs are untyped JSON in camelCase, and their problems are
@@ -65,7 +55,9 @@ type Delete = Effect.Effect<void, Conflict | NotFound | StorageError | NotOwner>
  */
 export class Resources extends Context.Service<
   Resources,
-  ListCommands &
+  PutCommands &
+    DeleteCommands &
+    ListCommands &
     MonitorQueries &
     Descriptions & {
       readonly watchChanges: WatchChanges
@@ -76,17 +68,6 @@ export class Resources extends Context.Service<
       /** Those that have not expired. */
       readonly silences: Effect.Effect<ReadonlyArray<SilenceView>, StorageError>
       readonly plugins: Effect.Effect<ReadonlyArray<PluginReport>>
-      readonly putNetwork: (input: unknown, options?: PutOptions) => Put<NetworkView>
-      readonly putMonitor: (input: unknown, options?: PutOptions) => Put<MonitorView>
-      readonly putSink: (input: unknown, options?: PutOptions) => Put<SinkView>
-      readonly putRoute: (input: unknown, options?: PutOptions) => Put<RouteView>
-      readonly putSilence: (input: unknown, options?: PutOptions) => Put<SilenceView>
-      readonly deleteRoute: (id: string) => Delete
-      /** Ends a silence early. */
-      readonly deleteSilence: (id: string) => Delete
-      readonly deleteNetwork: (id: string, options?: { readonly discard?: boolean }) => Delete
-      readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete
-      readonly deleteSink: (id: string, options?: { readonly discard?: boolean }) => Delete
       /**
        * Pauses a sink on all networks, also across restarts and puts. Its matches become dead letters, or wait in a
        * durable buffer.
@@ -158,8 +139,6 @@ export class Resources extends Context.Service<
 /** A source failed during an on-demand read. */
 export type SourceFailure = SourceError
 
-const MAX_NAMES = 100
-
 const makeResources = Effect.fnUntraced(function* () {
   const engine = yield* Engine
   const storage = yield* Storage
@@ -169,8 +148,6 @@ const makeResources = Effect.fnUntraced(function* () {
   const backtests = yield* makeBacktests()
   const monitorQueries = yield* makeMonitorQueries()
   const { catalog, sinks } = engine
-  const check = (set: DefinitionSet) =>
-    Effect.provideContext(checkDefinitions(engine, set, { isStrict: true }), context)
 
   const tested = new WeakMap<Match, MonitorDefinition>()
 
@@ -186,35 +163,6 @@ const makeResources = Effect.fnUntraced(function* () {
   })
   const networkOf = (stored: Stored<NetworkDefinition>) => Effect.map(networksOf([stored]), ([view]) => view!)
   const sinkOf = (stored: Stored<SinkDefinition>) => sinkView(plugins, stored, sinks.handle(stored.definition.id))
-
-  /** Validates one definition and its revision, then stores it unless `validateOnly` is set or it is unchanged. */
-  const put = <A>(
-    kind: ResourceKind,
-    input: unknown,
-    options: PutOptions,
-    revisionOf: (id: string) => string | undefined,
-    take: (set: CheckedSet) => { readonly id: string; readonly revision: string; readonly view: A } | undefined,
-  ) =>
-    engine.exclusively(
-      Effect.gen(function* () {
-        const checked = yield* check(setOf(kind, input))
-        if (Result.isFailure(checked)) {
-          const { problems } = checked.failure[0]!
-          return yield* new Refused({ resource: labelOf(kind, input), problems })
-        }
-        const taken = take(checked.success)!
-        const stored = revisionOf(taken.id)
-        if (options.ifRevision !== undefined && options.ifRevision !== (stored ?? "")) {
-          if (options.ifRevision === "") return yield* new Conflict({ reason: `${kind} "${taken.id}" already exists` })
-          const is = stored === undefined ? "does not exist" : `is at revision ${stored}`
-          return yield* new Conflict({ reason: `${kind} "${taken.id}" ${is}, not at ${options.ifRevision}` })
-        }
-        yield* Effect.provideContext(checkConflicts(engine, checked.success), context)
-        if (options.validateOnly === true) return taken.view
-        yield* taken.revision === stored ? engine.retry(kind, taken.id) : engine.put(checked.success, [])
-        return taken.view
-      }),
-    )
 
   const known = (id: string): Effect.Effect<Stored<NetworkDefinition>, NotFound> => {
     const stored = catalog.networks.get(id)
@@ -246,35 +194,9 @@ const makeResources = Effect.fnUntraced(function* () {
     )
   })
 
-  const silences = Effect.map(Clock.currentTimeMillis, (now) => catalog.silencesAt(now))
-
-  /** Fails while a monitor, route or silence names the sink. */
-  const requireUnnamed = Effect.fnUntraced(function* (sink: string) {
-    const all = {
-      monitors: [...catalog.monitors.values()].map(({ stored }) => stored),
-      routes: [...catalog.routes.all.values()],
-      silences: yield* silences,
-    }
-    const users = Object.entries(all).flatMap(([kind, stored]) => {
-      const ids = stored.flatMap(({ definition }) => (definition.sinks?.includes(sink) ? [definition.id] : []))
-      return ids.length === 0 ? [] : [`the ${kind} ${firstFew(ids, MAX_NAMES)}`]
-    })
-    if (users.length === 0) return
-    return yield* new Conflict({
-      reason: `sink "${sink}" is used by ${users.join(" and ")}; remove it from them first`,
-    })
-  })
-
-  const deleteRule = (kind: "route" | "silence", id: string, ids: RuleIds) =>
-    engine.exclusively(
-      Effect.gen(function* () {
-        if (!catalog[`${kind}s`].all.has(id)) return yield* new NotFound({ resource: `${kind} "${id}"` })
-        yield* engine.deleteRules(ids)
-        yield* logDeletion(kind, id, false)
-      }),
-    )
-
   return Resources.of({
+    ...(yield* makePutCommands(networkOf)),
+    ...(yield* makeDeleteCommands(known)),
     ...(yield* makeListCommands()),
     ...(yield* makeSeedFolderCommands),
     ...(yield* makeBackfillCommands),
@@ -289,96 +211,9 @@ const makeResources = Effect.fnUntraced(function* () {
       [...catalog.monitors.values()].map((entry) => monitorView(engine, entry, now)),
     ),
     routes: Effect.sync(() => ruleViews(catalog, [...catalog.routes.all.values()])),
-    silences: Effect.map(silences, (stored) => ruleViews(catalog, stored)),
+    silences: Effect.map(Clock.currentTimeMillis, (now) => ruleViews(catalog, catalog.silencesAt(now))),
     sinks: Effect.sync(() => sinks.all().map(sinkOf)),
     plugins: Effect.sync(() => plugins.reports),
-    putNetwork: Effect.fn("Resources.putNetwork")(function* (input, options = {}) {
-      const stored = yield* put(
-        "network",
-        input,
-        options,
-        (id) => catalog.networks.get(id)?.revision,
-        ({ networks: [network] }) =>
-          network && { id: network.definition.id, revision: network.revision, view: network },
-      )
-      return yield* networkOf(stored)
-    }),
-    putMonitor: Effect.fn("Resources.putMonitor")(function* (input, options = {}) {
-      const entry = yield* put(
-        "monitor",
-        input,
-        options,
-        (id) => catalog.monitors.get(id)?.stored.revision,
-        ({ monitors: [monitor] }) =>
-          monitor && { id: monitor.stored.definition.id, revision: monitor.stored.revision, view: monitor },
-      )
-      return monitorView(engine, entry, yield* Clock.currentTimeMillis)
-    }),
-    putSink: Effect.fn("Resources.putSink")(function* (input, options = {}) {
-      const stored = yield* put(
-        "sink",
-        input,
-        options,
-        (id) => sinks.get(id)?.revision,
-        ({ sinks: [sink] }) => sink && { id: sink.definition.id, revision: sink.revision, view: sink },
-      )
-      return sinkOf(stored)
-    }),
-    putRoute: Effect.fn("Resources.putRoute")(function* (input, options = {}) {
-      const stored = yield* put(
-        "route",
-        input,
-        options,
-        (id) => catalog.routes.all.get(id)?.revision,
-        ({ routes: [route] }) => route && { id: route.definition.id, revision: route.revision, view: route },
-      )
-      return ruleViews(catalog, [stored])[0]!
-    }),
-    putSilence: Effect.fn("Resources.putSilence")(function* (input, options = {}) {
-      const stored = yield* put(
-        "silence",
-        input,
-        options,
-        (id) => catalog.silences.all.get(id)?.revision,
-        ({ silences: [silence] }) =>
-          silence && { id: silence.definition.id, revision: silence.revision, view: silence },
-      )
-      return ruleViews(catalog, [stored])[0]!
-    }),
-    deleteRoute: Effect.fn("Resources.deleteRoute")((id: string) => deleteRule("route", id, { deleteRoutes: [id] })),
-    deleteSilence: Effect.fn("Resources.deleteSilence")((id: string) =>
-      deleteRule("silence", id, { deleteSilences: [id] }),
-    ),
-    deleteNetwork: Effect.fn("Resources.deleteNetwork")(function* (id, { discard = false } = {}) {
-      const unused = Effect.gen(function* () {
-        const monitors = catalog.monitorsOf(id).map(({ stored }) => stored.definition.id)
-        if (monitors.length === 0) return
-        const reason = `network "${id}" is used by the monitors ${monitors.join(", ")}; delete them first`
-        return yield* new Conflict({ reason })
-      })
-      yield* engine.deleteNetwork(id, { exists: Effect.suspend(() => known(id)), unused }, discard)
-      yield* logDeletion("network", id, discard)
-    }),
-    deleteMonitor: Effect.fn("Resources.deleteMonitor")(function* (id, { discard = false } = {}) {
-      yield* engine.exclusively(
-        Effect.gen(function* () {
-          if (!catalog.monitors.has(id)) return yield* new NotFound({ resource: `monitor "${id}"` })
-          yield* engine.deleteMonitor(id, discard)
-          yield* logDeletion("monitor", id, discard)
-        }),
-      )
-    }),
-    deleteSink: Effect.fn("Resources.deleteSink")(function* (id, { discard = false } = {}) {
-      yield* engine.exclusively(
-        Effect.gen(function* () {
-          if (sinks.get(id) === undefined) return yield* new NotFound({ resource: `sink "${id}"` })
-          if (isBuiltInSink(plugins, id)) return yield* new Conflict({ reason: undeletable })
-          yield* requireUnnamed(id)
-          yield* engine.deleteSink(id, discard)
-          yield* logDeletion("sink", id, discard)
-        }),
-      )
-    }),
     pauseSink: Effect.fn("Resources.pauseSink")((id: string) =>
       isBuiltInSink(plugins, id)
         ? Effect.fail(new Conflict({ reason: unpausable }))
@@ -399,12 +234,8 @@ const makeResources = Effect.fnUntraced(function* () {
       }),
     explain: yield* makeExplain(backtests),
     testMonitor: Effect.fn("Resources.testMonitor")(function* (input, primary) {
-      const checked = yield* check(setOf("monitor", input))
-      if (Result.isFailure(checked)) {
-        const { problems } = checked.failure[0]!
-        return yield* new Refused({ resource: labelOf("monitor", input), problems })
-      }
-      const { stored } = checked.success.monitors[0]!
+      const checked = yield* Effect.provideContext(checkOne(engine, "monitor", input), context)
+      const { stored } = checked.monitors[0]!
       const network = catalog.networks.get(stored.definition.network)
       const plugin = network && plugins.source(network.definition.module)
       // A test of an old block uses the members that lists have now.
@@ -431,11 +262,3 @@ const makeResources = Effect.fnUntraced(function* () {
     message: (match, options) => engine.messages.of([match], { ...options, monitor: tested.get(match) }),
   })
 })
-
-const logDeletion = (kind: ResourceKind, id: string, discard: boolean) =>
-  Effect.logInfo(`${kind} ${id} is deleted on request${discard ? ", with its backlog and dead letters" : ""}`)
-
-const setOf = (kind: ResourceKind, input: unknown): DefinitionSet => ({ [`${kind}s`]: [input] })
-
-const labelOf = (kind: ResourceKind, input: unknown): string =>
-  Predicate.hasProperty(input, "id") && typeof input.id === "string" ? `${kind} "${input.id}"` : `the ${kind}`
