@@ -73,6 +73,7 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
         })
       assert.deepStrictEqual((await put()).errors, [])
       assert.strictEqual((await put()).errors[0]?.message, `${kind.toLowerCase()} "once" already exists`)
+      await graphqlData(url, `mutation { delete${kind}(id: "once") }`)
     }
   })
 
