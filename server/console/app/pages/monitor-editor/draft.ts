@@ -1,4 +1,3 @@
-import { durationMs } from "../../../../../core/model/duration.ts"
 import type { graphql, Severity } from "../../api/graphql.ts"
 import type { Problem } from "../../api/request.ts"
 
@@ -44,9 +43,17 @@ const labelsText = (labels: unknown): string =>
     .map(([name, value]) => `${name}=${value}`)
     .join("\n")
 
+const UNITS: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
+
+/** NaN if the text is no duration such as `90s`. */
+const durationMs = (text: string): number => {
+  const [, count, unit = ""] = /^(\d+)(ms|[dhms])$/.exec(text) ?? []
+  return Number(count) * (UNITS[unit] ?? NaN)
+}
+
 const windowText = (ms: number): string => {
-  const unit = ["d", "h", "m", "s"].find((one) => ms % durationMs(`1${one}`) === 0) ?? "ms"
-  return `${ms / durationMs(`1${unit}`)}${unit}`
+  const [unit, length] = Object.entries(UNITS).find(([, one]) => ms % one === 0)!
+  return `${ms / length}${unit}`
 }
 
 const gateDraftOf = ({ type, count, windowMs, window, keys, ...texts }: GateInput): GateDraft => ({
