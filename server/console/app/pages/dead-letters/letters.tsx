@@ -80,7 +80,11 @@ const Details = ({ letter, onClose }: { readonly letter: Letter; readonly onClos
   </Dialog>
 )
 
-export const Letters = ({ filter }: { readonly filter: Filter }) => {
+/** What a reason adds to the cause of its group. */
+const detailOf = (reason: string, cause: string): string =>
+  reason.startsWith(cause) ? reason.slice(cause.length).replace(/^: /, "") : reason
+
+export const Letters = ({ filter, cause }: { readonly filter: Filter; readonly cause: string }) => {
   const paging = usePaging(filter)
   const query = useApi(LETTERS, { ...filter, after: paging.cursor }, { everyMs: 10_000, keepPrevious: true })
   const [opened, setOpened] = useState<Letter | null>(null)
@@ -126,10 +130,10 @@ export const Letters = ({ filter }: { readonly filter: Filter }) => {
                 ),
               },
               { title: "Monitor", cell: ({ monitor }) => <Link href={paths.monitor(monitor)}>{monitor}</Link> },
-              {
-                title: "Reason",
+              edges.some(({ node }) => node.reason !== cause) && {
+                title: "Detail of the reason",
                 isMinor: true,
-                cell: ({ reason }) => <p className="letters-reason">{visible(reason)}</p>,
+                cell: ({ reason }) => <p className="letters-reason">{visible(detailOf(reason, cause))}</p>,
               },
               { title: "Attempts", kind: "number", cell: ({ attempts }) => attempts },
               { title: "Failed", kind: "number", cell: ({ createdAt }) => <Time value={createdAt} /> },

@@ -49,7 +49,7 @@ const Stage = ({
 const last = (time: string | null) =>
   time !== null && (
     <>
-      , last <Time value={time} />
+      . Last one <Time value={time} />
     </>
   )
 
