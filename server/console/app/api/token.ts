@@ -1,9 +1,9 @@
 const KEY = `blockwatcher token ${location.pathname}`
 
 /** A browser can forbid storage. The token then lasts until the page is loaded again. */
-const attempt = <A>(use: () => A): A | null => {
+const attempt = <A>(run: () => A): A | null => {
   try {
-    return use()
+    return run()
   } catch {
     return null
   }

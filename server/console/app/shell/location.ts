@@ -15,11 +15,11 @@ const navigate = (to: string, { replace = false } = {}): void => {
   dispatchEvent(new HashChangeEvent("hashchange"))
 }
 
-export const hashRouter = {
-  hook: (): [string, typeof navigate] => [useSyncExternalStore(subscribe, () => part(1) || "/"), navigate],
-  searchHook: (): string => useSyncExternalStore(subscribe, () => part(2)),
-  hrefs: (href: string): string => `#${href}`,
-}
+const useHashPath = (): [string, typeof navigate] => [useSyncExternalStore(subscribe, () => part(1) || "/"), navigate]
+
+const useHashSearch = (): string => useSyncExternalStore(subscribe, () => part(2))
+
+export const hashRouter = { hook: useHashPath, searchHook: useHashSearch, hrefs: (href: string): string => `#${href}` }
 
 export type Parameters = Readonly<Record<string, string | null | undefined>>
 

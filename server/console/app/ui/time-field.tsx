@@ -31,6 +31,6 @@ export const TimeField = ({ description = "", ...props }: Props) => (
     {...props}
     type="datetime-local"
     isRequired
-    description={`In your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}. ${description}`}
+    description={`In your time zone, ${new Intl.DateTimeFormat().resolvedOptions().timeZone}. ${description}`}
   />
 )

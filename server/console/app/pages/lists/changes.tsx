@@ -8,7 +8,7 @@ import { Checkbox, Form } from "../../ui/fields.tsx"
 import { errorAt, problemsUnder } from "../../ui/problems.ts"
 import { TimeField } from "../../ui/time-field.tsx"
 import { toast } from "../../ui/toast.tsx"
-import { Code, counted, formatInteger } from "../../ui/values.tsx"
+import { Code, counted, formatInteger, useNow } from "../../ui/values.tsx"
 import { usePasted, ValuesField } from "./values-field.tsx"
 
 const CHANGE = graphql(`
@@ -68,7 +68,8 @@ export const ChangeForm = ({ list }: { readonly list: List }) => {
   const change = useChange(CHANGE)
   const problems = problemsOf(change.error)
   const hasValues = pasted.values.length > 0 && !pasted.isTooLong
-  const isSinceWrong = since !== null && !(Date.parse(since) <= Date.now())
+  const now = useNow()
+  const isSinceWrong = since !== null && !(Date.parse(since) <= now)
   const clear = () => (pasted.setText(""), setSince(null), setTried(false), change.reset())
   const add = () => {
     setTried(true)

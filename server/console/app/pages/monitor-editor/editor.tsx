@@ -128,9 +128,15 @@ export const Editor = ({ sources, name, initial }: Props) => {
         </div>
         <div className="editor-end stack">
           {check.error && (
-            <Notice tone="warning" title="The draft could not be checked" children={check.error.message} />
+            <Notice tone="warning" title="The draft could not be checked">
+              {check.error.message}
+            </Notice>
           )}
-          {check.warning !== null && <Notice tone="warning" title="This may be a mistake" children={check.warning} />}
+          {check.warning !== null && (
+            <Notice tone="warning" title="This may be a mistake">
+              {check.warning}
+            </Notice>
+          )}
           {isRematched && (
             <Notice tone="neutral" title="This edit changes what the monitor matches">
               It holds from the next block, and earlier matches stay.

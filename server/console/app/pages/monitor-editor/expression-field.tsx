@@ -24,6 +24,7 @@ export const ExpressionField = ({ path, label, description, ...props }: Props) =
   const problems = shared.problems.filter((problem) => problem.path === path)
   return (
     <div className="field">
+      {/* oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-noninteractive-element-interactions -- `for` cannot name an editor */}
       <label id={`${id}-label`} className="label" onClick={() => document.getElementById(id)?.focus()}>
         {label}
       </label>

@@ -73,7 +73,11 @@ export default function NewMonitor() {
           ) : (
             <Empty
               title="A monitor needs a network"
-              action={<LinkButton href={paths.newNetwork()} variant="primary" children="Add a network" />}
+              action={
+                <LinkButton href={paths.newNetwork()} variant="primary">
+                  Add a network
+                </LinkButton>
+              }
             >
               A network says which chain to read, and from which nodes.
             </Empty>

@@ -104,6 +104,7 @@ export const Presets = ({ inspection, onOpen, ...props }: PresetsProps) => {
   useEffect(() => setRefused(null), [ticked, generated])
   // Saving waits for the monitors of values that were just typed.
   const isReady = isDue && ticked.every((name) => generated[name] !== "pending")
+  // oxlint-disable-next-line react/set-state-in-effect -- it runs once for each save
   useEffect(() => void (isReady && submit()), [isReady])
 
   return (
