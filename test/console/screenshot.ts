@@ -18,6 +18,7 @@ const NETWORKS = [
   { id: "ethereum", chainId: 1, confirmations: 12, busy: 0.9 },
   { id: "base", chainId: 8453, confirmations: 5, busy: 0.6 },
   { id: "arbitrum", chainId: 42_161, confirmations: 3, busy: 0.4 },
+  { id: "polygon", chainId: 137, confirmations: 32, busy: 0.3 },
 ]
 
 /** A day of history. */
@@ -50,7 +51,7 @@ const startChain = Effect.fnUntraced(function* ({ id, chainId, busy }: (typeof N
   ]
   const chain = new SimulatedChain({ chainId, timestampOf, state: tokenState }).mine(BLOCKS, logsOf)
   const grow = Effect.suspend(() => Effect.sleep(random.between(200, 1_500))).pipe(
-    Effect.andThen(Effect.sync(() => chain.mine(random.between(1, 2)))),
+    Effect.andThen(Effect.sync(() => chain.mine(random.between(1, 2), random.chance(0.05) ? [move("transfer")] : []))),
   )
   yield* Effect.forkScoped(Effect.forever(grow))
   return yield* Effect.acquireRelease(
@@ -74,6 +75,7 @@ const main = Effect.gen(function* () {
         config: { chain_id: chainId, urls: [nodes[i]!.url], confirmations, start: 1, poll_interval_ms: 2_000 },
       })),
       sinks: [
+        { id: "archive", module: "webhook", config: { url: receiver.origin } },
         { id: "ledger", module: "webhook", config: { url: receiver.origin } },
         { id: "on-call", module: "pagerduty", config: { routing_key: "0".repeat(32), api_url: pager.origin } },
         { id: "security", module: "slack", config: { url: receiver.origin } },
@@ -87,7 +89,7 @@ const main = Effect.gen(function* () {
             title: "Large transfer",
             selector: selector(TRANSFER),
             predicate: "args.value > 850000 * 1000000",
-            sinks: ["security"],
+            sinks: ["security", "archive"],
           },
         ]),
         {
@@ -104,7 +106,7 @@ const main = Effect.gen(function* () {
   })
   for (const { id } of NETWORKS) yield* waitForCheckpoint(app.runtime, id, BLOCKS)
   const page = yield* Effect.promise(() => app.open("/"))
-  yield* Effect.promise(() => page.setViewportSize({ width: 1280, height: 800 }))
+  yield* Effect.promise(() => page.setViewportSize({ width: 1280, height: 590 }))
   yield* Effect.sleep(WATCH)
   yield* Effect.promise(() => settled(page).then(() => page.screenshot({ path: FILE, caret: "initial" })))
   const troubles = app.takeTroubles()

@@ -57,12 +57,14 @@ describe("the served console", () => {
     assert.strictEqual((await introspected).status(), 200)
   })
 
-  it("has the view that messages link to", async () => {
+  it("has the views that messages link to", async () => {
     const { matches } = await app.api("{ matches(first: 1) { edges { node { message { text links { url } } } } } }")
     const { text, links } = matches.edges[0].node.message
-    const [match] = links.map(({ url }: { url: string }) => url.replace(`${PUBLIC_URL}/#`, ""))
+    const [match, silence] = links.map(({ url }: { url: string }) => url.replace(`${PUBLIC_URL}/#`, ""))
     const page = await app.open(match)
     await page.getByText(text).first().waitFor()
     assert.strictEqual(await page.locator(`a[href^="${PUBLIC_URL}"]`).count(), 0)
+    await page.goto(`${app.consoleUrl}#${silence}`)
+    await page.getByRole("heading", { name: "New silence" }).waitFor()
   })
 })
