@@ -48,11 +48,13 @@ interface NamesProps {
 export const Names = ({ names, count = names.length, joiner = "and", pathOf }: NamesProps) => {
   const shown: Array<ReactNode> = names.slice(0, MAX_NAMES).map((name) =>
     pathOf ? (
-      <Link className="rule-name" href={pathOf(name)}>
+      <Link key={name} className="rule-name" href={pathOf(name)}>
         {visible(name)}
       </Link>
     ) : (
-      <span className="rule-name">{visible(name)}</span>
+      <span key={name} className="rule-name">
+        {visible(name)}
+      </span>
     ),
   )
   if (count > shown.length) shown.push(`${(count - shown.length).toLocaleString("en-US")} more`)
