@@ -101,6 +101,7 @@ export const Presets = ({ inspection, onOpen, ...props }: PresetsProps) => {
       },
     })
   })
+  // oxlint-disable-next-line react/set-state-in-effect -- it renders again only while a refusal is shown
   useEffect(() => setRefused(null), [ticked, generated])
   // Saving waits for the monitors of values that were just typed.
   const isReady = isDue && ticked.every((name) => generated[name] !== "pending")
