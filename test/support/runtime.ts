@@ -3,6 +3,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import {
+  type Action,
   Blockwatcher,
   layerSqlite,
   type NetworkView,
@@ -11,7 +12,7 @@ import {
   Storage,
 } from "../../core/index.ts"
 
-type Options = Omit<RuntimeOptions<never>, "storage"> & { readonly path?: string }
+type Options = Omit<RuntimeOptions<never, Action<any, never>>, "storage"> & { readonly path?: string }
 
 /** Starts a runtime in the present scope, in memory unless a database file is named; closing the scope drains it. */
 export const startRuntime = Effect.fnUntraced(function* ({ path, ...options }: Options) {
