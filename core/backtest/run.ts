@@ -66,7 +66,7 @@ const run = Effect.fnUntraced(function* (
   const hashes = new EventHashes(
     Math.max(0, ...compiled.map(({ gate }) => (gate === null || isAlertGate(gate.gate) ? 0 : gate.windowMs))),
   )
-  const counts = { scanned: 0, matches: 0, ungated: 0, failures: 0 }
+  const counts = { ruledOut: 0, scanned: 0, matches: 0, ungated: 0, failures: 0 }
   const failed = new Map<string, string>()
   const unread: Array<Omit<BacktestSkipped, "_tag" | "scanned">> = []
 
@@ -107,7 +107,7 @@ const run = Effect.fnUntraced(function* (
         ...range,
         ...totals,
         total: to - from + 1,
-        events: scratch.metrics.total("events"),
+        events: scratch.metrics.total("events") + counts.ruledOut,
         hits: ungated + scratch.metrics.total("gateHits"),
         problems: problems(),
         waitingFor,
@@ -130,6 +130,7 @@ const run = Effect.fnUntraced(function* (
   const onBatch = Effect.fnUntraced(function* (batch: SourceBatch) {
     yield* awaitSlice
     hashes.add(batch)
+    counts.ruledOut += batch.ruledOut?.length ?? 0
     yield* scratch.process(batch)
     const scanned = nextOf(batch.upTo) - from
     const skipped = (batch.skipped ?? []).map(({ interest, ...blocks }) => ({ monitor: interest, ...blocks }))

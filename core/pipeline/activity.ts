@@ -30,7 +30,8 @@ export class ActivityCounter {
   readonly #tallies = new Map<string, Tally>()
   /** The newest sample of a tally. Only that one is rendered. */
   readonly #samples = new WeakMap<Tally, Sighting>()
-  #sightings: Array<Sighting> = []
+  /** Those of the batch that are not counted yet. Each list is in cursor order. */
+  #sightings: ReadonlyArray<Array<Sighting>> = []
   #credit = BUDGET.burst
   #creditedAt = 0
   #isAhead = false
@@ -41,13 +42,16 @@ export class ActivityCounter {
   }
 
   /** Starts a batch. The matcher may still append to `sightings`. */
-  begin(sightings: Array<Sighting>): void {
-    this.#sightings = sightings
+  begin(sightings: Array<Sighting>, ruledOut: Array<Sighting>): void {
+    this.#sightings = [sightings, ruledOut]
   }
 
   /** Counts the batch's events up to a cursor that the next mint reaches. */
   countUpTo(upTo: Cursor, now: number): void {
-    const sightings = this.#sightings
+    for (const sightings of this.#sightings) this.#count(sightings, upTo, now)
+  }
+
+  #count(sightings: Array<Sighting>, upTo: Cursor, now: number): void {
     let counted = 0
     for (const sighting of sightings) {
       if (compareCursors(sighting.cursor, upTo) > 0) break

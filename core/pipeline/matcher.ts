@@ -157,6 +157,21 @@ const PLAIN: Verdict = {}
 const isHitIn = (verdict: Verdict | null): boolean =>
   verdict !== null && !("path" in verdict) && !("signal" in verdict && ["resolve", "open"].includes(verdict.signal))
 
+/** The sightings of events after a cursor that the source has dropped, because the predicate is false for them. */
+export const missesOf = (
+  monitors: ReadonlyMap<string, CompiledMonitor>,
+  ruledOut: ReadonlyArray<SourceEvent>,
+  after: Cursor | null,
+): Array<Sighting> =>
+  ruledOut.flatMap(({ cursor, time, interests, fields }) =>
+    interests.flatMap((interest) => {
+      const monitor = monitors.get(interest)
+      if (monitor === undefined || (after !== null && !isAfter(cursor, after))) return []
+      const isSelected = monitor.lists?.selects(fields(), cursor.primary) !== false
+      return isSelected ? [{ monitor, cursor, time, isHit: false, sample: null }] : []
+    }),
+  )
+
 export const emptyReport = (): MatchReport => ({
   sightings: [],
   matches: [],

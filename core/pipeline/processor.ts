@@ -15,7 +15,7 @@ import { chunks, LARGE_BATCH, matchInSteps } from "./chunks.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { noteDecoding } from "./findings.ts"
 import { limitToEffective, withoutDuplicates } from "./late-events.ts"
-import { type CompiledMonitor, emptyReport, matchEvents } from "./matcher.ts"
+import { type CompiledMonitor, emptyReport, matchEvents, missesOf } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, type Effective, isAmong, type Progress, splitAt } from "./progress.ts"
 import { withSilences } from "./silences.ts"
@@ -278,10 +278,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
     position = batch.upTo
+    const misses = missesOf(monitors, batch.ruledOut ?? [], before)
     let last: Changes = { matches: [] }
     if (alerts.isUsed(monitors)) {
       const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
-      activity.begin(matched.sightings)
+      activity.begin(matched.sightings, misses)
       yield* report(matched)
       const { effective } = pending
       const beginOf = (monitor: CompiledMonitor) =>
@@ -291,7 +292,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       yield* reportUndecodable(metrics, matched)
     } else {
       const matched = emptyReport()
-      activity.begin(matched.sightings)
+      activity.begin(matched.sightings, misses)
       const match = (events: ReadonlyArray<SourceEvent>) =>
         matchEvents(network, monitors, sinksOf, events, before, matched).matches.splice(0)
       for (const { matches, upTo } of matchInSteps(batch.events, match)) {

@@ -65,6 +65,8 @@ export interface SourceEvent {
  */
 export interface SourceBatch {
   readonly events: ReadonlyArray<SourceEvent>
+  /** The events that were dropped because `mayMatch` is false, in order. They only count in their monitors' activity. */
+  readonly ruledOut?: ReadonlyArray<SourceEvent>
   readonly upTo: Cursor
   /** For plugins with `blockTimes`: the primaries whose time is already known, in order. The last is that of `upTo`. */
   readonly times?: ReadonlyArray<BlockTime>

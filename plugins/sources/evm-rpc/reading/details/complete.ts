@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { SourceBatch, SourceEvent } from "../../../../../core/plugin/index.ts"
+import { compareCursors, type SourceBatch, type SourceEvent } from "../../../../../core/plugin/index.ts"
 import type { Details } from "../../routing/routing.ts"
 import type { Unread } from "../../selectors/reads/request.ts"
 import type { Block } from "../blocks.ts"
@@ -22,7 +22,7 @@ export const withDetails = <Batch extends Pick<SourceBatch, "events">>(
 ): Reading<Batch> =>
   details.size === 0
     ? Effect.succeed(batch)
-    : Effect.map(complete(chain, details, batch.events, blocks), (events) => ({ ...batch, events }))
+    : Effect.map(complete(chain, details, batch.events, blocks), (found) => ({ ...batch, ...found }))
 
 const mayMatch = ({ interest, fields }: Draft): boolean => interest.mayMatch(fields)
 
@@ -35,8 +35,13 @@ const complete = Effect.fnUntraced(function* (
   events: ReadonlyArray<SourceEvent>,
   blocks: ReadonlyArray<Block>,
 ) {
-  const parts = events.flatMap((event) => split(event, details))
-  const stays = (draft: Draft) => mayMatch(draft) && !chain.defers(draft)
+  const ruledOut: Array<SourceEvent> = []
+  const parts = events.flatMap((event) => split(event, details, ruledOut))
+  const stays = (draft: Draft) => {
+    if (mayMatch(draft)) return !chain.defers(draft)
+    ruledOut.push(eventOf(draft))
+    return false
+  }
   let drafts = parts.filter(isDraft).filter((draft) => !chain.defers(draft))
   // Each step can drop events, which saves requests in the next. Tokens are mostly cached, and reads can refer to
   // all other fields.
@@ -50,24 +55,33 @@ const complete = Effect.fnUntraced(function* (
     drafts.filter(({ interest }) => interest.reads !== null),
   )
   const kept = new Set(drafts.filter(stays))
-  return parts.flatMap((part) => (!isDraft(part) ? [part] : kept.has(part) ? [eventOf(part)] : []))
+  return {
+    events: parts.flatMap((part) => (!isDraft(part) ? [part] : kept.has(part) ? [eventOf(part)] : [])),
+    ...(ruledOut.length > 0 && { ruledOut: ruledOut.toSorted((a, b) => compareCursors(a.cursor, b.cursor)) }),
+  }
 })
 
 const isDraft = (part: SourceEvent | Draft): part is Draft => "interest" in part
 
-/** One event for the interests without details, and a draft for each of the others. */
-const split = (event: SourceEvent, interests: Details): ReadonlyArray<SourceEvent | Draft> => {
+/** One event for the interests without details, and a draft for each of the others that is not `ruledOut`. */
+const split = (
+  event: SourceEvent,
+  interests: Details,
+  ruledOut: Array<SourceEvent>,
+): ReadonlyArray<SourceEvent | Draft> => {
   if (!event.interests.some((id) => interests.has(id))) return [event]
   try {
     const fields = event.fields()
+    const { cursor, index, time } = event
+    const only = (ids: ReadonlyArray<string>) => ({ cursor, index, time, interests: ids, fields: () => fields })
     const drafts = event.interests.flatMap((id) => {
       const interest = interests.get(id)
-      return interest?.mayMatch(fields) ? [draftOf(event, interest, fields)] : []
+      if (interest?.mayMatch(fields)) return [draftOf(event, interest, fields)]
+      if (interest !== undefined) ruledOut.push(only([id]))
+      return []
     })
     const plain = event.interests.filter((id) => !interests.has(id))
-    if (plain.length === 0) return drafts
-    const { cursor, index, time } = event
-    return [{ cursor, index, time, interests: plain, fields: () => fields }, ...drafts]
+    return plain.length === 0 ? drafts : [only(plain), ...drafts]
   } catch {
     // It does not decode. The pipeline counts and reports that.
     return [event]
