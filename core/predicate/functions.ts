@@ -1,13 +1,15 @@
+import { keccak_256 } from "@noble/hashes/sha3.js"
 import { integerOfDouble, integerOfText, isWithinBounds } from "./exact-integers.ts"
 import { type Code, type Compiler, constant, type Expression, impossible, type Int, type Scope } from "./expression.ts"
 import { PredicateFailure } from "./failure.ts"
-import { MAX_INT_BITS, stepsOfString } from "./limits.ts"
+import { MAX_INT_BITS, stepsOfHash, stepsOfList, stepsOfString } from "./limits.ts"
 import { comprehensionNames } from "./lists.ts"
 import { hexPart } from "./literals.ts"
+import { DOUBLES, extremeOf, INTEGERS } from "./numbers.ts"
 import { excerpt, nameIn, type Node, type NodeOf } from "./syntax.ts"
 import { BOOL, type CelType, DOUBLE, INT, isText, nameOf, STRING } from "./types.ts"
 
-type Kind = "bool" | "int" | "double" | "string" | "bytes" | "list"
+type Kind = "bool" | "int" | "double" | "string" | "bytes" | "list" | "list<int>" | "list<double>"
 
 /** One overload of a function; a method's receiver is its first parameter. */
 interface Overload {
@@ -16,6 +18,8 @@ interface Overload {
   readonly parameters: ReadonlyArray<Kind>
   readonly result: CelType
   readonly apply: (...values: ReadonlyArray<never>) => unknown
+  /** The cost for its first argument, if that is not the cost of scanning a string. */
+  readonly steps?: (value: never) => number
 }
 
 const functionOf = (name: string, parameter: Kind, result: CelType, apply: (value: never) => unknown): Overload => ({
@@ -87,6 +91,38 @@ const AMOUNTS: ReadonlyArray<Overload> = [
   },
 ]
 
+const NUMBERS = [INTEGERS, DOUBLES].flatMap((numbers): ReadonlyArray<Overload> => {
+  const { kind, type } = numbers
+  const list = `list<${kind}>` as const
+  return [
+    functionOf("abs", kind, type, numbers.abs),
+    ...(["min", "max"] as const).flatMap((name) => [
+      { name, method: false, parameters: [kind, kind], result: type, apply: numbers[name] },
+      {
+        ...functionOf(name, list, type, numbers.kind === "int" ? extremeOf(name, INTEGERS) : extremeOf(name, DOUBLES)),
+        steps: stepsOfList,
+      },
+    ]),
+    { ...methodOf("sum", [list], type, numbers.sum), steps: stepsOfList },
+  ]
+})
+
+const HASH: CelType = { kind: "bytes", width: { bits: 256 } }
+
+/** The original Keccak. Node has only SHA3-256, which pads differently. */
+const keccakOf = (parameter: Kind, bytesOf: (text: string) => Buffer): Overload => ({
+  ...functionOf("keccak256", parameter, HASH, (text: string) => {
+    return `0x${Buffer.from(keccak_256(bytesOf(text))).toString("hex")}`
+  }),
+  steps: (text: string) => stepsOfHash(bytesOf(text).length),
+})
+
+/** Bytes come first, because they are also accepted as a string. */
+const HASHES = [
+  keccakOf("bytes", (hex) => Buffer.from(hex.slice(2), "hex")),
+  keccakOf("string", (text) => Buffer.from(text)),
+]
+
 const OVERLOADS: ReadonlyArray<Overload> = [
   functionOf("size", "string", INT, sizeOfText),
   functionOf("size", "list", INT, sizeOfList),
@@ -124,6 +160,8 @@ const OVERLOADS: ReadonlyArray<Overload> = [
   functionOf("string", "double", STRING, (value: number) => `${value}`),
   functionOf("string", "bool", STRING, (value: boolean) => `${value}`),
   ...AMOUNTS,
+  ...NUMBERS,
+  ...HASHES,
 ]
 
 const REFUSED: { readonly [name: string]: string } = {
@@ -159,7 +197,8 @@ const known = (): string => {
   return [...names].join(", ")
 }
 
-const accepts = (kind: Kind, type: CelType): boolean => kind === type.kind || (kind === "string" && isText(type))
+const accepts = (kind: Kind, type: CelType): boolean =>
+  kind === type.kind || kind === nameOf(type) || (kind === "string" && isText(type))
 
 const searchesText = (method: string): boolean =>
   OVERLOADS.some(({ name, parameters }) => name === method && parameters[1] === "string")
@@ -170,7 +209,8 @@ const call = (compiler: Compiler, overload: Overload, values: ReadonlyArray<Expr
   const { budget } = compiler
   const charged: Code = (fields) => {
     const value = first(fields)
-    if (typeof value === "string") budget.spend(stepsOfString(value))
+    if (overload.steps !== undefined) budget.spend(overload.steps(value as never))
+    else if (typeof value === "string") budget.spend(stepsOfString(value))
     return value
   }
   if (second === undefined) return (fields) => apply(charged(fields))
@@ -190,6 +230,15 @@ const amount = (compiler: Compiler, node: Node, overload: Overload, values: Read
     if (error instanceof PredicateFailure) return compiler.refuse(node, error.message)
     throw error
   }
+}
+
+/** The hash of a literal is computed once. */
+const hash = (compiler: Compiler, node: Node, overload: Overload, value: Expression): Expression => {
+  const text = value.constant
+  if (typeof text !== "string") return { type: HASH, code: call(compiler, overload, [value]) }
+  if (value.type.kind === "string" && /^0x[\da-f]*$/i.test(text))
+    compiler.warn(node, "keccak256() hashes the characters of this text, and not the bytes that they spell")
+  return constant(HASH, overload.apply(text as never))
 }
 
 /** A call of a function, `size(x)`, or of a method, `x.size()`. */
@@ -220,6 +269,7 @@ export const functionCall = (compiler: Compiler, node: NodeOf<"call" | "rcall">,
     compiler.warn(node, `${meaning}; to count bytes, write byteLength(${excerpt(nodes[0]!)})`)
   }
   if (overload !== undefined && AMOUNTS.includes(overload)) return amount(compiler, node, overload, values)
+  if (overload !== undefined && HASHES.includes(overload)) return hash(compiler, node, overload, values[0]!)
   if (overload !== undefined) return { type: overload.result, code: call(compiler, overload, values) }
   const [receiver, ...rest] = types.map(nameOf)
   const tried = method ? `${receiver}.${name}(${rest.join(", ")})` : `${name}(${types.map(nameOf).join(", ")})`

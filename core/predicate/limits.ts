@@ -51,5 +51,8 @@ export const stepsOfBody = (nodes: number): number => 1 + Math.floor(nodes / NOD
 /** The cost of scanning a list. */
 export const stepsOfList = (list: ReadonlyArray<unknown>): number => list.length >> 6
 
+/** The cost of hashing so many bytes. */
+export const stepsOfHash = (bytes: number): number => 1 + (bytes >> 6)
+
 /** The cost of scanning a string. */
 export const stepsOfString = (text: string): number => text.length >> 10

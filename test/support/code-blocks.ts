@@ -26,3 +26,10 @@ const CODE_BLOCKS = globSync(["README.md", "{docs,examples}/**/*.md"], { cwd: ro
 
 export const codeBlocks = (...languages: ReadonlyArray<string>): Array<CodeBlock> =>
   CODE_BLOCKS.filter(({ language }) => languages.includes(language))
+
+/** The only network or monitor with this id in the JSON blocks. */
+export const documentedResource = (id: string): Record<string, any> => {
+  const found = codeBlocks("json").filter(({ code }) => code.startsWith(`{ "id": "${id}",`))
+  if (found.length !== 1) throw new Error(`the docs have ${found.length} resources with the id ${id}`)
+  return JSON.parse(found[0]!.code)
+}

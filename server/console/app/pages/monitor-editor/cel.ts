@@ -47,9 +47,7 @@ const callsOf = (functions: Vocabulary["functions"]): ReadonlyArray<Completion> 
 /** A method of strings also takes bytes. */
 const takes = (receiver: string | null, type: string): boolean =>
   receiver !== null &&
-  (receiver === type ||
-    (receiver === "string" && type.startsWith("bytes")) ||
-    receiver.split("<")[0] === type.split("<")[0])
+  (receiver === type || (receiver === "string" && type.startsWith("bytes")) || receiver === type.split("<")[0])
 
 /** Fields by their whole path, so that `value` finds `args.value`; functions, a field's methods, and lists. */
 export const complete = (
