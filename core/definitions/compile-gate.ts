@@ -6,6 +6,7 @@ import type { GateExpressions } from "../pipeline/matcher.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledKey, compileKey, keyOfText, keySyntax } from "../predicate/key.ts"
 import { type CompiledPredicate, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
+import { limitOf } from "../predicate/resolve-gate.ts"
 import { listFormatOf } from "../predicate/shared-lists.ts"
 import { compileSummand, summandSyntax } from "../predicate/summand.ts"
 
@@ -13,6 +14,11 @@ import { compileSummand, summandSyntax } from "../predicate/summand.ts"
 export type WrittenGate = { readonly [field: string]: unknown }
 
 const SYNTAX = { by: keySyntax, resolves: predicateSyntax, opens: predicateSyntax, of: summandSyntax }
+
+const limitProblems = ({ above }: WrittenGate): ReadonlyArray<Problem> => {
+  const limit = typeof above === "string" ? limitOf(above) : null
+  return limit !== null && "problems" in limit ? under("gate.above", limit.problems) : []
+}
 
 /** Whether the plugin tells the times that the gate needs. */
 export const timeProblems = (plugin: SourcePlugin, gate: WrittenGate): ReadonlyArray<Problem> => {
@@ -34,11 +40,13 @@ export const sharedAlertProblems = (gate: WrittenGate, shape: SelectorDescriptio
 }
 
 /** Checks only the syntax of a gate's expressions, which needs no event shape. */
-export const gateSyntax = (gate: WrittenGate): ReadonlyArray<Problem> =>
-  Object.entries(SYNTAX).flatMap(([field, check]) => {
+export const gateSyntax = (gate: WrittenGate): ReadonlyArray<Problem> => [
+  ...limitProblems(gate),
+  ...Object.entries(SYNTAX).flatMap(([field, check]) => {
     const source = gate[field]
     return typeof source === "string" ? under(`gate.${field}`, check(source)) : []
-  })
+  }),
+]
 
 /** A member that no event can have as its key would fire and never resolve, so it is refused. */
 const membersFor = ({ type }: CompiledKey, { address }: EventShape): Omit<ListUse, "list" | "path"> => {
@@ -60,7 +68,7 @@ export const compileGate = (
   gate: WrittenGate,
   shape: EventShape & SelectorDescription,
 ): Result.Result<GateExpressions, ReadonlyArray<Problem>> => {
-  const problems: Array<Problem> = []
+  const problems = [...limitProblems(gate)]
   const warnings: Array<string> = []
   const tolerated: Array<Problem> = []
   const expression = <A extends Pick<CompiledPredicate, "warnings" | "tolerated">>(

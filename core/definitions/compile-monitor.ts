@@ -15,11 +15,12 @@ import { SkippedStatus } from "../pipeline/skipped.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
 import { type CompiledPredicate, compileMayMatch, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
+import { resolveGate } from "../predicate/resolve-gate.ts"
 import { compileGate, gateSyntax, sharedAlertProblems, timeProblems, type WrittenGate } from "./compile-gate.ts"
 
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
 export const matchRevisionOf = ({ network, selector, predicate, gate }: MonitorDefinition): string =>
-  revisionOf({ network, selector, predicate, gate })
+  revisionOf({ network, selector, predicate, gate: gate && resolveGate(gate) })
 
 /** Calls the plugin's `describe`, and treats an exception as a refusal. */
 const describe = (plugin: SourcePlugin, selector: unknown): ReturnType<SourcePlugin["describe"]> => {
@@ -98,7 +99,8 @@ export const compileMonitor = (
   definition: MonitorDefinition,
   lists: MonitorLists,
 ): Compiled<ActiveMonitor> => {
-  const { id, network, gate, selector, predicate } = definition
+  const { id, network, selector, predicate } = definition
+  const gate = definition.gate && resolveGate(definition.gate)
   const parts = compileParts(plugin, { selector, predicate, gate }, lists)
   const mayMatch = (shape: CompiledParts["shape"]) =>
     predicate !== null && (gate === null || !observesMisses(gate)) ? compileMayMatch(predicate, shape) : undefined

@@ -6,6 +6,7 @@ import type { Gate } from "../model/policy.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import type { Alert, Match } from "../model/sink-event.ts"
 import type { WordedAmount, WordedEvent, WordedField } from "../plugin/wording.ts"
+import { resolveGate } from "../predicate/resolve-gate.ts"
 import type { Words } from "./words.ts"
 
 /* Words what a gate made of its hits. The monitor may be gone or have another gate by now. */
@@ -43,6 +44,9 @@ const scopeOf = (key: string | undefined, by: string | null | undefined, place: 
 
 const inUnit = (value: bigint, amount: WordedAmount | undefined): string =>
   sentence(formatAmount(value, amount?.decimals), amount?.unit)
+
+const gateOf = (monitor: MonitorDefinition | undefined): Gate | undefined =>
+  monitor?.gate ? resolveGate(monitor.gate) : undefined
 
 const within = (gate: Gate | undefined) => gate && `within ${formatDuration(windowOf(gate))}`
 
@@ -137,7 +141,7 @@ const wordDigest = (matches: ReadonlyArray<Match>, anyGate: Gate | undefined, wo
 const wordMatch = (match: Match, monitor: MonitorDefinition | undefined, words: Words): WordedEvent => {
   const { event, alert, sum } = match
   if (alert !== undefined && isAbsence(event)) return wordAbsence(event, alert, monitor, words)
-  return sum === undefined ? words.event(event) : wordSum(match, BigInt(sum), monitor?.gate ?? undefined, words)
+  return sum === undefined ? words.event(event) : wordSum(match, BigInt(sum), gateOf(monitor), words)
 }
 
 /** Words one match, or the members of a digest. */
@@ -146,7 +150,7 @@ export const wordMatches = (
   monitor: MonitorDefinition | undefined,
   words: Words,
 ): WordedEvent => {
-  const gate = monitor?.gate ?? undefined
+  const gate = gateOf(monitor)
   if (matches.length > 1) return wordDigest(matches, gate, words)
   const { alert } = matches[0]!
   const worded = wordMatch(matches[0]!, monitor, words)

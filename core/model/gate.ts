@@ -8,7 +8,7 @@ export const windowOf = (gate: Gate): number => {
 }
 
 /** Whether its matches are alerts, which fire and resolve. */
-export const isAlertGate = ({ type }: Gate): boolean => type === "edge" || type === "absence"
+export const isAlertGate = ({ type }: Pick<Gate, "type">): boolean => type === "edge" || type === "absence"
 
 /** Whether it also observes the events for which the predicate is false. */
 export const observesMisses = (gate: Gate): boolean =>

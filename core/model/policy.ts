@@ -81,39 +81,50 @@ export type Aggregate = typeof Aggregate.Type
 
 /** Every held hit is a row, so a window's cost grows with its hits. 24 days fit into GraphQL's 32-bit Int. */
 const gateWindow = msUpTo(2_073_600_000, "24 days")
-const window = Schema.String.check(
-  Schema.makeFilter((text) => durationMs(text) > 0 && durationMs(text) <= durationMs("366d"), {
-    expected: 'a duration of up to a year, such as "90s", "15m", "25h" or "7d"',
-  }),
-)
-const limit = Schema.Union([
-  Schema.String.check(Schema.isPattern(/^\d{1,100}$/, { expected: 'a string of digits, such as "1000000"' })),
-  Schema.Natural,
-])
+const durationUpTo = (longest: string, expected: string) =>
+  Schema.String.check(
+    Schema.makeFilter((text) => durationMs(text) > 0 && durationMs(text) <= durationMs(longest), { expected }),
+  )
+const window = durationUpTo("366d", 'a duration of up to a year, such as "90s", "15m", "25h" or "7d"')
+const SHORT_WINDOW = 'a duration of up to 24 days, such as "90s", "15m" or "7d"'
+const eitherWindow = {
+  window: Schema.optionalKey(durationUpTo("24d", SHORT_WINDOW)),
+  windowMs: Schema.optionalKey(gateWindow),
+}
+/** Both may be given, because a GraphQL client that sends back what it read has both. */
+const hasOneWindow = Schema.makeFilter((gate: { readonly window?: string; readonly windowMs?: number }) => {
+  if (gate.window === undefined)
+    return gate.windowMs !== undefined || { path: ["window"], issue: `is missing; it must be ${SHORT_WINDOW}` }
+  const agree = gate.windowMs === undefined || gate.windowMs === durationMs(gate.window)
+  return agree || { path: ["windowMs"], issue: "differs from window; keep only window" }
+})
+const limit = Schema.Union([Schema.String, Schema.Natural])
 const expression = Schema.optionalKey(Schema.String)
 const by = Schema.NullOr(Schema.String).pipe(orElse<string | null>(null))
 
 /**
  * Decides which hits become matches, by event time and separately for each value of the CEL expression `by`.
- * - `threshold`: `count` hits within `windowMs` become one digest, then counting restarts. They are minted in one
+ * - `threshold`: `count` hits within `window` become one digest, then counting restarts. They are minted in one
  *   transaction, which the limit of 1,000 keeps below 100 ms.
- * - `max_once`: the first hit becomes a match, and hits within `windowMs` of it are dropped.
+ * - `max_once`: the first hit becomes a match, and hits within `window` of it are dropped.
  * - `sum`: the hit that takes the total of `of` within `window` over `above` becomes a match, then the total restarts.
  * - `edge`: an alert fires when the predicate begins to hold, and resolves when it no longer does.
  * - `absence`: an alert fires when no hit came for `window`, and resolves at the next hit.
  */
-export const Gate = Schema.Union([
-  Schema.Struct({ type: Schema.Literal("threshold"), count: between(1, 1_000), windowMs: gateWindow, by }),
+export const GateDefinition = Schema.Union([
+  Schema.Struct({ type: Schema.Literal("threshold"), count: between(1, 1_000), ...eitherWindow, by }).check(
+    hasOneWindow,
+  ),
   Schema.Struct({
     type: Schema.Literal("max_once"),
-    windowMs: gateWindow,
+    ...eitherWindow,
     by,
     count: Schema.optionalKey(
       Schema.Never.annotate({
         message: "is not for max_once, which lets one hit through per window; leave it out, or make the type threshold",
       }),
     ),
-  }),
+  }).check(hasOneWindow),
   Schema.Struct({ type: Schema.Literal("sum"), of: Schema.String, above: limit, window, by }),
   Schema.Struct({ type: Schema.Literal("edge"), by, resolves: expression }),
   Schema.Struct({
@@ -130,7 +141,14 @@ export const Gate = Schema.Union([
     ),
   ),
 ])
-export type Gate = typeof Gate.Type
+export type GateDefinition = typeof GateDefinition.Type
+
+type Resolved<G> = G extends { readonly type: "threshold" | "max_once" }
+  ? Omit<G, "window" | "windowMs"> & { readonly windowMs: number }
+  : G
+
+/** A gate as it runs: `above` is a number, and `threshold` and `max_once` have `windowMs`. */
+export type Gate = Resolved<GateDefinition>
 
 /** The limit of a sink's concurrent deliveries per network. */
 export const MAX_CONCURRENCY = 100

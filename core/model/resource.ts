@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { revisionOf } from "./canonical.ts"
 import type { Severity } from "./message.ts"
-import { Aggregate, between, Gate, MAX_CONCURRENCY, orElse, positiveInt, Retry, Throttle } from "./policy.ts"
+import { Aggregate, between, GateDefinition, MAX_CONCURRENCY, orElse, positiveInt, Retry, Throttle } from "./policy.ts"
 import { monitorWording, networkWording } from "./wording.ts"
 
 export const ResourceId = Schema.String.check(
@@ -44,7 +44,7 @@ export const MonitorDefinition = Schema.Struct({
   network: ResourceId,
   selector: PluginJson,
   predicate: Schema.NullOr(Schema.String).pipe(orElse<string | null>(null)),
-  gate: Schema.NullOr(Gate).pipe(orElse<typeof Gate.Encoded | null>(null)),
+  gate: Schema.NullOr(GateDefinition).pipe(orElse<typeof GateDefinition.Encoded | null>(null)),
   /** Routes add to them. An empty list also says that the monitor needs none. */
   sinks: Schema.optionalKey(Schema.Array(ResourceId)),
   enabled: Schema.Boolean.pipe(orElse(true)),

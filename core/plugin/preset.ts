@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from "../model/fields.ts"
 import type { Severity } from "../model/message.ts"
-import type { Gate } from "../model/policy.ts"
+import type { GateDefinition } from "../model/policy.ts"
 import type { Problem } from "../model/problem.ts"
 
 /** One step from an address to the code that runs for it. */
@@ -49,7 +49,7 @@ export interface MonitorDraft {
   readonly message: string
   readonly selector: JsonObject
   readonly predicate?: string
-  readonly gate?: typeof Gate.Encoded
+  readonly gate?: typeof GateDefinition.Encoded
   /** What a seed file says above each of these keys. */
   readonly comments?: Readonly<Partial<Record<"selector" | "predicate" | "gate" | "message", string>>>
 }

@@ -28,6 +28,8 @@ const hintFor = ({ shape: { hints = {} } }: Compiler, path: string): string =>
 
 const unknownName = (compiler: Compiler, node: NodeOf<"id">): Expression => {
   const { fields } = compiler.shape.fields
+  if (Object.keys(fields).length === 0)
+    return compiler.refuse(node, `there is no field ${node.args}; this must be a constant, as in units('500000', 6)`)
   const meant = Object.entries(fields)
     .filter(([, field]) => field.kind === "record" && own(field.fields, node.args) !== undefined)
     .map(([record]) => `${record}.${node.args}`)

@@ -132,7 +132,7 @@ describe("the monitor editor", () => {
       message: "{{ event.args.value | units(6) }} USD arrived",
       selector: { kind: "event", address: token, event: TRANSFER },
       predicate: "args.value > units('100', 6) && args.to in list('wallets')",
-      gate: { type: "MAX_ONCE", windowMs: 900_000, by: null },
+      gate: { type: "MAX_ONCE", window: "15m", by: null },
       enabled: true,
     })
     const { auditLog } = await app.api(`{ auditLog(resource: "whales") { edges { cursor } } }`)

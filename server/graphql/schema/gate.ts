@@ -1,5 +1,6 @@
 import { Record } from "effect"
-import type { Gate } from "../../../core/model/policy.ts"
+import type { GateDefinition } from "../../../core/model/policy.ts"
+import { resolveGate } from "../../../core/predicate/resolve-gate.ts"
 import { builder } from "../builder.ts"
 
 const GateTypeType = builder.enumType("GateType", {
@@ -7,11 +8,11 @@ const GateTypeType = builder.enumType("GateType", {
   values: {
     THRESHOLD: {
       value: "threshold",
-      description: "`count` hits within `windowMs` become matches together. Counting then starts again.",
+      description: "`count` hits within `window` become matches together. Counting then starts again.",
     },
     MAX_ONCE: {
       value: "max_once",
-      description: "A hit becomes a match, and hits less than `windowMs` after it are dropped.",
+      description: "A hit becomes a match, and hits less than `window` after it are dropped.",
     },
     SUM: {
       value: "sum",
@@ -30,9 +31,11 @@ const GateTypeType = builder.enumType("GateType", {
 })
 
 const TEXTS = {
-  window: "For SUM and ABSENCE: the length of the window in event time, such as `90s`, `25h` or `7d`; at most a year.",
+  window:
+    "The length of the window in event time, such as `90s`, `25h` or `7d`; at most 24 days for THRESHOLD and MAX_ONCE, and a year for SUM and ABSENCE.",
   of: "For SUM: a CEL expression, such as `args.value`, whose integer values are added up.",
-  above: "For SUM: the limit that the total must exceed, in decimal digits.",
+  above:
+    "For SUM: the limit that the total must exceed, in decimal digits or as a constant expression such as `units('500000', 6)`.",
   resolves: "For EDGE: a second predicate that must hold for an alert to resolve.",
   opens: "For ABSENCE: a predicate for the events that start the clock. They are not hits.",
 }
@@ -41,7 +44,7 @@ const KEYS = 'For ABSENCE: `{ list: "feeds" }` expects a hit for each member of 
 
 const textOf = (gate: { readonly [field: string]: unknown }, field: string) => gate[field]?.toString() ?? null
 
-export const GateType = builder.objectRef<Gate>("Gate").implement({
+export const GateType = builder.objectRef<GateDefinition>("Gate").implement({
   description: "Decides which hits of a monitor become matches.",
   fields: (t) => ({
     type: t.expose("type", { type: GateTypeType, description: "How it decides." }),
@@ -52,7 +55,10 @@ export const GateType = builder.objectRef<Gate>("Gate").implement({
     }),
     windowMs: t.int({
       description: "The window of THRESHOLD and MAX_ONCE, in milliseconds of event time; 0 for other types.",
-      resolve: (gate) => ("windowMs" in gate ? gate.windowMs : 0),
+      resolve: (written) => {
+        const gate = resolveGate(written)
+        return "windowMs" in gate ? gate.windowMs : 0
+      },
     }),
     ...Record.map(TEXTS, (description, field) =>
       t.string({ nullable: true, description, resolve: (gate) => textOf(gate, field) }),
@@ -77,8 +83,7 @@ export const GateInput = builder.inputType("GateInput", {
     count: t.int({ required: false, description: "How many hits a threshold needs, 1 to 1000." }),
     windowMs: t.int({
       required: false,
-      description:
-        "For THRESHOLD and MAX_ONCE: the length of the window, in milliseconds of event time; at most 24 days.",
+      description: "For THRESHOLD and MAX_ONCE: `window` in milliseconds.",
     }),
     ...Record.map(TEXTS, (description) => t.string({ required: false, description })),
     keys: t.field({ type: "JSON", required: false, description: KEYS }),

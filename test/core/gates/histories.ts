@@ -4,6 +4,7 @@ import type { MatchView } from "../../../core/definitions/views.ts"
 import { nextOf } from "../../../core/model/cursor.ts"
 import { isAlertGate } from "../../../core/model/gate.ts"
 import type { MonitorDefinition } from "../../../core/model/resource.ts"
+import { resolveGate } from "../../../core/predicate/resolve-gate.ts"
 import { choices, seed } from "../../support/seed.ts"
 import type { Reading } from "./chain.ts"
 import { naiveFold } from "./naive-fold.ts"
@@ -93,7 +94,7 @@ export const playHistory = Effect.fnUntraced(function* (history: number) {
       }),
     }))
     const expected = Map.groupBy(
-      naiveFold(gate!, blocks, new Map(gate!.by === null ? [["", 0]] : [])),
+      naiveFold(resolveGate(gate!), blocks, new Map(gate!.by === null ? [["", 0]] : [])),
       ({ key }) => key,
     )
     const actual = Map.groupBy(

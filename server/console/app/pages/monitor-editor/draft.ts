@@ -45,12 +45,6 @@ const labelsText = (labels: unknown): string =>
 
 const UNITS: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
 
-/** NaN if the text is no duration such as `90s`. */
-const durationMs = (text: string): number => {
-  const [, count, unit = ""] = /^(\d+)(ms|[dhms])$/.exec(text) ?? []
-  return Number(count) * (UNITS[unit] ?? NaN)
-}
-
 const windowText = (ms: number): string => {
   const [unit, length] = Object.entries(UNITS).find(([, one]) => ms % one === 0)!
   return `${ms / length}${unit}`
@@ -105,9 +99,10 @@ const labelsOf = ({ labels, base }: Draft, problems: Array<Problem>): unknown =>
   return Object.fromEntries(read)
 }
 
-const MAX_WINDOW_MS = durationMs("24d")
-
-const gateOf = ({ type, ...texts }: GateDraft, problems: Array<Problem>): GateInput | undefined => {
+const gateOf = (
+  { gate: { type, ...texts }, base: { gate: base } }: Draft,
+  problems: Array<Problem>,
+): GateInput | undefined => {
   if (type === "") return undefined
   const refuse = (key: GateKey, message: string) => void problems.push({ path: `gate.${key}`, message })
   const read = (key: GateKey, text: string): Partial<GateInput> | undefined => {
@@ -125,9 +120,8 @@ const gateOf = ({ type, ...texts }: GateDraft, problems: Array<Problem>): GateIn
           .toLowerCase()
           .replace(/^(\d+) +/, "$1")
           .replace(/min$/, "m")
-        if (type === "SUM" || type === "ABSENCE") return { window }
-        const windowMs = durationMs(window)
-        return windowMs <= MAX_WINDOW_MS ? { windowMs } : refuse(key, "expected a time such as 90s or 15m, at most 24d")
+        const windowMs = base?.type === type ? base.windowMs : null
+        return windowMs != null && window === windowText(windowMs) ? { windowMs } : { window }
       }
       default:
         return { [key]: text }
@@ -150,7 +144,7 @@ export const inputOf = (draft: Draft): { readonly input: MonitorInput; readonly 
     message: unlessBlank(draft.message),
     selector,
     predicate: unlessBlank(draft.predicate),
-    gate: gateOf(draft.gate, problems),
+    gate: gateOf(draft, problems),
     // An empty list says that the monitor needs no sink, which would hide a warning.
     sinks: sinks.length > 0 || base.sinks?.length === 0 ? [...sinks] : undefined,
     enabled,

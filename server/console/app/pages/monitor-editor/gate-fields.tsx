@@ -37,7 +37,7 @@ export const GateFields = ({ gate, onChange, lists, problems }: Props) => {
   const fields: Readonly<Record<GateKey, ReactNode>> = {
     count: text("count", "Count", "From 1 to 1,000."),
     window: text("window", "Window", "Such as 90s, 15m, 25h or 7d, by the time of the blocks."),
-    above: text("above", "Limit", "In the smallest unit, such as wei."),
+    above: text("above", "Limit", "In the smallest unit, or an amount such as units('500000', 6)."),
     of: expression("of", "Sum of", "args.value", "An integer of each hit."),
     by: expression("by", "Separately by", "args.from", "Optional. Each of its values is treated on its own."),
     resolves: expression("resolves", "Resolves when", "reads.gas >= ether('1')", "Optional, for a value that hovers."),

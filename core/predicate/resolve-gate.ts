@@ -1,0 +1,63 @@
+import { durationMs } from "../model/duration.ts"
+import type { EventShape } from "../model/fields.ts"
+import type { Gate, GateDefinition } from "../model/policy.ts"
+import type { Problem } from "../model/problem.ts"
+import { failureOf, compileProgram } from "./program.ts"
+import type { Purpose } from "./types.ts"
+
+const EXAMPLE = "units('500000', 6)"
+const MAX_DIGITS = 100
+
+const PURPOSE: Purpose = {
+  name: "the limit",
+  instead: `write an integer, as in ${EXAMPLE}`,
+  accepts: ({ kind }) => kind === "int",
+  accepted: `an int, as in 1000000 or ${EXAMPLE}`,
+}
+
+const NO_EVENT: EventShape = {
+  fields: { kind: "record", fields: {} },
+  identity: [],
+  address: { parse: () => null, format: (text) => text },
+}
+
+const isDigits = (text: string): boolean => text.length <= MAX_DIGITS && /^\d+$/.test(text)
+
+const refused = (message: string) => ({ problems: [{ path: "", message }] })
+
+/** The digits of a sum's `above`, which is a constant expression. */
+export const limitOf = (
+  source: string,
+): { readonly digits: string } | { readonly problems: ReadonlyArray<Problem> } => {
+  if (isDigits(source)) return { digits: source }
+  const program = compileProgram(source, NO_EVENT, PURPOSE, String)
+  if ("problems" in program) return program
+  try {
+    const digits = program.evaluate({})
+    return isDigits(digits)
+      ? { digits }
+      : refused(`is ${digits}; it must be 0 or more, with at most ${MAX_DIGITS} digits`)
+  } catch (error) {
+    return refused(failureOf(error).message)
+  }
+}
+
+/**
+ * A gate in the spelling that earlier releases stored, so that all spellings have one revision and share their state.
+ * An invalid limit stays as it is, since `compileGate` refuses it.
+ */
+export const resolveGate = (gate: GateDefinition): Gate => {
+  switch (gate.type) {
+    case "threshold":
+    case "max_once": {
+      const { window, ...rest } = gate
+      return { ...rest, windowMs: gate.windowMs ?? durationMs(window!) }
+    }
+    case "sum": {
+      const limit = limitOf(`${gate.above}`)
+      return typeof gate.above === "string" && "digits" in limit ? { ...gate, above: limit.digits } : gate
+    }
+    default:
+      return gate
+  }
+}
