@@ -87,14 +87,18 @@ const mask = (value: unknown, patterns: ReadonlyArray<Path>): unknown => {
 /**
  * Copies a config, replacing each text and number that `maskConfig` hides. Empty text stays, because no reference can
  * stand for it.
+ *
+ * @param isOneSecret whether a sensitive object or list is replaced as a whole
  */
 export const replaceSecrets = (
   config: unknown,
   sensitive: ReadonlyArray<string>,
   replacement: (path: Path) => string,
+  isOneSecret: (path: Path) => boolean,
 ): unknown => {
   const replace = (value: unknown, patterns: ReadonlyArray<Path>, path: Path): unknown => {
     if (patterns.length === 0) return value
+    if (endsHere(patterns) && isRecord(value) && isOneSecret(path)) return replacement(path)
     const inner = (element: unknown, key: string) =>
       replace(element, endsHere(patterns) ? patterns : below(patterns, key), [...path, key])
     if (Array.isArray(value)) return value.map((element, i) => inner(element, `${i}`))

@@ -22,6 +22,9 @@ export interface AddressBook {
 
 export const ZERO_ADDRESS = `0x${"0".repeat(40)}`
 
+/** Seconds since 1970, whatever the name of the field. */
+export const TIME_FIELD = { kind: "number", isTime: true } as const
+
 const ADDRESS = /^0x[0-9a-fA-F]{40}$/
 const ID = /(?:^_?id|Id|ID|_id)s?$|[nN]once$|[rR]ound$/
 const TIME = /(?:time|timestamp|deadline|expiry|expiration|expires|until|^eta|valid_?(?:after|before))$/i
@@ -62,6 +65,8 @@ const bytesValue = (name: string, hex: string): Value => {
 
 const scalarValue = (name: string, json: Json, type: FieldType | undefined, book: AddressBook): Value => {
   if (json === null) return plainValue(name, "unknown")
+  if (typeof json === "number" && type !== undefined && "isTime" in type)
+    return plainValue(name, formatTime(json * 1000))
   const text = typeof json === "string" ? json : JSON.stringify(json)
   // Text is never taken for what it looks like.
   if (type?.kind !== "string") {

@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from "node:util"
+import { Result } from "effect"
 import { revisionOf } from "../../model/canonical.ts"
 import { defaultRetry } from "../../model/policy.ts"
 import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../../model/resource.ts"
+import { decodeConfig } from "../../plugin/decode-config.ts"
 import { replaceSecrets } from "../../plugin/mask.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { DefinedKind, Definition } from "../stored-definitions.ts"
@@ -55,8 +57,22 @@ export const exportDefinition = (
     variables.set(name, { name, path: ["config", ...path].join(".") })
     return `env:${name}`
   }
+  // A reference is text, so one for each part of an object would turn its numbers into strings.
+  const takesReference = (path: ReadonlyArray<string>) => {
+    const tried = replaceSecrets(
+      config,
+      [path.join(".")],
+      () => "env:WHOLE",
+      () => true,
+    )
+    return (
+      plugin !== undefined &&
+      !isDeepStrictEqual(tried, config) &&
+      Result.isSuccess(decodeConfig<unknown>(plugin.config, tried))
+    )
+  }
   // Without the plugin, any field may be a secret, and the default buffer is unknown.
-  const safe = replaceSecrets(config, plugin?.sensitive ?? ["*"], referenceFor)
+  const safe = replaceSecrets(config, plugin?.sensitive ?? ["*"], referenceFor, takesReference)
   const defaults = plugin?.kind === "sink" ? { buffer: plugin.destination === true ? "DURABLE" : "MEMORY" } : {}
   return {
     kind,

@@ -1,12 +1,11 @@
 import { Effect, Result } from "effect"
 import { backoff } from "../../../core/plugin/index.ts"
-import type { Settings } from "./config.ts"
+import { MAX_ANSWER_BYTES, MEBIBYTE, type Settings } from "./config.ts"
 import { Elements, tooMuch } from "./elements.ts"
 import { nextUrl, type Page, ReadFailed, readPage } from "./page.ts"
 import { valueAt } from "./path.ts"
 
 const MAX_PAGES = 100
-const MAX_MEBIBYTES = 32
 
 /** A page is retried on its own. Starting again from the first would never get past a rate limit. */
 const RETRIES = 2
@@ -35,7 +34,7 @@ export const readAnswer = Effect.fnUntraced(function* (
   cache: ReadonlyMap<string, Page>,
   onRetry: (reason: string) => Effect.Effect<void>,
 ) {
-  const { items, idPaths, next, next_link: followsLink, headers, everyMs } = settings
+  const { items, idPaths, next, next_link: followsLink, everyMs } = settings
   const answer: Answer = { pages: new Map(), sample: null, elements: new Elements(), ignoresLink: false, failure: null }
   let mayBeToken = false
 
@@ -44,7 +43,7 @@ export const readAnswer = Effect.fnUntraced(function* (
     // An ETag covers only the body, so a 304 may hide that the last page has got a successor.
     const cached = followsLink === true && known?.link === undefined ? undefined : known
     for (let retries = 0; ; retries++) {
-      const page = yield* Effect.result(readPage(url, headers, cached))
+      const page = yield* Effect.result(readPage(url, settings, cached))
       if (Result.isSuccess(page)) {
         answer.pages.set(url.href, page.success)
         return page.success
@@ -63,7 +62,7 @@ export const readAnswer = Effect.fnUntraced(function* (
     for (let url: URL | null = settings.url; url !== null;) {
       if (answer.pages.has(url.href)) return yield* fail(`the link to the next page leads to an earlier page; ${check}`)
       if (answer.pages.size === MAX_PAGES) return yield* fail(tooMuch(`${MAX_PAGES} pages`))
-      if (total > MAX_MEBIBYTES * 2 ** 20) return yield* fail(tooMuch(`${MAX_MEBIBYTES} MiB`))
+      if (total > MAX_ANSWER_BYTES) return yield* fail(tooMuch(`${MAX_ANSWER_BYTES / MEBIBYTE} MiB`))
       const page: Page = yield* read(url)
       total += page.bytes
       const problem = answer.elements.add(page, answer.pages.size, items, idPaths)

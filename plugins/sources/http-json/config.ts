@@ -7,6 +7,7 @@ import {
   PluginRefused,
 } from "../../../core/plugin/index.ts"
 import { resolveTarget, type Target } from "../../shared/http.ts"
+import { type Body, BodyConfig, resolveBody } from "./body.ts"
 import { DottedPath, Path } from "./path.ts"
 
 const Url = Schema.String.check(
@@ -25,11 +26,19 @@ const Every = Schema.String.check(
   }),
 )
 
+export const MEBIBYTE = 2 ** 20
+
+/** No page is larger, and none is requested after so many bytes. */
+export const MAX_ANSWER_BYTES = 32 * MEBIBYTE
+
 export const Config = Schema.Struct({
   url: Url.annotateKey({ description: "The URL to poll, or a secret reference to it." }),
   headers: headersSchema(["if-none-match", "accept-encoding"])
     .pipe(Schema.withDecodingDefault(Effect.succeed({})))
     .annotateKey({ description: "Request headers. Values may be secret references." }),
+  body: Schema.optionalKey(BodyConfig).annotateKey({
+    description: "JSON to send with POST, such as a GraphQL query. It, or any string in it, may be a secret reference.",
+  }),
   every: Every.pipe(Schema.withDecodingDefault(Effect.succeed("60s"))).annotateKey({
     description: "The time between polls, such as 30s or 5m, up to a day.",
   }),
@@ -44,6 +53,9 @@ export const Config = Schema.Struct({
   next_link: Schema.optionalKey(Schema.Boolean).annotateKey({
     description: "Whether to follow the Link header to the next page.",
   }),
+  max_bytes: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: MAX_ANSWER_BYTES }))
+    .pipe(Schema.withDecodingDefault(Effect.succeed(4 * MEBIBYTE)))
+    .annotateKey({ description: "The largest size of a page, also when unpacked; up to 32 MiB." }),
 }).check(
   Schema.makeFilter(({ items, id, next, next_link }) => {
     if (next !== undefined && next_link === true)
@@ -60,17 +72,21 @@ export const Config = Schema.Struct({
 export type Config = typeof Config.Type
 
 /** A config with its secrets resolved. */
-export interface Settings extends Target, Pick<Config, "items" | "next" | "next_link"> {
+export interface Settings extends Target, Pick<Config, "items" | "next" | "next_link" | "max_bytes"> {
+  readonly body: Body | undefined
   readonly everyMs: number
   readonly idPaths: ReadonlyArray<Path> | undefined
 }
 
 export const resolveConfig = Effect.fnUntraced(function* (config: Config) {
   const { problems, target } = yield* resolveTarget("url", config.url, config.headers)
-  if (target === null) return yield* PluginRefused.of(problems)
+  const posted = config.body === undefined ? undefined : yield* resolveBody(config.body)
+  const all = [...problems, ...(posted?.problems ?? [])]
+  if (target === null || all.length > 0) return yield* PluginRefused.of(all)
   return {
     ...config,
     ...target,
+    body: posted?.body,
     everyMs: durationMs(config.every),
     idPaths: typeof config.id === "string" ? [config.id] : config.id,
   } satisfies Settings

@@ -1,44 +1,16 @@
 import { hash } from "node:crypto"
-import type {
-  Cursor,
-  Decoding,
-  Fields,
-  FieldType,
-  FieldValue,
-  Interest,
-  SourceEvent,
-} from "../../../core/plugin/index.ts"
-import { evmAddress } from "../../shared/evm-address.ts"
+import type { Cursor, Decoding, Fields, Interest, SourceEvent } from "../../../core/plugin/index.ts"
 import type { Element } from "./elements.ts"
-import { formatJson, parseInteger, parseJson, rounded } from "./json.ts"
+import { formatJson, parseJson, rounded } from "./json.ts"
 import type { Entry, Memory } from "./memory.ts"
 import { valueAt } from "./path.ts"
-import { selectedFields, type Selector } from "./selector.ts"
+import { type SelectedField, selectedFields, type Selector } from "./selector.ts"
+import { convertField, type ReadMember } from "./values.ts"
 
-/** Converts a JSON value to a field's type; undefined if it does not fit. Numbers may be written as strings. */
-const convert = (value: unknown, type: FieldType): FieldValue | undefined => {
-  if (type.kind === "list") {
-    const items = Array.isArray(value) ? value.map((item) => convert(item, type.items)) : undefined
-    return items?.every((item) => item !== undefined) === true ? (items as Array<FieldValue>) : undefined
-  }
-  const text = typeof value === "string" ? value : formatJson(value)
-  switch (type.kind) {
-    case "int":
-      // Such a number has a fraction, or had one before it was rounded.
-      if (typeof value === "number" && !Number.isSafeInteger(value)) return undefined
-      return /^0x[0-9a-f]{1,240}$/i.test(text) ? BigInt(text) : parseInteger(text)
-    case "double":
-      return text.trim() !== "" && Number.isFinite(Number(text)) ? Number(text) : undefined
-    case "bool":
-      return typeof value === "boolean" ? value : undefined
-    case "bytes":
-      return text.length % 2 === 0 && /^0x[0-9a-f]*$/i.test(text) ? text.toLowerCase() : undefined
-    case "address":
-      return evmAddress.parse(text.toLowerCase()) ?? undefined
-    default:
-      return text
-  }
-}
+const atPath: ReadMember = (json, { path, type }) => convertField(valueAt(json, path), type, atPath)
+
+/** A stored sample holds the members of its lists by name. */
+const atName: ReadMember = (json, { name, type }) => convertField(valueAt(json, [name]), type, atName)
 
 const digest = (text: string, length: number): string => hash("sha256", text, "base64url").slice(0, length)
 
@@ -57,19 +29,28 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
   const problems = new Map<string, string | null>()
   const keyOf = (...id: ReadonlyArray<string>) => digest(formatJson([monitor, ...id]), 22)
 
+  /** Also notes whether the field has ever been readable. */
+  const readField = (json: unknown, { name, path, type }: SelectedField, prefix = "") => {
+    const subject = prefix + name
+    const raw = valueAt(json, path)
+    const member: ReadMember = (element, field) => readField(element, field, `${subject}.fields.`).value
+    const value = convertField(raw, type, member)
+    if (raw !== null && problems.get(subject) !== null) {
+      const problem = raw === undefined ? "was not found; check the path" : "does not fit the type"
+      problems.set(
+        subject,
+        value === null || value === undefined ? `fields.${subject}: ${JSON.stringify(path)} ${problem}` : null,
+      )
+    }
+    return { raw, value }
+  }
+
   const read = (json: unknown) =>
-    selected.map(({ name, path, type, tag }) => {
-      const raw = valueAt(json, path)
-      const value = raw === undefined || raw === null ? null : convert(raw, type)
-      if (raw !== null && problems.get(name) !== null) {
-        const problem = raw === undefined ? "was not found; check the path" : "does not fit the type"
-        problems.set(
-          name,
-          value === null || value === undefined ? `fields.${name}: ${JSON.stringify(path)} ${problem}` : null,
-        )
-      }
+    selected.map((field) => {
+      const { name, type, tag } = field
+      const { raw, value } = readField(json, field)
       const roundedRaw = rounded(raw)
-      const roundedValue = roundedRaw === raw ? value : convert(roundedRaw, type)
+      const roundedValue = roundedRaw === raw ? value : convertField(roundedRaw, type, atPath)
       return {
         name,
         tag,
@@ -124,8 +105,7 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
   const storedSample = ({ text, cursor }: Entry, current: ReturnType<typeof read>) => {
     const stored = parseJson(Buffer.from(text, "base64").toString())
     const fields = selected.map(({ name, tag, type }, i) => {
-      const raw = valueAt(stored, tag) ?? null
-      const value = raw === null ? null : (convert(raw, type) ?? null)
+      const value = convertField(valueAt(stored, tag), type, atName) ?? null
       const isSame = valueAt(stored, EXACT) === undefined && formatJson(value) === current[i]!.roundedText
       return [name, isSame ? current[i]!.value : value] as const
     })

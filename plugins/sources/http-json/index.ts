@@ -11,7 +11,7 @@ export default SourcePlugin.make({
   name: "http-json",
   config: Config,
   selector: Selector,
-  sensitive: ["url", "headers.*"],
+  sensitive: ["url", "headers.*", "body"],
   masksSecrets: true,
   address: evmAddress,
   resumable: false,

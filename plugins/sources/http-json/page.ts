@@ -1,7 +1,8 @@
 import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync } from "node:zlib"
 import { Clock, Effect, Predicate, Result, Schema } from "effect"
 import { Egress, retryAfterMs, tooDeep } from "../../../core/plugin/index.ts"
-import type { Settings } from "./config.ts"
+import { reportsErrors } from "./body.ts"
+import { MEBIBYTE, type Settings } from "./config.ts"
 import { parseJson } from "./json.ts"
 
 /** A link of RFC 8288: its target, and its parameters up to the next comma outside quotes. */
@@ -33,8 +34,6 @@ export const nextUrl = (link: unknown, current: URL): Result.Result<URL | null, 
 }
 
 const TIMEOUT_MS = 30_000
-const MAX_PAGE_MEBIBYTES = 4
-const MAX_PAGE_BYTES = MAX_PAGE_MEBIBYTES * 2 ** 20
 const MAX_ENCODINGS = 3
 const MAX_RETRY_AFTER_MS = 3_600_000
 
@@ -55,7 +54,9 @@ export interface Page {
   readonly link: string | undefined
 }
 
-const BOUNDED = { maxOutputLength: MAX_PAGE_BYTES }
+const TOO_LARGE = "ask for smaller pages, or raise max_bytes"
+
+const sizeText = (bytes: number): string => (bytes % MEBIBYTE === 0 ? `${bytes / MEBIBYTE} MiB` : `${bytes} bytes`)
 
 /** Some services send `deflate` without its zlib header. */
 const UNPACKERS = new Map([
@@ -66,11 +67,11 @@ const UNPACKERS = new Map([
 ])
 
 /** Null if the result is too large. A body that is not in this encoding stays as it is, because headers are often wrong. */
-const unpack = (body: Uint8Array | null, encoding: string): Uint8Array | null => {
+const unpack = (body: Uint8Array | null, encoding: string, maxOutputLength: number): Uint8Array | null => {
   if (body === null) return null
   for (const unpacker of UNPACKERS.get(encoding.trim().toLowerCase()) ?? []) {
     try {
-      return unpacker(body, BOUNDED)
+      return unpacker(body, { maxOutputLength })
     } catch (error) {
       if (Predicate.hasProperty(error, "code") && error.code === "ERR_BUFFER_TOO_LARGE") return null
     }
@@ -78,13 +79,14 @@ const unpack = (body: Uint8Array | null, encoding: string): Uint8Array | null =>
   return body
 }
 
-const parseBody = Effect.fnUntraced(function* (origin: string, body: Uint8Array, header = "") {
+const parseBody = Effect.fnUntraced(function* (origin: string, body: Uint8Array, maxBytes: number, header: string) {
   const failed = (what: string) => new ReadFailed({ reason: `the answer of ${origin} ${what}` })
   // A `.json.gz` file is served without the header.
   const encodings = header === "" && body[0] === 0x1f && body[1] === 0x8b ? "gzip" : header
-  const bytes = encodings.split(",", MAX_ENCODINGS).reduceRight(unpack, body)
-  if (bytes === null)
-    return yield* failed(`is larger than ${MAX_PAGE_MEBIBYTES} MiB when unpacked; ask for smaller pages in url`)
+  const bytes = encodings
+    .split(",", MAX_ENCODINGS)
+    .reduceRight<Uint8Array | null>((packed, encoding) => unpack(packed, encoding, maxBytes), body)
+  if (bytes === null) return yield* failed(`is larger than ${sizeText(maxBytes)} when unpacked; ${TOO_LARGE}`)
   const text = new TextDecoder().decode(bytes)
   const orPacked =
     encodings !== "" && bytes === body ? ", or is damaged, or is not packed with gzip, deflate or br" : ""
@@ -96,38 +98,46 @@ const parseBody = Effect.fnUntraced(function* (origin: string, body: Uint8Array,
   return json === undefined ? yield* failed(`${tooDeep()}; check url`) : { json, text, bytes: bytes.length }
 })
 
-const adviceFor = (status: number): string => {
+const adviceFor = (status: number, isPost: boolean): string => {
   if (status >= 300 && status < 400) return "redirects are not followed; set url to the final address"
-  return status === 401 || status === 403 ? "check the credentials in url and headers" : "check url"
+  if (status === 401 || status === 403)
+    return `check the credentials in ${isPost ? "url, headers and body" : "url and headers"}`
+  return isPost ? "check url and body" : "check url"
 }
 
 /** Requests one page. Returns `cached` if the service says that it is unchanged. */
 export const readPage = Effect.fnUntraced(function* (
   url: URL,
-  headers: Settings["headers"],
+  { headers, body: posted, max_bytes: maxBytes }: Settings,
   cached: Page | undefined,
 ): Effect.fn.Return<Page, ReadFailed, Egress> {
   const egress = yield* Egress
-  const condition = cached?.etag === undefined ? {} : { "if-none-match": cached.etag }
+  // For a POST, a condition that holds is an error.
+  const condition = posted !== undefined || cached?.etag === undefined ? {} : { "if-none-match": cached.etag }
   const response = yield* egress
     .request({
-      method: "GET",
+      ...(posted === undefined ? { method: "GET" } : { method: "POST", body: posted.text }),
       url,
       headers: {
         accept: "application/json",
         "accept-encoding": "gzip, deflate, br",
         "user-agent": "blockwatcher",
+        ...(posted && { "content-type": "application/json" }),
         ...headers,
         ...condition,
       },
       timeoutMs: TIMEOUT_MS,
-      maxBytes: MAX_PAGE_BYTES,
+      maxBytes,
       overflow: "fail",
     })
     .pipe(
       Effect.mapError(
         ({ kind, reason }) =>
-          new ReadFailed(kind === "timeout" || kind === "transport" ? { reason, waitMs: 0 } : { reason }),
+          new ReadFailed(
+            kind === "timeout" || kind === "transport"
+              ? { reason, waitMs: 0 }
+              : { reason: kind === "too-large" ? `${reason}; ${TOO_LARGE}` : reason },
+          ),
       ),
     )
   const { status, body } = response
@@ -139,8 +149,12 @@ export const readPage = Effect.fnUntraced(function* (
     const wait = retryAfterMs(response.headers["retry-after"], yield* Clock.currentTimeMillis)
     return yield* wait !== null || status >= 500 || status === 408 || status === 429
       ? new ReadFailed({ reason, waitMs: Math.min(wait ?? 0, MAX_RETRY_AFTER_MS) })
-      : new ReadFailed({ reason: `${reason}; ${adviceFor(status)}` })
+      : new ReadFailed({ reason: `${reason}; ${adviceFor(status, posted !== undefined)}` })
   }
-  const content = yield* parseBody(url.origin, body, response.headers["content-encoding"])
+  const content = yield* parseBody(url.origin, body, maxBytes, response.headers["content-encoding"] ?? "")
+  if (posted !== undefined && reportsErrors(posted, content.json)) {
+    const reason = `the answer of ${url.origin} reports "${posted.errorKey}", so it is not read; check body, and send it with curl to see why`
+    return yield* new ReadFailed({ reason, waitMs: 0 })
+  }
   return { ...content, etag: response.headers["etag"], link }
 })

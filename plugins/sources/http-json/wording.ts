@@ -1,8 +1,8 @@
-import type { FieldType, JsonObject, WordedEvent, Wording } from "../../../core/plugin/index.ts"
+import type { JsonObject, WordedEvent, Wording } from "../../../core/plugin/index.ts"
 import { harmless, shortHex } from "../../../core/plugin/index.ts"
 import { changedFirst, readingsOf, sampleText, summaryOf, valuesOf } from "../../shared/worded-values.ts"
 import type { Config } from "./config.ts"
-import { selectedFields, type Selector } from "./selector.ts"
+import { recordTypeOf, selectedFields, type Selector } from "./selector.ts"
 
 type Event = {
   readonly kind: "sample" | "new" | "changed"
@@ -18,8 +18,7 @@ type Event = {
 export const wording: Wording<Config, Selector> = {
   event: (json, { selector, ...book }): WordedEvent => {
     const { kind, id, fields, changed, invalid, previous, timestamp } = json as Event
-    const types = (selector === undefined ? [] : selectedFields(selector)).map(({ name, type }) => [name, type])
-    const type: FieldType = { kind: "record", fields: Object.fromEntries(types) }
+    const type = recordTypeOf(selector === undefined ? [] : selectedFields(selector))
     const values = valuesOf("", fields, type, book)
     const readings = changedFirst(readingsOf(values, valuesOf("", previous?.fields ?? {}, type, book)))
     const item = harmless(shortHex(id ?? ""), 80)
