@@ -15,11 +15,22 @@ export class Refused extends Schema.TaggedError<Refused>()("Refused", {
 /** The change conflicts with the current state, such as a newer revision or a resource in use. Nothing was changed. */
 export class Conflict extends Schema.TaggedError<Conflict>()("Conflict", {
   reason: Schema.String,
+  /** Set for the conflicts that a client can offer to settle. */
+  conflict: Schema.optionalKey(Schema.Literals(["ID_TAKEN", "STALE_REVISION", "BACKLOG"])),
+  /** With BACKLOG: what a deletion with `discard` would drop, such as `keeps 3 dead letters`. */
+  backlog: Schema.optionalKey(Schema.String),
   cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {
     return this.reason
   }
+}
+
+/** Refuses a put whose `ifRevision` is not the stored revision. An empty one asks for a new resource. */
+export const revisionConflict = (resource: string, stored: string | undefined, ifRevision: string): Conflict => {
+  if (ifRevision === "") return new Conflict({ reason: `${resource} already exists`, conflict: "ID_TAKEN" })
+  const is = stored === undefined ? "does not exist" : `is at revision ${stored}`
+  return new Conflict({ reason: `${resource} ${is}, not at ${ifRevision}`, conflict: "STALE_REVISION" })
 }
 
 /** A resource does not exist. `known` lists those that do, where that helps. */

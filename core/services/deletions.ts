@@ -125,6 +125,8 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
     const still = by.monitor === undefined ? "" : " (its undelivered retractions are still sent)"
     return yield* new Conflict({
       reason: `${label} still ${backlog}; delete it with discard: true to drop them${still}`,
+      conflict: "BACKLOG",
+      backlog,
     })
   })
 

@@ -1,7 +1,7 @@
 import { Effect, Predicate, Result, Schema } from "effect"
 import { firstFew } from "../base/text.ts"
 import { addressFormatsOf, checkList, usersAmong } from "../definitions/check-lists.ts"
-import { Conflict, NotFound, Refused } from "../definitions/error.ts"
+import { Conflict, NotFound, Refused, revisionConflict } from "../definitions/error.ts"
 import { checkValues, readValue } from "../lists/changes.ts"
 import type { List } from "../lists/list.ts"
 import { firstProblems, MAX_PROBLEMS, refusalsOf } from "../model/problem.ts"
@@ -98,14 +98,9 @@ export const makeListCommands = Effect.fnUntraced(function* (): Effect.fn.Return
     if (ifRevision === undefined) return yield* store(checked.success)
     const { id } = checked.success
     const revision = all.get(id)?.revision
-    if (ifRevision === "") {
-      return yield* revision === undefined
-        ? store(checked.success)
-        : new Conflict({ reason: `list "${id}" already exists` })
-    }
+    if (revision === undefined && ifRevision === "") return yield* store(checked.success)
     if (revision !== undefined && ifRevision === String(revision)) return yield* store({ ...checked.success, revision })
-    const is = revision === undefined ? "does not exist" : `is at revision ${revision}`
-    return yield* new Conflict({ reason: `list "${id}" ${is}, not at ${ifRevision}` })
+    return yield* revisionConflict(`list "${id}"`, revision?.toString(), ifRevision)
   })
 
   const changeList = Effect.fn("Resources.changeList")(function* (id: string, edit: ListEdit) {

@@ -1,7 +1,7 @@
 import { Clock, Effect, Predicate, Result } from "effect"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
 import { checkDefinitions, type CheckedSet } from "../definitions/check-definitions.ts"
-import { Conflict, Refused } from "../definitions/error.ts"
+import { type Conflict, Refused, revisionConflict } from "../definitions/error.ts"
 import type { MonitorView, NetworkView, RouteView, SilenceView, SinkView } from "../definitions/views.ts"
 import type { NetworkDefinition, ResourceKind } from "../model/resource.ts"
 import type { Egress } from "../plugin/egress.ts"
@@ -64,9 +64,7 @@ export const makePutCommands = Effect.fnUntraced(function* (
         const taken = take(checked)!
         const stored = revisionOf(taken.id)
         if (options.ifRevision !== undefined && options.ifRevision !== (stored ?? "")) {
-          if (options.ifRevision === "") return yield* new Conflict({ reason: `${kind} "${taken.id}" already exists` })
-          const is = stored === undefined ? "does not exist" : `is at revision ${stored}`
-          return yield* new Conflict({ reason: `${kind} "${taken.id}" ${is}, not at ${options.ifRevision}` })
+          return yield* revisionConflict(`${kind} "${taken.id}"`, stored, options.ifRevision)
         }
         yield* Effect.provideContext(checkConflicts(engine, checked), context)
         if (options.validateOnly === true) return taken.view

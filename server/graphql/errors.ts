@@ -1,4 +1,4 @@
-import { Cause, Effect, Predicate } from "effect"
+import { Cause, Effect, Predicate, Struct } from "effect"
 import { GraphQLError } from "graphql"
 import type {
   ActionNotFound,
@@ -46,6 +46,8 @@ const extensions = (error: EngineError): Record<string, unknown> => {
     case "Refused":
     case "ResultInvalid":
       return { code: codes[error._tag], problems: error.problems }
+    case "Conflict":
+      return { code: codes.Conflict, ...Struct.pick(error, ["conflict", "backlog"]) }
     case "StalePosition":
       return { code: codes.StalePosition, oldest: error.oldest }
     case "NotOwner":

@@ -111,6 +111,7 @@ describe("the console's networks and sinks", () => {
     await fill(page, "Pager", "7")
     await unfold(page, "Buffer, retry")
     await fill(page, "Deliveries per window", "30")
+    await choose(page, "Resets", "No")
     await press(page, "button", "Save")
     await page.getByText('The sink "webhook" already exists.').waitFor()
     await assertUsable(page)

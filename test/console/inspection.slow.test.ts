@@ -282,6 +282,21 @@ describe("the monitors", () => {
     await sees(page.getByRole("region", { name: "Backfill" }), "Done")
   })
 
+  it("are not enabled by a confirmation that was asked for disabling", async () => {
+    const stored = async () => (await app.api(`{ monitor(id: "whales") { input } }`)).monitor.input
+    const put = (input: object) =>
+      app.api(`mutation ($input: MonitorInput!) { putMonitor(input: $input) { id } }`, { input })
+    const before = await stored()
+    const page = await app.open("/monitors/whales")
+    await press(page, "button", "Disable")
+    await put({ ...before, enabled: false })
+    await page.getByText("This monitor is disabled").waitFor()
+    await press(page.getByRole("alertdialog"), "button", "Disable")
+    await page.getByRole("alertdialog").getByRole("alert").waitFor()
+    assert.isFalse((await stored()).enabled)
+    await put(before)
+  })
+
   it("are disabled without any other change, and deleted", async () => {
     const stored = async () => (await app.api(`{ monitor(id: "whales") { input } }`)).monitor?.input
     const before = await stored()

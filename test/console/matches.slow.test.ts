@@ -118,6 +118,23 @@ describe("the console's overview and matches", () => {
     }
   })
 
+  it("says that a filter names nothing, pauses a short list, and keeps the focus when an alert resolves", async () => {
+    const lost = await app.open("/matches?network=gone&monitor=gone")
+    await lost.getByText("There is no such network.").waitFor()
+    await lost.getByText("There is no such monitor.").waitFor()
+    await lost.close()
+
+    const monitor = await app.open("/monitors/first")
+    await press(monitor, "button", "Pause the list")
+    const page = await app.open("/")
+    await reach(page, "link", "Too much")
+    feeds.first.append([{ ...transfer(1), time: Date.now() }])
+    await page.locator("h1:focus").waitFor()
+    await listed(monitor).toEqual(["Sent 9"])
+    await press(monitor, "button", "Resume the list")
+    await listed(monitor).toHaveLength(2)
+  })
+
   it("continues without a gap after a lost connection and a hidden tab, and says if it cannot", async () => {
     await watch("gap")
     feeds.gap.append(transfers(1, 2))

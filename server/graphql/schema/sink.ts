@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Struct } from "effect"
 import type { Aggregate, Retry, Throttle } from "../../../core/model/policy.ts"
 import { SinkDefinition } from "../../../core/model/resource.ts"
 import type { SinkCheck } from "../../../core/plugin/sink.ts"
@@ -135,6 +135,11 @@ export const SinkType = builder.objectRef<SinkView>("Sink").implement({
     resets: t.boolean({
       description: "Whether it gets a `reset` after a restore.",
       resolve: (sink) => sink.resets === true,
+    }),
+    input: t.field({
+      type: "JSON",
+      description: "Its definition as a `SinkInput`, to be changed and put again. It is masked as `config` is.",
+      resolve: (sink) => Struct.pick(sink, Struct.keys(SinkDefinition.fields)),
     }),
     state: t.expose("state", { type: SinkStateType, description: "The current state." }),
     error: t.exposeString("error", {

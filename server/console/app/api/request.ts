@@ -15,18 +15,23 @@ export interface Problem {
 
 export interface ResponseError {
   readonly message: string
-  readonly extensions?: { readonly code?: string; readonly problems?: ReadonlyArray<Problem> }
+  readonly extensions?: Partial<Pick<ApiError, "code" | "problems" | "conflict" | "backlog">>
 }
 
 export class ApiError extends Error {
   /** The API's code, or UNREACHABLE if the server gave no answer. */
   readonly code: string
   readonly problems: ReadonlyArray<Problem>
+  readonly conflict?: "ID_TAKEN" | "STALE_REVISION" | "BACKLOG"
+  /** What a refused deletion would drop, such as `keeps 3 dead letters`. */
+  readonly backlog?: string
 
   constructor({ message, extensions }: ResponseError, options?: ErrorOptions) {
     super(message, options)
     this.code = extensions?.code ?? "UNKNOWN"
     this.problems = extensions?.problems ?? []
+    this.conflict = extensions?.conflict
+    this.backlog = extensions?.backlog
   }
 }
 

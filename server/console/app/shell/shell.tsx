@@ -8,6 +8,7 @@ import { Notice } from "../ui/notice.tsx"
 import { Page } from "../ui/page.tsx"
 import { Toasts } from "../ui/toast.tsx"
 import { useRefreshOnChanges } from "./changes.ts"
+import { focusHeading, useKeptFocus } from "./focus.ts"
 import { Navigation } from "./navigation.tsx"
 import { Pages } from "./pages.tsx"
 import "./shell.css"
@@ -32,11 +33,12 @@ class PageBoundary extends Component<{ readonly children: ReactNode }, { readonl
 
 export const Shell = () => {
   useRefreshOnChanges()
+  useKeptFocus()
   const [path] = useLocation()
   const isLost = useStore(connection) === "lost"
   return (
     <div className="shell">
-      <Button className="skip" onPress={() => document.querySelector<HTMLElement>("main h1")?.focus()}>
+      <Button className="skip" onPress={() => focusHeading()}>
         Skip to the content
       </Button>
       <Navigation />

@@ -1,8 +1,9 @@
 import { useMutation } from "@tanstack/react-query"
-import { type ReactNode, useEffect, useState } from "react"
+import { type ReactNode, useState } from "react"
 import { Dialog as AriaDialog, Heading, Modal, ModalOverlay } from "react-aria-components"
 import { Button } from "./button.tsx"
 import { Notice } from "./notice.tsx"
+import { toast } from "./toast.tsx"
 
 interface DialogProps {
   readonly title: string
@@ -11,29 +12,48 @@ interface DialogProps {
   readonly children: ReactNode
 }
 
-/** React Aria returns the focus to the button in the next frame. If that is gone with its row, the heading gets it. */
-const keepFocus = (): void =>
-  void requestAnimationFrame(() =>
-    requestAnimationFrame(() => {
-      if (document.activeElement === document.body)
-        document.querySelector<HTMLElement>("main h1")?.focus({ preventScroll: true })
-    }),
-  )
-
 /** It is open while it is rendered. */
-export const Dialog = ({ title, role, onClose, children }: DialogProps) => {
-  useEffect(() => keepFocus, [])
-  return (
-    <ModalOverlay className="overlay" isOpen isDismissable onOpenChange={onClose}>
-      <Modal className="modal panel">
-        <AriaDialog className="stack" role={role}>
-          <Heading slot="title">{title}</Heading>
-          {children}
-        </AriaDialog>
-      </Modal>
-    </ModalOverlay>
-  )
+export const Dialog = ({ title, role, onClose, children }: DialogProps) => (
+  <ModalOverlay className="overlay" isOpen isDismissable onOpenChange={onClose}>
+    <Modal className="modal panel">
+      <AriaDialog className="stack" role={role}>
+        <Heading slot="title">{title}</Heading>
+        {children}
+      </AriaDialog>
+    </Modal>
+  </ModalOverlay>
+)
+
+interface QuestionProps extends Omit<DialogProps, "role"> {
+  /** The text of the button that confirms. */
+  readonly label: string
+  readonly variant?: "danger" | "primary"
+  readonly isPending?: boolean
+  readonly onConfirm: () => void
 }
+
+/** Asks before a step. */
+export const Question = ({
+  title,
+  label,
+  variant = "danger",
+  isPending,
+  onConfirm,
+  onClose,
+  children,
+}: QuestionProps) => (
+  <Dialog title={title} role="alertdialog" onClose={onClose}>
+    {children}
+    <div className="row end">
+      <Button autoFocus onPress={onClose}>
+        Cancel
+      </Button>
+      <Button variant={variant} isPending={isPending} onPress={onConfirm}>
+        {label}
+      </Button>
+    </div>
+  </Dialog>
+)
 
 interface ConfirmProps {
   /** The text of the button, and of the one that confirms. */
@@ -49,29 +69,33 @@ interface ConfirmProps {
   readonly children: ReactNode
 }
 
-/** A button for a destructive step, which asks first. */
-export const ConfirmButton = ({ label, question, variant = "danger", onConfirm, children, ...props }: ConfirmProps) => {
-  const [isOpen, setOpen] = useState(false)
-  const close = () => setOpen(false)
-  const { mutate, isPending, error, reset } = useMutation({ mutationFn: onConfirm, onSuccess: close })
+/** A button for a destructive step, which asks first. The question and its step stay as they were when it opened. */
+export const ConfirmButton = (props: ConfirmProps) => {
+  const [asked, setAsked] = useState<ConfirmProps | null>(null)
+  const close = () => setAsked(null)
+  const { mutate, isPending, error, reset } = useMutation({
+    mutationFn: ({ onConfirm }: ConfirmProps) => onConfirm(),
+    onSuccess: close,
+    // The question may have been closed while the step ran.
+    onError: ({ message }) => asked ?? toast(message, "bad"),
+  })
   return (
     <>
-      <Button {...props} onPress={() => (reset(), setOpen(true))}>
-        {label}
+      <Button aria-label={props["aria-label"]} onPress={() => (reset(), setAsked(props))}>
+        {props.label}
       </Button>
-      {isOpen && (
-        <Dialog title={question} role="alertdialog" onClose={close}>
-          <div className="stack">{children}</div>
+      {asked && (
+        <Question
+          title={asked.question}
+          label={asked.label}
+          variant={asked.variant}
+          isPending={isPending}
+          onConfirm={() => mutate(asked)}
+          onClose={close}
+        >
+          <div className="stack">{asked.children}</div>
           {error && <Notice tone="bad">{error.message}</Notice>}
-          <div className="row end">
-            <Button autoFocus onPress={close}>
-              Cancel
-            </Button>
-            <Button variant={variant} isPending={isPending} onPress={() => mutate()}>
-              {label}
-            </Button>
-          </div>
-        </Dialog>
+        </Question>
       )}
     </>
   )

@@ -67,12 +67,9 @@ export const CopyAsSeed = ({ kind, id }: Resource) => {
   )
 }
 
-/** Whether a resource is no longer at the revision that a form started from. */
-const isStale = ({ code, message }: ApiError): boolean => code === "CONFLICT" && /, not at \S+$/.test(message)
-
 /** The problems of a refusal. An id that is taken is a problem of `id`. */
 export const problemsOf = (error: ApiError | null): ReadonlyArray<Problem> =>
-  error?.code === "CONFLICT" && error.message.endsWith(" already exists")
+  error?.conflict === "ID_TAKEN"
     ? [{ path: "id", message: `The ${error.message}. Choose another name.` }]
     : (error?.problems ?? [])
 
@@ -93,17 +90,13 @@ export const Refusal = ({ error, fields = [], onReload }: RefusalProps) => {
   if (error === null) return null
   const problems = problemsOf(error)
   const others = problems.filter((problem) => !fields.some((field) => isAt(problem, field)))
-  const reload = () => {
-    document.querySelector<HTMLElement>("main h1")?.focus()
-    onReload?.()
-  }
   return (
     <div ref={place}>
-      {isStale(error) ? (
+      {error.conflict === "STALE_REVISION" ? (
         <Notice
           tone="bad"
           title="Not saved: someone else has changed or deleted this"
-          action={onReload && <Button onPress={reload}>Load the newer definition</Button>}
+          action={onReload && <Button onPress={onReload}>Load the newer definition</Button>}
         >
           Loading it drops your edits, so note them first.
         </Notice>

@@ -45,21 +45,38 @@ const MONITORS = graphql(`
   }
 `)
 
-const UNREAD = "The choices could not be read."
+const MONITOR = graphql(`
+  query ChosenMonitor($id: ID!) {
+    monitor(id: $id) {
+      id
+    }
+  }
+`)
 
-const optionsOf = (none: string, resources: ReadonlyArray<{ readonly id: string }> = []) => [
-  { value: "", label: none },
-  ...resources.map(({ id }) => ({ value: id, label: id })),
-]
+/** The API answers a filter by a mistyped or deleted id with an empty list, which must not look like a quiet chain. */
+const missing = (kind: string): string => `There is no such ${kind}. It may have been deleted.`
 
-export const NetworkSelect = ({ placeholder = "All networks", error, ...props }: Props) => {
-  const { data, isLoadingError } = useApi(NETWORKS, {})
-  return <Select {...props} options={optionsOf(placeholder, data?.networks)} error={isLoadingError ? UNREAD : error} />
+interface IdSelectProps extends Props {
+  readonly kind: string
+  readonly resources: ReadonlyArray<{ readonly id: string }> | undefined
+  readonly isUnread: boolean
 }
 
-export const SinkSelect = ({ placeholder = "All sinks", error, ...props }: Props) => {
+const IdSelect = ({ kind, resources, isUnread, placeholder = `All ${kind}s`, error, ...props }: IdSelectProps) => {
+  const options = [{ value: "", label: placeholder }, ...(resources ?? []).map(({ id }) => ({ value: id, label: id }))]
+  const isMissing = resources !== undefined && !options.some(({ value }) => value === props.value)
+  const problem = isUnread ? "The choices could not be read." : isMissing ? missing(kind) : error
+  return <Select {...props} options={options} error={problem} />
+}
+
+export const NetworkSelect = (props: Props) => {
+  const { data, isLoadingError } = useApi(NETWORKS, {})
+  return <IdSelect {...props} kind="network" resources={data?.networks} isUnread={isLoadingError} />
+}
+
+export const SinkSelect = (props: Props) => {
   const { data, isLoadingError } = useApi(SINKS, {})
-  return <Select {...props} options={optionsOf(placeholder, data?.sinks)} error={isLoadingError ? UNREAD : error} />
+  return <IdSelect {...props} kind="sink" resources={data?.sinks} isUnread={isLoadingError} />
 }
 
 const TYPING_MS = 150
@@ -88,6 +105,8 @@ export const MonitorPicker = ({
   const text = useSettled(typed ?? "")
   const query = useApi(MONITORS, { text }, { enabled: isFocused, keepPrevious: true })
   const found = query.data?.searchMonitors.edges.map(({ node }) => node) ?? []
+  const chosen = useApi(MONITOR, { id: value }, { enabled: value !== "" })
+  const problem = chosen.data?.monitor === null ? missing("monitor") : error
   const isCurrent = text === typed && !query.isPlaceholderData
   const choose = (id: string) => {
     setTyped(null)
@@ -100,7 +119,7 @@ export const MonitorPicker = ({
       items={found}
       inputValue={typed ?? value}
       selectedKey={value || null}
-      isInvalid={error !== undefined}
+      isInvalid={problem !== undefined}
       onFocusChange={setFocused}
       onInputChange={(input) => (input === "" ? choose("") : setTyped(input))}
       onSelectionChange={(id) => choose(String(id ?? ""))}
@@ -113,7 +132,7 @@ export const MonitorPicker = ({
     >
       <Label className={isLabelHidden ? "visually-hidden" : "label"}>{label}</Label>
       <Input className="input" placeholder={placeholder} maxLength={500} />
-      <FieldError className="field-error">{error}</FieldError>
+      <FieldError className="field-error">{problem}</FieldError>
       <Popover className="picker panel" placement="bottom start" offset={4}>
         <ListBox<(typeof found)[number]>
           renderEmptyState={() => (

@@ -3,12 +3,12 @@ import { useState } from "react"
 import { useLocation } from "wouter"
 import { refresh } from "../api/queries.ts"
 import { Button } from "./button.tsx"
-import { Dialog } from "./dialog.tsx"
+import { Question } from "./dialog.tsx"
 import { Checkbox } from "./fields.tsx"
 import { Notice } from "./notice.tsx"
 import { toast } from "./toast.tsx"
 
-/* What the pages of networks and sinks share. */
+/* What the pages of networks, sinks and monitors share. */
 
 interface PauseProps {
   readonly name: string
@@ -36,17 +36,15 @@ export const PauseButton = ({ name, state, children, onPause, onResume }: PauseP
         {resume ?? "Pause"}
       </Button>
       {isAsking && (
-        <Dialog title={`Pause ${name}?`} role="alertdialog" onClose={close}>
+        <Question
+          title={`Pause ${name}?`}
+          label="Pause"
+          variant="primary"
+          onConfirm={() => (close(), step.mutate(true))}
+          onClose={close}
+        >
           <p>{children}</p>
-          <div className="row end">
-            <Button autoFocus onPress={close}>
-              Cancel
-            </Button>
-            <Button variant="primary" onPress={() => (close(), step.mutate(true))}>
-              Pause
-            </Button>
-          </div>
-        </Dialog>
+        </Question>
       )}
     </>
   )
@@ -56,59 +54,61 @@ interface DeleteProps {
   readonly name: string
   /** What is lost. */
   readonly children: string
+  readonly seed: string | null | undefined
   readonly onDelete: (discard: boolean) => Promise<unknown>
   /** The page that follows. */
   readonly next: string
 }
 
-const backlogIn = (message: string) => / still (.*); delete it with discard/.exec(message)?.[1]
-
-const DeleteDialog = ({ name, children, onDelete, next, onClose }: DeleteProps & { readonly onClose: () => void }) => {
-  const [, navigate] = useLocation()
-  const [backlog, setBacklog] = useState<string>()
-  const [isDiscarded, setDiscarded] = useState(false)
-  const { mutate, isPending, error } = useMutation({
-    mutationFn: () => onDelete(isDiscarded),
-    onSuccess: () => (toast(`${name} is deleted.`), navigate(next), void refresh()),
-    onError: ({ message }) => setBacklog(backlogIn(message) ?? backlog),
-  })
-  return (
-    <Dialog title={`Delete ${name}?`} role="alertdialog" onClose={onClose}>
-      <p>{children}</p>
-      {error && backlogIn(error.message) === undefined && (
-        <Notice tone="bad" title="Not deleted">
-          {error.message}
-        </Notice>
-      )}
-      {backlog !== undefined && (
-        <>
-          <Notice tone="bad" title="Not deleted">
-            It still {backlog}.
-          </Notice>
-          <Checkbox isSelected={isDiscarded} onChange={setDiscarded}>
-            Discard them. They are never delivered.
-          </Checkbox>
-        </>
-      )}
-      <div className="row end">
-        <Button autoFocus onPress={onClose}>
-          Cancel
-        </Button>
-        <Button variant="danger" isPending={isPending} onPress={() => mutate()}>
-          Delete
-        </Button>
-      </div>
-    </Dialog>
+/** For the question before a resource is deleted. */
+export const SeedRemains = ({ seed }: Pick<DeleteProps, "seed">) =>
+  seed != null && (
+    <p>
+      Also remove it from the seed <code>{seed}</code>, or it can come back.
+    </p>
   )
-}
 
 /** It offers to discard undelivered matches only once the server has said that there are some. */
-export const DeleteButton = (props: DeleteProps) => {
+export const DeleteButton = ({ name, children, seed, onDelete, next }: DeleteProps) => {
+  const [, navigate] = useLocation()
   const [isOpen, setOpen] = useState(false)
+  const [backlog, setBacklog] = useState<string>()
+  const [isDiscarded, setDiscarded] = useState(false)
+  const { mutate, isPending, error, reset } = useMutation({
+    mutationFn: () => onDelete(isDiscarded),
+    onSuccess: () => (toast(`${name} is deleted.`), navigate(next), void refresh()),
+    onError: (refusal) => (isOpen ? setBacklog(refusal.backlog ?? backlog) : toast(refusal.message, "bad")),
+  })
   return (
     <>
-      <Button onPress={() => setOpen(true)}>Delete</Button>
-      {isOpen && <DeleteDialog {...props} onClose={() => setOpen(false)} />}
+      <Button onPress={() => (reset(), setBacklog(undefined), setDiscarded(false), setOpen(true))}>Delete</Button>
+      {isOpen && (
+        <Question
+          title={`Delete ${name}?`}
+          label="Delete"
+          isPending={isPending}
+          onConfirm={() => mutate()}
+          onClose={() => setOpen(false)}
+        >
+          <p>{children}</p>
+          <SeedRemains seed={seed} />
+          {error && error.backlog === undefined && (
+            <Notice tone="bad" title="Not deleted">
+              {error.message}
+            </Notice>
+          )}
+          {backlog !== undefined && (
+            <>
+              <Notice tone="bad" title="Not deleted">
+                It still {backlog}.
+              </Notice>
+              <Checkbox isSelected={isDiscarded} onChange={setDiscarded}>
+                Discard them. They are never delivered.
+              </Checkbox>
+            </>
+          )}
+        </Question>
+      )}
     </>
   )
 }

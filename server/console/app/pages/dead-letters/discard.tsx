@@ -1,7 +1,7 @@
 import { useState } from "react"
 import { WithScope } from "../../shell/caller.tsx"
 import { Button } from "../../ui/button.tsx"
-import { Dialog } from "../../ui/dialog.tsx"
+import { Question } from "../../ui/dialog.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { counted } from "../../ui/values.tsx"
 import { useIsBusy } from "./job-panel.tsx"
@@ -26,22 +26,19 @@ export const DiscardButton = ({ discard, ...props }: Props) => {
     <WithScope scope="ADMIN">
       <Button {...props} isDisabled={useIsBusy()} onPress={() => setAsked(discard())} />
       {asked && (
-        <Dialog title={`Discard ${counted(asked.plan.total, "dead letter")}?`} role="alertdialog" onClose={close}>
+        <Question
+          title={`Discard ${counted(asked.plan.total, "dead letter")}?`}
+          label="Discard"
+          onConfirm={() => (close(), void startJob(asked.plan))}
+          onClose={close}
+        >
           <p>What you discard is never sent, and cannot be restored. Newer dead letters are kept.</p>
           {asked.retractions > 0 && (
             <Notice tone="warning" title={`This includes ${counted(asked.retractions, "retraction")}`}>
               The receiver may go on holding a match that is no longer true. Try to resend retractions first.
             </Notice>
           )}
-          <div className="row end">
-            <Button autoFocus onPress={close}>
-              Cancel
-            </Button>
-            <Button variant="danger" onPress={() => (close(), void startJob(asked.plan))}>
-              Discard
-            </Button>
-          </div>
-        </Dialog>
+        </Question>
       )}
     </WithScope>
   )

@@ -30,10 +30,7 @@ const countsOf = (job: Job): string =>
     .filter(Boolean)
     .join(", ")
 
-const dismiss = () => {
-  document.querySelector<HTMLElement>("main h1")?.focus()
-  currentJob.set(null)
-}
+const dismiss = () => currentJob.set(null)
 
 const Panel = ({ job }: { readonly job: Job }) => {
   const panel = useRef<HTMLElement>(null)

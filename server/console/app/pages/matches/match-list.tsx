@@ -1,8 +1,9 @@
-import { memo, type ReactNode, useEffect, useEffectEvent, useMemo, useRef } from "react"
+import { memo, type ReactNode, useEffect, useEffectEvent, useMemo, useRef, useState } from "react"
 import { Link } from "wouter"
 import { useStore } from "../../api/store.ts"
 import { paths } from "../../shell/paths.ts"
 import { Badge } from "../../ui/badge.tsx"
+import { Button } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { MessageBadge, MessageText } from "../../ui/message.tsx"
@@ -62,14 +63,28 @@ const SHORT: Size = { page: 8, limit: 8 }
 
 /** The newest few matches, live, for the page of a monitor or network. */
 export const RecentMatches = ({ monitor, network }: { readonly monitor?: string; readonly network?: string }) => {
-  const { ref, query } = useLiveMatches({ monitor, network }, SHORT)
+  const [isPaused, setPaused] = useState(false)
+  const { ref, query, view } = useLiveMatches({ monitor, network }, SHORT, isPaused)
   return (
-    <div ref={ref} className="section">
-      <Loaded query={query}>
-        {({ rows }) => (
-          <MatchList rows={rows} empty={<Empty title="No recent matches">They appear here as they are found.</Empty>} />
-        )}
-      </Loaded>
+    <div className="section">
+      <div ref={ref} className="section">
+        <Loaded query={query}>
+          {({ rows }) => (
+            <MatchList
+              rows={rows}
+              empty={<Empty title="No recent matches">They appear here as they are found.</Empty>}
+            />
+          )}
+        </Loaded>
+      </div>
+      {(view.shown?.rows.length ?? 0) > 0 && (
+        <div className="row">
+          <Button variant="quiet" onPress={() => setPaused(!isPaused)}>
+            {isPaused ? "Resume the list" : "Pause the list"}
+          </Button>
+          {view.isUncounted && <span className="muted">These matches may have been retracted since.</span>}
+        </div>
+      )}
     </div>
   )
 }

@@ -1,4 +1,5 @@
 import { useEffect, useState } from "react"
+import { focusHeading } from "../../shell/focus.ts"
 import { type Draft, fingerprint } from "./draft.ts"
 
 /** Unsaved drafts, which outlast their page. An edit keeps the revision that it started from in its `base`. */
@@ -31,7 +32,7 @@ export const useKeptDraft = (key: string, initial: () => Draft) => {
       setDraft(from)
       setRestored(false)
       setStart(start + 1)
-      document.querySelector<HTMLElement>("main h1")?.focus()
+      focusHeading()
     },
   }
 }

@@ -4,6 +4,7 @@ import { useLocation } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { refresh, useApi } from "../../api/queries.ts"
 import { ApiError, request } from "../../api/request.ts"
+import { focusHeading } from "../../shell/focus.ts"
 import { paths } from "../../shell/paths.ts"
 import { Button } from "../../ui/button.tsx"
 import { NEW, Refusal } from "../../ui/editing.tsx"
@@ -136,7 +137,7 @@ export const Presets = ({ inspection, onOpen, ...props }: PresetsProps) => {
                     }
                     onGenerated={(result) => setGenerated((before) => ({ ...before, [name]: result }))}
                     onOpen={(monitor) => {
-                      document.querySelector<HTMLElement>("main h1")?.focus()
+                      focusHeading()
                       navigate(onOpen(withSinks(monitor)))
                     }}
                   />

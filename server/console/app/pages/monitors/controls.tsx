@@ -1,5 +1,3 @@
-import { useState } from "react"
-import { useLocation } from "wouter"
 import { graphql, type VariablesOf } from "../../api/graphql.ts"
 import { useChange } from "../../api/queries.ts"
 import { request } from "../../api/request.ts"
@@ -8,7 +6,7 @@ import { paths } from "../../shell/paths.ts"
 import { LinkButton } from "../../ui/button.tsx"
 import { ConfirmButton } from "../../ui/dialog.tsx"
 import { SeedNotice } from "../../ui/editing.tsx"
-import { Checkbox } from "../../ui/fields.tsx"
+import { DeleteButton } from "../../ui/resource-actions.tsx"
 import { toast } from "../../ui/toast.tsx"
 import type { OfMonitor } from "./monitor.ts"
 
@@ -61,35 +59,19 @@ const Switch = ({ monitor: { id, enabled, revision, seed } }: OfMonitor) => {
   )
 }
 
-const Delete = ({ monitor: { id, seed } }: OfMonitor) => {
-  const [discard, setDiscard] = useState(false)
-  const [, navigate] = useLocation()
-  const remove = async () => {
-    await request(DELETE, { id, discard })
-    toast(`${id} is deleted.`)
-    navigate(paths.monitors())
-  }
-  return (
-    <ConfirmButton label="Delete" question={`Delete ${id}?`} onConfirm={remove}>
-      <p>It stops watching, and its open alerts are resolved. This cannot be undone.</p>
-      {seed !== null && (
-        <p>
-          It comes from a seed. Also remove it from <code>{seed}</code>, or it may return.
-        </p>
-      )}
-      <Checkbox isSelected={discard} onChange={setDiscard}>
-        Also discard its undelivered matches and dead letters
-      </Checkbox>
-    </ConfirmButton>
-  )
-}
-
 export const Controls = ({ monitor }: OfMonitor) => (
   <WithScope scope="OPERATE">
     <LinkButton href={paths.newSilence({ monitor: monitor.id })}>Silence</LinkButton>
     <WithScope scope="ADMIN">
       <Switch monitor={monitor} />
-      <Delete monitor={monitor} />
+      <DeleteButton
+        name={monitor.id}
+        seed={monitor.seed}
+        next={paths.monitors()}
+        onDelete={(discard) => request(DELETE, { id: monitor.id, discard })}
+      >
+        It stops watching, and its open alerts are resolved. This cannot be undone.
+      </DeleteButton>
       <LinkButton variant="primary" href={paths.editMonitor(monitor.id)}>
         Edit
       </LinkButton>

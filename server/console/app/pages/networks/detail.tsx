@@ -194,8 +194,13 @@ export default function NetworkPage({ id }: { readonly id: string }) {
       <CopyAsSeed kind="NETWORK" id={id} />
       <WithScope scope="ADMIN">
         <LinkButton href={paths.editNetwork(id)}>Edit</LinkButton>
-        <DeleteButton name={id} next={paths.networks()} onDelete={(discard) => request(DELETE, { id, discard })}>
-          {`Its settings, checkpoint and matches are lost.${seed == null ? "" : ` Also remove it from ${seed}, or it may come back.`}`}
+        <DeleteButton
+          name={id}
+          seed={seed}
+          next={paths.networks()}
+          onDelete={(discard) => request(DELETE, { id, discard })}
+        >
+          Its settings, checkpoint and matches are lost.
         </DeleteButton>
       </WithScope>
     </>

@@ -109,11 +109,3 @@ export const RuleWarning = ({ warning }: { readonly warning: string | null }) =>
       <strong>Warning:</strong> {warning.replaceAll(/\bmatch\.\w+: /g, "")}
     </p>
   )
-
-/** For the question before a resource is deleted. */
-export const SeedRemains = ({ seed }: { readonly seed: string | null }) =>
-  seed !== null && (
-    <p>
-      Also remove it from the seed <code>{seed}</code>, or it can come back.
-    </p>
-  )

@@ -7,9 +7,10 @@ import { CopyAsSeed } from "../../ui/editing.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
+import { SeedRemains } from "../../ui/resource-actions.tsx"
 import { Table } from "../../ui/table.tsx"
 import { toast } from "../../ui/toast.tsx"
-import { idsOf, MatchInWords, Names, RuleWarning, SeedRemains } from "./match.tsx"
+import { idsOf, MatchInWords, Names, RuleWarning } from "./match.tsx"
 import { DELETE_ROUTE, ROUTES } from "./operations.ts"
 
 export const RouteList = () => {

@@ -5,7 +5,7 @@ import { useApi, useChange } from "../../api/queries.ts"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
 import { Button, LinkButton } from "../../ui/button.tsx"
-import { Dialog } from "../../ui/dialog.tsx"
+import { Question } from "../../ui/dialog.tsx"
 import { CopyAsSeed, NEW, problemsOf, Refusal, SeedNotice } from "../../ui/editing.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Form, TextField } from "../../ui/fields.tsx"
@@ -158,18 +158,15 @@ const SilenceForm = ({ stored, initial, onReload }: Props) => {
         <LinkButton href={paths.silences()}>Cancel</LinkButton>
       </div>
       {isAsking && (
-        <Dialog title="Silence every monitor?" role="alertdialog" onClose={() => setAsking(false)}>
+        <Question
+          title="Silence every monitor?"
+          label="Silence every monitor"
+          onConfirm={save}
+          onClose={() => setAsking(false)}
+        >
           <Sentence {...draft} />
           <p>That includes critical monitors, and those that are added later.</p>
-          <div className="row end">
-            <Button autoFocus onPress={() => setAsking(false)}>
-              Cancel
-            </Button>
-            <Button variant="danger" onPress={save}>
-              Silence every monitor
-            </Button>
-          </div>
-        </Dialog>
+        </Question>
       )}
     </Form>
   )

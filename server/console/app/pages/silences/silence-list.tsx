@@ -6,11 +6,12 @@ import { ConfirmButton } from "../../ui/dialog.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
+import { SeedRemains } from "../../ui/resource-actions.tsx"
 import { Table } from "../../ui/table.tsx"
 import { formatLocalTime } from "../../ui/time-field.tsx"
 import { toast } from "../../ui/toast.tsx"
 import { Time, visible } from "../../ui/values.tsx"
-import { idsOf, MatchInWords, Names, RuleWarning, SeedRemains, selectsAll } from "../routes/match.tsx"
+import { idsOf, MatchInWords, Names, RuleWarning, selectsAll } from "../routes/match.tsx"
 import { END_SILENCE, SILENCES } from "./operations.ts"
 
 export const SilenceList = () => {

@@ -14,33 +14,47 @@ import { Facts, Page, Section } from "../../ui/page.tsx"
 import { DeleteButton, PauseButton } from "../../ui/resource-actions.tsx"
 import { configFacts } from "../../ui/schema-form/config-facts.tsx"
 import { counted, formatDuration, formatInteger, Time, visible } from "../../ui/values.tsx"
-import { SinkDefinition } from "./definition.ts"
 import { Senders, WhyQuiet } from "./senders.tsx"
 import { NoSuchSink, SINKS, sinkState } from "./state.tsx"
 import { useTrials } from "./trials.tsx"
 
-const SINK = graphql(
-  `
-    query SinkPage($id: ID!) {
-      sink(id: $id) {
-        ...SinkDefinition
-        state
-        error
-        failing
-        backlog
-        oldestWaitingAt
-        lastDeliveredAt
-        lastFailure
-        lastFailureAt
+const SINK = graphql(`
+  query SinkPage($id: ID!) {
+    sink(id: $id) {
+      id
+      module
+      seed
+      config
+      buffer
+      concurrency
+      resets
+      retry {
+        maxAttempts
+        maxBackoffMs
       }
-      plugins {
-        name
-        destination
+      throttle {
+        maxDeliveries
+        windowMs
       }
+      aggregate {
+        maxBatch
+        windowMs
+      }
+      state
+      error
+      failing
+      backlog
+      oldestWaitingAt
+      lastDeliveredAt
+      lastFailure
+      lastFailureAt
     }
-  `,
-  [SinkDefinition],
-)
+    plugins {
+      name
+      destination
+    }
+  }
+`)
 
 const DEAD_LETTERS = graphql(`
   query SinkDeadLetters($id: ID!) {
@@ -143,8 +157,13 @@ export default function SinkPage({ id }: { readonly id: string }) {
       <CopyAsSeed kind="SINK" id={id} />
       <WithScope scope="ADMIN">
         <LinkButton href={paths.editSink(id)}>Edit</LinkButton>
-        <DeleteButton name={id} next={paths.sinks()} onDelete={(discard) => request(DELETE, { id, discard })}>
-          {`Its settings and secrets are lost.${sink.seed === null ? "" : ` Also remove it from ${sink.seed}, or it may come back.`}`}
+        <DeleteButton
+          name={id}
+          seed={sink.seed}
+          next={paths.sinks()}
+          onDelete={(discard) => request(DELETE, { id, discard })}
+        >
+          Its settings and secrets are lost.
         </DeleteButton>
       </WithScope>
     </>

@@ -4,20 +4,20 @@ import { paths } from "../../shell/paths.ts"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
 import { usePlugins } from "../../ui/schema-form/plugins.ts"
-import { SinkDefinition } from "./definition.ts"
 import { SinkForm } from "./form.tsx"
 import { NoSuchSink } from "./state.tsx"
 
-const SINK = graphql(
-  `
-    query SinkToEdit($id: ID!) {
-      sink(id: $id) {
-        ...SinkDefinition
-      }
+const SINK = graphql(`
+  query SinkToEdit($id: ID!) {
+    sink(id: $id) {
+      id
+      module
+      revision
+      seed
+      input
     }
-  `,
-  [SinkDefinition],
-)
+  }
+`)
 
 export default function EditSinkPage({ id }: { readonly id: string }) {
   const query = useApi(SINK, { id }, { once: true })

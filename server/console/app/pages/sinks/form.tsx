@@ -13,8 +13,7 @@ import { SchemaFields } from "../../ui/schema-form/schema-fields.tsx"
 import type { JsonObject } from "../../ui/schema-form/schema.ts"
 import { trimmed } from "../../ui/schema-form/text.ts"
 import { toast } from "../../ui/toast.tsx"
-import type { SinkDefinition } from "./definition.ts"
-import { POLICIES, policiesOf, policiesSchema } from "./policies.ts"
+import { POLICIES, policiesSchema } from "./policies.ts"
 
 const PUT = graphql(`
   mutation PutSink($input: SinkInput!) {
@@ -29,15 +28,23 @@ interface Props {
   /** Undefined if it is not loaded. */
   readonly plugin: Plugin | undefined
   /** Undefined for a new sink. */
-  readonly stored?: SinkDefinition
+  readonly stored?: {
+    readonly id: string
+    readonly revision: string
+    readonly seed: string | null
+    readonly input: unknown
+  }
   readonly onReload?: () => void
 }
 
 export const SinkForm = ({ module, plugin, stored, onReload }: Props) => {
   const [, navigate] = useLocation()
   const [id, setId] = useState(stored?.id ?? module)
-  const [config, setConfig] = useState((stored?.config ?? {}) as JsonObject)
-  const [policies, setPolicies] = useState(stored === undefined ? {} : policiesOf(stored))
+  const start = (stored?.input ?? {}) as JsonObject
+  const [config, setConfig] = useState((start["config"] ?? {}) as JsonObject)
+  const [policies, setPolicies] = useState<JsonObject>(
+    Object.fromEntries(Object.entries(start).filter(([key]) => POLICIES.includes(key))),
+  )
   const put = useChange(PUT)
   const save = () =>
     put.mutate(

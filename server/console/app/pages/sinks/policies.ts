@@ -1,5 +1,4 @@
-import type { JsonObject, JsonSchema } from "../../ui/schema-form/schema.ts"
-import type { SinkDefinition } from "./definition.ts"
+import type { JsonSchema } from "../../ui/schema-form/schema.ts"
 
 const integer = (title: string, more: JsonSchema = {}): JsonSchema => ({
   type: "integer",
@@ -50,19 +49,3 @@ export const policiesSchema = (isDestination: boolean) => ({
 })
 
 export const POLICIES = Object.keys(policiesSchema(false).properties)
-
-export const policiesOf = ({
-  buffer,
-  retry,
-  throttle,
-  aggregate,
-  concurrency,
-  resets,
-}: SinkDefinition): JsonObject => ({
-  buffer,
-  retry,
-  throttle,
-  aggregate,
-  concurrency,
-  ...(resets && { resets }),
-})
