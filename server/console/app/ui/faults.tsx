@@ -7,9 +7,9 @@ import { capitalised, SeverityBadge } from "./badge.tsx"
 import { LinkButton } from "./button.tsx"
 import "./faults.css"
 import { Loaded } from "./loaded.tsx"
-import { sentence, Time } from "./values.tsx"
+import { sentence, Time, visible } from "./values.tsx"
 
-export const FAULTS = graphql(`
+const FAULTS = graphql(`
   query Faults {
     faults {
       kind
@@ -88,7 +88,7 @@ const FaultItem = ({ fault, isNamed }: { readonly fault: Fault; readonly isNamed
         </div>
         {isNamed && <p>{text}</p>}
         <p className="muted">
-          {inConsoleWords(fault.remedy)
+          {visible(inConsoleWords(fault.remedy))
             .split("`")
             .map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}
         </p>

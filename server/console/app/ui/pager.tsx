@@ -1,6 +1,6 @@
 import { type ReactNode, useState } from "react"
 
-export interface Paging {
+interface Paging {
   /** Null on the first page. */
   readonly cursor: string | null
   /** From 0. */

@@ -1,8 +1,9 @@
-import { useEffect, useState } from "react"
+import { useState } from "react"
 import { ComboBox, FieldError, Input, Label, ListBox, ListBoxItem, Popover, Text } from "react-aria-components"
 import { graphql } from "../api/graphql.ts"
 import { useApi } from "../api/queries.ts"
 import { Select } from "./fields.tsx"
+import { useSettled } from "./typing.ts"
 import "./pickers.css"
 
 interface Props {
@@ -77,18 +78,6 @@ export const NetworkSelect = (props: Props) => {
 export const SinkSelect = (props: Props) => {
   const { data, isLoadingError } = useApi(SINKS, {})
   return <IdSelect {...props} kind="sink" resources={data?.sinks} isUnread={isLoadingError} />
-}
-
-const TYPING_MS = 150
-
-/** The text once typing has paused, so that a search costs no query per key. */
-export const useSettled = (text: string): string => {
-  const [settled, setSettled] = useState(text)
-  useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), TYPING_MS)
-    return () => clearTimeout(timer)
-  }, [text])
-  return settled
 }
 
 /** Searches on the server, and only while it has the focus. */

@@ -1,6 +1,6 @@
-import type { ReactNode } from "react"
+import { type ReactNode, useSyncExternalStore } from "react"
 import { formatDuration, formatTime } from "../../../../core/base/format.ts"
-import { Store, useStore } from "../api/store.ts"
+import { Store } from "../api/store.ts"
 
 export { counted, formatDuration, formatTime, shortHex } from "../../../../core/base/format.ts"
 
@@ -10,8 +10,9 @@ export const formatInteger = (value: string | number): string => BigInt(value).t
 const clock = new Store(Date.now())
 setInterval(() => document.hidden || clock.set(Date.now()), 1_000)
 
-/** The time in ms, once a second. */
-export const useNow = (): number => useStore(clock)
+/** The time in ms, at most once a second. Rounded down to a step, it renders only when the next begins. */
+export const useNow = (stepMs = 1): number =>
+  useSyncExternalStore(clock.subscribe, () => clock.get() - (clock.get() % stepMs))
 
 const relative = (ms: number): string => {
   if (Math.abs(ms) < 2_000) return "just now"

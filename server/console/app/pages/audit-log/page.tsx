@@ -6,7 +6,7 @@ import { Checkbox, TextField } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
 import { Pager, usePaging } from "../../ui/pager.tsx"
-import { useSettled } from "../../ui/pickers.tsx"
+import { useSettled } from "../../ui/typing.ts"
 import { AuditEntry, WholeEntry } from "./entry.tsx"
 import "./audit-log.css"
 

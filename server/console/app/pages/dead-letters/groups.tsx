@@ -43,7 +43,8 @@ const SinkLink = ({ sink }: Group) => <Link href={paths.sink(sink)}>{sink}</Link
 const PAGE = 50
 
 export const Groups = ({ filter, groups }: Selection) => {
-  const paging = usePaging(filter)
+  // A page can disappear with its last cause.
+  const paging = usePaging({ ...filter, pages: Math.ceil(groups.length / PAGE) })
   const start = Number(paging.cursor)
   const buttons = (group: Group) => {
     const selection = { filter: { ...filter, group: group.id }, total: group.count, groups: [group] }

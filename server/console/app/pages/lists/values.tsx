@@ -1,16 +1,15 @@
-import { useState } from "react"
 import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { useHasScope } from "../../shell/caller.tsx"
 import { useParameters } from "../../shell/location.ts"
 import { Status } from "../../ui/badge.tsx"
-import { Button } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { TextField } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { useSettled } from "../../ui/pickers.tsx"
+import { Pager, usePaging } from "../../ui/pager.tsx"
 import { Table } from "../../ui/table.tsx"
-import { formatInteger, visible } from "../../ui/values.tsx"
+import { useSettled } from "../../ui/typing.ts"
+import { visible } from "../../ui/values.tsx"
 import { type List, RemoveButton } from "./changes.tsx"
 import "./lists.css"
 import { cleaned } from "./pasted.ts"
@@ -64,12 +63,11 @@ const VALUES = graphql(`
 const PAGE = 15
 
 export const Values = ({ list }: { readonly list: List }) => {
-  // The last value of each earlier page.
-  const [cursors, setCursors] = useState<ReadonlyArray<string>>([])
-  const query = useApi(VALUES, { id: list.id, first: PAGE + 1, after: cursors.at(-1) }, { keepPrevious: true })
+  const paging = usePaging({ id: list.id })
+  const query = useApi(VALUES, { id: list.id, first: PAGE + 1, after: paging.cursor }, { keepPrevious: true })
   const mayEdit = useHasScope("OPERATE")
   const found = query.data?.list?.values ?? []
-  const last = found.length > PAGE ? found[PAGE - 1] : undefined
+  const next = found.length > PAGE ? found[PAGE - 1]! : null
   if (list.count === 0) return <Empty title="This list is empty">A selector that names it selects nothing.</Empty>
   return (
     <>
@@ -92,26 +90,9 @@ export const Values = ({ list }: { readonly list: List }) => {
           </div>
         )}
       </Loaded>
-      {(last !== undefined || cursors.length > 0) && (
-        <div className="row spread">
-          <span className="muted" role="status">
-            Page {formatInteger(cursors.length + 1)} of{" "}
-            {formatInteger(Math.max(cursors.length + 1, Math.ceil(list.count / PAGE)))}, oldest first
-          </span>
-          {/* They stay enabled, so that the last step does not take the focus away. */}
-          <div className="row">
-            <Button aria-disabled={cursors.length === 0} onPress={() => setCursors(cursors.slice(0, -1))}>
-              Previous
-            </Button>
-            <Button
-              aria-disabled={last === undefined}
-              onPress={() => last !== undefined && !query.isPlaceholderData && setCursors([...cursors, last])}
-            >
-              Next
-            </Button>
-          </div>
-        </div>
-      )}
+      <Pager paging={paging} next={next}>
+        Oldest first
+      </Pager>
     </>
   )
 }

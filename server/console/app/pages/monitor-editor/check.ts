@@ -1,7 +1,7 @@
-import { useEffect, useState } from "react"
 import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import type { Problem } from "../../api/request.ts"
+import { usePaused } from "../../ui/typing.ts"
 import type { MonitorInput } from "./draft.ts"
 
 const CHECK = graphql(`
@@ -17,17 +17,6 @@ const CHECK = graphql(`
     }
   }
 `)
-
-/** A JSON value once typing has paused for `ms`, and whether that is the newest. */
-export const usePaused = <A>(value: A, ms: number): readonly [value: A, isCurrent: boolean] => {
-  const json = JSON.stringify(value)
-  const [paused, setPaused] = useState(json)
-  useEffect(() => {
-    const timer = setTimeout(() => setPaused(json), ms)
-    return () => clearTimeout(timer)
-  }, [json, ms])
-  return [JSON.parse(paused), paused === json]
-}
 
 /** A draft can be tried before it has an id. The sinks' field has its own warning about reaching nobody. */
 export const forTrying = (input: MonitorInput): MonitorInput => ({

@@ -6,7 +6,7 @@ import { Button } from "../../ui/button.tsx"
 import { Checkbox, TextField } from "../../ui/fields.tsx"
 import { errorAt } from "../../ui/problems.ts"
 import { labelOf } from "../../ui/schema-form/schema.ts"
-import { usePaused } from "./check.ts"
+import { usePaused } from "../../ui/typing.ts"
 import type { MonitorInput } from "./draft.ts"
 
 export const Offered = graphql(`
@@ -29,7 +29,7 @@ export const Offered = graphql(`
   }
 `)
 
-export type Suggestion = ResultOf<typeof Offered>
+type Suggestion = ResultOf<typeof Offered>
 
 const GENERATE = graphql(`
   query GenerateMonitors($network: ID!, $address: String!, $preset: String!, $values: JSON) {

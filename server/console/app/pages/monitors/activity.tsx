@@ -1,23 +1,12 @@
 import type { ReactNode } from "react"
-import { graphql } from "../../api/graphql.ts"
-import { useApi } from "../../api/queries.ts"
 import { useParameters } from "../../shell/location.ts"
 import { Select } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
+import { periodOf, PERIODS, useMatchCounts } from "../../ui/match-counts.ts"
 import { Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
 import { formatInteger, Time } from "../../ui/values.tsx"
 import type { Monitor, OfMonitor } from "./monitor.ts"
-import { lastSteps, PERIODS } from "./periods.ts"
-
-const COUNTS = graphql(`
-  query MonitorCounts($monitor: ID!, $since: DateTime!, $step: String!) {
-    matchCounts(monitor: $monitor, since: $since, step: $step) {
-      time
-      count
-    }
-  }
-`)
 
 /** Where the events stop, if none has become a match. */
 const stopOf = ({ activity: { events, hits, matches }, enabled, gate }: Monitor): string | null => {
@@ -56,9 +45,8 @@ const last = (time: string | null) =>
 export const Activity = ({ monitor }: OfMonitor) => {
   const { events, hits, matches, lastEventAt, lastMatchAt } = monitor.activity
   const [parameters, setParameters] = useParameters()
-  const period = PERIODS.find(({ value }) => value === parameters["period"]) ?? PERIODS[1]
-  const variables = { monitor: monitor.id, ...lastSteps(period.steps, period.minutes) }
-  const query = useApi(COUNTS, variables, { everyMs: 10_000, keepPrevious: true })
+  const period = periodOf(parameters["period"])
+  const query = useMatchCounts(period, { monitor: monitor.id })
   const stop = stopOf(monitor)
   return (
     <Section

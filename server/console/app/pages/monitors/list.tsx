@@ -9,13 +9,14 @@ import { LinkButton } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Checkbox, TextField } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
+import { LAST_DAY, useSteps } from "../../ui/match-counts.ts"
 import { Page } from "../../ui/page.tsx"
 import { nextOf, Pager, usePaging } from "../../ui/pager.tsx"
-import { NetworkSelect, useSettled } from "../../ui/pickers.tsx"
+import { NetworkSelect } from "../../ui/pickers.tsx"
 import { Sparkline } from "../../ui/plots.tsx"
 import { type Column, Table } from "../../ui/table.tsx"
+import { useSettled } from "../../ui/typing.ts"
 import { counted, formatInteger, sentence, Time, visible } from "../../ui/values.tsx"
-import { lastSteps } from "./periods.ts"
 import { MonitorState, statesOf } from "./state.ts"
 import "./monitors.css"
 
@@ -105,7 +106,7 @@ export const MonitorsPage = () => {
   const withProblems = !["", "false"].includes(problems)
   const filter = { text: useSettled(text.trim()) || null, network: network || null, withProblems }
   const paging = usePaging(filter)
-  const variables = { ...filter, ...lastSteps(24, 60), after: paging.cursor }
+  const variables = { ...filter, ...useSteps(LAST_DAY), after: paging.cursor }
   const query = useApi(SEARCH, variables, { everyMs: 10_000, keepPrevious: true })
   const create = (
     <WithScope scope="ADMIN">

@@ -37,6 +37,7 @@ export const MONITOR = graphql(
           id
           module
           state
+          error
           failing
         }
         routes {

@@ -1,10 +1,11 @@
 import { Link } from "wouter"
 import { paths } from "../../shell/paths.ts"
-import { capitalised, Status } from "../../ui/badge.tsx"
+import { Status } from "../../ui/badge.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Section } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
 import { Time } from "../../ui/values.tsx"
+import { sinkState } from "../sinks/state.tsx"
 import type { Monitor, OfMonitor } from "./monitor.ts"
 
 type Sink = Monitor["effectiveSinks"][number]
@@ -27,8 +28,8 @@ const Origins = ({ monitor, sink }: Props) => {
   )
 }
 
-const State = ({ monitor, sink: { id, state, failing } }: Props) => {
-  const silence = monitor.silences.find(({ sinks }) => sinks.includes(id))
+const State = ({ monitor, sink }: Props) => {
+  const silence = monitor.silences.find(({ sinks }) => sinks.includes(sink.id))
   if (silence !== undefined) {
     return (
       <>
@@ -39,8 +40,7 @@ const State = ({ monitor, sink: { id, state, failing } }: Props) => {
       </>
     )
   }
-  if (state !== "RUNNING") return <Status tone={state === "FAILED" ? "bad" : "warning"}>{capitalised(state)}</Status>
-  return failing ? <Status tone="bad">Failing</Status> : <Status tone="good">Running</Status>
+  return <Status {...sinkState(sink)} />
 }
 
 export const Recipients = ({ monitor }: OfMonitor) => (

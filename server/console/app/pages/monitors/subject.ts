@@ -1,4 +1,4 @@
-export interface Subject {
+interface Subject {
   readonly transaction?: string
   readonly block?: string
 }

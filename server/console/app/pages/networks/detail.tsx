@@ -9,12 +9,13 @@ import { LinkButton } from "../../ui/button.tsx"
 import { CopyAsSeed } from "../../ui/editing.tsx"
 import { Faults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
+import { LAST_DAY, useMatchCounts } from "../../ui/match-counts.ts"
 import { NextStep } from "../../ui/next-step.tsx"
 import { Facts, Page, Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
 import { DeleteButton, PauseButton } from "../../ui/resource-actions.tsx"
 import { configFacts } from "../../ui/schema-form/config-facts.tsx"
-import { counted, ExternalLink, Time, useNow, visible } from "../../ui/values.tsx"
+import { counted, ExternalLink, Time, visible } from "../../ui/values.tsx"
 import { RecentMatches } from "../matches/match-list.tsx"
 import { NetworkDefinition } from "./definition.ts"
 import { Recheck, RecheckProgress } from "./recheck.tsx"
@@ -60,15 +61,6 @@ const SETTINGS = graphql(
   `,
   [NetworkDefinition],
 )
-
-const COUNTS = graphql(`
-  query NetworkMatchCounts($id: ID!, $since: DateTime!) {
-    matchCounts(network: $id, since: $since, step: "30m") {
-      time
-      count
-    }
-  }
-`)
 
 const PAUSE = graphql(`
   mutation PauseNetwork($id: ID!) {
@@ -159,20 +151,15 @@ const Settings = ({ module, seed, config, explorer, names, journalDepth }: Netwo
   )
 }
 
-const STEP_MS = 30 * 60_000
-
-const MatchesOverTime = ({ id }: { readonly id: string }) => {
-  const since = new Date((Math.floor(useNow() / STEP_MS) - 47) * STEP_MS).toISOString()
-  return (
-    <Loaded query={useApi(COUNTS, { id, since }, { everyMs: 30_000, keepPrevious: true })}>
-      {({ matchCounts }) => (
-        <div className="panel padded">
-          <CountPlot label="Matches in the last 24 hours" counts={matchCounts} />
-        </div>
-      )}
-    </Loaded>
-  )
-}
+const MatchesOverTime = ({ id }: { readonly id: string }) => (
+  <Loaded query={useMatchCounts(LAST_DAY, { network: id })}>
+    {({ matchCounts }) => (
+      <div className="panel padded">
+        <CountPlot label="Matches in the last 24 hours" counts={matchCounts} />
+      </div>
+    )}
+  </Loaded>
+)
 
 export default function NetworkPage({ id }: { readonly id: string }) {
   const query = useApi(NETWORK, { id }, { everyMs: 5_000 })

@@ -6,10 +6,11 @@ import { capitalised } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
 import { Checkboxes, TextField } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { MonitorPicker, useSettled } from "../../ui/pickers.tsx"
+import { MonitorPicker } from "../../ui/pickers.tsx"
 import { errorAt, problemsText, problemsUnder } from "../../ui/problems.ts"
 import { Fold } from "../../ui/schema-form/fold.tsx"
 import { RowsField } from "../../ui/schema-form/rows.tsx"
+import { useSettled } from "../../ui/typing.ts"
 import "../../ui/schema-form/schema-form.css"
 import { counted } from "../../ui/values.tsx"
 import { idsOf, type Matcher, Names, orNull, SEVERITIES } from "./match.tsx"
@@ -149,7 +150,7 @@ const SELECTED = graphql(`
 
 /** Which monitors a `match` selects at the moment. */
 export const SelectedNow = ({ match }: { readonly match: Matcher }) => {
-  const query = useApi(SELECTED, { match: JSON.parse(useSettled(JSON.stringify(match))) }, { keepPrevious: true })
+  const query = useApi(SELECTED, { match: useSettled(match) }, { keepPrevious: true })
   // A label that is only half written is no failure yet.
   if (query.error?.code === "INVALID") return <p className="muted">This selection is not valid yet.</p>
   return (

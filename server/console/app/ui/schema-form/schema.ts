@@ -26,7 +26,7 @@ export const isMask = (value: unknown): value is string =>
   typeof value === "string" && /^(?:[a-z][a-z\d+.-]*:\/\/[^/?#@]+\/)?\*\*\*$/i.test(value)
 
 /** The members of a union, each with one type. A form leaves a key out where null could stand. */
-export const membersOf = (schema: JsonSchema): ReadonlyArray<JsonSchema> => {
+const membersOf = (schema: JsonSchema): ReadonlyArray<JsonSchema> => {
   if (schema.anyOf !== undefined) return schema.anyOf.flatMap(membersOf)
   const types = typeof schema.type === "object" ? schema.type : [schema.type]
   return types.filter((type) => type !== "null").map((type) => ({ ...schema, type }))

@@ -1,0 +1,36 @@
+import { graphql } from "../api/graphql.ts"
+import { useApi } from "../api/queries.ts"
+import { useNow } from "./values.tsx"
+
+const COUNTS = graphql(`
+  query MatchCounts($network: ID, $monitor: ID, $since: DateTime!, $step: String!) {
+    matchCounts(network: $network, monitor: $monitor, since: $since, step: $step) {
+      time
+      count
+    }
+  }
+`)
+
+/** Longer periods cost the server more, and change less. */
+export const PERIODS = [
+  { value: "1h", label: "Last hour", minutes: 1, steps: 60, everyMs: 15_000 },
+  { value: "24h", label: "Last 24 hours", minutes: 60, steps: 24, everyMs: 30_000 },
+  { value: "7d", label: "Last 7 days", minutes: 180, steps: 56, everyMs: 120_000 },
+  { value: "30d", label: "Last 30 days", minutes: 720, steps: 60, everyMs: 300_000 },
+] as const
+
+type Period = (typeof PERIODS)[number]
+
+export const LAST_DAY = PERIODS[1]
+
+/** The period that a URL names. */
+export const periodOf = (value: string | undefined): Period => PERIODS.find((one) => one.value === value) ?? LAST_DAY
+
+/** The arguments of `matchCounts` for a period. They change once a step, and the query with them. */
+export const useSteps = ({ minutes, steps }: Period): { readonly since: string; readonly step: string } => {
+  const stepMs = minutes * 60_000
+  return { since: new Date(useNow(stepMs) - (steps - 1) * stepMs).toISOString(), step: `${minutes}m` }
+}
+
+export const useMatchCounts = (period: Period, filter?: { readonly network?: string; readonly monitor?: string }) =>
+  useApi(COUNTS, { ...filter, ...useSteps(period) }, { everyMs: period.everyMs, keepPrevious: true })
