@@ -77,14 +77,12 @@ export const RecentMatches = ({ monitor, network }: { readonly monitor?: string;
           )}
         </Loaded>
       </div>
-      {(view.shown?.rows.length ?? 0) > 0 && (
-        <div className="row">
-          <Button variant="quiet" onPress={() => setPaused(!isPaused)}>
-            {isPaused ? "Resume the list" : "Pause the list"}
-          </Button>
-          {view.isUncounted && <span className="muted">These matches may have been retracted since.</span>}
-        </div>
-      )}
+      <div className="row">
+        <Button variant="quiet" onPress={() => setPaused(!isPaused)}>
+          {isPaused ? "Resume the list" : "Pause the list"}
+        </Button>
+        {view.isUncounted && <span className="muted">These matches may have been retracted since.</span>}
+      </div>
     </div>
   )
 }
