@@ -32,7 +32,7 @@ export class Catalog {
   }
 
   monitorsOf(network: string): ReadonlyArray<MonitorEntry> {
-    return [...this.monitors.values()].filter(({ stored }) => stored.definition.network === network)
+    return this.monitors.of(network)
   }
 
   enabledMonitorsOf(network: string): ReadonlyArray<MonitorEntry> {

@@ -25,11 +25,14 @@ interface Order {
 
 export const idOf = ({ stored }: MonitorEntry): string => stored.definition.id
 
+const networkOf = ({ stored }: MonitorEntry): string => stored.definition.network
+
 export const byId = (a: MonitorEntry, b: MonitorEntry): number => (idOf(a) < idOf(b) ? -1 : 1)
 
 /** The monitors by id. It notes what changes, so that a query need not look at all of them. */
 export class MonitorTable extends Map<string, MonitorEntry> {
   #order: Order | null = null
+  #byNetwork: Order["byNetwork"] | null = null
   #bySeverity: ReadonlyMap<string, ReadonlyArray<string>> | null = null
   #touched = new Set<string>()
 
@@ -38,13 +41,13 @@ export class MonitorTable extends Map<string, MonitorEntry> {
       const { findings, skipped } = entry.active.success.compiled
       findings.onChange = skipped.onChange = () => this.touch(id)
     }
-    this.#order = this.#bySeverity = null
+    this.#order = this.#byNetwork = this.#bySeverity = null
     this.#touched.add(id)
     return super.set(id, entry)
   }
 
   override delete(id: string): boolean {
-    this.#order = this.#bySeverity = null
+    this.#order = this.#byNetwork = this.#bySeverity = null
     this.#touched.delete(id)
     return super.delete(id)
   }
@@ -65,9 +68,15 @@ export class MonitorTable extends Map<string, MonitorEntry> {
   ordered(network?: string): ReadonlyArray<MonitorEntry> {
     if (this.#order === null) {
       const all = [...this.values()].toSorted(byId)
-      this.#order = { all, byNetwork: Map.groupBy(all, ({ stored }) => stored.definition.network) }
+      this.#order = { all, byNetwork: Map.groupBy(all, networkOf) }
     }
     return network === undefined ? this.#order.all : (this.#order.byNetwork.get(network) ?? [])
+  }
+
+  /** The monitors of a network, in the order in which they were added. Unlike `ordered`, it sorts nothing after a change. */
+  of(network: string): ReadonlyArray<MonitorEntry> {
+    this.#byNetwork ??= Map.groupBy(this.values(), networkOf)
+    return this.#byNetwork.get(network) ?? []
   }
 
   /** Null if the network has no such monitor. */

@@ -15,13 +15,16 @@ export type Readiness =
  */
 export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: string): Readiness => {
   const monitors = catalog.enabledMonitorsOf(network)
-  const broken = monitors.flatMap(({ stored, active }) =>
-    active._tag === "Success" ? [] : [`monitor ${stored.definition.id}: ${problemsText(active.failure)}`],
-  )
+  const broken: Array<string> = []
+  const reached = new Set<string>()
+  for (const { stored, active } of monitors) {
+    if (active._tag === "Failure") broken.push(`monitor ${stored.definition.id}: ${problemsText(active.failure)}`)
+    for (const sink of catalog.effectiveSinks(stored.definition)) reached.add(sink)
+  }
   if (broken.length > 0) return { _tag: "Broken", reason: broken.join("; ") }
   if (monitors.length === 0) return { _tag: "Waiting", reason: "waits for an enabled monitor", idle: true }
   const without: Array<string> = []
-  for (const sink of new Set(monitors.flatMap(({ stored }) => catalog.effectiveSinks(stored.definition)))) {
+  for (const sink of reached) {
     const { error, paused, isDurable } = sinks.handle(sink)
     if (error === null) continue
     if (paused === null && !isDurable) {
