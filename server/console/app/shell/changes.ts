@@ -11,16 +11,22 @@ const CHANGES = graphql(`
   }
 `)
 
-/** The least time between two refreshes, in ms, so that a flapping resource does not load the server. */
+/** The least time between two refreshes, in ms. */
 const REFRESH_MS = 2_000
+
+/** After a burst of refreshes, each must be earned by waiting, so that a flapping resource does not load the server. */
+const ALLOWANCE = { burst: 10, earnedMs: 10_000 }
 
 /** Reads the visible queries again whenever the server reports a change. It also reports one after each connection. */
 export const useRefreshOnChanges = (): void =>
   useEffect(() => {
     let isDue = false
+    let savedMs = ALLOWANCE.burst * ALLOWANCE.earnedMs
     const markDue = () => void (isDue = true)
     const timer = setInterval(() => {
-      if (!isDue || document.hidden) return
+      savedMs = Math.min(savedMs + REFRESH_MS, ALLOWANCE.burst * ALLOWANCE.earnedMs)
+      if (!isDue || document.hidden || savedMs < ALLOWANCE.earnedMs) return
+      savedMs -= ALLOWANCE.earnedMs
       isDue = false
       void refresh({ cancelRefetch: false })
     }, REFRESH_MS)
