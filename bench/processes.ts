@@ -3,6 +3,7 @@ import { once } from "node:events"
 import { symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { ChainStats, ServeTask } from "./chain.ts"
+import type { Pace, Reading } from "./console-server.ts"
 import type { ChainSize } from "./generated-chain.ts"
 
 export interface ServedChain extends ChainSize {
@@ -22,10 +23,12 @@ const started = (file: string, task: object, { execArgv = process.execArgv, env 
 
 /** The first message of a child; fails if it ends without one. */
 const message = async <A>(child: ChildProcess, name: string): Promise<A> => {
-  const ended = once(child, "exit").then(([code, signal]) => {
+  const answered = new AbortController()
+  const ended = once(child, "exit", { signal: answered.signal }).then(([code, signal]) => {
     throw new Error(`${name} ended without a result (${signal ?? `code ${code}`})`)
   })
   const [result] = await Promise.race([once(child, "message"), ended])
+  answered.abort()
   return result as A
 }
 
@@ -39,6 +42,21 @@ export const serveChain = async (size: ServeTask): Promise<ServedChain> => {
     stats: async () => (await (await fetch(url)).json()) as ChainStats,
     reset: async () => {
       await (await fetch(url, { method: "DELETE" })).text()
+    },
+    stop: () => child.disconnect(),
+  }
+}
+
+/** Serves the console of a large, busy runtime from a process of its own. */
+export const serveConsole = async () => {
+  const child = started("console-server.ts", {}, { execArgv: [...process.execArgv, "--max-semi-space-size=32"] })
+  const { url } = await message<{ readonly url: string }>(child, "the console's server")
+  return {
+    url,
+    /** Sets the pace, and returns the totals so far. */
+    run: (pace: Pace): Promise<Reading> => {
+      child.send(pace)
+      return message(child, "the console's server")
     },
     stop: () => child.disconnect(),
   }
