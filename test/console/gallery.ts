@@ -1,0 +1,105 @@
+/*
+ * `node test/console/gallery.ts FOLDER [PATTERN]` takes pictures of every view with realistic, faulty and empty data,
+ * in both themes and at two widths, and tiles some into contact sheets. It prints each view's sideways scrolling and
+ * violations of WCAG. The pattern chooses views by names such as `faulty-sink`.
+ */
+import { mkdir, readFile } from "node:fs/promises"
+import { join } from "node:path"
+import { Effect, Logger } from "effect"
+import type { Page } from "playwright-core"
+import { paths } from "../../server/console/app/shell/paths.ts"
+import { assertAccessible, settled } from "./support/looks.ts"
+import type { TestConsole } from "./support/start.ts"
+import { emptyWorld, faultyWorld, realisticWorld } from "./support/worlds.ts"
+
+const [FOLDER, PATTERN = ""] = process.argv.slice(2)
+if (FOLDER === undefined) throw new Error("Name the folder for the pictures.")
+
+const WORLDS = { realistic: realisticWorld, faulty: faultyWorld, empty: emptyWorld }
+const [DESKTOP, PHONE] = [1440, 390]
+const PER_SHEET = 6
+
+const isChosen = (name: string) => new RegExp(PATTERN).test(name)
+
+/** A view of one item takes its id. */
+const takesId = (path: (id: never) => string) => path.length === 2
+
+const viewsOf = async (app: TestConsole): Promise<ReadonlyArray<readonly [name: string, path: string]>> => {
+  const { matches } = await app.api("{ matches(first: 1) { edges { node { id monitor } } } }")
+  const match = matches.edges[0]?.node
+  const ids: Record<string, string | undefined> = {
+    match: match?.id,
+    monitor: match?.monitor,
+    network: "base",
+    sink: "ledger",
+    route: "critical",
+    silence: "upgrade",
+    list: "deposits",
+  }
+  return Object.entries(paths).map(([name, path]) => {
+    const id = takesId(path) ? (ids[name.replace("edit", "").toLowerCase()] ?? "missing") : undefined
+    return [name, path(id as never)]
+  })
+}
+
+const fileOf = (name: string, width: number, theme: string) => join(FOLDER, `${name}-${width}-${theme}.png`)
+
+/** Returns what is wrong with the view. */
+const photograph = async (page: Page, name: string): Promise<ReadonlyArray<string>> => {
+  const problems: Array<string> = []
+  for (const width of [PHONE, DESKTOP]) {
+    await page.setViewportSize({ width, height: 800 })
+    await settled(page)
+    const needed = await page.evaluate<number>("document.documentElement.scrollWidth")
+    if (needed > width) problems.push(`scrolls sideways: ${needed} of ${width} pixels`)
+    for (const theme of ["dark", "light"] as const) {
+      await page.emulateMedia({ colorScheme: theme })
+      await page.screenshot({ path: fileOf(name, width, theme), fullPage: true, caret: "initial" })
+    }
+  }
+  await assertAccessible(page).catch((error: Error) => problems.push(error.message))
+  return problems
+}
+
+/** A sheet shows the top of each picture. */
+const tile = async (app: TestConsole, sheet: string, names: ReadonlyArray<string>, width: number, theme: string) => {
+  const [columns, height] = width === PHONE ? [PER_SHEET, 1300] : [2, 660]
+  const tiles = names.map(async (name) => {
+    const picture = await readFile(fileOf(name, width, theme), "base64")
+    return `<div style="max-height: ${height}px; overflow: hidden">${name}<img width="100%" src="data:image/png;base64,${picture}"></div>`
+  })
+  const page = await app.context.newPage()
+  await page.setViewportSize({ width: 2000, height: 600 })
+  await page.setContent(
+    `<body style="display: grid; grid-template-columns: repeat(${columns}, 1fr); gap: 8px; background: #999">${(await Promise.all(tiles)).join("")}`,
+  )
+  await page.screenshot({ path: fileOf(sheet, width, theme), fullPage: true })
+  await page.close()
+}
+
+const visit = async (world: string, app: TestConsole) => {
+  const views = (await viewsOf(app))
+    .map(([name, path]) => ({ name: `${world}-${name}`, path }))
+    .filter(({ name }) => isChosen(name))
+  const page = await app.open(paths.overview())
+  for (let first = 0; first < views.length; first += PER_SHEET) {
+    const some = views.slice(first, first + PER_SHEET)
+    for (const { name, path } of some) {
+      await page.goto(`${app.consoleUrl}#${path}`)
+      const problems = [...(await photograph(page, name)), ...app.takeTroubles()]
+      if (problems.length > 0) process.exitCode = 1
+      process.stdout.write(`${name}: ${problems.join("\n") || "ok"}\n`)
+    }
+    const names = some.map(({ name }) => name)
+    const sheet = `sheet-${world}-${first / PER_SHEET + 1}`
+    await tile(app, sheet, names, DESKTOP, world === "faulty" ? "dark" : "light")
+    await tile(app, sheet, names, PHONE, world === "faulty" ? "light" : "dark")
+  }
+}
+
+await mkdir(FOLDER, { recursive: true })
+for (const [world, start] of Object.entries(WORLDS)) {
+  if (!Object.keys(paths).some((name) => isChosen(`${world}-${name}`))) continue
+  const run = Effect.flatMap(start, (app) => Effect.promise(() => visit(world, app)))
+  await Effect.runPromise(run.pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
+}
