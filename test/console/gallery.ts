@@ -71,7 +71,7 @@ const tile = async (app: TestConsole, sheet: string, names: ReadonlyArray<string
   const page = await app.context.newPage()
   await page.setViewportSize({ width: 2000, height: 600 })
   await page.setContent(
-    `<body style="display: grid; grid-template-columns: repeat(${columns}, 1fr); gap: 8px; background: #999">${(await Promise.all(tiles)).join("")}`,
+    `<!doctype html><body style="display: grid; grid-template-columns: repeat(${columns}, 1fr); gap: 8px; background: #999">${(await Promise.all(tiles)).join("")}`,
   )
   await page.screenshot({ path: fileOf(sheet, width, theme), fullPage: true })
   await page.close()

@@ -60,17 +60,20 @@ export const Navigation = () => {
         <a href={ENDPOINT.href}>GraphiQL</a>
       </nav>
       <div className="sidebar-bottom">
-        {CONNECTION[useStore(connection)]}
         {hasToken() && (
-          <div className="row spread">
-            <span className="muted truncate">
-              {name} · {scope.toLowerCase()}
-            </span>
+          <p className="muted">
+            Signed in as {name}
+            {name !== scope.toLowerCase() && ` (${scope.toLowerCase()})`}
+          </p>
+        )}
+        <div className="row spread">
+          {CONNECTION[useStore(connection)]}
+          {hasToken() && (
             <Button variant="quiet" onPress={signOut}>
               Sign out
             </Button>
-          </div>
-        )}
+          )}
+        </div>
         <ThemeSelect />
       </div>
     </header>

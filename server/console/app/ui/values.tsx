@@ -14,9 +14,16 @@ setInterval(() => document.hidden || clock.set(Date.now()), 1_000)
 export const useNow = (stepMs = 1): number =>
   useSyncExternalStore(clock.subscribe, () => clock.get() - (clock.get() % stepMs))
 
+const DAY_MS = 86_400_000
+const YEAR_MS = 365.25 * DAY_MS
+
+/** The longer it is, the less exact. */
+const roughly = (ms: number, parts: number): string =>
+  ms >= 2 * YEAR_MS ? `${Math.floor(ms / YEAR_MS)} years` : formatDuration(ms, ms >= 7 * DAY_MS ? 1 : parts)
+
 const relative = (ms: number): string => {
   if (Math.abs(ms) < 2_000) return "just now"
-  return ms > 0 ? `${formatDuration(ms, 1)} ago` : `in ${formatDuration(-ms, 2)}`
+  return ms > 0 ? `${roughly(ms, 1)} ago` : `in ${roughly(-ms, 2)}`
 }
 
 /** `4 min ago` or `in 2 h`, with the exact time as its tooltip. */

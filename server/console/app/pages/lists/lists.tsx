@@ -36,7 +36,7 @@ export const Lists = () => (
     <Loaded query={useApi(LISTS, {})}>
       {({ lists }) =>
         lists.length === 0 ? (
-          <Empty title="No lists">
+          <Empty title="No lists yet">
             Name a list in a monitor in place of an address. You can then change what it watches without editing it.
           </Empty>
         ) : (

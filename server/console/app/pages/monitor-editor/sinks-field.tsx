@@ -60,7 +60,7 @@ export const SinksField = ({ monitors, values, onChange, error }: Props) => (
           value: id,
           label: (
             <>
-              {id} {module !== id && <span className="muted">{module}</span>}{" "}
+              {id} {module !== id && <span className="muted">({module})</span>}{" "}
               {state !== "RUNNING" && <Status tone="warning">{capitalised(state)}</Status>}
             </>
           ),

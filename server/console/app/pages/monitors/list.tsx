@@ -116,7 +116,7 @@ export const MonitorsPage = () => {
     </WithScope>
   )
   const empty = Object.values(filter).some(Boolean) ? (
-    <Empty title="No monitor is found">A search reads ids, titles, labels, addresses and the names of events.</Empty>
+    <Empty title="No monitors pass this filter">A search reads ids, titles, labels, addresses and the names of events.</Empty>
   ) : (
     <Empty title="No monitors yet">A monitor says what to look for on a network, and where its matches go.</Empty>
   )

@@ -60,7 +60,7 @@ export const Recipients = ({ monitor }: OfMonitor) => (
             title: "Sink",
             cell: ({ id, module }) => (
               <>
-                <Link href={paths.sink(id)}>{id}</Link> {module !== id && <span className="muted">{module}</span>}
+                <Link href={paths.sink(id)}>{id}</Link> {module !== id && <span className="muted">({module})</span>}
               </>
             ),
           },

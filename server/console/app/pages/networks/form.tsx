@@ -87,7 +87,7 @@ export const NetworkForm = ({ schema, start, isRecognised, onReload }: Props) =>
           label="Name"
           isRequired
           autoFocus
-          description="Monitors refer to it by this name, which cannot change later."
+          description="Monitors refer to it by this id. It cannot be changed later."
           error={errorAt(problems, "id")}
           value={id}
           onChange={setId}

@@ -26,7 +26,7 @@ type Sink = ResultOf<typeof SINKS>["sinks"][number]
 
 export const Sinks = ({ sinks }: { readonly sinks: ReadonlyArray<Sink> }) =>
   sinks.length === 0 ? (
-    <Empty title="No sinks">
+    <Empty title="No sinks yet">
       Matches appear only here and in the feed until there is a <Link href={paths.sinks()}>sink</Link>.
     </Empty>
   ) : (

@@ -32,7 +32,7 @@ export const RouteList = () => {
       <Loaded query={query}>
         {({ routes }) =>
           routes.length === 0 ? (
-            <Empty title="No routes">
+            <Empty title="No routes yet">
               Each monitor sends only to its own sinks. With a route, all critical monitors can go to your pager.
             </Empty>
           ) : (

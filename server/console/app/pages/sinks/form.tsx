@@ -61,7 +61,7 @@ export const SinkForm = ({ module, plugin, stored, onReload }: Props) => {
           label="Name"
           isRequired
           autoFocus
-          description="Monitors and routes refer to it by this name, which cannot change later."
+          description="Monitors and routes refer to it by this id. It cannot be changed later."
           error={errorAt(problems, "id")}
           value={id}
           onChange={setId}
