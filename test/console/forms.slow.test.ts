@@ -274,7 +274,7 @@ describe("the console's networks and sinks", () => {
     assert.strictEqual(await controls("/sinks", "read"), "")
     assert.strictEqual(await controls("/sinks/webhook", "read"), "Copy as seed")
     assert.strictEqual(await controls("/sinks/webhook", "operate"), "Check, Pause, Copy as seed")
-    assert.strictEqual(await controls("/networks/local", "read"), "Copy as seed, All matches, Pause the list")
+    assert.strictEqual(await controls("/networks/local", "read"), "Copy as seed, Pause the list")
     await heading(await app.open("/sinks/webhook/edit", "operate"), "Not allowed")
   })
 })

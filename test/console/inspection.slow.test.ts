@@ -7,6 +7,7 @@ import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
 import { refuser } from "../support/host-sinks.ts"
 import { waitForCheckpoint } from "../support/network.ts"
+import { respond, startReceiver } from "../support/receiver.ts"
 import { acceptingPlugin, FAR_FUTURE } from "../support/routing.ts"
 import { waitFor, waitUntilAsync } from "../support/wait.ts"
 import { assertAccessible, assertFitsPhone, choose, fill, press, tabTo, useConsole } from "./support.ts"
@@ -337,4 +338,24 @@ describe("the audit log", () => {
     await sees(page, "No entries")
     assert.notInclude(page.url(), "resource=")
   })
+})
+
+describe("a monitor whose node is down", () => {
+  const check = async (url: string) => {
+    await app.api("mutation ($input: NetworkInput!) { putNetwork(input: $input) { id } }", {
+      input: { id: "dark", module: "evm-rpc", config: { url, chain_id: 1 } },
+    })
+    await app.api(PUT, { input: monitorOf("blind", UNUSED, { network: "dark", sinks: ["archive"] }) })
+    const page = await app.open("/monitors?network=dark")
+    await page.getByRole("row", { name: /blind.*Network retrying/ }).waitFor()
+    await press(page, "link", "blind")
+    await sees(page, "Its network is retrying")
+  }
+
+  it("does not look active", () =>
+    startReceiver().pipe(
+      Effect.flatMap((node) => (node.always(respond(503)), Effect.promise(() => check(node.origin)))),
+      Effect.scoped,
+      Effect.runPromise,
+    ))
 })

@@ -196,9 +196,9 @@ describe("silences, routes and lists in the console", () => {
     await fill(page, "Name", "own")
     await fill(page.locator("form"), "Values", "a, b")
     await press(page, "button", "Create list")
-    await press(page, "button", "Delete list")
+    await press(page, "button", "Delete")
     await sees(page, "This deletes its 2 values")
-    await confirm(page, "Delete list")
+    await confirm(page, "Delete")
     assert.deepEqual((await app.api("{ lists { id count } }")).lists, [{ id: "deposits", count: 17 }])
   })
 

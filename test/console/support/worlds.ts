@@ -75,7 +75,14 @@ const startResources = Effect.gen(function* () {
     ],
     monitors: [
       ...NETWORKS.flatMap(({ id: network }) => [
-        { id: `${network}-transfers`, network, title: "Transfer", selector: selector(TRANSFER), sinks: ["ledger"] },
+        {
+          id: `${network}-transfers`,
+          network,
+          title: "Transfer",
+          severity: "info" as const,
+          selector: selector(TRANSFER),
+          sinks: ["ledger"],
+        },
         {
           id: `${network}-large-transfers`,
           network,

@@ -64,6 +64,8 @@ const inConsoleWords = (remedy: string): string =>
     .replace(/send `mutation \{ resume[^`]*` to the API/, "resume it")
     .replace(/run `blockwatcher dead-letters replay[^`]*`/, "replay them")
     .replace(/ with `blockwatcher dead-letters list[^`]*`/, "")
+    .replace("DURABLE", "durable")
+    .replace("network's urls", "network's URLs")
 
 const FaultItem = ({ fault, isNamed }: { readonly fault: Fault; readonly isNamed: boolean }) => {
   const repair = repairOf(fault, useHasScope("ADMIN"))

@@ -30,9 +30,21 @@ const leadsElsewhere = ({ url }: Message["links"][number]): boolean => !/\/#\/(m
 export const MessageBadge = ({ status, severity }: Pick<Message, "status" | "severity">) =>
   status === "RESOLVED" ? <Badge tone="good">Resolved</Badge> : <SeverityBadge severity={severity} />
 
+/** Keeps a short address such as `0x7099…79C8` on one line. */
+const unbroken = (text: string) =>
+  text.split(/(0x[\da-f]{4}…[\da-f]{4})/i).map((part, i) =>
+    i % 2 === 0 ? (
+      part
+    ) : (
+      <span key={i} className="unbroken">
+        {part}
+      </span>
+    ),
+  )
+
 /** A retracted match is struck out. The words that say so would seem denied, so show a badge with it. */
 export const MessageText = ({ text, isRetracted }: { readonly text: string; readonly isRetracted?: boolean }) =>
-  isRetracted ? <s>{text.replace(/^Removed by a reorganisation[^:]*: /, "")}</s> : text
+  isRetracted ? <s>{unbroken(text.replace(/^Removed by a reorganisation[^:]*: /, ""))}</s> : unbroken(text)
 
 /** A match as a destination gets it. The server renders it. */
 export const MessageCard = ({
@@ -42,7 +54,7 @@ export const MessageCard = ({
   readonly message: Message
   readonly isRetracted?: boolean
 }) => (
-  <article className="panel padded stack">
+  <article className="message panel padded stack">
     <div className="row">
       {isRetracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}
       <strong>{message.title}</strong>
@@ -60,7 +72,7 @@ export const MessageCard = ({
       ])}
     />
     {message.links.some(leadsElsewhere) && (
-      <div className="row">
+      <div className="row message-links">
         {message.links.filter(leadsElsewhere).map(({ name, url }) => (
           <ExternalLink key={url} href={url}>
             {name}

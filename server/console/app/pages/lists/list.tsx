@@ -37,7 +37,7 @@ export const ListPage = ({ id }: { readonly id: string }) => {
   const list = query.data?.list
   const remove = async () => {
     await deletion.mutateAsync({ id })
-    toast(`Deleted the list ${id}.`)
+    toast(`${id} is deleted.`)
     navigate(paths.lists())
   }
   return (
@@ -49,7 +49,7 @@ export const ListPage = ({ id }: { readonly id: string }) => {
       actions={
         list && (
           <WithScope scope="ADMIN">
-            <ConfirmButton label="Delete list" question={`Delete the list ${id}?`} onConfirm={remove}>
+            <ConfirmButton label="Delete" question={`Delete the list ${id}?`} onConfirm={remove}>
               <p>
                 This deletes its {counted(list.count, "value")} for good. It is refused while a monitor uses the list.
               </p>

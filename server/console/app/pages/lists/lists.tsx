@@ -9,7 +9,6 @@ import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
 import { formatInteger } from "../../ui/values.tsx"
-import "./lists.css"
 
 const LISTS = graphql(`
   query Lists {
@@ -40,21 +39,19 @@ export const Lists = () => (
             Name a list in a monitor in place of an address. You can then change what it watches without editing it.
           </Empty>
         ) : (
-          <div className="list-index">
-            <Table
-              label="Lists"
-              rows={lists.toSorted((a, b) => a.id.localeCompare(b.id))}
-              keyOf={({ id }) => id}
-              columns={[
-                { title: "List", cell: ({ id }) => <Link href={paths.list(id)}>{id}</Link> },
-                lists.some(({ seed }) => seed !== null) && {
-                  title: "Seed",
-                  cell: ({ seed }) => seed && <code>{seed}</code>,
-                },
-                { title: "Values", kind: "number", cell: ({ count }) => formatInteger(count) },
-              ]}
-            />
-          </div>
+          <Table
+            label="Lists"
+            rows={lists.toSorted((a, b) => a.id.localeCompare(b.id))}
+            keyOf={({ id }) => id}
+            columns={[
+              { title: "List", cell: ({ id }) => <Link href={paths.list(id)}>{id}</Link> },
+              lists.some(({ seed }) => seed !== null) && {
+                title: "Seed",
+                cell: ({ seed }) => seed && <code>{seed}</code>,
+              },
+              { title: "Values", kind: "number", cell: ({ count }) => formatInteger(count) },
+            ]}
+          />
         )
       }
     </Loaded>

@@ -27,6 +27,13 @@ export const useLiveMatches = ({ network, monitor, severity }: Filter, size: Siz
   return { live, view, ref, query: { data: view.shown, error: view.error, isFetching: false, refetch: live.resume } }
 }
 
+/** An amount of more than 30 digits as `≈1.16e71`. The match's page has all digits. */
+const withShortAmounts = (text: string): string =>
+  text.replaceAll(
+    /(?<![\w,.])\d{1,3}(?:,\d{3}){10,25}(?:\.\d+)?(?!,?\w)/g,
+    (amount) => `≈${Number(amount.replaceAll(",", "")).toExponential(2).replace("+", "")}`,
+  )
+
 const MatchRow = memo(({ match: { id, network, time, retracted, message } }: { readonly match: ListedMatch }) => (
   <li className="match-row">
     <span>{retracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}</span>
@@ -34,7 +41,7 @@ const MatchRow = memo(({ match: { id, network, time, retracted, message } }: { r
       {message.title}
     </strong>
     <Link href={paths.match(id)}>
-      <MessageText text={message.text} isRetracted={retracted} />
+      <MessageText text={withShortAmounts(message.text)} isRetracted={retracted} />
     </Link>
     <span className="match-network muted truncate">{network}</span>
     <span className="match-time muted">

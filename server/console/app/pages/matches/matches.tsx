@@ -149,7 +149,7 @@ export const Matches = () => {
     [network, monitor, severity],
   )
   return (
-    <Page title="Matches">
+    <Page title="Matches" description="What the monitors have found, newest first.">
       <div className="filters">
         <NetworkSelect label="Network" isLabelHidden value={network} onChange={(id) => set({ network: id })} />
         <MonitorPicker label="Monitor" isLabelHidden value={monitor} onChange={(id) => set({ monitor: id })} />

@@ -1,9 +1,8 @@
 import type { ReactNode } from "react"
 import { Link } from "wouter"
-import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { SeverityBadge } from "../../ui/badge.tsx"
-import { CopyAsSeed } from "../../ui/editing.tsx"
+import { DefinitionSection } from "../../ui/definition.tsx"
 import { factsOf, Value } from "../../ui/entries.tsx"
 import { Facts, Section } from "../../ui/page.tsx"
 import { counted, formatDuration, formatInteger, visible } from "../../ui/values.tsx"
@@ -40,50 +39,38 @@ export const Definition = ({ monitor }: OfMonitor) => {
   const { id, network, severity, selector, predicate, gate, message, seed, effectiveFrom } = monitor
   const labels = Object.entries(monitor.labels as Readonly<Record<string, string>>).map((pair) => pair.join("="))
   return (
-    <Section
-      title="Definition"
-      actions={
-        <>
-          <WithScope scope="ADMIN">
-            <Link href={paths.auditLog({ resource: id })}>Changes</Link>
-          </WithScope>
-          <CopyAsSeed kind="MONITOR" id={id} />
-        </>
-      }
-    >
-      <div className="panel padded">
-        <Facts
-          items={[
-            ["Id", code(id)],
-            ["Severity", <SeverityBadge key="severity" severity={severity} />],
-            [
-              "Network",
-              <Link key="network" href={paths.network(network.id)}>
-                {network.id}
-              </Link>,
-            ],
-            ...factsOf(selector).map(([path, value]) => [selectorName(path), value] as const),
-            ["Predicate", code(predicate)],
-            ...(gate === null ? [] : gateFacts(gate)),
-            ["Message", code(message)],
-            [
-              "Labels",
-              labels.length > 0 && (
-                <div className="row">
-                  {labels.map((text) => (
-                    <Link key={text} href={paths.monitors({ text })}>
-                      {visible(text)}
-                    </Link>
-                  ))}
-                </div>
-              ),
-            ],
-            ["In effect", effectiveFrom && `After block ${formatInteger(effectiveFrom.primary)}`],
-            ["Seed", code(seed)],
-          ]}
-        />
-      </div>
-    </Section>
+    <DefinitionSection kind="MONITOR" id={id}>
+      <Facts
+        items={[
+          ["Id", code(id)],
+          ["Severity", <SeverityBadge key="severity" severity={severity} />],
+          [
+            "Network",
+            <Link key="network" href={paths.network(network.id)}>
+              {network.id}
+            </Link>,
+          ],
+          ...factsOf(selector).map(([path, value]) => [selectorName(path), value] as const),
+          ["Predicate", code(predicate)],
+          ...(gate === null ? [] : gateFacts(gate)),
+          ["Message", code(message)],
+          [
+            "Labels",
+            labels.length > 0 && (
+              <div className="row">
+                {labels.map((text) => (
+                  <Link key={text} href={paths.monitors({ text })}>
+                    {visible(text)}
+                  </Link>
+                ))}
+              </div>
+            ),
+          ],
+          ["In effect", effectiveFrom && `After block ${formatInteger(effectiveFrom.primary)}`],
+          ["Seed", code(seed)],
+        ]}
+      />
+    </DefinitionSection>
   )
 }
 

@@ -10,6 +10,7 @@ import { Notice } from "../../ui/notice.tsx"
 import { Page, Section } from "../../ui/page.tsx"
 import { sentence, visible } from "../../ui/values.tsx"
 import { RecentMatches } from "../matches/match-list.tsx"
+import { networkState } from "../networks/state.tsx"
 import { Activity } from "./activity.tsx"
 import { Backfill } from "./backfill.tsx"
 import { Controls } from "./controls.tsx"
@@ -36,6 +37,15 @@ const Problems = ({ monitor: { enabled, error, warning, network } }: OfMonitor) 
         It sees no new events until {network.id} runs again.
       </Notice>
     )}
+    {networkState(network).children === "Retrying" && (
+      <Notice
+        tone="bad"
+        title="Its network is retrying"
+        action={<LinkButton href={paths.network(network.id)}>Open the network</LinkButton>}
+      >
+        {sentence(network.error ?? "")}
+      </Notice>
+    )}
     {error !== null && (
       <Notice tone="bad" title="It may miss events">
         {sentence(error)}
@@ -56,7 +66,7 @@ const Content = ({ monitor }: OfMonitor) => (
     <WithScope scope="OPERATE">
       <Explain monitor={monitor.id} />
     </WithScope>
-    <div className="columns monitors-columns">
+    <div className="columns">
       <Definition monitor={monitor} />
       <div className="page">
         <Recipients monitor={monitor} />

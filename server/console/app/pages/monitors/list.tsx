@@ -1,10 +1,9 @@
-import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
-import { capitalised, Status } from "../../ui/badge.tsx"
+import { capitalised } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Checkbox, TextField } from "../../ui/fields.tsx"
@@ -16,8 +15,9 @@ import { NetworkSelect } from "../../ui/pickers.tsx"
 import { Sparkline } from "../../ui/plots.tsx"
 import { type Column, Table } from "../../ui/table.tsx"
 import { useSettled } from "../../ui/typing.ts"
-import { counted, formatInteger, sentence, Time, visible } from "../../ui/values.tsx"
-import { MonitorState, statesOf } from "./state.ts"
+import { counted, formatInteger, sentence, Time } from "../../ui/values.tsx"
+import { MonitorName, MonitorStates } from "./cells.tsx"
+import { MonitorState } from "./state.ts"
 import "./monitors.css"
 
 const SEARCH = graphql(
@@ -65,20 +65,12 @@ const COLUMNS: ReadonlyArray<Column<Monitor>> = [
     title: "Monitor",
     cell: ({ id, title, enabled, error, warning }) => (
       <>
-        <Link href={paths.monitor(id)}>{visible(title)}</Link> {title !== id && <span className="muted">{id}</span>}
+        <MonitorName id={id} title={title} />
         {enabled && <p className="hint monitors-problem">{sentence(error ?? warning ?? "")}</p>}
       </>
     ),
   },
-  {
-    title: "State",
-    cell: (monitor) =>
-      statesOf(monitor).map(([tone, name]) => (
-        <div key={name}>
-          <Status tone={tone}>{name}</Status>
-        </div>
-      )),
-  },
+  { title: "State", cell: (monitor) => <MonitorStates monitor={monitor} /> },
   // Without colour, or every row would look like a warning.
   {
     title: "Severity",
@@ -116,12 +108,14 @@ export const MonitorsPage = () => {
     </WithScope>
   )
   const empty = Object.values(filter).some(Boolean) ? (
-    <Empty title="No monitors pass this filter">A search reads ids, titles, labels, addresses and the names of events.</Empty>
+    <Empty title="No monitors pass this filter">
+      A search reads ids, titles, labels, addresses and the names of events.
+    </Empty>
   ) : (
-    <Empty title="No monitors yet">A monitor says what to look for on a network, and where its matches go.</Empty>
+    <Empty title="No monitors yet">To make one, paste an address and choose from the presets that fit it.</Empty>
   )
   return (
-    <Page title="Monitors" actions={create}>
+    <Page title="Monitors" description="What to look for, and where its matches go." actions={create}>
       <div className="filters">
         <TextField
           label="Search"

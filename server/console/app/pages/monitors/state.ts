@@ -1,5 +1,6 @@
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import type { Tone } from "../../ui/badge.tsx"
+import { networkState } from "../networks/state.tsx"
 
 export const MonitorState = graphql(`
   fragment MonitorState on Monitor {
@@ -9,6 +10,7 @@ export const MonitorState = graphql(`
     network {
       id
       state
+      error
     }
     silences {
       id
@@ -24,9 +26,8 @@ export const statesOf = (monitor: ResultOf<typeof MonitorState>): ReadonlyArray<
   if (!enabled) return [["neutral", "Disabled"]]
   const states: Array<readonly [Tone, string]> = []
   if (error !== null) states.push(["bad", "Error"])
-  if (network.state === "FAILED") states.push(["bad", "Network failed"])
-  if (network.state === "PAUSED") states.push(["warning", "Network paused"])
-  if (network.state === "STARTING") states.push(["neutral", "Network starting"])
+  const { tone, children: name } = networkState(network)
+  if (tone !== "good") states.push([tone, `Network ${name.toLowerCase()}`])
   if (warning !== null) states.push(["warning", "Warning"])
   if (silences.length > 0) states.push(["neutral", "Silenced"])
   return states.length > 0 ? states : [["good", "Active"]]

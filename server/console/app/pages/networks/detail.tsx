@@ -6,7 +6,7 @@ import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { Badge } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
-import { CopyAsSeed } from "../../ui/editing.tsx"
+import { DefinitionSection } from "../../ui/definition.tsx"
 import { Faults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { LAST_DAY, useMatchCounts } from "../../ui/match-counts.ts"
@@ -15,7 +15,7 @@ import { Facts, Page, Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
 import { DeleteButton, PauseButton } from "../../ui/resource-actions.tsx"
 import { configFacts } from "../../ui/schema-form/config-facts.tsx"
-import { counted, ExternalLink, Time, visible } from "../../ui/values.tsx"
+import { counted, ExternalLink, sentence, Time } from "../../ui/values.tsx"
 import { RecentMatches } from "../matches/match-list.tsx"
 import { NetworkDefinition } from "./definition.ts"
 import { Recheck, RecheckProgress } from "./recheck.tsx"
@@ -103,7 +103,7 @@ const Reading = ({ id, head, checkpoint, lag, waitingFor, monitorCount, deadLett
         </>,
       ],
       ["Lag", lag && counted(Number(lag), "block")],
-      ["Waits for", waitingFor && visible(waitingFor)],
+      ["Waits for", waitingFor && sentence(waitingFor)],
       [
         "Monitors",
         monitorCount === 0 ? (
@@ -178,9 +178,7 @@ export default function NetworkPage({ id }: { readonly id: string }) {
           Its monitors see nothing until you resume it. It then continues where it stopped.
         </PauseButton>
       </WithScope>
-      <CopyAsSeed kind="NETWORK" id={id} />
       <WithScope scope="ADMIN">
-        <LinkButton href={paths.editNetwork(id)}>Edit</LinkButton>
         <DeleteButton
           name={id}
           seed={seed}
@@ -189,6 +187,9 @@ export default function NetworkPage({ id }: { readonly id: string }) {
         >
           Its settings, checkpoint and matches are lost.
         </DeleteButton>
+        <LinkButton variant="primary" href={paths.editNetwork(id)}>
+          Edit
+        </LinkButton>
       </WithScope>
     </>
   )
@@ -208,16 +209,14 @@ export default function NetworkPage({ id }: { readonly id: string }) {
                     <Reading {...network} />
                   </div>
                 </Section>
-                <Section title="Settings">
-                  <div className="panel padded">
-                    <Loaded query={settings}>{(read) => read.network && <Settings {...read.network} />}</Loaded>
-                  </div>
-                </Section>
+                <DefinitionSection kind="NETWORK" id={id}>
+                  <Loaded query={settings}>{(read) => read.network && <Settings {...read.network} />}</Loaded>
+                </DefinitionSection>
               </div>
               <Section
                 title="Matches"
                 description="In the last 24 hours."
-                actions={<LinkButton href={paths.matches({ network: id })}>All matches</LinkButton>}
+                actions={<Link href={paths.matches({ network: id })}>All its matches</Link>}
               >
                 <MatchesOverTime id={id} />
                 <RecentMatches network={id} />

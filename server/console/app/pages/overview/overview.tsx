@@ -40,7 +40,7 @@ export const Overview = () => {
         {(data) => (
           <>
             {isWatching ? (
-              <div className="columns overview-columns">
+              <div className="columns">
                 <Activity />
                 <Section title="Sinks">
                   <Loaded query={sinks}>{(read) => <Sinks sinks={read.sinks} />}</Loaded>

@@ -70,7 +70,7 @@ export const RouteList = () => {
                         label="Delete"
                         aria-label={`Delete ${id}`}
                         question={`Delete the route ${id}?`}
-                        onConfirm={() => deletion.mutateAsync({ id }).then(() => toast(`Deleted the route ${id}.`))}
+                        onConfirm={() => deletion.mutateAsync({ id }).then(() => toast(`${id} is deleted.`))}
                       >
                         <p>
                           New matches of <MatchInWords match={match} /> no longer go to <Names names={idsOf(sinks)} />,

@@ -69,7 +69,11 @@ export const SilenceList = () => {
                     </>
                   ),
                 },
-                { title: "Comment", isWide: true, cell: ({ comment }) => comment && visible(comment) },
+                silences.some(({ comment }) => comment) && {
+                  title: "Comment",
+                  isWide: true,
+                  cell: ({ comment }) => comment && visible(comment),
+                },
                 mayEdit && {
                   title: "Actions",
                   kind: "actions",

@@ -6,7 +6,7 @@ import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { Badge } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
-import { CopyAsSeed } from "../../ui/editing.tsx"
+import { DefinitionSection } from "../../ui/definition.tsx"
 import { Faults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { NextStep } from "../../ui/next-step.tsx"
@@ -154,9 +154,7 @@ export default function SinkPage({ id }: { readonly id: string }) {
             : "Its matches become dead letters, which you can replay after you resume it."}
         </PauseButton>
       </WithScope>
-      <CopyAsSeed kind="SINK" id={id} />
       <WithScope scope="ADMIN">
-        <LinkButton href={paths.editSink(id)}>Edit</LinkButton>
         <DeleteButton
           name={id}
           seed={sink.seed}
@@ -165,6 +163,9 @@ export default function SinkPage({ id }: { readonly id: string }) {
         >
           Its settings and secrets are lost.
         </DeleteButton>
+        <LinkButton variant="primary" href={paths.editSink(id)}>
+          Edit
+        </LinkButton>
       </WithScope>
     </>
   )
@@ -186,11 +187,9 @@ export default function SinkPage({ id }: { readonly id: string }) {
                     <Deliveries sink={sink} />
                   </div>
                 </Section>
-                <Section title="Settings">
-                  <div className="panel padded">
-                    <Settings {...sink} />
-                  </div>
-                </Section>
+                <DefinitionSection kind="SINK" id={id}>
+                  <Settings {...sink} />
+                </DefinitionSection>
               </div>
               <Senders id={id} />
             </>

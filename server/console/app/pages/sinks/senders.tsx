@@ -4,53 +4,51 @@ import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
-import { Status } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Section } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
 import { counted, Time } from "../../ui/values.tsx"
+import { MonitorName, MonitorStates } from "../monitors/cells.tsx"
+import { MonitorState } from "../monitors/state.ts"
 
-const SENDERS = graphql(`
-  query SinkSenders($id: ID!) {
-    all: searchMonitors(first: 1) {
-      totalCount
-    }
-    searchMonitors(sink: $id, first: 10) {
-      totalCount
-      edges {
-        node {
-          id
-          title
-          enabled
-          error
-          network {
+const SENDERS = graphql(
+  `
+    query SinkSenders($id: ID!) {
+      all: searchMonitors(first: 1) {
+        totalCount
+      }
+      searchMonitors(sink: $id, first: 10) {
+        totalCount
+        edges {
+          node {
             id
-            state
-            error
-          }
-          activity {
-            lastMatchAt
+            title
+            ...MonitorState
+            activity {
+              lastMatchAt
+            }
           }
         }
       }
-    }
-    routes {
-      id
-      sinks {
+      routes {
         id
+        sinks {
+          id
+        }
+      }
+      silences {
+        id
+        until
+        sinks {
+          id
+        }
       }
     }
-    silences {
-      id
-      until
-      sinks {
-        id
-      }
-    }
-  }
-`)
+  `,
+  [MonitorState],
+)
 
 interface Props {
   readonly id: string
@@ -108,19 +106,6 @@ export const WhyQuiet = ({ id, isDestination }: Props) => {
   )
 }
 
-interface Sender {
-  readonly enabled: boolean
-  readonly error: string | null
-  readonly network: { readonly state: string; readonly error: string | null }
-}
-
-const SenderState = ({ enabled, error, network }: Sender) => {
-  if (!enabled) return <Status tone="neutral">Disabled</Status>
-  if (network.state === "PAUSED") return <Status tone="warning">Network paused</Status>
-  if (network.error !== null) return <Status tone="bad">Network failing</Status>
-  return error === null ? <Status tone="good">Watching</Status> : <Status tone="bad">Misses events</Status>
-}
-
 export const Senders = ({ id }: Pick<Props, "id">) => (
   <Section title="Monitors that send to it">
     <Loaded query={useSenders(id)}>
@@ -149,9 +134,9 @@ export const Senders = ({ id }: Pick<Props, "id">) => (
                 columns={[
                   {
                     title: "Monitor",
-                    cell: (monitor) => <Link href={paths.monitor(monitor.id)}>{monitor.title}</Link>,
+                    cell: (monitor) => <MonitorName {...monitor} />,
                   },
-                  { title: "State", cell: (monitor) => <SenderState {...monitor} /> },
+                  { title: "State", cell: (monitor) => <MonitorStates monitor={monitor} /> },
                   {
                     title: "Network",
                     cell: ({ network }) => <Link href={paths.network(network.id)}>{network.id}</Link>,

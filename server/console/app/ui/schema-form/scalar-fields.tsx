@@ -77,7 +77,7 @@ export const SecretField = ({ members, ...props }: WithMembers) => {
         {...common(props)}
         type={isShown || isReference(text) ? "text" : "password"}
         autoComplete="new-password"
-        placeholder={isKept ? `${stored}. Type to replace it.` : "The secret, or env:NAME"}
+        placeholder={isKept ? `${stored}. Type to replace it.` : "Paste it, or write env:NAME"}
         value={text}
         onChange={setText}
         action={

@@ -17,6 +17,7 @@ import "./schema-form.css"
 import {
   choicesOf,
   constantsOf,
+  describedByLabels,
   fits,
   isMask,
   isObject,
@@ -58,7 +59,7 @@ const ObjectFields = ({ schema, value, onChange, problems, common }: ObjectProps
   const field = (key: string) => (
     <SchemaField
       key={key}
-      schema={unknown.includes(key) ? schema.additionalProperties || {} : properties[key]!}
+      schema={unknown.includes(key) ? schema.additionalProperties || {} : describedByLabels(key, properties)}
       label={(unknown.includes(key) ? key : properties[key]!.title) ?? labelOf(key)}
       isRequired={required.includes(key)}
       value={Object.hasOwn(value, key) ? value[key] : undefined}

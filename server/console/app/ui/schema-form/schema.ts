@@ -48,7 +48,14 @@ export const constantsOf = ({ properties = {}, required = [] }: JsonSchema): Jso
     required.flatMap((key) => (properties[key]?.enum?.length === 1 ? [[key, properties[key].enum[0]]] : [])),
   )
 
-const WORDS: Readonly<Record<string, string>> = { url: "URL", urls: "URLs", api: "API", abi: "ABI", ws: "WebSocket" }
+const WORDS: Readonly<Record<string, string>> = {
+  args: "arguments",
+  url: "URL",
+  urls: "URLs",
+  api: "API",
+  abi: "ABI",
+  ws: "WebSocket",
+}
 
 /** `ws_url` as `WebSocket URL`, and `windowMs` as `Window (ms)`. */
 export const labelOf = (key: string): string =>
@@ -59,6 +66,15 @@ export const labelOf = (key: string): string =>
     .join(" ")
     .replace(/ ms$/, " (ms)")
     .replace(/^./, (first) => first.toUpperCase())
+
+/** A description names other keys as a seed writes them, and a form shows their labels. */
+export const describedByLabels = (key: string, properties: Readonly<Record<string, JsonSchema>>): JsonSchema => {
+  const schema = properties[key]!
+  const description = schema.description?.replaceAll(/\b[a-z]+(?:_[a-z]+)+\b|(?<=this or )[a-z]+\b/g, (word) =>
+    Object.hasOwn(properties, word) ? `“${properties[word]!.title ?? labelOf(word)}”` : word,
+  )
+  return { ...schema, description }
+}
 
 /** One way to write a value, which has one kind of control. */
 export type Shape = { readonly label: string } & (
