@@ -27,12 +27,12 @@ export const useLiveMatches = ({ network, monitor, severity }: Filter, size: Siz
   return { live, view, ref, query: { data: view.shown, error: view.error, isFetching: false, refetch: live.resume } }
 }
 
-/** An amount of more than 30 digits as `≈1.16e71`. The match's page has all digits. */
+/** An amount of more than 30 digits as `≈1.15e71`. The match's page has all digits. */
 const withShortAmounts = (text: string): string =>
-  text.replaceAll(
-    /(?<![\w,.])\d{1,3}(?:,\d{3}){10,25}(?:\.\d+)?(?!,?\w)/g,
-    (amount) => `≈${Number(amount.replaceAll(",", "")).toExponential(2).replace("+", "")}`,
-  )
+  text.replaceAll(/(?<![\w,.])(\d{1,3}(?:,\d{3}){10,25})(?:\.\d+)?(?!,?\w)/g, (_, whole: string) => {
+    const digits = whole.replaceAll(",", "")
+    return `≈${digits[0]}.${digits.slice(1, 3)}e${digits.length - 1}`
+  })
 
 const MatchRow = memo(({ match: { id, network, time, retracted, message } }: { readonly match: ListedMatch }) => (
   <li className="match-row">
