@@ -242,7 +242,7 @@ describe("the monitors", () => {
     await press(page, "checkbox", "With problems")
     await sees(page, /^1 monitor$/)
     await press(page, "link", "a-mistake")
-    await sees(page, "It has never seen an event.")
+    await sees(page, "It has seen no event since the totals started.")
     await sees(page, "It reaches no sink")
   })
 
@@ -251,6 +251,7 @@ describe("the monitors", () => {
     const { hash } = matches.edges[0].node.event.transaction
     const page = await app.open("/monitors/whales")
     await page.getByRole("row", { name: /on-call.*Route critical Silenced maintenance/ }).waitFor()
+    await sees(page, /The silence maintenance ends .* kept from on-call/)
     await fill(page, "Transaction or block", "https://explorer.example/address/")
     await page.keyboard.press("Enter")
     await sees(page, "Paste a transaction's hash or link")
@@ -273,14 +274,31 @@ describe("the monitors", () => {
   it("show their last sample and their backfill", async () => {
     const selector = { kind: "state", every: 1, reads: { vault: { balance: addressOf(7) } } }
     await app.api(PUT, {
-      input: { id: "vault", network: "mainnet", selector, sinks: [] },
+      input: { id: "vault", network: "mainnet", selector, sinks: ["archive"] },
     })
     chain.mine(3)
     await caughtUp()
-    await app.api(`mutation { backfillMonitor(id: "vault", from: 50) { id } }`)
     const page = await app.open("/monitors/vault")
+    await press(page, "button", "Start a backfill")
+    const dialog = page.getByRole("dialog")
+    for (const [from, refusal] of [
+      ["soon", "Enter a block number"],
+      ["1,000", "give an earlier one"],
+    ] as const) {
+      await fill(dialog, "First block", from)
+      await page.keyboard.press("Enter")
+      await sees(dialog, refusal)
+    }
+    await assertAccessible(page)
+    await fill(dialog, "First block", "50")
+    await press(dialog, "checkbox", "archive")
+    await press(dialog, "button", "Start")
     await sees(page.getByRole("region", { name: "Last sample" }), "vault")
     await sees(page.getByRole("region", { name: "Backfill" }), "Done")
+    await hasFocus(page)
+    const { matches } = await app.api(`{ matches(monitor: "vault") { edges { node { event deliveries { sink } } } } }`)
+    const first = matches.edges.find(({ node }: any) => node.event.block.number === 50)
+    assert.deepEqual(first.node.deliveries, [{ sink: "archive" }])
   })
 
   it("are not enabled by a confirmation that was asked for disabling", async () => {

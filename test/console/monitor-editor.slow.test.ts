@@ -51,7 +51,7 @@ describe("the monitor editor", () => {
     await fill(page, "Address", ` ${token.toLowerCase()}\u200b`)
     await press(page, "checkbox", /^Owner changed/)
     await press(page, "checkbox", /^Large mint/)
-    await press(page, "button", "Create 1 monitor")
+    await press(page, "button", "Create monitors")
     await shows(page, "Complete or untick: Large mint.")
     await fill(page, "Amount", "1,000")
     await page
@@ -65,6 +65,8 @@ describe("the monitor editor", () => {
 
     await press(page.getByRole("listitem").filter({ hasText: "Large mint" }), "button", /^Edit/)
     await page.getByRole("textbox", { name: "Predicate" }).getByText("'1000'").waitFor()
+    await fill(page, "Predicate", "args.value >= units('500000', 6)")
+    await shows(page, "Its title or message still says 1,000")
     await page.goBack()
 
     await press(page, "checkbox", /^ops/)

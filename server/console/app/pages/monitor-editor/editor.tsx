@@ -18,6 +18,7 @@ import { useKeptDraft } from "./kept-draft.ts"
 import { PreviewSection } from "./preview.tsx"
 import { useBacktest } from "./run-backtest.ts"
 import type { Sources } from "./sources.ts"
+import { staleNumbers } from "./stale-numbers.ts"
 import "./editor.css"
 
 export const SAVE = graphql(`
@@ -89,6 +90,7 @@ export const Editor = ({ sources, name, initial }: Props) => {
     )
 
   const isRematched = isStored && matchingOf(input) !== matchingOf(inputOf(draftOf(draft.base)).input)
+  const stale = staleNumbers(draft.base, input)
   const isOutdated = backtests.backtest !== undefined && matchingOf(backtests.backtest.input) !== matchingOf(input)
   const discard = (
     <ConfirmButton label="Discard the draft" question="Discard the draft?" onConfirm={async () => restart()}>
@@ -135,6 +137,12 @@ export const Editor = ({ sources, name, initial }: Props) => {
           {check.warning !== null && (
             <Notice tone="warning" title="This may be a mistake">
               {check.warning}
+            </Notice>
+          )}
+          {stale.length > 0 && (
+            <Notice tone="warning" title={`Its title or message still says ${stale.join(" and ")}`}>
+              You have changed that under “When it fires”. Correct the text too, or its messages will state the old
+              limit.
             </Notice>
           )}
           {isRematched && (

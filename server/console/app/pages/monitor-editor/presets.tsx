@@ -87,6 +87,8 @@ export const Presets = ({ inspection, onOpen, ...props }: PresetsProps) => {
     .filter(({ id }) => !existing.has(id))
     .map(withSinks)
 
+  const isCounted = monitors.length > 0 && ticked.every((name) => typeof generated[name] === "object")
+
   const submit = useEffectEvent(() => {
     setDue(false)
     setUsed(true)
@@ -153,7 +155,7 @@ export const Presets = ({ inspection, onOpen, ...props }: PresetsProps) => {
           </Section>
           <Refusal error={refused} />
           <Button type="submit" variant="primary" isPending={isDue || save.isPending}>
-            Create {monitors.length === 0 ? "monitors" : counted(monitors.length, "monitor")}
+            Create {isCounted ? counted(monitors.length, "monitor") : "monitors"}
           </Button>
         </>
       )}

@@ -12,8 +12,8 @@ import type { Monitor, OfMonitor } from "./monitor.ts"
 const stopOf = ({ activity: { events, hits, matches }, enabled, gate }: Monitor): string | null => {
   if (matches !== "0") return null
   if (events === "0") {
-    const never = "It has never seen an event."
-    return enabled ? `${never} If you expect one, check the network, address and event of its selector.` : never
+    const none = "It has seen no event since the totals started."
+    return enabled ? `${none} If you expect one, check the network, address and event of its selector.` : none
   }
   if (hits === "0") return "Its selector finds events, but none has passed its predicate."
   return gate === null ? null : "It has hits, but its gate has not made a match of them."

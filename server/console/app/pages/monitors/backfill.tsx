@@ -1,12 +1,23 @@
-import { useRef } from "react"
+import { useState } from "react"
 import { graphql } from "../../api/graphql.ts"
 import { useChange } from "../../api/queries.ts"
-import { WithScope } from "../../shell/caller.tsx"
+import { useHasScope } from "../../shell/caller.tsx"
 import { capitalised, Status } from "../../ui/badge.tsx"
-import { ConfirmButton } from "../../ui/dialog.tsx"
+import { Button } from "../../ui/button.tsx"
+import { ConfirmButton, Dialog } from "../../ui/dialog.tsx"
+import { Checkboxes, Form, TextField } from "../../ui/fields.tsx"
+import { Notice } from "../../ui/notice.tsx"
 import { Facts, Section } from "../../ui/page.tsx"
 import { formatInteger, visible } from "../../ui/values.tsx"
-import type { OfMonitor } from "./monitor.ts"
+import type { Monitor, OfMonitor } from "./monitor.ts"
+
+const START = graphql(`
+  mutation StartBackfill($id: ID!, $from: BigInt!, $sinks: [ID!]) {
+    backfillMonitor(id: $id, from: $from, sinks: $sinks) {
+      id
+    }
+  }
+`)
 
 const CANCEL = graphql(`
   mutation CancelBackfill($id: ID!) {
@@ -18,45 +29,96 @@ const CANCEL = graphql(`
 
 const TONES = { RUNNING: "good", DONE: "good", CANCELLED: "neutral", FAILED: "bad" } as const
 
-export const Backfill = ({ monitor: { id, backfill } }: OfMonitor) => {
-  const cancel = useChange(CANCEL)
-  const panel = useRef<HTMLDivElement>(null)
-  if (backfill === null) return null
+const Progress = ({ backfill }: { readonly backfill: NonNullable<Monitor["backfill"]> }) => {
   const { state, from, to, next, matches, error, problems, waitingFor } = backfill
   const percent =
     to === null ? 0 : Number((100n * (BigInt(next) - BigInt(from))) / (BigInt(to) - BigInt(from) + 1n || 1n))
   const texts = error === null ? problems : [error, ...problems]
-  const stop = (
-    <WithScope scope="ADMIN">
-      <ConfirmButton
-        label="Stop"
-        question="Stop the backfill?"
-        onConfirm={() => cancel.mutateAsync({ id }).then(() => setTimeout(() => panel.current?.focus()))}
-      >
+  return (
+    <div className="panel padded stack">
+      {state === "RUNNING" && <progress aria-label="Backfill" max={100} value={percent} />}
+      <Facts
+        items={[
+          [
+            "State",
+            <Status key="state" tone={TONES[state] === "good" && texts.length > 0 ? "warning" : TONES[state]}>
+              {capitalised(state)}
+              {state !== "DONE" && ` at ${percent} %`}
+            </Status>,
+          ],
+          ["Blocks", to === null ? `From ${formatInteger(from)}` : `${formatInteger(from)} to ${formatInteger(to)}`],
+          ["Matches", formatInteger(matches)],
+          ["Waits for", waitingFor && visible(waitingFor)],
+          ["Problems", texts.length > 0 && texts.map((text, i) => <p key={i}>{visible(text)}</p>)],
+        ]}
+      />
+    </div>
+  )
+}
+
+const StartDialog = ({
+  monitor: { id, effectiveFrom, effectiveSinks },
+  onClose,
+}: OfMonitor & { readonly onClose: () => void }) => {
+  const start = useChange(START)
+  const [text, setText] = useState("")
+  const [sinks, setSinks] = useState<ReadonlyArray<string>>([])
+  const [error, setError] = useState<string>()
+  const submit = () => {
+    // The console shows block numbers with separators, so they are pasted that way.
+    const from = /^#?(\d+|\d{1,3}(?:,\d{3})+)$/.exec(text.trim())?.[1]?.replaceAll(",", "")
+    setError(from === undefined ? "Enter a block number." : undefined)
+    if (from !== undefined) start.mutate({ id, from, sinks: [...sinks] }, { onSuccess: onClose })
+  }
+  return (
+    <Dialog title="Backfill past blocks" onClose={onClose}>
+      <Form onSubmit={() => start.isPending || submit()}>
+        <TextField
+          label="First block"
+          description={`It reads up to ${effectiveFrom ? `block ${formatInteger(effectiveFrom.primary)}` : "where the monitor takes effect"}, and spends the nodes' quota.`}
+          value={text}
+          onChange={setText}
+          error={error}
+        />
+        {effectiveSinks.length > 0 && (
+          <Checkboxes
+            label="Deliver to"
+            description="Without a sink, the matches appear only in the console and the feed."
+            options={effectiveSinks.map((sink) => ({ value: sink.id, label: sink.id }))}
+            values={sinks}
+            onChange={setSinks}
+          />
+        )}
+        {start.error && <Notice tone="bad">{start.error.message}</Notice>}
+        <div className="row end">
+          <Button onPress={onClose}>Cancel</Button>
+          <Button type="submit" variant="primary" isPending={start.isPending}>
+            Start
+          </Button>
+        </div>
+      </Form>
+    </Dialog>
+  )
+}
+
+export const Backfill = ({ monitor }: OfMonitor) => {
+  const { id, enabled, backfill } = monitor
+  const cancel = useChange(CANCEL)
+  const isAdmin = useHasScope("ADMIN")
+  const [isAsking, setAsking] = useState(false)
+  if (backfill === null && !(isAdmin && enabled)) return null
+  const control =
+    backfill?.state === "RUNNING" ? (
+      <ConfirmButton label="Stop" question="Stop the backfill?" onConfirm={() => cancel.mutateAsync({ id })}>
         The matches that it has found are still delivered.
       </ConfirmButton>
-    </WithScope>
-  )
+    ) : (
+      enabled && <Button onPress={() => setAsking(true)}>Start a backfill</Button>
+    )
   return (
-    <Section title="Backfill" actions={state === "RUNNING" && stop}>
-      <div ref={panel} tabIndex={-1} className="panel padded stack">
-        {state === "RUNNING" && <progress aria-label="Backfill" max={100} value={percent} />}
-        <Facts
-          items={[
-            [
-              "State",
-              <Status key="state" tone={TONES[state] === "good" && texts.length > 0 ? "warning" : TONES[state]}>
-                {capitalised(state)}
-                {state !== "DONE" && ` at ${percent} %`}
-              </Status>,
-            ],
-            ["Blocks", to === null ? `From ${formatInteger(from)}` : `${formatInteger(from)} to ${formatInteger(to)}`],
-            ["Matches", formatInteger(matches)],
-            ["Waits for", waitingFor && visible(waitingFor)],
-            ["Problems", texts.length > 0 && texts.map((text, i) => <p key={i}>{visible(text)}</p>)],
-          ]}
-        />
-      </div>
+    <Section title="Backfill" description="Finds its matches from before it took effect." actions={isAdmin && control}>
+      {backfill !== null && <Progress backfill={backfill} />}
+      {isAsking && <StartDialog monitor={monitor} onClose={() => setAsking(false)} />}
     </Section>
   )
 }

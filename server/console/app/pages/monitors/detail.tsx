@@ -8,7 +8,7 @@ import { Empty } from "../../ui/empty.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page, Section } from "../../ui/page.tsx"
-import { sentence, visible } from "../../ui/values.tsx"
+import { sentence, Time, visible } from "../../ui/values.tsx"
 import { RecentMatches } from "../matches/match-list.tsx"
 import { networkState } from "../networks/state.tsx"
 import { Activity } from "./activity.tsx"
@@ -21,7 +21,7 @@ import { Recipients } from "./recipients.tsx"
 import { statesOf } from "./state.ts"
 import "./monitors.css"
 
-const Problems = ({ monitor: { enabled, error, warning, network } }: OfMonitor) => (
+const Problems = ({ monitor: { enabled, error, warning, network, silences } }: OfMonitor) => (
   <>
     {!enabled && (
       <Notice tone="neutral" title="This monitor is disabled">
@@ -56,6 +56,17 @@ const Problems = ({ monitor: { enabled, error, warning, network } }: OfMonitor) 
         {sentence(warning)}
       </Notice>
     )}
+    {silences.map(({ id, until, sinks }) => (
+      <Notice
+        key={id}
+        tone="neutral"
+        title="This monitor is silenced"
+        action={<LinkButton href={paths.silences()}>Open the silences</LinkButton>}
+      >
+        The silence {id} ends <Time value={until} />.
+        {sinks.length > 0 && ` Until then, its matches are kept from ${sinks.join(", ")}.`}
+      </Notice>
+    ))}
   </>
 )
 

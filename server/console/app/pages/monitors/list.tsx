@@ -81,7 +81,17 @@ const COLUMNS: ReadonlyArray<Column<Monitor>> = [
   { title: "Network", isMinor: true, cell: ({ network }) => network.id },
   { title: "Events", kind: "number", isMinor: true, cell: ({ activity }) => formatInteger(activity.events) },
   { title: "Matches", kind: "number", isMinor: true, cell: ({ activity }) => formatInteger(activity.matches) },
-  { title: "Last match", kind: "number", cell: ({ activity }) => <Time value={activity.lastMatchAt} /> },
+  {
+    title: "Last match",
+    kind: "number",
+    // An edit starts the activity again, but not the counts over time.
+    cell: ({ activity: { lastMatchAt }, matchCounts }) =>
+      lastMatchAt === null && matchCounts.some(({ count }) => count > 0) ? (
+        <span className="muted">before an edit</span>
+      ) : (
+        <Time value={lastMatchAt} />
+      ),
+  },
   {
     title: "Last 24 h",
     kind: "number",

@@ -138,7 +138,7 @@ export default function SinkPage({ id }: { readonly id: string }) {
   const query = useApi(SINK, { id }, { everyMs: 5_000 })
   const { sink, plugins = [] } = query.data ?? {}
   const isDestination = plugins.some(({ name, destination }) => destination && name === sink?.module)
-  const trials = useTrials(id, isDestination)
+  const trials = useTrials(id, isDestination, Boolean(sink?.failing))
   const actions = sink && (
     <>
       <WithScope scope="OPERATE">

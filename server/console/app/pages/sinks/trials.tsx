@@ -31,7 +31,7 @@ const TITLES = {
 }
 
 /** The buttons that check and test a sink, and the notice with the last outcome. */
-export const useTrials = (id: string, isDestination: boolean) => {
+export const useTrials = (id: string, isDestination: boolean, isFailing: boolean) => {
   const { mutate, isPending, variables, data, error } = useMutation({
     mutationFn: (kind: "check" | "test") => request(kind === "check" ? CHECK : TEST, { id }),
   })
@@ -54,6 +54,9 @@ export const useTrials = (id: string, isDestination: boolean) => {
     data && (
       <Notice tone={TONES[data.trial.result]} title={TITLES[variables][data.trial.result]}>
         {visible(data.trial.reason ?? "")}
+        {data.trial.result === "GOOD" && isFailing && (
+          <p>The sink counts as failing until its next delivery succeeds.</p>
+        )}
       </Notice>
     )
   )
