@@ -13,14 +13,14 @@ const Explanation = Schema.Struct({
   event: Schema.Unknown,
   matchId: Text,
   deliveries: Schema.Array(
-    Schema.Struct({ sink: Schema.String, state: Schema.String, attempts: Schema.Int, reason: Text }),
+    Schema.Struct({ sink: Schema.String, state: Schema.String, attempts: Schema.Int, reason: Text, deadLetter: Text }),
   ),
 })
 
 const EXPLAIN = operation(
   `query ($monitor: ID!, $transaction: String, $block: BigInt) {
     explain(monitor: $monitor, transaction: $transaction, block: $block) {
-      verdict text summary event matchId deliveries { sink state attempts reason }
+      verdict text summary event matchId deliveries { sink state attempts reason deadLetter }
     }
   }`,
   Schema.Struct({ explain: Schema.Array(Explanation) }),

@@ -235,7 +235,14 @@ describe("explain, on anvil", () => {
       assert.deepInclude(shown, { code: 0, stderr: "" })
       assert.match(shown.stdout, /^MATCHED {2}\S.*\n {2}It matched\.\n/)
       assert.include(shown.stdout, '\n  Waiting for "slow", which is PAUSED.\n')
-      assert.deepStrictEqual(JSON.parse(json.stdout)[0].deliveries, deliveries)
+      const printed = deliveries.map(({ sink, state, attempts, reason, deadLetter }) => ({
+        sink,
+        state,
+        attempts,
+        reason,
+        deadLetter,
+      }))
+      assert.deepStrictEqual(JSON.parse(json.stdout)[0].deliveries, printed)
     }),
   )
 
