@@ -81,7 +81,7 @@ it.live("a restore into PostgreSQL that is killed at its last table changes noth
 
 it.live.runIf(canMount)("on a full disk, a backup, a restore and an upgrade fail and change nothing", () =>
   Effect.gen(function* () {
-    const disk = yield* smallDisk(4)
+    const disk = yield* smallDisk(5)
     const [path, file, large] = [join(disk, "rows.db"), join(disk, "backup"), yield* released]
     writeReleased(path)
     const before = anchorsIn(path)
