@@ -8,7 +8,7 @@ const MAX_FIELDS = 50
 const Type = Schema.Literals(["int", "double", "bool", "string", "bytes", "address", "list", "time"])
 type Type = typeof Type.Type
 
-interface Fields {
+export interface Fields {
   readonly [name: string]: Type | { readonly type: Type; readonly path?: Path; readonly fields?: Fields }
 }
 
