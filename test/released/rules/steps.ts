@@ -17,11 +17,21 @@ const HEAD = 10
 
 const AT_UPGRADE: Answers = { state: chainTo(HEAD), stuck: chainTo(5), orders: { a: 1, b: 2 }, price: 0.9 }
 
+const STATE = `{
+  network(id: "state") { state error waitingFor checkpoint { cursor { primary } } head { primary } monitors { id error } }
+  sinks { id state error }
+}`
+
 /** Waits until the network `state` has delivered all confirmed blocks of this chain. */
 const follow = Effect.fnUntraced(function* (program: Program, services: Services, chain: ReadonlyArray<number>) {
   const block = chain.length - 1 - CONFIRMATIONS
   services.state.setChain(chain)
-  yield* services.untilSent(["samples", "reads", "payments"], chain[block]!)
+  yield* services.untilSent(["samples", "reads", "payments"], chain[block]!).pipe(
+    // The program's log is off, so this is all that says why.
+    Effect.catchDefect((cause) =>
+      Effect.flatMap(program.ask(STATE), (state) => Effect.die(new Error(JSON.stringify(state), { cause }))),
+    ),
+  )
   yield* program.untilCheckpoint("state", block)
 })
 
