@@ -39,7 +39,7 @@ export const NewList = () => {
           isCode
           isRequired
           placeholder="deposits"
-          description="Letters, digits, - _ and . It cannot be changed later."
+          description="Letters, digits, dashes, underscores and dots. It cannot be changed later."
           error={errorAt(problems, "id")}
           value={id}
           onChange={setId}

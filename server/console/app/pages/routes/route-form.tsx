@@ -40,7 +40,7 @@ const RouteForm = ({ stored, onReload }: { readonly stored?: Route; readonly onR
           isCode
           isRequired
           placeholder="page-security"
-          description="Letters, digits, - _ and . It cannot be changed later."
+          description="Letters, digits, dashes, underscores and dots. It cannot be changed later."
           error={errorAt(problems, "id")}
           value={id}
           onChange={setId}
