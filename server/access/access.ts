@@ -1,4 +1,5 @@
 import { Effect, FiberMap, Metric, Redacted, Schema, type Scope } from "effect"
+import { repeatForever } from "../../core/base/repeat-forever.ts"
 import { CHECK_SECRETS_EVERY } from "../../core/definitions/secret-files.ts"
 import type { Refusal } from "../http/reply.ts"
 import { ANONYMOUS, type Caller, hasScope, SCOPES } from "./caller.ts"
@@ -132,7 +133,8 @@ export const makeAccess = Effect.fnUntraced(function* ({
     yield* Effect.all(reloads)
     for (const token of inUse.keys()) yield* FiberMap.run(checks, token, check(token), { onlyIfMissing: true })
   })
-  if (reloads.length > 0 || authenticate !== undefined) yield* Effect.forkScoped(Effect.forever(watch))
+  if (reloads.length > 0 || authenticate !== undefined)
+    yield* Effect.forkScoped(repeatForever("follow changes of tokens")(watch))
 
   return {
     hasToken: true,
