@@ -1,7 +1,7 @@
 import { type MonitorDraft, type Preset, type PresetParameter, shortHex } from "../../../../core/plugin/index.ts"
 import type { Facts, Inspected } from "../inspection/inspect.ts"
 import type { Kind, Unit } from "../inspection/recognise.ts"
-import { Values } from "./values.ts"
+import { Values } from "../../../shared/preset-values.ts"
 
 /* What the presets have in common. */
 

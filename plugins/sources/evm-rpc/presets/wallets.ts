@@ -14,7 +14,7 @@ import {
   unless,
 } from "./preset.ts"
 import { TRANSFER } from "./tokens.ts"
-import type { Values } from "./values.ts"
+import type { Values } from "../../../shared/preset-values.ts"
 
 const TOKEN: PresetParameter = { name: "token", description: "the address of an ERC-20 token", type: "address" }
 

@@ -1,14 +1,12 @@
-import { Schema } from "effect"
 import type { ListUse, ListViews, Problem } from "../../../../core/plugin/index.ts"
-import { isListReference, ListReference } from "../../../../core/plugin/index.ts"
+import { isListReference } from "../../../../core/plugin/index.ts"
+import { Addresses } from "../../../shared/blocks/addresses.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import type { NamedParameter } from "../wire/abi.ts"
 import { areDigits } from "../wire/values.ts"
 import { topicOf } from "./argument-filter.ts"
 
-/** One address or several, or the members of a list. */
-export const Addresses = Schema.Union([Schema.String, Schema.Array(Schema.String), ListReference])
-export type Addresses = typeof Addresses.Type
+export { Addresses }
 
 /** Returns the distinct canonical addresses, or null for any address and for a list. Adds errors to `problems`. */
 export const readAddresses = (

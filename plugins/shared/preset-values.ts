@@ -1,4 +1,4 @@
-import { durationMs, formatAmount, oneLine, type PresetValues, type Problem } from "../../../../core/plugin/index.ts"
+import { durationMs, formatAmount, oneLine, type PresetValues, type Problem } from "../../core/plugin/index.ts"
 
 const NUMBER = /^(\d*|[1-9]\d{0,2}(?:,\d{3})+|\d+(?:_\d+)+)(?:\.(\d+))?(?:e([+-]?\d{1,3}))?$/i
 

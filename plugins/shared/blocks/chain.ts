@@ -1,0 +1,85 @@
+import { Effect } from "effect"
+import type { Anchor, BlockTime, Cursor, InterestSet, Skipped } from "../../../core/plugin/index.ts"
+import type { SourceBatch, SourceError, SourceEvent, SourceHead } from "../../../core/plugin/index.ts"
+import { endOf, isAfter, SourceUnavailable } from "../../../core/plugin/index.ts"
+
+/** A block that was read for some interests. */
+export interface ReadBlock extends BlockTime {
+  /** The block before it, which proves that none lies between them. Null if the reader proves that otherwise, or not at all. */
+  readonly parent: Anchor | null
+  /** In cursor order. */
+  readonly events: ReadonlyArray<SourceEvent>
+  readonly skipped?: ReadonlyArray<Skipped>
+}
+
+export interface ChainHead extends SourceHead {
+  /** The hash of `latest`, if emitted blocks can be replaced. They are checked whenever it changes. */
+  readonly hash?: string
+  /** Why the head may be behind the chain's. The blocks up to it are still read. */
+  readonly trouble?: string | null
+}
+
+/** A chain that is read block by block. Primaries without a block, such as skipped slots, may lie between blocks. */
+export interface BlockChain<Selector> {
+  readonly head: Effect.Effect<ChainHead, SourceError>
+  /**
+   * Reads consecutive blocks, beginning with the first at or after `from`: as many as suit one batch. The last may be
+   * after `to`, if only that proves that the range has no more. Empty if no block at or after `from` is known yet.
+   */
+  readonly read: (
+    from: number,
+    to: number,
+    interests: InterestSet<Selector>,
+  ) => Effect.Effect<ReadonlyArray<ReadBlock>, SourceError>
+  /** Answers for a primary without a block with the hash and time of the block before it. */
+  readonly blockAt: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>
+  /**
+   * Whether another block has replaced this one, which is not after the last head. Fails if that cannot be told.
+   * Leave it out if only final blocks are read.
+   */
+  readonly isOrphaned?: (anchor: Anchor) => Effect.Effect<boolean, SourceError>
+}
+
+const unlinked = (block: ReadBlock, what: string) =>
+  new SourceUnavailable({ reason: `block ${block.primary} (${block.hash}) ${what}` })
+
+/**
+ * Fails unless the blocks follow each other, and leave out none from the primary `from` on.
+ *
+ * @param last the newest block that was read before them. It is the first of them if a run resumes inside it.
+ */
+export const checkLinks = Effect.fnUntraced(function* (
+  blocks: ReadonlyArray<ReadBlock>,
+  from: number,
+  last: Anchor | undefined,
+) {
+  let [next, before] = [from, last]
+  for (const block of blocks) {
+    const { primary, hash, parent } = block
+    if (primary < next) return yield* unlinked(block, `came in place of block ${next}`)
+    if (parent !== null && parent.primary >= next)
+      return yield* unlinked(block, `follows block ${parent.primary}, which was not read`)
+    if (before?.primary === primary) {
+      if (before.hash !== hash) return yield* unlinked(block, `is not the one that was read (${before.hash})`)
+    } else if (
+      parent !== null &&
+      before !== undefined &&
+      before.primary >= parent.primary &&
+      before.hash !== parent.hash
+    )
+      return yield* unlinked(block, `does not follow block ${before.primary} as it was read (${before.hash})`)
+    ;[next, before] = [primary + 1, block]
+  }
+})
+
+export const anchorOf = ({ primary, hash }: Anchor): Anchor => ({ primary, hash })
+
+/** The events after a cursor, up to the end of the last block. */
+export const batchOf = (blocks: ReadonlyArray<ReadBlock>, after: Cursor, interests: number): SourceBatch => ({
+  events: blocks.flatMap(({ events }) => events).filter(({ cursor }) => isAfter(cursor, after)),
+  upTo: endOf(blocks.at(-1)!.primary),
+  times: blocks.map(({ primary, hash, time }) => ({ primary, hash, time })),
+  resume: blocks.map(anchorOf),
+  skipped: blocks.flatMap(({ skipped }) => skipped ?? []),
+  interests,
+})

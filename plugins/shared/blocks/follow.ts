@@ -1,0 +1,120 @@
+import { Effect, Result } from "effect"
+import type { Anchor, Cursor, SourceError, SourceOutcome, SourceRun } from "../../../core/plugin/index.ts"
+import { backoff, endOf, nextOf, SourceUnavailable } from "../../../core/plugin/index.ts"
+import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks } from "./chain.ts"
+
+/** Reads fail while a chain reorganises, so a failure is reported only when it is repeated. */
+const SILENT_FAILURES = 1
+const RETRY_MS = { first: 100, longest: 5000 }
+
+type Step = "read" | "idle" | SourceOutcome
+
+class Follower<Selector> {
+  readonly #chain: BlockChain<Selector>
+  readonly #run: SourceRun<Selector>
+  #cursor: Cursor
+  /** The emitted blocks that can still be rolled back, oldest first. */
+  #anchors: ReadonlyArray<Anchor>
+  /** The hash of the head with which the anchors were last compared. */
+  #checkedHead: string | undefined
+  /** Why the last poll that succeeded does not show the whole chain. */
+  trouble: string | null = null
+
+  constructor(chain: BlockChain<Selector>, run: SourceRun<Selector>) {
+    this.#chain = chain
+    this.#run = run
+    this.#cursor = run.resume.cursor
+    this.#anchors = run.resume.anchors.toReversed()
+  }
+
+  readonly step: Effect.Effect<Step, SourceError> = Effect.gen({ self: this }, function* () {
+    const head = yield* this.#chain.head
+    yield* this.#run.head(endOf(head.latest))
+    if (head.hash === undefined || head.hash !== this.#checkedHead) {
+      const fork = yield* this.#findFork(head)
+      if (fork !== null) return fork
+      this.#checkedHead = head.hash
+    }
+    const next = nextOf(this.#cursor)
+    this.trouble = head.trouble ?? (head.latest < next - 1 ? yield* this.#lowerHead(head, next) : null)
+    yield* this.#run.waiting?.(unconfirmed(head, next)) ?? Effect.void
+    const interests = yield* this.#run.interests
+    const read = next > head.confirmed ? [] : yield* this.#chain.read(next, head.confirmed, interests)
+    const blocks = read.filter(({ primary }) => primary <= head.confirmed)
+    if (blocks.length === 0) {
+      const awaited = yield* this.#run.awaited ?? Effect.succeed([])
+      if (interests.interests.some(({ id }) => awaited.includes(id)))
+        yield* this.#run.emit({ events: [], upTo: this.#cursor, resume: [], interests: interests.version })
+      return "idle"
+    }
+    yield* checkLinks(blocks, next, this.#anchors.at(-1))
+    const batch = batchOf(blocks, this.#cursor, interests.version)
+    yield* this.#run.emit(batch)
+    this.#cursor = batch.upTo
+    this.#anchors = [...this.#anchors, ...blocks.map(anchorOf)].slice(-this.#run.resume.depth - 1)
+    return batch.upTo.primary < head.confirmed ? "read" : "idle"
+  }).pipe(Effect.tapError(() => Effect.sync(() => (this.#checkedHead = undefined))))
+
+  /** Only another block in place of an emitted one is a reorganisation. A lower head alone is not. */
+  readonly #findFork = Effect.fnUntraced(function* (this: Follower<Selector>, head: ChainHead) {
+    const { isOrphaned } = this.#chain
+    if (isOrphaned === undefined) return null
+    const anchors = this.#anchors.filter(({ primary }) => primary <= head.latest)
+    if (anchors.length === 0 || !(yield* isOrphaned(anchors.at(-1)!))) return null
+    let [kept, orphaned] = [-1, anchors.length - 1]
+    while (orphaned - kept > 1) {
+      const middle = Math.floor((kept + orphaned) / 2)
+      if (yield* isOrphaned(anchors[middle]!)) orphaned = middle
+      else kept = middle
+    }
+    const { primary, hash } = anchors[orphaned]!
+    const from = anchors[kept]?.primary ?? primary - 1
+    const reach =
+      kept === -1
+        ? "no recorded block is on the chain any more"
+        : `block ${from} is the newest recorded one that still is on the chain`
+    const cause = `reorganisation: block ${primary} (${hash}) was replaced; ${reach}`
+    return { _tag: "Invalidated", from: endOf(from), cause } satisfies SourceOutcome
+  })
+
+  /** A node that is syncing looks like one that lost its chain, so the operator decides whether anything is retracted. */
+  readonly #lowerHead = Effect.fnUntraced(function* (this: Follower<Selector>, { latest }: ChainHead, next: number) {
+    const fact = `no node is beyond block ${latest}; waiting for block ${next}, the next one to read`
+    const { offerRewind } = this.#run
+    if (offerRewind === undefined || this.#anchors.length === 0) return fact
+    const command = yield* offerRewind(endOf(latest))
+    return `${fact}. If a node is syncing, wait. If the later blocks are gone for good, this retracts their matches: ${command}`
+  })
+}
+
+const unconfirmed = ({ latest, confirmed }: ChainHead, next: number): string | null =>
+  next > confirmed && next <= latest
+    ? `block ${next} is read when the chain reaches block ${next + latest - confirmed}`
+    : null
+
+/** A source's `run`: emits blocks until a reorganisation replaces some. Reports and retries what is unavailable. */
+export const followBlocks = Effect.fnUntraced(function* <Selector>(
+  chain: BlockChain<Selector>,
+  pollIntervalMs: number,
+  run: SourceRun<Selector>,
+): Effect.fn.Return<SourceOutcome, SourceError> {
+  const follower = new Follower(chain, run)
+  let reported: string | null = null
+  const report = Effect.fnUntraced(function* (reason: string | null) {
+    if (reason !== reported) yield* run.trouble(reason)
+    reported = reason
+  })
+  for (let failures = 0; ;) {
+    const step = yield* Effect.result(follower.step)
+    if (Result.isFailure(step)) {
+      if (!(step.failure instanceof SourceUnavailable)) return yield* step.failure
+      if (++failures > SILENT_FAILURES) yield* report(step.failure.reason)
+      yield* Effect.sleep(backoff(RETRY_MS.first, RETRY_MS.longest, failures))
+      continue
+    }
+    if (typeof step.success === "object") return step.success
+    failures = 0
+    yield* report(follower.trouble)
+    if (step.success === "idle") yield* Effect.sleep(pollIntervalMs)
+  }
+})

@@ -1,0 +1,86 @@
+import { Effect, Option, Result, Stream } from "effect"
+import type { Anchor, InterestSet, RecheckedPiece, RecheckRequest } from "../../../core/plugin/index.ts"
+import type { SourceBatch, SourceError } from "../../../core/plugin/index.ts"
+import { backoffSchedule, SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
+import { anchorOf, batchOf, type BlockChain, checkLinks, type ReadBlock } from "./chain.ts"
+
+interface Range<Selector> {
+  readonly from: number
+  readonly to: number
+  readonly interests: InterestSet<Selector>
+}
+
+const RETRIES = {
+  times: 3,
+  schedule: backoffSchedule(100, 1000),
+  while: ({ _tag }: SourceError) => _tag === "SourceUnavailable",
+}
+
+/** The first blocks of a range. If the range ends in primaries without a block, a stand-in for the last one ends it. */
+const readFirst = Effect.fnUntraced(
+  function* <Selector>(
+    chain: BlockChain<Selector>,
+    { from, to, interests }: Range<Selector>,
+    last?: Anchor,
+  ): Effect.fn.Return<ReadonlyArray<ReadBlock>, SourceError> {
+    const read = yield* chain.read(from, to, interests)
+    if (read.length === 0) return yield* new SourceUnavailable({ reason: `no node has a block from ${from} on` })
+    yield* checkLinks(read, from, last)
+    const blocks = read.filter(({ primary }) => primary <= to)
+    if (blocks.length === read.length || blocks.at(-1)?.primary === to) return blocks
+    return [...blocks, { ...(yield* chain.blockAt(to)), parent: null, events: [] }]
+  },
+  (read) => Effect.retry(read, RETRIES),
+)
+
+/** A source's `scan`. */
+export const scanBlocks = <Selector>(
+  chain: BlockChain<Selector>,
+  range: Range<Selector>,
+): Stream.Stream<SourceBatch, SourceError> =>
+  range.from > range.to
+    ? Stream.empty
+    : Stream.paginate(
+        undefined as Anchor | undefined,
+        Effect.fnUntraced(function* (last) {
+          const from = last === undefined ? range.from : last.primary + 1
+          const blocks = yield* readFirst(chain, { ...range, from }, last)
+          const end = anchorOf(blocks.at(-1)!)
+          const batch = batchOf(blocks, startOf(from), range.interests.version)
+          return [[batch], end.primary < range.to ? Option.some(end) : Option.none()] as const
+        }),
+      )
+
+/** A source's `recheck`. A block that cannot be read does not hide the others, but it fails if no node answers. */
+export const recheckBlocks = <Selector>(
+  chain: BlockChain<Selector>,
+  request: RecheckRequest<Selector>,
+): Stream.Stream<RecheckedPiece, SourceError> => {
+  const emitted = new Map(request.anchors.map(({ primary, hash }) => [primary, hash]))
+  const pieceOf = (block: ReadBlock): RecheckedPiece => {
+    const { primary: to, hash, events, skipped = [] } = block
+    if ((emitted.get(to) ?? hash) !== hash) {
+      const problem = `not read: block ${to} is not the one that the network read; run the recheck again after the reorganisation`
+      return { to, batch: null, problem }
+    }
+    const batch = { events, resume: [anchorOf(block)], interests: request.interests.version }
+    return { to, batch, problem: skipped.length === 0 ? null : `read in part: ${skipped[0]!.reason}` }
+  }
+  const readPieces = Effect.fnUntraced(function* (
+    from: number,
+    to: number,
+  ): Effect.fn.Return<ReadonlyArray<RecheckedPiece>, SourceError> {
+    const read = yield* Effect.result(readFirst(chain, { ...request, from, to }))
+    if (Result.isSuccess(read)) return read.success.map(pieceOf)
+    if (read.failure._tag === "SourceRefused") return yield* read.failure
+    if (from < to) return yield* readPieces(from, from)
+    yield* chain.head
+    return [{ to, batch: null, problem: `not read: ${read.failure.reason}` }]
+  })
+  return Stream.paginate(request.from, (from) =>
+    Effect.map(readPieces(from, request.to), (pieces) => {
+      const { to } = pieces.at(-1)!
+      return [pieces, to < request.to ? Option.some(to + 1) : Option.none()] as const
+    }),
+  )
+}
