@@ -1,15 +1,49 @@
-import { Deferred, Effect, Fiber, Latch } from "effect"
-import { type Cursor, formatCursor, isAfter } from "../../model/cursor.ts"
+import { Deferred, Effect, Fiber, Latch, type Scope, Stream } from "effect"
+import { compareCursors, type Cursor, endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
 import { broken, describe, interruptPromptly, must } from "./check.ts"
+import { eventsOf, see, type Shapes } from "./feed.ts"
+import type { Egress } from "../egress.ts"
+import type { Secrets } from "../secrets.ts"
 import type { InterestSet, LateBatch, Resume, Source, SourceBatch } from "../source.ts"
 
 /** The depth of the journal. */
 const DEPTH = 1024
 
+/** Primaries, inclusive. */
+export interface Range {
+  readonly from: number
+  readonly to: number
+}
+
+/** A source, with the interests to run it for. */
+export interface Prepared {
+  readonly source: Source<unknown>
+  readonly set: InterestSet<unknown>
+  readonly shapes: Shapes
+}
+
+/** Builds a new source. */
+export type Prepare = Effect.Effect<Prepared, unknown, Scope.Scope | Egress | Secrets>
+
+/** Scans a range, and returns its events. */
+export const scanned = Effect.fnUntraced(function* ({ source, set, shapes }: Prepared, { from, to }: Range) {
+  const batches = yield* Stream.runCollect(source.scan({ from, to, interests: set }))
+  const events = yield* eventsOf(batches, startOf(from), shapes)
+  const reached = batches.at(-1)?.upTo ?? startOf(from)
+  yield* must(compareCursors(reached, endOf(to)) === 0, `scan to ${to} ends at ${formatCursor(reached)}`)
+  yield* must(
+    batches.every(({ interests }) => interests === set.version),
+    "scan names another version of the interests than it was given",
+  )
+  return events
+})
+
 /** What a run emitted. */
 export interface Recorded {
   readonly batches: ReadonlyArray<SourceBatch>
   readonly late: ReadonlyArray<LateBatch>
+  /** Where it reported a fork. */
+  readonly invalidatedFrom: Cursor | null
 }
 
 /** The state that a run inherits from earlier runs. */
@@ -17,14 +51,31 @@ export interface Resumed extends Pick<Resume, "anchors" | "records" | "start"> {
   readonly after: Cursor
 }
 
+/** The state of a network that starts at a cursor. */
+export const fresh = (after: Cursor): Resumed => ({ after, anchors: [], records: [], start: after })
+
+/** What the runtime has stored of a run up to a cursor. */
+export const storedUpTo = ({ batches }: Recorded, start: Cursor, after: Cursor): Resumed => ({
+  after,
+  start,
+  anchors: batches
+    .flatMap(({ resume }) => resume)
+    .filter(({ primary }) => primary <= after.primary)
+    .toSorted((a, b) => b.primary - a.primary),
+  records: batches.flatMap(({ records }) => records ?? []).filter(({ cursor }) => !isAfter(cursor, after)),
+})
+
 /**
  * Runs a source from `after` until it has emitted everything up to `until`, or its first event, then interrupts it. The fake pipeline is
  * slow and rejects concurrent calls of `emit`. Each read of the interests returns a new version.
+ *
+ * @param fork runs at `until` instead, and the source must then report a fork
  */
 export const record = Effect.fnUntraced(function* <Selector>(
   source: Source<Selector>,
   set: InterestSet<Selector>,
   range: Resumed & { readonly until: Cursor | "an event" },
+  fork?: Effect.Effect<void>,
 ) {
   const batches: Array<SourceBatch> = []
   const late: Array<LateBatch> = []
@@ -33,7 +84,9 @@ export const record = Effect.fnUntraced(function* <Selector>(
   const goal = until === "an event" ? until : `all up to ${formatCursor(until)}`
   let version = 0
   let busy = false
+  let invalidatedFrom: Cursor | null = null
   const wrong = (reason: string) => Deferred.fail(done, broken(reason))
+  const isPastFork = ({ upTo }: SourceBatch) => fork !== undefined && until !== "an event" && isAfter(upTo, until)
   const versionFault = (batch: number): string | undefined => {
     if (batch > version) return `a batch names version ${batch} of the interests, which was never issued`
     const before = batches.at(-1)?.interests ?? 1
@@ -58,7 +111,8 @@ export const record = Effect.fnUntraced(function* <Selector>(
           busy = false
           batches.push(batch)
           const isReached = until === "an event" ? batch.events.length > 0 : !isAfter(until, batch.upTo)
-          if (isReached) yield* Deferred.succeed(done, undefined)
+          if (isPastFork(batch)) yield* wrong("run continued on top of orphaned primaries")
+          else if (isReached) yield* fork ?? Deferred.succeed(done, undefined)
         }),
         late: (batch) => Effect.sync(() => void late.push(batch)),
         head: (cursor) =>
@@ -70,16 +124,37 @@ export const record = Effect.fnUntraced(function* <Selector>(
     ).pipe(
       Effect.matchEffect({
         onFailure: (error) => wrong(`run failed: ${describe(error)}`),
-        onSuccess: (outcome) =>
-          outcome._tag === "Completed" && until !== "an event" && batches.at(-1)?.upTo.primary === until.primary
+        onSuccess: (outcome) => {
+          if (outcome._tag === "Invalidated") invalidatedFrom = outcome.from
+          const isExpected =
+            outcome._tag === "Invalidated"
+              ? fork !== undefined
+              : until !== "an event" && batches.at(-1)?.upTo.primary === until.primary
+          return isExpected
             ? Deferred.succeed(done, undefined)
-            : wrong(`run ended as ${outcome._tag} before it had emitted ${goal}`),
+            : wrong(`run ended as ${outcome._tag} before it had emitted ${goal}`)
+        },
       }),
     ),
   )
   yield* Deferred.await(done)
   yield* interruptPromptly(fiber)
-  return { batches, late } satisfies Recorded
+  return { batches, late, invalidatedFrom } as Recorded
+})
+
+/** The events of a run from `after` up to `end`, with the late ones. */
+export const ranEvents = Effect.fnUntraced(function* (
+  { batches, late }: Recorded,
+  after: Cursor,
+  end: Cursor,
+  shapes: Shapes,
+) {
+  const found = yield* Effect.forEach(
+    late.flatMap(({ events }) => events),
+    (event) => see(event, shapes),
+  )
+  const unique = new Map([...(yield* eventsOf(batches, after, shapes)), ...found].map((event) => [event.key, event]))
+  return [...unique.values()].filter(({ cursor }) => !isAfter(cursor, end))
 })
 
 /** Checks that a source waits while the pipeline is full, and can be interrupted there. */

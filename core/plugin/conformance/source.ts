@@ -1,5 +1,5 @@
-import { Effect, type Scope, Stream } from "effect"
-import { compareCursors, endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
+import { Effect, Stream } from "effect"
+import { endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
 import {
   accepted,
   broken,
@@ -13,10 +13,19 @@ import {
   refused,
   refusesConfigs,
 } from "./check.ts"
-import { eventsOf, sameEvents, see, type SeenEvent, type Shapes, shapesOf } from "./feed.ts"
-import { record, type Recorded, type Resumed, waitsWhileFull } from "./run.ts"
-import type { Egress } from "../egress.ts"
-import type { Secrets } from "../secrets.ts"
+import { forkChecks, gapCheck, type Growth, timeCheck } from "./chain.ts"
+import { eventsOf, sameEvents, type SeenEvent, shapesOf } from "./feed.ts"
+import {
+  fresh,
+  type Prepare,
+  type Range,
+  ranEvents,
+  record,
+  type Resumed,
+  scanned,
+  storedUpTo,
+  waitsWhileFull,
+} from "./run.ts"
 import type { InterestSet, Source, SourcePlugin } from "../source.ts"
 
 export interface SourceConformance {
@@ -34,12 +43,14 @@ export interface SourceConformance {
    * An inclusive range of at least two primaries that never change and that a run reaches. Each half needs an event.
    * Required unless the source has `resumable: false`.
    */
-  readonly range?: { readonly from: number; readonly to: number }
+  readonly range?: Range
+  /** For a chain that can reorganise. Each check of forks runs it once. */
+  readonly grow?: Effect.Effect<Growth>
 }
 
 /** The contract of sources, as checks for any test runner. A source that is not resumable is never asked for the past. */
 export const sourceConformance = (options: SourceConformance): ReadonlyArray<ConformanceCheck> => {
-  const { plugin, environment = denyAll, config, refusedConfigs, selectors, refusedSelectors, range } = options
+  const { plugin, environment = denyAll, config, refusedConfigs, selectors, refusedSelectors, range, grow } = options
 
   const build = accepted("the config", plugin.config, config, plugin.sensitive).pipe(
     Effect.flatMap((value): ReturnType<SourcePlugin["make"]> => plugin.make(value)),
@@ -90,22 +101,18 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
       }),
     ),
     ...(plugin.resumable ? resumableChecks(environment, prepare, range) : liveChecks(environment, prepare)),
+    ...(range === undefined ? [] : [gapCheck(environment, prepare, range)]),
+    ...(range !== undefined && plugin.blockTimes === true ? [timeCheck(environment, prepare, range)] : []),
+    ...(grow === undefined ? [] : forkChecks(environment, prepare, grow)),
   ]
 }
-
-/** Builds a new source, with the interests to run it for. */
-type Prepare = Effect.Effect<
-  { readonly source: Source<unknown>; readonly set: InterestSet<unknown>; readonly shapes: Shapes },
-  unknown,
-  Scope.Scope | Egress | Secrets
->
 
 const liveChecks = (environment: ConformanceEnvironment, prepare: Prepare): ReadonlyArray<ConformanceCheck> => {
   /** Runs a new source until its first event, and returns where the next run resumes. */
   const runAfter = Effect.fnUntraced(function* (earlier: Resumed | null) {
     const { source, set, shapes } = yield* prepare
     const start = yield* source.start
-    const resumed = earlier ?? { after: start, anchors: [], records: [], start }
+    const resumed = earlier ?? fresh(start)
     const { batches } = yield* record(source, set, { ...resumed, until: "an event" })
     yield* eventsOf(batches, resumed.after, shapes)
     return { ...resumed, after: batches.at(-1)!.upTo, records: batches.flatMap(({ records }) => records ?? []) }
@@ -142,39 +149,13 @@ const resumableChecks = (
   const before = startOf(range.from)
   const end = endOf(range.to)
 
-  const scan = Effect.fnUntraced(function* (
-    source: Source<unknown>,
-    set: InterestSet<unknown>,
-    shapes: Shapes,
-    { from, to } = range,
-  ) {
-    const batches = yield* Stream.runCollect(source.scan({ from, to, interests: set }))
-    const events = yield* eventsOf(batches, startOf(from), shapes)
-    const reached = batches.at(-1)?.upTo ?? startOf(from)
-    yield* must(compareCursors(reached, endOf(to)) === 0, `scan to ${to} ends at ${formatCursor(reached)}`)
-    yield* must(
-      batches.every(({ interests }) => interests === set.version),
-      "scan names another version of the interests than it was given",
-    )
-    return events
-  })
-
-  const ranEvents = Effect.fnUntraced(function* ({ batches, late }: Recorded, after: typeof before, shapes: Shapes) {
-    const found = yield* Effect.forEach(
-      late.flatMap(({ events }) => events),
-      (event) => see(event, shapes),
-    )
-    const unique = new Map([...(yield* eventsOf(batches, after, shapes)), ...found].map((event) => [event.key, event]))
-    return [...unique.values()].filter(({ cursor }) => !isAfter(cursor, end))
-  })
-
   return [
     check(
       "scans a range in order, as batches that follow one another, with the fields that it describes",
       environment,
       Effect.gen(function* () {
         const { source, set, shapes } = yield* prepare
-        const events = yield* scan(source, set, shapes)
+        const events = yield* scanned({ source, set, shapes }, range)
         yield* must(events.length > 0, "the range holds no event: the suite needs at least one")
       }),
     ),
@@ -186,8 +167,8 @@ const resumableChecks = (
         const again = yield* prepare
         yield* sameEvents(
           "two scans of one range differ",
-          yield* scan(source, set, shapes),
-          yield* scan(again.source, set, shapes),
+          yield* scanned({ source, set, shapes }, range),
+          yield* scanned(again, range),
         )
       }),
     ),
@@ -197,9 +178,9 @@ const resumableChecks = (
       Effect.gen(function* () {
         const { source, set, shapes } = yield* prepare
         const middle = Math.floor((range.from + range.to) / 2)
-        const whole = yield* scan(source, set, shapes)
-        const low = yield* scan(source, set, shapes, { from: range.from, to: middle })
-        const high = yield* scan(source, set, shapes, { from: middle + 1, to: range.to })
+        const whole = yield* scanned({ source, set, shapes }, range)
+        const low = yield* scanned({ source, set, shapes }, { from: range.from, to: middle })
+        const high = yield* scanned({ source, set, shapes }, { from: middle + 1, to: range.to })
         yield* sameEvents("a scan of the whole and of its halves differ", whole, [...low, ...high])
       }),
     ),
@@ -208,7 +189,7 @@ const resumableChecks = (
       environment,
       Effect.gen(function* () {
         const { source, set, shapes } = yield* prepare
-        const events = yield* scan(source, { version: 7, interests: [] }, shapes)
+        const events = yield* scanned({ source, set: { version: 7, interests: [] }, shapes }, range)
         yield* must(events.length === 0, "there are events though there is no interest")
         yield* promptly(
           "ending a scan after its first batch",
@@ -221,9 +202,9 @@ const resumableChecks = (
       environment,
       Effect.gen(function* () {
         const { source, set, shapes } = yield* prepare
-        const scanned = yield* scan(source, set, shapes)
-        const ran = yield* record(source, set, { after: before, anchors: [], records: [], start: before, until: end })
-        yield* sameEvents("a scan and a run differ", scanned, yield* ranEvents(ran, before, shapes))
+        const events = yield* scanned({ source, set, shapes }, range)
+        const ran = yield* record(source, set, { ...fresh(before), until: end })
+        yield* sameEvents("a scan and a run differ", events, yield* ranEvents(ran, before, end, shapes))
       }),
     ),
     check(
@@ -231,22 +212,15 @@ const resumableChecks = (
       environment,
       Effect.gen(function* () {
         const { source, set, shapes } = yield* prepare
-        const events: ReadonlyArray<SeenEvent> = yield* scan(source, set, shapes)
+        const events: ReadonlyArray<SeenEvent> = yield* scanned({ source, set, shapes }, range)
         const middle = events[Math.floor((events.length - 1) / 2)]
         if (middle === undefined) return yield* broken("the range holds no event: the suite needs at least one")
-        const first = yield* record(source, set, { after: before, anchors: [], records: [], start: before, until: end })
-        const anchors = first.batches
-          .flatMap(({ resume }) => resume)
-          .filter(({ primary }) => primary <= middle.cursor.primary)
-          .toSorted((a, b) => b.primary - a.primary)
-        const records = first.batches
-          .flatMap((batch) => batch.records ?? [])
-          .filter(({ cursor }) => !isAfter(cursor, middle.cursor))
-        const rest = yield* record(source, set, { after: middle.cursor, anchors, records, start: before, until: end })
+        const first = yield* record(source, set, { ...fresh(before), until: end })
+        const rest = yield* record(source, set, { ...storedUpTo(first, before, middle.cursor), until: end })
         yield* sameEvents(
           `the events after ${formatCursor(middle.cursor)} and a run resumed there differ`,
           events.filter(({ cursor }) => isAfter(cursor, middle.cursor)),
-          yield* ranEvents(rest, middle.cursor, shapes),
+          yield* ranEvents(rest, middle.cursor, end, shapes),
         )
       }),
     ),

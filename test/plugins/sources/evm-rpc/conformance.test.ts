@@ -55,6 +55,12 @@ describe("the source contract", async () => {
       { kind: "log" },
     ],
     range: { from: 1, to: 30 },
+    grow: Effect.sync(() => {
+      const from = chain.head.number + 1
+      chain.mine(4, (number) => [transfer(1, 2, 3, number)])
+      const fork = Effect.sync(() => void chain.reorg(3, { length: 5, logs: (number) => [transfer(1, 2, 4, number)] }))
+      return { from, to: chain.head.number, fork }
+    }),
   })
   for (const { name, effect } of checks) it(name, () => Effect.runPromise(effect))
 })
