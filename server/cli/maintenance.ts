@@ -1,6 +1,7 @@
 import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { constants, setPriority } from "node:os"
+import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
 import { readEnvironment } from "../environment.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { describeRestore } from "./restore-report.ts"
@@ -28,6 +29,15 @@ const loadDatabase = Effect.gen(function* () {
   return loaded
 })
 
+/** The sources say which of their settings identify a chain. */
+const loadFixedFields = Effect.gen(function* () {
+  const { pluginsDir } = yield* readEnvironment()
+  const { Plugins } = yield* Effect.promise(() => import("../../core/plugin/registry.ts"))
+  const directories = [...builtInDirectories, ...(pluginsDir === null ? [] : [pluginsDir])]
+  const { reports, source } = yield* Effect.provide(Plugins, Plugins.layer({ plugins: [], directories }))
+  return Object.fromEntries(reports.map(({ name }) => [name, source(name)?.fixed ?? []]))
+})
+
 export const backup = Command.make(
   "backup",
   { file, beforeUpgrade: flag("before-upgrade", "Writes the backup that the last upgrade kept.") },
@@ -52,7 +62,8 @@ export const restore = Command.make(
     if (move && newGeneration) return yield* new CommandFailed({ reason: "use --move or --new-generation, not both" })
     const database = yield* loadDatabase
     const { restore } = yield* Effect.promise(() => import("../../core/storage/backup/restore.ts"))
-    const restored = yield* restore(database, file, move ? "move" : newGeneration ? "new-generation" : "auto")
+    const mode = move ? "move" : newGeneration ? "new-generation" : "auto"
+    const restored = yield* restore(database, file, mode, yield* loadFixedFields)
     yield* Console.log([`Restored ${file} into ${database.name}.`, ...describeRestore(restored)].join("\n"))
   }),
 ).pipe(Command.withDescription("Restores a backup into the database. Stop the server first."))

@@ -9,7 +9,7 @@ import { checksumHolds, workFile } from "./file.ts"
 import { continuesBackup, forgottenAfter, wasRestoredSince } from "./lineage.ts"
 import { markRestored, resumeCursor, startGeneration } from "./new-generation.ts"
 import { column, counterOf, isIntact, migrationsOf, snapshot, useFile } from "./sqlite-file.ts"
-import { type TakenOver, takeOver } from "./take-over.ts"
+import { type FixedFields, type TakenOver, takeOver } from "./take-over.ts"
 
 /**
  * - `auto`: take over the progress of the replaced database if possible, and otherwise start a new generation.
@@ -67,7 +67,13 @@ const unpack = Effect.fnUntraced(function* (file: string, place: string) {
 })
 
 /** Turns the copy of a backup into the restored database. */
-const prepare = (native: Native, replaced: string | null, mode: RestoreMode, generation: number) => {
+const prepare = (
+  native: Native,
+  replaced: string | null,
+  mode: RestoreMode,
+  generation: number,
+  fixed: FixedFields,
+) => {
   const inBackup = column(native, "SELECT id FROM networks ORDER BY id").map((id) => ({
     id,
     cursor: resumeCursor(native, id),
@@ -75,7 +81,8 @@ const prepare = (native: Native, replaced: string | null, mode: RestoreMode, gen
   if (replaced !== null) native.prepare("ATTACH ? AS replaced").run(replaced)
   native.exec("BEGIN")
   const isSuperseded = replaced !== null && wasRestoredSince(native)
-  const takenOver = replaced !== null && mode !== "new-generation" && continuesBackup(native) ? takeOver(native) : null
+  const takenOver =
+    replaced !== null && mode !== "new-generation" && continuesBackup(native) ? takeOver(native, fixed) : null
   const isAllLost = takenOver === null && (mode !== "move" || isSuperseded)
   const networks = inBackup.map((network) => ({
     ...network,
@@ -116,7 +123,12 @@ const prepare = (native: Native, replaced: string | null, mode: RestoreMode, gen
 }
 
 /** Restores a backup. All work is done on a copy, and the database changes in one atomic step at the end. */
-export const restore = Effect.fnUntraced(function* (database: Database, file: string, mode: RestoreMode) {
+export const restore = Effect.fnUntraced(function* (
+  database: Database,
+  file: string,
+  mode: RestoreMode,
+  fixed: FixedFields = {},
+) {
   const place = yield* database.workPlace(file)
   const work = yield* unpack(file, place)
   const now = yield* Clock.currentTimeMillis
@@ -126,7 +138,7 @@ export const restore = Effect.fnUntraced(function* (database: Database, file: st
   const prepared = yield* Effect.gen(function* () {
     const replaced = target.state === "readable" ? yield* unpack(keepAs, place) : null
     const { native } = yield* useFile(work)
-    return yield* attempt(`restore ${file}`, () => prepare(native, replaced, mode, generation))
+    return yield* attempt(`restore ${file}`, () => prepare(native, replaced, mode, generation, fixed))
   }).pipe(Effect.scoped)
   // Another restore in the same second would start the same generation.
   if (prepared.isNewGeneration) yield* Effect.sleep(restoredAt(generation) + 1 - (yield* Clock.currentTimeMillis))

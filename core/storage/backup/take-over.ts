@@ -18,13 +18,18 @@ export interface TakenOver {
   readonly added: ReadonlyArray<string>
 }
 
+/** By the name of a source: the config fields that cannot change while a network has a checkpoint. */
+export type FixedFields = Readonly<Record<string, ReadonlyArray<string>>>
+
 /**
  * Networks that were deleted after the backup. One that was created again reads another chain or has a later start.
- * An earlier start can come from a rewind.
+ * An earlier start can come from a rewind. The parameter is the JSON of the fixed fields.
  */
 const DELETED = `SELECT id FROM main.networks b LEFT JOIN replaced.networks r USING (id)
   WHERE r.id IS NULL OR (json_valid(r.definition) AND (r.definition ->> 'module' <> b.definition ->> 'module'
-    OR r.definition ->> '$.config.chain_id' <> b.definition ->> '$.config.chain_id'))
+    OR EXISTS (SELECT 1 FROM json_each(?) AS source, json_each(source.value) AS field
+      WHERE source.key = r.definition ->> 'module'
+      AND r.definition -> 'config' ->> field.value IS NOT b.definition -> 'config' ->> field.value)))
   UNION SELECT network FROM main.pipelines b JOIN replaced.pipelines r USING (network)
   WHERE b.start_primary IS NOT NULL AND (r.start_primary IS NULL OR r.start_primary > b.start_primary)`
 
@@ -64,8 +69,8 @@ const takeProgress = (native: Native): void => {
 const TAKE_LISTS = `DELETE FROM main.list_entries WHERE list IN (SELECT list FROM replaced.list_entries WHERE kind = 'create');
   INSERT OR REPLACE INTO main.list_entries SELECT * FROM replaced.list_entries WHERE kind <> 'delete'`
 
-export const takeOver = (native: Native): TakenOver => {
-  native.exec(`CREATE TEMP TABLE deleted AS ${DELETED}`)
+export const takeOver = (native: Native, fixed: FixedFields): TakenOver => {
+  native.prepare(`CREATE TEMP TABLE deleted AS ${DELETED}`).run(JSON.stringify(fixed))
   const taken = () => column(native, "SELECT id FROM main.networks WHERE id NOT IN temp.deleted")
   const series = readOpenSeries(native, taken())
   takeProgress(native)

@@ -118,6 +118,22 @@ describe.each(DATABASES)("taking over on %s", (name) => {
   )
 })
 
+it.live("a network counts as created again if a fixed field of its source differs, and only then", () =>
+  Effect.gen(function* () {
+    for (const [field, isKept] of [
+      ["chain", false],
+      ["chain_id", false],
+      ["confirmations", true],
+    ] as const) {
+      const { path, database, file } = yield* withBackup
+      sql(path, `UPDATE networks SET definition = json_set(definition, '$.config.${field}', 77)`)
+      const fixed = { "evm-rpc": ["chain", "chain_id"], other: ["confirmations"] }
+      const { takenOver } = yield* restore(database, file, "auto", fixed)
+      assert.strictEqual(takenOver!.networks.length > 0, isKept, field)
+    }
+  }),
+)
+
 it.live("a move warns about a backup of a running server", () =>
   Effect.gen(function* () {
     const file = yield* released
