@@ -24,6 +24,11 @@ const LINE = /([^\r\n]*)(?:\r*\n|\r|$)/g
 
 const NUMBER = /^(?:0x[0-9a-f]+|-?\d+)$/i
 
+/** The shapes of base58 and bech32 addresses. */
+const ADDRESS = /^(?:(?=\D*\d|.{32})[1-9A-HJ-NP-Za-km-z]{25,44}|[a-z]{1,16}1[02-9ac-hj-np-z]{30,})$/
+
+const isNumberOrAddress = (value: string): boolean => NUMBER.test(value) || ADDRESS.test(value)
+
 /** What spreadsheets and databases write in place of a value, in any language. Some comments look alike. */
 const ERRORS = [
   /#(?!TODO|FIXME|NOTE|IMPORTANT|WARNING|ATTENTION|CAUTION)[¡¿]?\p{Lu}[\p{Lu}\d/_.]{1,20}[!?]/u,
@@ -64,7 +69,18 @@ const readLine = (line: string): string | Pick<Problem, "message"> => {
 }
 
 /** Words that are not a mistyped value either. */
-const isHeading = (value: string): boolean => /^\p{L}/u.test(value) && !/[0-9a-f]{8}|\.\w|^.\d+$/i.test(value)
+const isHeading = (value: string): boolean =>
+  /^\p{L}/u.test(value) && !/[0-9a-f]{8}|\.\w|^.\d+$/i.test(value) && !ADDRESS.test(value)
+
+/** How many of the first values are headings. `words` is the number of all that are neither numbers nor addresses. */
+const countHeadings = (values: ReadonlyArray<string>, words: number): number => {
+  const [above, next = ""] = [values.slice(0, words), values[words]]
+  // A mistyped address of these kinds can begin with a letter, and is no heading.
+  if (ADDRESS.test(next)) return above.every((value) => isHeading(value) && !/\d|[a-z]{25}/i.test(value)) ? words : 0
+  // A name can consist of digits, so appending one must not turn the names above it into headings.
+  const areNumbers = 2 * words <= values.length || /^0x/i.test(next)
+  return areNumbers && above.every(isHeading) ? words : 0
+}
 
 const inLine = (line: number, text: string): Problem => ({ path: "", message: `${text} (line ${line})` })
 
@@ -89,14 +105,12 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
     if (typeof read === "string") {
       values.push(read)
       lines.push(i + 1)
-      if (!isPlain && !NUMBER.test(read)) words++
+      if (!isPlain && !isNumberOrAddress(read)) words++
     } else if (++errorCount <= MAX_PROBLEMS) errors.push(inLine(i + 1, read.message))
   })
   if (errorCount > MAX_PROBLEMS) errors.push(moreProblems(errorCount - MAX_PROBLEMS))
   if (gapCount > MAX_PROBLEMS) gaps.push(moreProblems(gapCount - MAX_PROBLEMS))
-  // A name can consist of digits, so appending one must not turn the names above it into headings.
-  const areNumbers = 2 * words <= values.length || /^0x/i.test(values[words] ?? "")
-  const headings = areNumbers && values.slice(0, words).every(isHeading) ? words : 0
+  const headings = countHeadings(values, words)
   const warnings = lines.splice(0, headings).map((line) => `line ${line} is skipped as a heading; start it with #`)
   values.splice(0, headings)
   const isWordsOnly = values.every(isHeading)
@@ -106,7 +120,7 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
     if (gaps.length > 0 && (isEmpty || removed.length > 0)) return gaps
     if (removed.length === 0) return []
     if (isEmpty) return hasComment ? [] : [{ path: "", message: `is empty; ${EMPTIED}` }]
-    const isHeadingOnly = isColumnName || (isWordsOnly && removed.every((value) => NUMBER.test(value)))
+    const isHeadingOnly = isColumnName || (isWordsOnly && removed.every(isNumberOrAddress))
     return isHeadingOnly ? [inLine(firstLine!, `has only a heading; ${EMPTIED}`)] : []
   }
   return { values, lines, errors, warnings: [...warnings, ...gaps.map(({ message }) => message)], removalErrors }

@@ -136,6 +136,27 @@ describe("a text file of values", () => {
     })
   })
 
+  const BECH32 = "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4"
+  const BASE58 = ["LVg2kJoFNg45Nbpy53h7Fe1wKyeXVRhMH9", "TokenkegQfeZyiNwAJbNbGKPFXCWuBvf9Ss623VQ5DA"]
+
+  it.each([[[BECH32]], [BASE58], [[...BASE58, BECH32, A]]])("skips a heading above %s", (values) => {
+    assert.deepInclude(parse(["Deposit address", ...values].join("\n")), {
+      values,
+      warnings: ["line 1 is skipped as a heading; start it with #"],
+    })
+    assert.deepInclude(parse(values.join("\n")), { values, warnings: [] })
+  })
+
+  it("refuses a heading in place of such addresses, but not other addresses", () => {
+    assert.include(parse("Owner").removalErrors(BASE58)[0]!.message, "has only a heading")
+    assert.isEmpty(parse(BASE58[1]!).removalErrors([BASE58[0]!]))
+  })
+
+  it.each([BECH32.toUpperCase(), BECH32.slice(0, 12), BASE58[0]!.replace("o", "0")])(
+    "does not take %s for a heading",
+    (mistyped) => assert.lengthOf(parse(`${mistyped}\n${BASE58[1]}`).values, 2),
+  )
+
   it.each(["l23 456", "alice bob 888", "alice 888 bob"])("has no heading in the lines %s", (words) => {
     assert.deepStrictEqual(parse(words.replaceAll(" ", "\n")).values, words.split(" "))
   })
