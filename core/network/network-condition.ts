@@ -34,6 +34,8 @@ export type Ending = "leave" | "finish"
 /** One run of a network's source, as views and an operator's commands see it. */
 export interface RunningSource {
   readonly source: Source<unknown>
+  /** As the source's plugin declares it. */
+  readonly sinceMargin: number
   readonly pipeline: Pipeline
   readonly interests: () => InterestSet<unknown>
   /** The hashes and records that are stored now. */

@@ -179,11 +179,13 @@ const applyStart = Effect.fnUntraced(function* (
 
 /** Exposes the run to views and commands until its scope closes. */
 const publish = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>) {
-  const { condition, interests, mailbox } = yield* SupervisedNetwork
+  const { network, catalog, condition, interests, mailbox } = yield* SupervisedNetwork
+  const plugin = (yield* Plugins).source(catalog.networks.get(network)!.definition.module)
   const context = yield* Effect.context<Storage | OwnedNetwork | SupervisedNetwork>()
   const ended = yield* Latch.make()
   const running: RunningSource = {
     source,
+    sinceMargin: plugin?.sinceMargin ?? 0,
     pipeline,
     interests: () => interests.current,
     recorded: Effect.map(readResume(pipeline), ({ resume: { anchors, records } }) => ({ anchors, records })).pipe(

@@ -2,6 +2,7 @@
 
 export { type Answers, noAnswers, type StoredAnswer } from "./answers.ts"
 export { type ConformanceCheck, type ConformanceEnvironment, ConformanceFailure } from "./conformance/check.ts"
+export type { Growth } from "./conformance/chain.ts"
 export { type SinkConformance, sinkConformance } from "./conformance/sink.ts"
 export { type SourceConformance, sourceConformance } from "./conformance/source.ts"
 export { decodeConfig } from "./decode-config.ts"
@@ -107,6 +108,7 @@ export type {
 } from "../model/fields.ts"
 export { FORM, UNREAD, unreadOf } from "../model/fields.ts"
 export { jsonSize } from "../model/json-size.ts"
+export { addressListFormat } from "../model/lists.ts"
 export {
   type Labels,
   type Message,

@@ -316,6 +316,7 @@ export interface Source<Selector> {
   readonly fingerprint?: LateBatch["fingerprint"]
   /**
    * For plugins with `blockTimes`: reads one primary. The runtime uses it to search for the first one after a time.
+   * A primary without a block has the hash and time of the block before it.
    * With `end`, it must fail unless the primary is on the fork that contains `end`.
    */
   readonly blockAt?: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>
@@ -358,6 +359,10 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly eventTime: boolean
   /** Whether its batches have `times` and its sources `blockAt`, which the gate `absence` requires. */
   readonly blockTimes?: boolean
+  /** By how many primaries its times can trail the clock. A list's `since` steps back that far. */
+  readonly sinceMargin?: number
+  /** The `journal_depth` of its networks that have none. By default, that is the runtime's setting. */
+  readonly journalDepth?: number
   /**
    * Whether the source can read again from a cursor. Default true. If false, events during downtime are missed, ids
    * differ between runs, and rewinds and monitor tests are refused.
@@ -402,6 +407,8 @@ export const SourcePlugin = {
           | "address"
           | "eventTime"
           | "blockTimes"
+          | "sinceMargin"
+          | "journalDepth"
           | "resumable"
           | "warnings"
           | "wording"

@@ -1,5 +1,5 @@
 import type { AddressFormat } from "../model/fields.ts"
-import { type ListUse, normalValue } from "../model/lists.ts"
+import { addressListFormat, type ListUse, normalValue } from "../model/lists.ts"
 import type { Compiler, Expression, Scope } from "./expression.ts"
 import { NOT_KNOWN } from "./failure.ts"
 import { excerpt, type Node, type NodeOf } from "./syntax.ts"
@@ -18,25 +18,12 @@ const FORMATS: Readonly<Record<string, Format>> = {
   },
 }
 
-/** Shared by all monitors of a plugin, so that a list is checked once. */
-const addressFormats = new WeakMap<AddressFormat, Format>()
-
-const formatOfAddress = (address: AddressFormat): Format => {
-  const check = (value: string) => {
-    const canonical = address.parse(value)
-    if (canonical === null) return "an address"
-    return normalValue(canonical) === normalValue(value) ? null : `the address written as ${canonical}`
-  }
-  if (!addressFormats.has(address)) addressFormats.set(address, { check })
-  return addressFormats.get(address)!
-}
-
 /** By the name of the width, so that a list is checked once. */
 const widthChecks = new Map<string, NonNullable<ListUse["checkStrictly"]>>()
 
 /** How the values of a list are checked and compared with a type; undefined if a list cannot hold that type. */
 export const listFormatOf = (type: CelType, address: AddressFormat): Format | undefined => {
-  const format = type.kind === "address" ? formatOfAddress(address) : FORMATS[type.kind]
+  const format = type.kind === "address" ? addressListFormat(address) : FORMATS[type.kind]
   const expected = nameOfWidth(type)
   if (format?.check === undefined || expected === null) return format
   const { check } = format

@@ -172,8 +172,14 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     catalog.seeds.change(changes)
   })
 
-  const journalDepthOf = (network: string): number =>
-    catalog.networks.get(network)?.definition.journalDepth ?? settings.journalDepth
+  const journalDepthOf = (network: string): number => {
+    const definition = catalog.networks.get(network)?.definition
+    return (
+      definition?.journalDepth ??
+      (definition && plugins.source(definition.module)?.journalDepth) ??
+      settings.journalDepth
+    )
+  }
 
   /** Where the networks' monitors took effect and what was skipped for them, as their owners recorded it. */
   const loadMonitorProgress = Effect.fnUntraced(function* (isOf: (network: string) => boolean) {

@@ -15,9 +15,9 @@ const STEP = 1000
 const hasAlerts = ({ active: { compiled } }: Affected): boolean =>
   compiled.gate !== null && isAlertGate(compiled.gate.gate)
 
-/** Finds the first primary at or after the `since` of new marks. From then on, their values count there. */
+/** Finds the first primary that can be at or after the `since` of new marks. From then on, their values count there. */
 const locate = Effect.fnUntraced(function* (
-  { source: { blockAt } }: RunningSource,
+  { source: { blockAt }, sinceMargin }: RunningSource,
   marks: NetworkMarks,
   ready: ReadonlyArray<PastMark>,
 ) {
@@ -39,7 +39,8 @@ const locate = Effect.fnUntraced(function* (
       let back = 1
       while (to - back > first && ((yield* cached(to - back)).time ?? Infinity) > time) back *= 2
       const found = yield* firstBlockAfter(cached, time, { from: Math.max(first, to - back), to })
-      if (found !== null) marks.lower(mark.seq, found.primary)
+      const from = Math.max(first, (found?.primary ?? to + 1) - sinceMargin)
+      if (from <= to) marks.lower(mark.seq, from)
     }
     mark.isLocated = true
   }

@@ -39,6 +39,8 @@ const sourceFaults = (plugin: { readonly [key: string]: unknown }): ReadonlyArra
       typeof address?.["parse"] === "function" && typeof address["format"] === "function",
       "address must have the functions parse and format",
     ),
+    ...fault(isOptionalCount(plugin["sinceMargin"], 0), "sinceMargin must be an integer of 0 or more"),
+    ...fault(isOptionalCount(plugin["journalDepth"], 1), "journalDepth must be an integer of 1 or more"),
   ]
 }
 
@@ -46,6 +48,9 @@ const fault = (holds: boolean, message: string): ReadonlyArray<string> => (holds
 
 const isName = (value: unknown): boolean =>
   typeof value === "string" && /^[A-Za-z0-9][A-Za-z0-9._:-]{0,159}$/.test(value)
+
+const isOptionalCount = (value: unknown, least: number): boolean =>
+  value === undefined || (Number.isSafeInteger(value) && (value as number) >= least)
 
 const isStrings = (value: unknown): boolean =>
   Array.isArray(value) && value.every((element) => typeof element === "string")

@@ -95,6 +95,19 @@ describe("a change with since", () => {
     }),
   )
 
+  it.live("steps back by the margin of a source whose times trail the clock, also if no block is later yet", () =>
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(10, pay(2, 3))
+      const { start, receives } = yield* makeWorld({ chain, sinceMargin: 2 })
+      const { changeList, caughtUp } = yield* start()
+      yield* caughtUp
+      yield* changeList("deposits", { add: addresses(2), since: timeOf(10) })
+      yield* receives("paid 8002", "paid 9002", "paid 10002")
+      yield* changeList("deposits", { add: addresses(3), since: timeOf(15) })
+      yield* receives("paid 9003", "paid 10003")
+    }),
+  )
+
   it.live("shows blocks that cannot be read at the monitor, holds up nothing else, and delivers when they can", () =>
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(1, pay(2)).mine(8).mine(1, pay(3))

@@ -39,6 +39,7 @@ interface Options {
   readonly monitors?: ReadonlyArray<object>
   readonly lists?: Readonly<Record<string, ReadonlyArray<string>>>
   readonly config?: object
+  readonly sinceMargin?: number
 }
 
 /** A chain, a database and a receiver, for any number of runtimes. */
@@ -48,6 +49,7 @@ export const makeWorld = Effect.fnUntraced(function* ({
   monitors = [payments],
   lists = { deposits: addresses(1) },
   config,
+  sinceMargin = 0,
 }: Options = {}) {
   const node = yield* simulatedNode(chain)
   const storage = Context.get(yield* Layer.build(database), Storage)
@@ -75,7 +77,7 @@ export const makeWorld = Effect.fnUntraced(function* ({
     const scope = yield* Scope.fork(yield* Effect.scope)
     const options = {
       storage: Layer.succeed(Storage, storage),
-      plugins: [evmRpc, evmMempool],
+      plugins: [{ ...evmRpc, sinceMargin }, evmMempool],
       resources,
       seeds,
       startAfter,
