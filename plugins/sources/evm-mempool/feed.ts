@@ -1,7 +1,7 @@
 import { Clock, Effect, Result } from "effect"
 import { backoff, type SourceRefused } from "../../../core/plugin/index.ts"
+import { waitAfter } from "../../shared/json-rpc/index.ts"
 import { Recent } from "../evm-rpc/head/announcements.ts"
-import { waitAfter } from "../evm-rpc/rpc/backoff.ts"
 import { mayBeUnsupported, type RpcFailure } from "../evm-rpc/rpc/errors.ts"
 import type { Nodes, RpcNode } from "../evm-rpc/rpc/nodes.ts"
 import type { PendingAnnouncements } from "./announcements.ts"

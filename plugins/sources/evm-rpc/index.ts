@@ -10,6 +10,7 @@ import {
   type Subject,
 } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
+import { configuredStart, spareRequestsOf } from "../../shared/json-rpc/index.ts"
 import { recheckChain } from "./audit/recheck.ts"
 import { Config, resolveEndpoints } from "./config.ts"
 import { Rereads } from "./deferred/deferrals.ts"
@@ -26,7 +27,7 @@ import { followSubscription } from "./rpc/subscription.ts"
 import { runChain } from "./run.ts"
 import { scanChain } from "./scan.ts"
 import { describeSelector, Selector } from "./selectors/selector.ts"
-import { configuredStart, resolveStart } from "./start.ts"
+import { resolveStart } from "./start.ts"
 import { missedPayments } from "./traces/dialects.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
@@ -93,7 +94,7 @@ export default SourcePlugin.make({
         const { locate } = yield* Effect.promise(() => import("./explain/locate.ts"))
         return yield* locate(chain, (range) => scanChain(chain, config, range), subject, interest)
       }),
-      spareRequests: (node, wanted) => clients[node]?.rate.takeSpare(wanted) ?? Effect.succeed(wanted),
+      spareRequests: spareRequestsOf(nodes),
       fingerprint,
       inspect,
       recheck: (request) => rereads.afterDeferrals(request, recheckChain(chainWith(request.answers), request)),

@@ -9,8 +9,9 @@ import {
   Secrets,
   secretsOf,
 } from "../../../core/plugin/index.ts"
+import { makeTransport } from "../../shared/json-rpc/index.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
-import { makeTransport } from "./rpc/transport.ts"
+import { evmDialect } from "./rpc/client.ts"
 
 const ANSWER_SECONDS = 10
 const LOCAL_CHAINS = new Set([1337, 31_337])
@@ -48,7 +49,7 @@ const httpBeside = (socket: URL): URL => {
 
 const connect = Effect.fnUntraced(function* (url: URL) {
   const endpoint = { label: url.host, url: Redacted.make(url), secrets: secretsOf({ url }) }
-  const { send, failure } = makeTransport(yield* Egress, endpoint)
+  const { send, failure } = makeTransport(yield* Egress, endpoint, evmDialect)
   return <A>(schema: Schema.Decoder<A>, method: string, ...params: ReadonlyArray<unknown>) =>
     Effect.flatten(send([{ method, params }])).pipe(
       Effect.flatMap(([answer]) => Effect.fromResult(answer!)),

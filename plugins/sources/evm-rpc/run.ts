@@ -1,5 +1,6 @@
 import { Clock, Effect, FiberSet, type Scope } from "effect"
 import type { SourceOutcome, SourceRefused, SourceRun } from "../../../core/plugin/index.ts"
+import { retryReporting } from "../../shared/json-rpc/index.ts"
 import type { Config } from "./config.ts"
 import type { Rereads } from "./deferred/deferrals.ts"
 import { Follower } from "./follower.ts"
@@ -9,13 +10,8 @@ import { BackgroundReads } from "./reading/background-reads.ts"
 import type { Chain } from "./reading/chain.ts"
 import type { CodeCheck } from "./reading/code-check.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
-import { retryRpc } from "./rpc/backoff.ts"
-import type { RpcFailure } from "./rpc/errors.ts"
 import { OnSlowFailover } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
-
-/** Reads fail while the chain reorganises, so missing blocks are reported only after this many failures in a row. */
-const SILENT_FAILURES = 3
 
 /** Follows the chain after `resume` until a reorganisation replaces emitted blocks. Reports and retries RPC failures. */
 export const runChain = Effect.fnUntraced(function* (
@@ -45,13 +41,9 @@ export const runChain = Effect.fnUntraced(function* (
       reported = error
       return run.trouble(error)
     })
-  const onFailure = (failure: RpcFailure | SourceRefused, failures: number) => {
-    if (failure._tag === "SourceRefused") return Effect.fail(failure)
-    return failure.kind !== "missing" || failures >= SILENT_FAILURES ? report(failure.reason) : Effect.void
-  }
   const follow = Effect.gen(function* () {
     for (;;) {
-      const step = yield* retryRpc(follower.step, onFailure)
+      const step = yield* retryReporting(follower.step, report)
       code.wake()
       // After the step, whose samples make a trial needless.
       yield* background.fork(chain.readCheck.tryDue)

@@ -12,7 +12,8 @@ import {
   shortHex,
 } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
-import { type Config, separateCredentials } from "../config.ts"
+import { separateCredentials } from "../../../shared/json-rpc/index.ts"
+import type { Config } from "../config.ts"
 import { type AbiEntry, mergeAbis, readAbi } from "./abi.ts"
 
 /* Looks ABIs up at Sourcify and Etherscan. Whatever goes wrong there becomes a note. */

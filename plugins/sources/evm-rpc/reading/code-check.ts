@@ -1,7 +1,7 @@
 import { Clock, Effect, Latch, Result } from "effect"
 import { firstFew, type Interest, type SourceRun } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
-import { SOONEST_CHECK_MS, waitToCheckAgain } from "../rpc/backoff.ts"
+import { SOONEST_CHECK_MS, waitToCheckAgain } from "../../../shared/json-rpc/index.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import { readSelector, type Selector } from "../selectors/selector.ts"

@@ -127,5 +127,5 @@ export const readHead = (
         .some((tag) => Result.isFailure(tag) && tag.failure.kind !== "missing")
       return { latest, others, rejectsTags, by, prefetched }
     }),
-    { tags: true },
+    { prefer: ({ knowsTags }) => knowsTags },
   )

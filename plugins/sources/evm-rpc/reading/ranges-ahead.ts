@@ -1,7 +1,7 @@
 import { type Cause, Clock, Effect, Exit, Latch, type Scope, type Tracer } from "effect"
 import type { SourceRefused } from "../../../../core/plugin/index.ts"
+import { type Allowance, inReadSpan, unbounded } from "../../../shared/json-rpc/index.ts"
 import type { BlockNeed, Routing } from "../routing/routing.ts"
-import { type Allowance, inReadSpan, unbounded } from "../rpc/allowance.ts"
 import { type FailureKind, isTransient, type RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Chain } from "./chain.ts"

@@ -1,12 +1,6 @@
 import { randomUUID } from "node:crypto"
 import { Predicate } from "effect"
-import { isTextTooDeep } from "../../../../core/plugin/index.ts"
-
-/** A trace has two levels for each of 1,024 nested calls. Writing a value as text overflows the stack from about 3,000. */
-export const MAX_ANSWER_NESTING = 2500
-
-/** What a body that exceeds this limit is parsed as. */
-export const TOO_DEEP = Symbol("too deep")
+import { parseJson } from "../../../shared/json-rpc/index.ts"
 
 /** Bytes of a long list that are parsed at once. This is below V8's threshold for large objects. */
 const PIECE = 32 * 1024
@@ -29,8 +23,8 @@ export const parseBody = (body: Buffer): unknown =>
 
 /** Searching every text for long values would slow down catching up, so only one that has some is parsed again. */
 const parseExactly = (text: string): unknown => {
-  const parsed = parseText(text)
-  return hasRoundedValue(parsed) ? parseText(text.replace(LONG_VALUE, '"value":"$1"')) : parsed
+  const parsed = parseJson(text)
+  return hasRoundedValue(parsed) ? parseJson(text.replace(LONG_VALUE, '"value":"$1"')) : parsed
 }
 
 const hasRoundedValue = (parsed: unknown): boolean => {
@@ -45,15 +39,6 @@ const hasRoundedValue = (parsed: unknown): boolean => {
   return false
 }
 
-const parseText = (text: string): unknown => {
-  if (isTextTooDeep(text, MAX_ANSWER_NESTING)) return TOO_DEEP
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
-}
-
 /**
  * Cuts the body at the apparent end of a list and between its objects. The cuts are valid if every piece parses as a
  * list and the placeholder is a `result` in the remainder. Returns undefined otherwise.
@@ -66,7 +51,7 @@ const parseInPieces = (body: Buffer): unknown => {
   if (end < start) return undefined
   const list = parseList(body, start + 1, end - 1)
   if (list === undefined) return undefined
-  const rest = parseText(`${body.toString("utf8", 0, start)}"${PLACEHOLDER}"${body.toString("utf8", end)}`)
+  const rest = parseJson(`${body.toString("utf8", 0, start)}"${PLACEHOLDER}"${body.toString("utf8", end)}`)
   const answers: ReadonlyArray<unknown> = Array.isArray(rest) ? rest : [rest]
   const answer = answers.find(lacksResult)
   if (answer === undefined) return undefined
@@ -94,19 +79,10 @@ const parseList = (body: Buffer, start: number, end: number): ReadonlyArray<unkn
   for (let at = start; at < end;) {
     const cut = body.indexOf("},", at + PIECE)
     const to = cut === -1 || cut >= end ? end : cut + 1
-    const piece = parseText(inBrackets(body, at, to))
+    const piece = parseJson(inBrackets(body, at, to))
     if (!Array.isArray(piece)) return undefined
     for (const item of piece) items.push(item)
     at = to + 1
   }
   return items
-}
-
-/**
- * Frees a long body at once and leaves it empty. Otherwise only a major collection frees buffered bodies, and they
- * would trigger one every few ranges.
- */
-export const releaseBody = (body: Uint8Array): void => {
-  const { buffer } = body
-  if (body.length > 2 * PIECE && body.length === buffer.byteLength && buffer instanceof ArrayBuffer) buffer.transfer(0)
 }

@@ -1,66 +1,27 @@
-import { Effect } from "effect"
+import { Predicate } from "effect"
 import type { Egress, SpareRequests } from "../../../../core/plugin/index.ts"
-import type { Endpoint } from "../config.ts"
-import { MalformedAnswer } from "../wire/values.ts"
-import { Batcher } from "./batcher.ts"
-import type { RpcFailure } from "./errors.ts"
-import { RateLimit } from "./rate-limit.ts"
-import { type Call, makeTransport, type Unread } from "./transport.ts"
+import {
+  type Dialect,
+  type Endpoint,
+  makeClients as makeAnyClients,
+  type RpcClient,
+} from "../../../shared/json-rpc/index.ts"
+import { parseBody } from "./body.ts"
+import { classify } from "./errors.ts"
 
-export type { Answer, Call, Unread } from "./transport.ts"
+export type { Answer, Call, RpcClient, Unread } from "../../../shared/json-rpc/index.ts"
 
-/** One node. A call is sent again only if a batch limit or a rate limit may have made it fail. */
-export interface RpcClient {
-  readonly label: string
-  readonly rate: RateLimit
-  /** How many calls go into one HTTP request at present. */
-  readonly batchSize: number
-  readonly call: (call: Call) => Effect.Effect<unknown, RpcFailure>
-  /**
-   * Sends the calls in as few requests as the node allows, and returns an answer for each. Calls of different methods
-   * reach the node in their order. Fails if a whole batch got no answer.
-   */
-  readonly batch: (calls: ReadonlyArray<Call>) => Unread
-  /** Like `batch`, for a few calls whose answers stay unparsed until the returned effect runs. */
-  readonly ask: (calls: ReadonlyArray<Call>) => Effect.Effect<Unread>
-  /** A failure of this node, with its name before the reason. */
-  readonly failure: (kind: RpcFailure["kind"], reason: string) => RpcFailure
-  /** Reads an answer with a function that throws `MalformedAnswer`. */
-  readonly read: <A>(read: () => A) => Effect.Effect<A, RpcFailure>
+export const evmDialect: Dialect = {
+  trivialCall: { method: "eth_chainId", params: [] },
+  classify,
+  parse: parseBody,
+  spansBlocks: ({ params: [filter] }) => Predicate.isObject(filter) && filter["fromBlock"] !== filter["toBlock"],
 }
 
-/** Makes the clients of a network's nodes. Each sends at most `perSecond` calls a second, or only what `spare` grants. */
+/** Makes the clients of EVM nodes. */
 export const makeClients = (
   egress: Egress["Service"],
   endpoints: ReadonlyArray<Endpoint>,
   perSecond: number | undefined,
   spare: SpareRequests | null = null,
-): ReadonlyArray<RpcClient> =>
-  endpoints.map((endpoint, node) => {
-    const { send, failure } = makeTransport(egress, endpoint)
-    const rate = spare === null ? new RateLimit(perSecond) : RateLimit.within((wanted) => spare(node, wanted))
-    const batcher = new Batcher(send, rate, endpoints.length === 1)
-
-    const read = <A>(read: () => A): Effect.Effect<A, RpcFailure> =>
-      Effect.suspend(() => {
-        try {
-          return Effect.succeed(read())
-        } catch (error) {
-          if (error instanceof MalformedAnswer) return Effect.fail(failure("malformed", error.message))
-          throw error
-        }
-      })
-
-    return {
-      label: endpoint.label,
-      rate,
-      get batchSize() {
-        return batcher.size
-      },
-      call: (call) => Effect.flatMap(batcher.batch([call]), ([answer]) => Effect.fromResult(answer!)),
-      batch: (calls) => batcher.batch(calls),
-      ask: (calls) => batcher.ask(calls),
-      failure,
-      read,
-    }
-  })
+): ReadonlyArray<RpcClient> => makeAnyClients(egress, endpoints, evmDialect, perSecond, spare)

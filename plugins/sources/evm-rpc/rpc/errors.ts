@@ -1,91 +1,28 @@
-import { Effect, Schema } from "effect"
-import { SourceUnavailable } from "../../../../core/plugin/index.ts"
+import {
+  type Classified,
+  type FailureKind,
+  hasStatus,
+  namesQuota,
+  type NodeError,
+  type RangeHint,
+  type RpcFailure,
+  standardKind,
+} from "../../../shared/json-rpc/index.ts"
 
-/**
- * Why a call failed.
- *
- * - `unreachable`: no complete answer came
- * - `malformed`: the answer is not JSON-RPC, or has the wrong shape
- * - `range`: the node never serves this many blocks at once
- * - `too-many`: these blocks hold too much for one answer
- * - `allowance`: the answer exceeds the memory allowed for reading ahead
- * - `quota`: too many requests for now; says nothing about the range
- * - `overload`: the node cannot serve now
- * - `missing`: the node does not have these blocks
- * - `unsupported`: the node does not have the method
- * - `refused`: any other error that the node returned
- * - `wrong-chain`: the node serves another chain
- */
-export const FailureKind = Schema.Literals([
-  "unreachable",
-  "malformed",
-  "range",
-  "too-many",
-  "allowance",
-  "quota",
-  "overload",
-  "missing",
-  "unsupported",
-  "refused",
-  "wrong-chain",
-])
-export type FailureKind = typeof FailureKind.Type
-
-/** What a node said about the ranges that it serves. */
-export interface RangeHint {
-  /** The maximum number of blocks. */
-  readonly blocks?: number
-  /** An inclusive range that the node suggests. */
-  readonly from?: number
-  readonly to?: number
-}
-
-/** A call failed. `reason` names the node and holds nothing secret. */
-export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
-  kind: FailureKind,
-  reason: Schema.String,
-  hint: Schema.optionalKey(
-    Schema.Struct({
-      blocks: Schema.optionalKey(Schema.Number),
-      from: Schema.optionalKey(Schema.Number),
-      to: Schema.optionalKey(Schema.Number),
-    }),
-  ),
-  /** The lowest block that the node says it has. */
-  lowest: Schema.optionalKey(Schema.Number),
-  retryAfterMs: Schema.optionalKey(Schema.Number),
-  /** The number of calls per batch that the message names. */
-  batchLimit: Schema.optionalKey(Schema.Number),
-  /** The HTTP status, if the body is not JSON-RPC or the status tells the cause. */
-  status: Schema.optionalKey(Schema.Number),
-  /** The code of a JSON-RPC error. */
-  code: Schema.optionalKey(Schema.Number),
-  /** No response came in time. */
-  timedOut: Schema.optionalKey(Schema.Boolean),
-}) {
-  override get message() {
-    return this.reason
-  }
-}
-
-/** Reports a failed call to the runtime. */
-export const unavailable = (cause: RpcFailure): Effect.Effect<never, SourceUnavailable> =>
-  Effect.fail(new SourceUnavailable({ reason: cause.reason, cause }))
-
-/** An error as a node returned it. `code` is null for a plain HTTP error. */
-export interface NodeError {
-  readonly status: number
-  readonly code: number | null
-  readonly message: string
-}
-
-/** What an error means. */
-export interface Classified {
-  readonly kind: FailureKind
-  readonly hint?: RangeHint
-  readonly lowest?: number
-  readonly batchLimit?: number
-}
+export {
+  type Classified,
+  type FailureKind,
+  hasStatus,
+  INVALID_PARAMS,
+  isTooLarge,
+  isTransient,
+  mayBeOutage,
+  mayBeUnsupported,
+  RpcFailure,
+  unavailable,
+  withRemedy,
+  wordsOf,
+} from "../../../shared/json-rpc/index.ts"
 
 const NUMBER = String.raw`(\d[\d,_]*)`
 
@@ -118,15 +55,6 @@ const MISSING =
   /unknown block|header not found|block not found|missing trie node|height is not available|(?:history|state|block|data) (?:has been |is )?pruned|pruned (?:history|data|block)|(?:beyond|ahead of|after|greater than) (?:the )?(?:current )?(?:head|last(?: accepted)? block|latest block)|block is out of range/i
 
 const BASE_HEIGHT = new RegExp(String.raw`base height:? ${NUMBER}`, "i")
-
-const QUOTA =
-  /rate.?limit|rate exceeded|too many requests|quota|capacity|daily request|request limit|requests? per|compute units|credits|throttl|usage limit|call rate|exceeded .*(?:per second|per day|per month)/i
-
-const OVERLOAD =
-  /no backend is currently healthy|overload|temporar|unavailable|server (?:is )?busy|time.?d? ?out|try again|internal (?:server )?error/i
-
-const UNSUPPORTED =
-  /method .*(?:not (?:found|supported|available|allowed|exist)|does not exist|unsupported)|unsupported method/i
 
 /** Words that distinguish a limit on logs from a quota when both have the same code. */
 const ABOUT_LOGS = /\b(?:logs?|results?|blocks?|range|size)\b/i
@@ -168,15 +96,10 @@ const suggested = (message: string): RangeHint | null => {
   return null
 }
 
-const byCode = ({ status, code, message }: NodeError): FailureKind => {
-  if (status === 429) return "quota"
-  if (code === -32601 || UNSUPPORTED.test(message)) return "unsupported"
-  if (code === -32700) return "malformed"
-  if (QUOTA.test(message)) return "quota"
-  if (code === -32005) return ABOUT_LOGS.test(message) ? "too-many" : "quota"
-  if (status === 413) return "too-many"
-  if (status >= 500 || OVERLOAD.test(message)) return "overload"
-  return "refused"
+const byCode = (error: NodeError): FailureKind => {
+  const kind = standardKind(error)
+  if (error.code !== -32005 || kind === "quota" || kind === "unsupported") return kind
+  return ABOUT_LOGS.test(error.message) ? "too-many" : "quota"
 }
 
 /** Classifies a node's error. The message comes first, because nodes use the same code for different things. */
@@ -199,44 +122,6 @@ export const classify = (error: NodeError): Classified => {
   return batchLimit === null ? { kind } : { kind, batchLimit }
 }
 
-/** Whether the node said that it was asked for too much at once. */
-export const isTooLarge = ({ kind }: RpcFailure): boolean => kind === "range" || kind === "too-many"
-
-/** Whether a node that is down fails like this. Some nodes fail the same way when a request is too large. */
-export const mayBeOutage = ({ kind }: RpcFailure): boolean =>
-  kind === "unreachable" || kind === "overload" || kind === "malformed"
-
-/** Whether the response had this HTTP status, or quotes it, as a gateway does with that of its upstream. */
-export const hasStatus = (failure: RpcFailure, status: number): boolean =>
-  failure.status === status || failure.reason.includes(`HTTP ${status}`)
-
-export const INVALID_PARAMS = -32602
-
 /** Whether more than the code -32005 points to a quota. A bare "limit exceeded" can also be about the range. */
 export const isStatedQuota = (failure: RpcFailure): boolean =>
-  failure.kind === "quota" && (hasStatus(failure, 429) || QUOTA.test(failure.reason))
-
-const SHORT_WAIT_MS = 2000
-
-/** Whether a quota lasts too long to wait for it without reporting it. */
-export const isLongQuota = ({ reason, retryAfterMs = 0 }: RpcFailure): boolean =>
-  retryAfterMs > SHORT_WAIT_MS || /daily|monthly|per (?:day|month)/i.test(reason)
-
-/** The message without methods, numbers and hashes, to recognise the same error for another call. */
-export const wordsOf = ({ reason }: RpcFailure): string => reason.replaceAll(/eth_\w+|\w*\d\w*/g, "")
-
-/** Adds what to do about a failure of the smallest possible request. */
-export const withRemedy = (failure: RpcFailure, what: string): RpcFailure =>
-  isTooLarge(failure) || mayBeOutage(failure) || failure.kind === "refused"
-    ? new RpcFailure({
-        ...failure,
-        reason: `${failure.reason}; the node does not serve ${what}; if this lasts, add a node with higher limits to urls`,
-      })
-    : failure
-
-/** Whether the same call may succeed after a wait. */
-export const isTransient = ({ kind }: Pick<RpcFailure, "kind">): boolean =>
-  kind === "quota" || kind === "overload" || kind === "unreachable"
-
-/** Whether the node may lack the method or parameter. Not all nodes use the standard error for that. */
-export const mayBeUnsupported = ({ kind }: RpcFailure): boolean => kind === "unsupported" || kind === "refused"
+  failure.kind === "quota" && (hasStatus(failure, 429) || namesQuota(failure.reason))

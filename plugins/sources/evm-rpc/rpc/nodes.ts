@@ -1,12 +1,10 @@
-import { Clock, Context, Effect, Metric, Option, Result, type Scope, Semaphore } from "effect"
-import { makeTrouble, type SourceError, SourceRefused } from "../../../../core/plugin/index.ts"
+import { Effect, type Scope, Semaphore } from "effect"
+import * as JsonRpc from "../../../shared/json-rpc/index.ts"
 import type { Log } from "../wire/logs.ts"
 import { readQuantity } from "../wire/values.ts"
-import type { RpcClient } from "./client.ts"
-import { RpcFailure, unavailable } from "./errors.ts"
-import type { Health } from "./health.ts"
-import { afterFailure, afterSuccess, healthy, inOrderOfHealth, isNodeFault, NodeTrouble } from "./health.ts"
 import { RangeLimit } from "./range-size.ts"
+
+export { isUsable, noteHead, OnSlowFailover } from "../../../shared/json-rpc/index.ts"
 
 /** What has been learned about how a node answers `eth_getLogs`. */
 export class LogTraits {
@@ -40,28 +38,9 @@ export class LogTraits {
   searchedBlocks = 0
 }
 
-/** Longer than one timeout, so that a single hanging node does not give the network an error. */
-const SLOW_FAILOVER_MS = 45_000
-
-/**
- * Called with the failures so far if a request is still trying nodes after that time, and with null once one answers.
- * The request itself fails only after a timeout for each node, which can take minutes.
- */
-export const OnSlowFailover = Context.Reference<(reason: string | null) => Effect.Effect<void>>(
-  "blockwatcher/evm-rpc/OnSlowFailover",
-  { defaultValue: () => () => Effect.void },
-)
-
-/** A node with what was learned about it. */
-export interface RpcNode {
-  readonly client: RpcClient
-  readonly trouble: NodeTrouble
-  health: Health
+/** An EVM node with what was learned about it. */
+export interface RpcNode extends JsonRpc.RpcNode<number> {
   readonly range: RangeLimit
-  /** The node has no blocks before this one. */
-  lowest: number
-  /** The chain that it serves; null until it was asked. */
-  chainId: number | null
   /** Whether it supports `eth_getLogs` by block hash. */
   logsByHash: boolean
   readonly logs: LogTraits
@@ -69,23 +48,13 @@ export interface RpcNode {
   blockReceipts: "unknown" | "answers" | "lacks"
   /** Whether it supports the tags that `confirmations` needs. */
   knowsTags: boolean
-  /** The head that it last reported; -1 before the first. */
-  head: number
-  /** Benched for lagging. It is preferred again once it has caught up. */
-  isLagging: boolean
-  /** On another fork than the nodes that are followed: it only takes part in votes. */
-  isForked: boolean
 }
 
-/** Whether a node can take over from another one. */
-export const isUsable = ({ health, isForked }: RpcNode): boolean => !health.benched && !isForked
+export type Nodes = JsonRpc.Nodes<RpcNode>
 
 /** Forgets what a reorganisation after `block` may have made untrue. The node's limits, health and traits stay. */
 export const forgetFork = (node: RpcNode, block: number): void => {
-  // A URL that now serves another chain looks like a reorganisation. A benched node is checked by its next probe.
-  if (!node.health.benched) node.chainId = null
-  if (node.lowest > block) node.lowest = 0
-  node.head = Math.min(node.head, block)
+  JsonRpc.forgetFork(node, block)
   const { logs } = node
   // An orphaned block has a bloom and, at some nodes, no logs.
   logs.hasFalseBlooms = false
@@ -93,276 +62,29 @@ export const forgetFork = (node: RpcNode, block: number): void => {
   if (logs.witness !== null && logs.witness.block > block) logs.witness = null
 }
 
-export interface Choice {
-  /** Nodes to ask last, for example because their answer is being checked. */
-  readonly avoid?: ReadonlySet<RpcNode>
-  /** The lowest block that is asked for. */
-  readonly from?: number
-  /** Whether to prefer nodes that support the tags. */
-  readonly tags?: boolean
-}
+const askQuantity = (method: string, what: string) => (client: JsonRpc.RpcClient) =>
+  Effect.flatMap(client.call({ method, params: [] }), (answer) => client.read(() => readQuantity(answer, what)))
 
-/** The nodes of a network, tried in order of health. */
-export interface Nodes {
-  readonly list: ReadonlyArray<RpcNode>
-  /** Runs `ask` on one node after the other until one succeeds; fails with all reasons, if none does. */
-  readonly use: <A>(
-    ask: (node: RpcNode) => Effect.Effect<A, RpcFailure>,
-    choice?: Choice,
-  ) => Effect.Effect<A, RpcFailure | SourceRefused>
-  /** Runs `ask` on this node. */
-  readonly on: <A>(node: RpcNode, ask: (node: RpcNode) => Effect.Effect<A, RpcFailure>) => Effect.Effect<A, RpcFailure>
-  /** Like `on`, for votes. A benched node stays benched if it answers, and fails at once if it is known to be down. */
-  readonly consult: Nodes["on"]
-  /** Gives up waiting for a node, which then counts as unreachable. */
-  readonly timedOut: (node: RpcNode) => Effect.Effect<never, RpcFailure>
-  readonly setForked: (node: RpcNode, isForked: boolean) => Effect.Effect<void>
-  /** Benches a node for a bad answer. A lagging node stays benched until it has caught up. */
-  readonly bench: (node: RpcNode, reason: string, isLagging?: boolean) => Effect.Effect<void>
-  /** The node that `use` would ask first. */
-  readonly preferred: Effect.Effect<RpcNode>
-  /** The healthy nodes that are known to serve the chain from `choice.from` on, in the order of `use`. */
-  readonly ready: (choice: Choice) => ReadonlyArray<RpcNode>
-  /** Checks the chain ids again. Succeeds as soon as one node serves the right chain. */
-  readonly verify: Effect.Effect<void, SourceError>
-}
-
-const PROBE_TIMEOUT = "5 seconds"
-
-/** A node that lags by at most this many blocks has caught up. */
-const CAUGHT_UP_BLOCKS = 1
-
-const heads = Metric.gauge("blockwatcher_rpc_node_head", { description: "The newest block that a node reported" })
-
-const timesBenched = Metric.counter("blockwatcher_rpc_nodes_left_aside_total", {
-  description: "Times that a node was benched because it stalled, lagged or contradicted other nodes",
-  incremental: true,
-})
-
-const forked = Metric.gauge("blockwatcher_rpc_node_forked", {
-  description: "1 while a node is on another fork than the nodes that are followed, else 0",
-})
-
-const setForked: Nodes["setForked"] = (node, isForked) => {
-  node.isForked = isForked
-  return Metric.update(Metric.withAttributes(forked, { node: node.client.label }), Number(isForked))
-}
-
-/** Records the head that a node reported. */
-export const noteHead = (node: RpcNode, head: number): Effect.Effect<void> => {
-  node.head = head
-  return Metric.update(Metric.withAttributes(heads, { node: node.client.label }), head)
-}
-
-/** Moves the wanted nodes to the front. */
-const first = (nodes: ReadonlyArray<RpcNode>, wanted: (node: RpcNode) => boolean): ReadonlyArray<RpcNode> => [
-  ...nodes.filter(wanted),
-  ...nodes.filter((node) => !wanted(node)),
-]
-/** A node on the wrong chain is probed at least every 8 s, because its operator may switch it back. */
-const afterWrongChain = (health: Health, now: number): Health =>
-  afterFailure({ ...health, failures: Math.min(health.failures, 3) }, now)
-
-/** Makes the nodes of a chain; probes of benched ones run in the scope. */
-export const makeNodes = Effect.fnUntraced(function* (
-  clients: ReadonlyArray<RpcClient>,
+/** Makes the nodes of an EVM chain. */
+export const makeNodes = (
+  clients: ReadonlyArray<JsonRpc.RpcClient>,
   chainId: number,
   maxRange: number,
-): Effect.fn.Return<Nodes, never, Scope.Scope> {
-  const scope = yield* Effect.scope
-  const troubles = yield* Effect.forEach(clients, ({ label }) => makeTrouble({ node: label }))
-  const list = clients.map((client, i): RpcNode => ({
-    client,
-    trouble: new NodeTrouble(troubles[i]!),
-    health: healthy,
-    range: new RangeLimit(maxRange),
-    lowest: 0,
-    chainId: null,
-    logsByHash: true,
-    logs: new LogTraits(),
-    blockReceipts: "unknown",
-    knowsTags: true,
-    head: -1,
-    isLagging: false,
-    isForked: false,
-  }))
-  const probing = new Set<RpcNode>()
-  /** Whether any node has served the right chain. */
-  let isServed = false
-
-  const wrongChain = (node: RpcNode): RpcFailure =>
-    node.client.failure(
-      "wrong-chain",
-      `the node serves chain ${node.chainId}, but chain_id is ${chainId}; correct chain_id or the URL`,
-    )
-
-  const askChain = Effect.fnUntraced(function* (node: RpcNode) {
-    const before = node.chainId
-    const answer = yield* node.client.call({ method: "eth_chainId", params: [] })
-    node.chainId = yield* node.client.read(() => readQuantity(answer, "the chain id"))
-    if (node.chainId === chainId) {
-      isServed = true
-      return
-    }
-    node.health = afterWrongChain(node.health, yield* Clock.currentTimeMillis)
-    if (before !== node.chainId) yield* Effect.logError(`not using a node: ${wrongChain(node).reason}`)
-  })
-
-  const recordFailure = Effect.fnUntraced(function* (node: RpcNode, failure: RpcFailure) {
-    node.trouble.answered(failure)
-    if (failure.lowest !== undefined) node.lowest = Math.max(node.lowest, failure.lowest)
-    if (!isNodeFault(failure.kind)) return
-    if (failure.kind === "unreachable") node.chainId = null // another node may answer there next time
-    const now = yield* Clock.currentTimeMillis
-    node.health = afterFailure(node.health, now, failure.retryAfterMs)
-    if (list.length > 1) yield* Effect.logDebug(`benching a node: ${failure.reason}`)
-  })
-
-  const on: Nodes["on"] = Effect.fnUntraced(function* (node, ask) {
-    const asked = Effect.gen(function* () {
-      if (node.chainId === null) yield* askChain(node)
-      if (node.chainId !== chainId) return yield* wrongChain(node)
-      return yield* ask(node)
-    })
-    const { benchedUntil } = node.health
-    yield* Effect.annotateCurrentSpan("blockwatcher.rpc.node", node.client.label)
-    const result = yield* Effect.result(asked)
-    if (Result.isFailure(result)) {
-      yield* recordFailure(node, result.failure)
-      return yield* result.failure
-    }
-    node.trouble.answered(null)
-    // An answer to a request sent before the node was benched does not end the benching.
-    const isOlder = node.health.benchedUntil > benchedUntil
-    if (!node.isLagging && !isOlder) node.health = afterSuccess(node.health)
-    return result.success
-  })
-
-  const isBack = Effect.fnUntraced(function* (node: RpcNode) {
-    yield* askChain(node)
-    if (isWrong(node)) return false
-    if (!node.isLagging) return true
-    const answer = yield* node.client.call({ method: "eth_blockNumber", params: [] })
-    yield* noteHead(node, yield* node.client.read(() => readQuantity(answer, "the block number")))
-    const others = list.filter((other) => other !== node && isUsable(other))
-    if (others.some(({ head }) => node.head < head - CAUGHT_UP_BLOCKS)) return false
-    node.isLagging = false
-    node.trouble.lags(false)
-    return true
-  })
-
-  /** Checks in the background whether a node has recovered, so that no request waits for one that is down. */
-  const probe = Effect.fnUntraced(function* (node: RpcNode) {
-    const result = yield* Effect.result(Effect.timeoutOption(isBack(node), PROBE_TIMEOUT))
-    if (Result.isFailure(result)) node.trouble.answered(result.failure)
-    else if (Option.isSome(result.success) && !isWrong(node)) node.trouble.answered(null)
-    const back = Result.isSuccess(result) && Option.getOrElse(result.success, () => false)
-    const now = yield* Clock.currentTimeMillis
-    if (back) node.health = { ...node.health, benched: false }
-    else node.health = (isWrong(node) ? afterWrongChain : afterFailure)(node.health, now)
-  })
-
-  const startProbes = Effect.gen(function* () {
-    if (list.length === 1) return
-    const now = yield* Clock.currentTimeMillis
-    for (const node of list) {
-      if (!node.health.benched || node.health.benchedUntil > now || probing.has(node)) continue
-      probing.add(node)
-      yield* probe(node).pipe(Effect.ensuring(Effect.sync(() => probing.delete(node))), Effect.forkIn(scope))
-    }
-  })
-
-  const isWrong = (node: RpcNode) => node.chainId !== null && node.chainId !== chainId
-
-  const order = (choice: Choice): ReadonlyArray<RpcNode> => {
-    const { avoid, from, tags } = choice
-    const serving = list.filter((node) => !isWrong(node))
-    const followed = serving.filter(({ isForked }) => !isForked)
-    const healthiest = inOrderOfHealth(followed.length > 0 ? followed : serving)
-    const usable =
-      tags === true ? first(healthiest, ({ knowsTags, health }) => knowsTags && !health.benched) : healthiest
-    // A node that lacked old blocks is still asked, last: it may have synced them, or its URL may lead to several
-    // machines.
-    const ordered = from === undefined ? usable : first(usable, ({ lowest }) => lowest <= from)
-    return avoid === undefined ? ordered : first(ordered, (node) => !avoid.has(node))
-  }
-
-  const refusal = (wrong: ReadonlyArray<RpcNode>) =>
-    new SourceRefused({ reason: wrong.map((node) => wrongChain(node).reason).join("; ") })
-
-  /** A failure while the node's `Retry-After` lasts; otherwise null. */
-  const mustWait = (node: RpcNode, now: number): RpcFailure | null => {
-    const retryAfterMs = node.health.notBefore - now
-    if (retryAfterMs <= 0) return null
-    const reason = `${node.client.label}: its Retry-After ends in ${Math.ceil(retryAfterMs / 1000)} s`
-    return new RpcFailure({ kind: "quota", reason, retryAfterMs })
-  }
-
-  const use: Nodes["use"] = Effect.fnUntraced(function* (ask, choice = {}) {
-    yield* startProbes
-    const failures: Array<RpcFailure> = []
-    let began: number | undefined
-    for (const node of order(choice)) {
-      const now = yield* Clock.currentTimeMillis
-      const isSlow = now - (began ??= now) >= SLOW_FAILOVER_MS && failures.length > 0
-      if (isSlow) yield* (yield* OnSlowFailover)(failures.map(({ reason }) => reason).join("; "))
-      const waiting = mustWait(node, now)
-      if (waiting !== null) {
-        failures.push(waiting)
-        continue
-      }
-      const result = yield* Effect.result(on(node, ask))
-      if (Result.isSuccess(result)) {
-        if (isSlow) yield* (yield* OnSlowFailover)(null)
-        return result.success
-      }
-      if (result.failure.kind !== "wrong-chain") failures.push(result.failure)
-    }
-    const wrong = list.filter(isWrong)
-    if (failures.length === 0 || (wrong.length > 0 && !isServed)) return yield* refusal(wrong)
-    return yield* new RpcFailure({
-      kind: failures[0]!.kind,
-      reason: failures.map(({ reason }) => reason).join("; "),
-      retryAfterMs: Math.min(...failures.map(({ retryAfterMs }) => retryAfterMs ?? 0)),
-    })
-  })
-
-  const consult: Nodes["consult"] = Effect.fnUntraced(function* (node, ask) {
-    if (!node.health.benched) return yield* on(node, ask)
-    if (node.chainId !== chainId) return yield* node.client.failure("unreachable", "the node is not back yet")
-    return yield* mustWait(node, yield* Clock.currentTimeMillis) ?? ask(node)
-  })
-
-  const timedOut: Nodes["timedOut"] = Effect.fnUntraced(function* (node) {
-    const failure = node.client.failure("unreachable", "the node answers much later than the others")
-    yield* recordFailure(node, failure)
-    return yield* failure
-  })
-
-  const bench: Nodes["bench"] = Effect.fnUntraced(function* (node, reason, isLagging = false) {
-    node.isLagging ||= isLagging
-    if (isLagging) node.trouble.lags(true)
-    const now = yield* Clock.currentTimeMillis
-    node.health = afterFailure(node.health, now)
-    yield* Metric.update(Metric.withAttributes(timesBenched, { node: node.client.label }), 1)
-    yield* Effect.logWarning(`benching ${node.client.label} for a while: ${reason}`)
-  })
-
-  const verify = Effect.gen(function* () {
-    isServed = false
-    for (const node of list) node.chainId = null
-    yield* use(() => Effect.void)
-    for (const node of list)
-      if (node.chainId === null) yield* Effect.forkIn(Effect.ignore(on(node, () => Effect.void)), scope)
-  }).pipe(Effect.catchTag("RpcFailure", unavailable))
-
-  const preferred = Effect.sync(() => order({})[0] ?? list[0]!)
-
-  const ready: Nodes["ready"] = (choice) =>
-    order(choice).filter(
-      ({ chainId: served, health, lowest }) =>
-        served === chainId && !health.benched && lowest <= (choice.from ?? lowest),
-    )
-
-  return { list, use, on, consult, timedOut, setForked, bench, preferred, ready, verify }
-})
+): Effect.Effect<Nodes, never, Scope.Scope> =>
+  JsonRpc.makeNodes<number, RpcNode>(
+    clients,
+    {
+      id: chainId,
+      identify: askQuantity("eth_chainId", "the chain id"),
+      mismatch: (served) => `the node serves chain ${served}, but chain_id is ${chainId}; correct chain_id or the URL`,
+      head: askQuantity("eth_blockNumber", "the block number"),
+    },
+    (node) => ({
+      ...node,
+      range: new RangeLimit(maxRange),
+      logsByHash: true,
+      logs: new LogTraits(),
+      blockReceipts: "unknown",
+      knowsTags: true,
+    }),
+  )

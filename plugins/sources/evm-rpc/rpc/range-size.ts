@@ -1,5 +1,5 @@
+import { half, LearnedLimit, RepeatedFailures } from "../../../shared/json-rpc/index.ts"
 import { isStatedQuota, isTooLarge, type RpcFailure } from "./errors.ts"
-import { half, LearnedLimit, RepeatedFailures } from "./learned-limit.ts"
 
 /** How many blocks one node is asked for at once. */
 export interface RangeSize {

@@ -1,8 +1,7 @@
 import { Effect, Metric, Redacted, Schema, type Scope } from "effect"
 import { type Egress, excerpt, isTextTooDeep, type OpenSocket } from "../../../../core/plugin/index.ts"
-import { type Endpoint, separateCredentials } from "../config.ts"
+import { type Endpoint, separateCredentials, waitAfter } from "../../../shared/json-rpc/index.ts"
 import { readObject } from "../wire/values.ts"
-import { waitAfter } from "./backoff.ts"
 
 export interface SubscriptionListener<Notification> {
   /** What is announced, for log messages: "new blocks". */

@@ -1,7 +1,6 @@
-/** A node's answer does not have the shape that its method specifies. */
-export class MalformedAnswer extends Error {
-  override readonly name = "MalformedAnswer"
-}
+import { MalformedAnswer } from "../../../shared/json-rpc/index.ts"
+
+export { MalformedAnswer }
 
 /** The value of each hex digit by its character code, and `NO_DIGIT` for all else. Logs are checked a digit at a time. */
 const DIGITS = new Uint8Array(256).fill(255)

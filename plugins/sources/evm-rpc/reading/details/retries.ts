@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import { type SourceRefused, UNREAD } from "../../../../../core/plugin/index.ts"
-import { waitAfter } from "../../rpc/backoff.ts"
+import { waitAfter } from "../../../../shared/json-rpc/index.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { mayChangeWithTime, type Unread } from "../../selectors/reads/request.ts"

@@ -1,6 +1,6 @@
 import { Array as Arr, Effect, Result } from "effect"
+import { Allowance } from "../../../../shared/json-rpc/index.ts"
 import type { LogFilter } from "../../routing/log-filter.ts"
-import { Allowance } from "../../rpc/allowance.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"

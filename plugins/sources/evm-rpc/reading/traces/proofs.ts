@@ -1,7 +1,7 @@
 import { Effect, Result } from "effect"
+import { inOrderOfHealth } from "../../../../shared/json-rpc/index.ts"
 import type { TraceRouting } from "../../routing/trace-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import { inOrderOfHealth } from "../../rpc/health.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { type BlockTrace, isComplete, isWanted, type TracedTransaction } from "../../traces/block-trace.ts"
 import { type BalanceChange, decided, isDoubtfulPayment } from "../../traces/doubts.ts"

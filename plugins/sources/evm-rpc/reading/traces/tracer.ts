@@ -1,7 +1,7 @@
 import { Clock, Effect, Result } from "effect"
+import { inOrderOfHealth } from "../../../../shared/json-rpc/index.ts"
 import { NEAR_BLOCKS } from "../../config.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
-import { inOrderOfHealth } from "../../rpc/health.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { type BlockTrace, merged } from "../../traces/block-trace.ts"
 import { TRACE_METHODS, type TraceMethod } from "../../traces/methods.ts"

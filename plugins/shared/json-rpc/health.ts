@@ -1,4 +1,4 @@
-import { backoff, type SetTrouble, type TroubleCause } from "../../../../core/plugin/index.ts"
+import { backoff, type SetTrouble, type TroubleCause } from "../../../core/plugin/index.ts"
 import { LONGEST_RETRY_AFTER_MS } from "./backoff.ts"
 import { type FailureKind, hasStatus, type RpcFailure } from "./errors.ts"
 

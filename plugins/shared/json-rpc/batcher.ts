@@ -2,7 +2,7 @@ import { Clock, Effect, Result } from "effect"
 import { isLongQuota, isTooLarge, mayBeOutage, type RpcFailure, wordsOf } from "./errors.ts"
 import { half, LearnedLimit, RepeatedFailures } from "./learned-limit.ts"
 import { type RateLimit, UnnamedQuota } from "./rate-limit.ts"
-import { type Answer, type Call, spansBlocks, type Transport, type Unread } from "./transport.ts"
+import { type Answer, type Call, type Dialect, type Transport, type Unread } from "./transport.ts"
 
 const MAX_BATCH = 100
 
@@ -61,17 +61,22 @@ export class Batcher {
   readonly #rate: RateLimit
   readonly #unnamed: UnnamedQuota
   readonly #isOnlyNode: boolean
+  readonly #dialect: Dialect
+  readonly #maxBatch: number
   readonly #limit = new LearnedLimit()
   readonly #repeated = new RepeatedFailures<string>()
   #largestServed = 1
   #confirmed = { key: "", words: "", until: 0 }
 
-  constructor(send: Transport["send"], rate: RateLimit, isOnlyNode: boolean) {
+  constructor(send: Transport["send"], rate: RateLimit, isOnlyNode: boolean, dialect: Dialect) {
     this.#send = send
     this.#rate = rate
+    this.#dialect = dialect
+    this.#maxBatch = dialect.maxBatch ?? MAX_BATCH
     this.#unnamed = new UnnamedQuota(
+      dialect.trivialCall,
       this.#rate.take(1).pipe(
-        Effect.flatMap(() => Effect.flatten(send([{ method: "eth_chainId", params: [] }]))),
+        Effect.flatMap(() => Effect.flatten(send([dialect.trivialCall]))),
         Effect.flatMap(([answer]) => Effect.fromResult(answer!)),
       ),
     )
@@ -79,7 +84,7 @@ export class Batcher {
   }
 
   get size(): number {
-    return Math.min(MAX_BATCH, this.#limit.known, this.#rate.maxBatch)
+    return Math.min(this.#maxBatch, this.#limit.known, this.#rate.maxBatch)
   }
 
   batch(calls: ReadonlyArray<Call>): Unread {
@@ -99,7 +104,7 @@ export class Batcher {
     return Effect.suspend(() => {
       if (calls.length === 0) return Effect.succeed(Effect.succeed([]))
       const slots = calls.map((call): Slot => ({ call, answer: null }))
-      const job: Job = { slots, size: MAX_BATCH, suspect: null, refusal: null, isRetrying: false, pauses: 0 }
+      const job: Job = { slots, size: this.#maxBatch, suspect: null, refusal: null, isRetrying: false, pauses: 0 }
       return Effect.map(this.#sendNext(job), (read) => Effect.andThen(read, this.#finish(job)))
     })
   }
@@ -112,7 +117,7 @@ export class Batcher {
       if (refusal.kind !== "quota") this.#repeated.cured(refusal)
     }
     const answers = job.slots.map(({ answer }) => answer!)
-    // Slots that waited are in the old generation, where even dead ones would keep megabytes of parsed logs alive.
+    // Slots that waited are in the old generation, where even dead ones would keep megabytes of parsed answers alive.
     for (const slot of job.slots) slot.answer = null
     return answers
   })
@@ -136,7 +141,8 @@ export class Batcher {
       this.#largestServed = Math.max(this.#largestServed, served)
       this.#repeated.succeeded(keyOf(slots), served)
     }
-    if (slots.length === 1) return this.#readSingle(job, slots[0]!, yield* this.#unnamed.check(answers[0]!, now), now)
+    if (slots.length === 1)
+      return this.#readSingle(job, slots[0]!, yield* this.#unnamed.check(slots[0]!.call, answers[0]!, now), now)
     if (served > 0) job.pauses = 0
     const isWhole = Result.isFailure(response)
     if (isWhole && !this.#shouldRetry(job, slots, response.failure, now)) return yield* response.failure
@@ -176,7 +182,7 @@ export class Batcher {
     const isOwn = (failure: RpcFailure, call: Call, i: number): boolean => {
       if (failure.kind === "missing") return true
       if (lastServed === -1 || failure.kind === "quota" || failure.batchLimit !== undefined) return false
-      if (spansBlocks(call) && (i < lastServed || isTooLarge(failure))) return true
+      if (this.#dialect.spansBlocks?.(call) && (i < lastServed || isTooLarge(failure))) return true
       const { key, words, until } = this.#confirmed
       return now < until && wordsOf(failure) === words && key === JSON.stringify(call)
     }
@@ -184,7 +190,7 @@ export class Batcher {
       const answer = answers[i]!
       const { method } = slot.call
       if (Result.isFailure(answer) && !isOwn(answer.failure, slot.call, i)) failures.set(slot, answer.failure)
-      // A header proves something about logs only if the node answered them in the order of the calls.
+      // One answer, such as a header, can vouch for another only if the node gave them in the order of the calls.
       const isInOrder = repeatedMethods.size === (repeatedMethods.has(method) ? 1 : 0)
       if (isInOrder && !failures.has(slot)) slot.answer = answer
       else repeatedMethods.add(method)
@@ -227,7 +233,7 @@ export class Batcher {
   #pause(job: Job, slot: Slot, failure: RpcFailure, now: number): void {
     if (job.refusal !== null && wordsOf(job.refusal) === wordsOf(failure)) {
       job.refusal = null
-      job.size = MAX_BATCH
+      job.size = this.#maxBatch
     }
     if (!this.#shouldRetry(job, [slot], failure, now)) return giveUp(job, failure)
     this.#rate.refused(now, failure.retryAfterMs)

@@ -1,5 +1,5 @@
 import { Context, Effect, type Tracer } from "effect"
-import { inSpan } from "../../../../core/plugin/index.ts"
+import { inSpan } from "../../../core/plugin/index.ts"
 
 /** How many bytes a read may receive, with counters of its received bytes and its requests. */
 export interface Allowance {
@@ -11,7 +11,7 @@ export interface Allowance {
 export const unbounded = (): Allowance => ({ bytes: Number.POSITIVE_INFINITY, received: 0, requests: 0 })
 
 /** The allowance of the current read; null if only the limit per response applies. */
-export const Allowance = Context.Reference<Allowance | null>("blockwatcher/evm-rpc/Allowance", {
+export const Allowance = Context.Reference<Allowance | null>("blockwatcher/json-rpc/Allowance", {
   defaultValue: () => null,
 })
 

@@ -1,7 +1,7 @@
 import { Clock, Effect, Result, Semaphore } from "effect"
 import { LONGEST_RETRY_AFTER_MS } from "./backoff.ts"
 import { RpcFailure, wordsOf } from "./errors.ts"
-import type { Answer } from "./transport.ts"
+import type { Answer, Call } from "./transport.ts"
 
 /** A second, plus a margin because requests do not all take equally long to arrive. */
 const WINDOW_MS = 1050
@@ -198,16 +198,20 @@ const OCCURRENCES = 3
 /** How long a count, or the result of a check, is kept. */
 const VALID_MS = 60_000
 
+const withoutMethod = (failure: RpcFailure, { method }: Call): string => wordsOf(failure).replaceAll(method, "")
+
 /**
  * Recognises a rate limit with an unknown message. Unlike an outage, the error recurs between successful answers.
  * Unlike an error about one call, it also hits a trivial call.
  */
 export class UnnamedQuota {
-  readonly #trivialCall: Effect.Effect<unknown, RpcFailure>
+  readonly #trivialCall: Call
+  readonly #askTrivial: Effect.Effect<unknown, RpcFailure>
   #error = { words: "", count: 0, isQuota: false, until: 0 }
   #hasAnswered = false
 
-  constructor(trivialCall: Effect.Effect<unknown, RpcFailure>) {
+  constructor(trivialCall: Call, askTrivial: Effect.Effect<unknown, RpcFailure>) {
+    this.#askTrivial = askTrivial
     this.#trivialCall = trivialCall
   }
 
@@ -218,13 +222,14 @@ export class UnnamedQuota {
   /** Returns the answer to a single call, with the kind `quota` if its error is such a rate limit. */
   readonly check = Effect.fnUntraced(function* (
     this: UnnamedQuota,
+    call: Call,
     answer: Answer,
     now: number,
   ): Effect.fn.Return<Answer> {
     if (Result.isSuccess(answer)) return answer
     const { failure } = answer
     if (failure.kind !== "refused" && failure.kind !== "overload") return answer
-    const words = wordsOf(failure)
+    const words = withoutMethod(failure, call)
     if (words !== this.#error.words || now >= this.#error.until)
       this.#error = { words, count: 0, isQuota: false, until: now + VALID_MS }
     const error = this.#error
@@ -233,8 +238,8 @@ export class UnnamedQuota {
     if (error.isQuota) error.until = now + VALID_MS
     // The check is repeated whenever the count doubles: the trivial call may have come just after the limit ended.
     else if (followsAnswer && Number.isInteger(Math.log2(++error.count / OCCURRENCES))) {
-      const trivial = yield* Effect.result(this.#trivialCall)
-      error.isQuota = Result.isFailure(trivial) && wordsOf(trivial.failure) === words
+      const trivial = yield* Effect.result(this.#askTrivial)
+      error.isQuota = Result.isFailure(trivial) && withoutMethod(trivial.failure, this.#trivialCall) === words
     }
     return error.isQuota ? Result.fail(new RpcFailure({ ...failure, kind: "quota" })) : answer
   })

@@ -1,4 +1,4 @@
-import { backoff } from "../../../../core/plugin/index.ts"
+import { backoff } from "../../../core/plugin/index.ts"
 import { type RpcFailure, wordsOf } from "./errors.ts"
 
 /** Successful requests before a larger one is tried. The wait doubles while the trials fail. */

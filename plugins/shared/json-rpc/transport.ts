@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util"
 import { Clock, Effect, Predicate, Redacted, Result } from "effect"
 import {
   type Egress,
@@ -6,11 +7,11 @@ import {
   retryAfterMs,
   shortened,
   tooDeep,
-} from "../../../../core/plugin/index.ts"
-import { type Endpoint, separateCredentials } from "../config.ts"
+} from "../../../core/plugin/index.ts"
 import { Allowance } from "./allowance.ts"
-import { MAX_ANSWER_NESTING, parseBody, releaseBody, TOO_DEEP } from "./body.ts"
-import { classify, RpcFailure } from "./errors.ts"
+import { MAX_ANSWER_NESTING, parseJson, releaseBody, TOO_DEEP } from "./body.ts"
+import { type Endpoint, separateCredentials } from "./endpoints.ts"
+import { type Classified, type NodeError, RpcFailure, standardKind } from "./errors.ts"
 
 export interface Call {
   readonly method: string
@@ -23,6 +24,20 @@ export type Answer = Result.Result<unknown, RpcFailure>
 
 /** Received answers, parsed when this effect runs. Fails if the whole request failed. */
 export type Unread = Effect.Effect<ReadonlyArray<Answer>, RpcFailure>
+
+/** How the nodes of a family of chains differ from others. */
+export interface Dialect {
+  /** A cheap call that every node answers. An error that also hits this call is taken for a rate limit. */
+  readonly trivialCall: Call
+  /** What an error means. Null leaves it to `standardKind`, for which any error with HTTP 500 is an overload. */
+  readonly classify: (error: NodeError) => Classified | null
+  /** Parses a response body in place of `parseJson`, and returns what that would. It must not keep the buffer. */
+  readonly parse?: (body: Buffer) => unknown
+  /** The most calls in one request; 100 by default. With 1, a list of calls of one method is sent four at a time. */
+  readonly maxBatch?: number
+  /** Whether a call asks for several blocks, so that its caller can ask for fewer. */
+  readonly spansBlocks?: (call: Call) => boolean
+}
 
 /** JSON-RPC over HTTP to one node. */
 export interface Transport {
@@ -46,19 +61,28 @@ const NAMED_STATUSES = new Set([401, 403, 429])
 const retryAfter = ({ headers }: HttpResponse, now: number): number | undefined =>
   retryAfterMs(headers["retry-after"], now, { isLenient: true }) || undefined
 
-const parse = (body: Uint8Array): unknown => parseBody(Buffer.from(body.buffer, body.byteOffset, body.byteLength))
-
-/** Whether a call asks for the logs of several blocks, so that its caller can ask for fewer. */
-export const spansBlocks = ({ params: [filter] }: Call): boolean =>
-  Predicate.isObject(filter) && filter["fromBlock"] !== filter["toBlock"]
-
-export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Transport => {
-  const { label } = endpoint
+/** Where requests go, and with which headers. */
+const targetOf = (endpoint: Endpoint) => {
   const { url, headers } = separateCredentials(Redacted.value(endpoint.url))
+  const own = endpoint.headers === undefined ? {} : Redacted.value(endpoint.headers)
+  return { url, headers: { ...own, ...headers, "content-type": "application/json", accept: "application/json" } }
+}
+
+export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dialect: Dialect): Transport => {
+  const { label, timeoutMs = TIMEOUT_MS, readAgain } = endpoint
+  let target = targetOf(endpoint)
+  let { secrets } = endpoint
   let nextId = 1
 
+  const classify = (error: NodeError): Classified => dialect.classify(error) ?? { kind: standardKind(error) }
+
+  const parse = ({ buffer, byteOffset, byteLength }: Uint8Array): unknown => {
+    const body = Buffer.from(buffer, byteOffset, byteLength)
+    return dialect.parse === undefined ? parseJson(body.toString("utf8")) : dialect.parse(body)
+  }
+
   const clean = (text: string): string =>
-    shortened(excerpt(text, { secrets: endpoint.secrets, limit: MAX_REASON + 1, keep: "start" }), MAX_REASON)
+    shortened(excerpt(text, { secrets, limit: MAX_REASON + 1, keep: "start" }), MAX_REASON)
 
   const failure = (kind: RpcFailure["kind"], reason: string) =>
     new RpcFailure({ kind, reason: `${label}: ${clean(reason)}` })
@@ -70,10 +94,9 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     const response = yield* egress
       .request({
         method: "POST",
-        url,
-        headers: { ...headers, "content-type": "application/json", accept: "application/json" },
+        ...target,
         body: JSON.stringify(body),
-        timeoutMs: TIMEOUT_MS,
+        timeoutMs,
         maxBytes: Math.min(MAX_BYTES, left),
         overflow: "fail",
       })
@@ -87,6 +110,21 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
       )
     if (allowance !== null) allowance.received += response.body.length
     return response
+  })
+
+  /** After HTTP 401, reads the secrets again, and repeats the request if they have changed. */
+  const postWithLogin = Effect.fnUntraced(function* (body: unknown) {
+    const used = target
+    const response = yield* post(body)
+    if (response.status !== 401 || readAgain === undefined) return response
+    const current = yield* readAgain
+    if (current === null) return response
+    const next = targetOf(current)
+    // Another URL may lead to another chain, and nobody would check that.
+    if (next.url.href !== used.url.href || isDeepStrictEqual(next.headers, used.headers)) return response
+    target = next
+    secrets = [...new Set([...secrets, ...current.secrets])]
+    return yield* post(body)
   })
 
   const answerError = (response: HttpResponse, error: unknown, method: string, now: number): RpcFailure => {
@@ -187,7 +225,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint): Tr
     const first = nextId
     nextId += calls.length
     const items = calls.map(({ method, params }, i) => ({ jsonrpc: "2.0", id: first + i, method, params }))
-    const sent = yield* Effect.result(post(items.length === 1 ? items[0] : items))
+    const sent = yield* Effect.result(postWithLogin(items.length === 1 ? items[0] : items))
     return Effect.flatMap(Clock.currentTimeMillis, (now) =>
       Effect.fromResult(Result.flatMap(sent, (response) => readBatch(calls, first, response, now))),
     )

@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import { backoff, type SourceRefused } from "../../../../core/plugin/index.ts"
+import { backoff, type SourceRefused } from "../../../core/plugin/index.ts"
 import type { RpcFailure } from "./errors.ts"
 
 const FIRST_WAIT_MS = 200
