@@ -11,7 +11,7 @@ import { HASH } from "../evm-rpc/wire/abi.ts"
 /** Selectors have the same form as those of `evm-rpc`. */
 export const Selector = Schema.Union([
   Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey }),
-  Schema.Struct({ ...TransactionSelector.fields, ...includeKey }),
+  Schema.Struct({ ...TransactionSelector.fields, ...includeKey, ...readsKey }),
 ])
 export type Selector = typeof Selector.Type
 

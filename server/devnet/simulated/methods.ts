@@ -1,7 +1,7 @@
 import type { PendingTransaction, TransactionSpec } from "./pool.ts"
 import { type Dialect, flatTraces, nestedTraces, prestateDiff, replayedDiff } from "./traces.ts"
 import { SENDER, transactionHash, transactionsOf } from "./transactions.ts"
-import { answerState, blockIndexOf } from "./state.ts"
+import { answerState, asksForState, blockIndexOf } from "./state.ts"
 import type { ChainView, LogSpec, SimulatedBlock } from "./view.ts"
 
 export { SENDER, transactionHash }
@@ -187,6 +187,11 @@ export const answer = (view: View, method: string, params: ReadonlyArray<any>): 
     return number === null ? undefined : visible(chain.at(number))
   }
 
+  if (asksForState(method, params)) {
+    const at = params[blockIndexOf(method)]
+    const found = at?.blockHash === undefined ? find(at) : visible(chain.byHash(at.blockHash))
+    return found === undefined ? failure(-32000, "header not found") : answerState(found, method, params)
+  }
   switch (method) {
     case "eth_chainId":
       return result(hex(chain.chainId))
@@ -234,13 +239,6 @@ export const answer = (view: View, method: string, params: ReadonlyArray<any>): 
     case "trace_replayTransaction": {
       const found = findTransaction(view, params[0])
       return result(found && replayedDiff(found.spec))
-    }
-    case "eth_call":
-    case "eth_getBalance":
-    case "eth_getStorageAt": {
-      const at = params[blockIndexOf(method)]
-      const found = at?.blockHash === undefined ? find(at) : visible(chain.byHash(at.blockHash))
-      return found === undefined ? failure(-32000, "header not found") : answerState(found, method, params)
     }
     case "txpool_content":
       return poolContent(chain)

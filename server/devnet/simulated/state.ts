@@ -1,9 +1,20 @@
 import { createHash } from "node:crypto"
-import { RETURN_WORD } from "../../../plugins/sources/evm-rpc/reading/state/calls.ts"
+import { getCreateAddress } from "viem/utils"
+import { OPCODES, RETURN_WORD } from "../../../plugins/sources/evm-rpc/reading/state/calls.ts"
 import { MARKER, SHARED_CODE } from "../../../plugins/sources/evm-rpc/reading/state/shared-call.ts"
 import type { SimulatedBlock, StateOf, StateQuestion } from "./view.ts"
 
-export const STATE_METHODS: ReadonlySet<string> = new Set(["eth_call", "eth_getBalance", "eth_getStorageAt"])
+export const STATE_METHODS: ReadonlySet<string> = new Set([
+  "eth_call",
+  "eth_getBalance",
+  "eth_getCode",
+  "eth_getStorageAt",
+  "eth_getTransactionCount",
+])
+
+/** Simulated code has only a size, so a node does not offer it to the checks that inspect the latest code. */
+export const asksForState = (method: string, params: ReadonlyArray<any>): boolean =>
+  STATE_METHODS.has(method) && !(method === "eth_getCode" && params[1] === "latest")
 
 /** The index of the block among the parameters of one of `STATE_METHODS`. */
 export const blockIndexOf = (method: string): number => (method === "eth_getStorageAt" ? 2 : 1)
@@ -48,22 +59,29 @@ export const answerShared = (
   return to === undefined && input !== "" ? reverted(output) : { result: output }
 }
 
-const wordAt = (block: SimulatedBlock, kind: "balance" | "storage", address: string, slot: string): string =>
-  `0x${digits(BigInt(dataAt(block, kind, address, slot) ?? 0), 32)}`
+const numberAt = (block: SimulatedBlock, kind: StateQuestion["kind"], address: string, slot = ""): bigint =>
+  BigInt(dataAt(block, kind, address, slot) ?? 0)
+
+/** Does what the code of evm-rpc's `evmRead` does: an optional push, and one instruction. */
+const evmNumber = (block: SimulatedBlock, { from, to }: Record<"from" | "to", `0x${string}`>, code: string): bigint => {
+  const [pushed, opcode] = [`0x${code.slice(4, -2)}`, code.slice(-2)]
+  if (opcode === OPCODES.storage) return numberAt(block, "storage", to, pushed)
+  if (opcode === OPCODES.address) return BigInt(getCreateAddress({ from, nonce: numberAt(block, "nonce", from) }))
+  return numberAt(block, opcode === OPCODES.code ? "code" : "balance", pushed)
+}
 
 /** Answers one of `STATE_METHODS`. */
 export const answerState = (block: SimulatedBlock, method: string, params: ReadonlyArray<any>) => {
   const [first, slot] = params
-  if (method === "eth_getBalance") return { result: `0x${BigInt(wordAt(block, "balance", first, "")).toString(16)}` }
-  if (method === "eth_getStorageAt") return { result: wordAt(block, "storage", first, slot) }
+  if (method === "eth_getBalance") return { result: `0x${numberAt(block, "balance", first).toString(16)}` }
+  if (method === "eth_getTransactionCount") return { result: `0x${numberAt(block, "nonce", first).toString(16)}` }
+  if (method === "eth_getCode") return { result: `0x${"00".repeat(Number(numberAt(block, "code", first)))}` }
+  if (method === "eth_getStorageAt") return { result: `0x${digits(numberAt(block, "storage", first, slot), 32)}` }
   const code = codeOf(params)
   if (code?.startsWith(SHARED_CODE)) return answerShared(block, params)
   if (code?.endsWith(RETURN_WORD)) {
-    // The code pushes an address for BALANCE, or a slot for SLOAD.
-    const pushed = `0x${code.slice(4, -2 - RETURN_WORD.length)}`
-    const word =
-      first.to === undefined ? wordAt(block, "balance", pushed, "") : wordAt(block, "storage", first.to, pushed)
-    return { result: word + digits(0x6277, 32) }
+    const word = evmNumber(block, first, code.slice(0, -RETURN_WORD.length))
+    return { result: `0x${digits(word, 32)}${digits(0x6277, 32)}` }
   }
   const result = first.to === undefined ? null : dataAt(block, "call", first.to, first.data)
   return result === null ? reverted("0x") : { result }

@@ -15,9 +15,9 @@ export interface WithdrawalSpec {
   readonly gwei: number
 }
 
-/** One read of state. `data` is the input of a call, a slot, or empty for a balance. */
+/** One read of state. `data` is the input of a call, a slot, or empty. The answer for `code` is its size. */
 export interface StateQuestion {
-  readonly kind: "call" | "balance" | "storage"
+  readonly kind: "call" | "balance" | "code" | "nonce" | "storage"
   readonly address: string
   readonly data: string
 }

@@ -37,7 +37,8 @@ const compileDetails = (interests: ReadonlyArray<Interest<Selector>>): Details =
     const { fields } = described.fields
     const { include = [] }: DetailedSelector = selector
     const reads = wantsReads(selector) ? readsOf(selector, fields, []) : null
-    const named = "address" in selector ? [selector.address].flat().filter((one) => typeof one === "string") : []
+    const written = "address" in selector ? selector.address : "to" in selector ? selector.to : []
+    const named = [written].flat().filter((one) => typeof one === "string")
     const contracts = named.length === 0 ? null : named.map((address) => address.toLowerCase())
     details.set(id, { id, selector, contracts, include, reads, names: Object.keys(fields), mayMatch })
   }

@@ -73,7 +73,7 @@ const pathsOf = (fields: RecordType["fields"], prefix = ""): ReadonlyArray<reado
     ...(type.kind === "record" ? pathsOf(type.fields, `${prefix}${name}.`) : []),
   ])
 
-/** The reads of a selector whose events have these fields. In a call, `$address` is `$to`. Adds errors to `problems`. */
+/** The reads of a selector whose events have these fields. Except in a log, `$address` is `$to`. Adds errors to `problems`. */
 export const readsOf = (
   { reads = {} }: DetailedSelector,
   fields: RecordType["fields"],

@@ -15,9 +15,9 @@ import { readTransactionSelector, transactionDescription, TransactionSelector } 
 export const Selector = Schema.Union([
   Schema.Struct({ ...EventSelector.fields, ...includeKey, ...readsKey }),
   Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey }),
-  Schema.Struct({ ...TransactionSelector.fields, ...includeKey }),
+  Schema.Struct({ ...TransactionSelector.fields, ...includeKey, ...readsKey }),
   BlockSelector,
-  Schema.Struct({ ...NativeTransferSelector.fields, ...includeKey }),
+  Schema.Struct({ ...NativeTransferSelector.fields, ...includeKey, ...readsKey }),
   StateSelector,
 ])
 export type Selector = typeof Selector.Type

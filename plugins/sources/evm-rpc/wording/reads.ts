@@ -9,7 +9,8 @@ import {
   valuesOf,
 } from "../../../shared/worded-values.ts"
 import type { Read } from "../selectors/reads/read.ts"
-import { coinValue, type Context, onlyAddress } from "./context.ts"
+import { ACCOUNT_KINDS } from "../selectors/reads/request.ts"
+import { amountValue, coinValue, type Context, onlyAddress } from "./context.ts"
 import type { Sample } from "./event.ts"
 import { withRoleName } from "./known.ts"
 
@@ -17,9 +18,12 @@ import { withRoleName } from "./known.ts"
 
 const valuesOfRead = (name: string, json: JsonObject[string], context: Context): ReadonlyArray<Value> => {
   const read = context.selected.reads.get(name)
-  return read?.kind === "balance" && typeof json === "string" && /^\d+$/.test(json)
-    ? [coinValue(name, json, context)]
-    : valuesOf(name, json, read?.type, context).map(withRoleName)
+  if (typeof json === "string" && /^\d+$/.test(json)) {
+    if (read?.kind === "balance") return [coinValue(name, json, context)]
+    if (read?.kind === "code")
+      return [amountValue(name, { value: BigInt(json), decimals: 0, unit: json === "1" ? "byte" : "bytes" })]
+  }
+  return valuesOf(name, json, read?.type, context).map(withRoleName)
 }
 
 export const readValues = (reads: JsonObject, context: Context): ReadonlyArray<Value> =>
@@ -28,9 +32,8 @@ export const readValues = (reads: JsonObject, context: Context): ReadonlyArray<V
 /** The address that a read asks, unless it comes from a column of `each`. */
 const placeOf = (read: Read | undefined, key: string | undefined, context: Context): Value | undefined => {
   const address = onlyAddress(read?.address === "$key" ? key : read?.address)
-  return address === undefined
-    ? undefined
-    : addressValue(read?.kind === "balance" ? "Account" : "Contract", evmAddress.format(address), context)
+  const name = ACCOUNT_KINDS.some((kind) => kind === read?.kind) ? "Account" : "Contract"
+  return address === undefined ? undefined : addressValue(name, evmAddress.format(address), context)
 }
 
 const at = (place: Value | undefined) =>

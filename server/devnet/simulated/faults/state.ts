@@ -1,11 +1,11 @@
 import { SHARED_CODE } from "../../../../plugins/sources/evm-rpc/reading/state/shared-call.ts"
 import type { NodeFault, RpcCall } from "../fault.ts"
 import { headOf, type View } from "../methods.ts"
-import { answerShared, answerState, blockIndexOf, codeOf, STATE_METHODS, stateAt } from "../state.ts"
+import { answerShared, answerState, asksForState, blockIndexOf, codeOf, STATE_METHODS, stateAt } from "../state.ts"
 
 /** The block whose state a call asks for, if the node has it. */
 const blockOf = ({ method, params }: RpcCall, view: View) => {
-  if (!STATE_METHODS.has(method)) return undefined
+  if (!asksForState(method, params)) return undefined
   const at = params[blockIndexOf(method)]
   const block = at?.blockHash === undefined ? view.chain.at(Number(at)) : view.chain.byHash(at.blockHash)
   return block !== undefined && block.number <= headOf(view) ? block : undefined
@@ -70,7 +70,9 @@ export const stateOfHead = (methods = STATE_METHODS): NodeFault => ({
   name: "state-of-head",
   says: "answers from its head, whatever block is named",
   answer: ({ method, params }, view, given) =>
-    methods.has(method) ? answerState(view.chain.at(headOf(view))!, method, params) : given(),
+    methods.has(method) && asksForState(method, params)
+      ? answerState(view.chain.at(headOf(view))!, method, params)
+      : given(),
 })
 
 /** Like Frontier. Its calls run in the newest block whose state it has. */
@@ -80,9 +82,9 @@ export const zeroForLateState = (blocks: number): NodeFault => ({
   answer: (call, view, given) => {
     const { method, params } = call
     const newest = headOf({ chain: view.chain, lag: view.lag + blocks })
-    if (!STATE_METHODS.has(method) || (blockOf(call, view)?.number ?? newest + 1) <= newest) return given()
+    if (!asksForState(method, params) || (blockOf(call, view)?.number ?? newest + 1) <= newest) return given()
     if (method === "eth_call") return answerState(view.chain.at(newest)!, method, params)
-    return { result: method === "eth_getBalance" ? "0x0" : `0x${"0".repeat(64)}` }
+    return answerState({ ...view.chain.head, state: () => 0n }, method, params)
   },
 })
 

@@ -6,7 +6,18 @@ import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
 import type { Header } from "../../wire/header.ts"
 import { optionalQuantity, toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
 import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
-import { type BlockParameter, evmRead, evmWord, HEAD, isZero, sharedCall, singleCall, witnessCall } from "./calls.ts"
+import {
+  type BlockParameter,
+  evmRead,
+  evmWord,
+  expectedWord,
+  HEAD,
+  isZero,
+  sharedCall,
+  singleCall,
+  witnessCall,
+  wordOf,
+} from "./calls.ts"
 import type { Convention, Learned, OnUnknownBlock } from "./learned.ts"
 import { lacksState, servesOnlyHead } from "./refusals.ts"
 import { sharedOutput, type Witness } from "./shared-call.ts"
@@ -37,6 +48,9 @@ const areZero = (reads: Reads): boolean => reads.every(([request, answer]) => is
 
 /** Some nodes give the caller a balance. */
 const isComparable = ([{ address }]: Reads[number]): boolean => address !== ZERO_ADDRESS
+
+/** Some nodes answer `0x` for any code that they fail to load, and monitors take that as a finding. */
+const isEmptyCode = ([request, answer]: Reads[number]): boolean => request.kind === "code" && isZero(request, answer)
 
 const follows = ({ offset, hasTime }: Convention, witness: Witness, { number, timestamp }: BlockId): boolean =>
   (offset === null || witness.number === number + offset) && (!hasTime || witness.timestamp === timestamp)
@@ -78,8 +92,8 @@ export class BlockProof {
   }
 
   /**
-   * The balances and slots that do not count although the witness is right, which speaks only for `eth_call`. If their
-   * method answers for unknown blocks, the EVM must confirm each. Otherwise it must not contradict a sample.
+   * The reads that do not count although the witness is right, which speaks only for `eth_call`. If their method answers
+   * for unknown blocks, the EVM must confirm each. Otherwise it must contradict neither a sample nor any empty code.
    *
    * @param head the node's head after the reads, if it was asked
    */
@@ -100,7 +114,9 @@ export class BlockProof {
           : behaviour === "zero" && areZero(reads)
       // The oldest block is the one most likely to differ from the head.
       const isSampled = allZero || number < (learned.comparedAt.get(method) ?? Number.POSITIVE_INFINITY)
-      const compared = isDoubted ? reads : reads.filter(isComparable).slice(0, isSampled ? SAMPLED : 0)
+      const compared = isDoubted
+        ? reads
+        : reads.filter(isComparable).filter((read, i) => (isSampled && i < SAMPLED) || isEmptyCode(read))
       return { method, reads, behaviour, isDoubted, compared }
     })
     const plans = yield* Effect.forEach(this.#byMethod(words), plan, { concurrency: "unbounded" })
@@ -111,7 +127,7 @@ export class BlockProof {
       const inEvm = answers.splice(0, compared.length)
       if (isDoubted) {
         for (const [i, [request, answer]] of reads.entries())
-          if (evmWord(Result.getOrNull(inEvm[i]!)) !== answer)
+          if (evmWord(Result.getOrNull(inEvm[i]!)) !== expectedWord(request, answer))
             failures.set(request, behaviour === "head" ? this.#otherBlock : this.#unconfirmedZero(inEvm[i]!))
         continue
       }
@@ -150,7 +166,7 @@ export class BlockProof {
     if (known !== undefined) return known
     const nonZero = reads.find(([request, answer]) => !isZero(request, answer))
     const [probe] = nonZero ?? reads[0]!
-    const behaviour = yield* this.#onUnknownBlock((at) => singleCall(probe, at))
+    const behaviour = yield* this.#onUnknownBlock(probe)
     // If both are zero, the node may also have answered from its head.
     if (!onUnknownBlock.has(method) && (behaviour !== "zero" || nonZero !== undefined))
       onUnknownBlock.set(method, behaviour)
@@ -166,7 +182,7 @@ export class BlockProof {
   ) {
     const differing = reads.filter(([request, answer], i) =>
       Result.match(inEvm[i]!, {
-        onSuccess: (result) => (evmWord(result) ?? answer) !== answer,
+        onSuccess: (result) => ![undefined, expectedWord(request, answer)].includes(evmWord(result)),
         onFailure: (failure) => isZero(request, answer) && lacksState(failure),
       }),
     )
@@ -178,7 +194,8 @@ export class BlockProof {
     const atHead = yield* this.#node.client.batch([singleCall(request, "latest"), evmRead(request, "latest")])
     const [plain, evm] = atHead.map(Result.getOrNull)
     const word = Number(evmWord(evm) ?? 0)
-    if (word === 0 || (word !== Number(answer) && word !== Number(plain))) return null
+    const fits = (one: string | null) => word === Number(expectedWord(request, one))
+    if (word === 0 || !(fits(answer) || fits(wordOf(request, plain)))) return null
     this.#learned.onUnknownBlock.set(method, "head")
     return this.#otherBlock
   })
@@ -231,7 +248,7 @@ export class BlockProof {
         offset: other.number - earlier.number === offset ? offset : null,
         hasTime: hasTime && other.timestamp === earlier.timestamp,
       }
-    } else if ((yield* this.#onUnknownBlock(witnessCall)) !== "error") return false
+    } else if ((yield* this.#onUnknownBlock(null)) !== "error") return false
     if (convention.offset === null && !convention.hasTime) return false
     this.#learned.convention = convention
     return true
@@ -246,16 +263,18 @@ export class BlockProof {
     )
   }
 
+  /** @param probe null to ask for a witness */
   readonly #onUnknownBlock = Effect.fnUntraced(function* (
     this: BlockProof,
-    callAt: (block: BlockParameter) => Call,
+    probe: StateRequest | null,
   ): Effect.fn.Return<OnUnknownBlock, RpcFailure> {
     const { client } = this.#node
+    const callAt = (at: BlockParameter) => (probe === null ? witnessCall(at) : singleCall(probe, at))
     const call = callAt(this.#parameterOf({ hash: NO_HASH, number: this.#block.number + NO_NUMBER }))
     const unknown = yield* Effect.result(client.call(call))
     if (Result.isSuccess(unknown)) {
       if (unknown.success === null) return "error"
-      return call.method !== "eth_call" && /^0x0*$/.test(String(unknown.success)) ? "zero" : "head"
+      return probe !== null && isZero(probe, wordOf(probe, unknown.success)) ? "zero" : "head"
     }
     if (unknown.failure.kind === "quota" || unknown.failure.kind === "unreachable") return yield* unknown.failure
     if (!this.#byHash) return "error"

@@ -1,3 +1,4 @@
+import { getCreateAddress } from "viem/utils"
 import type { Call } from "../../rpc/client.ts"
 import { areDigits, HASH_LENGTH, MalformedAnswer, show, ZERO_ADDRESS } from "../../wire/values.ts"
 import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
@@ -58,14 +59,30 @@ export const witnessCall = (block: BlockParameter): Call => sharedCall([], block
 /** Code that returns the word on the stack, and then the word 0x6277, which no other answer ends with. */
 export const RETURN_WORD = "60005261627760205260406000f3"
 
-/** Reads a balance with BALANCE, or a slot with SLOAD. */
-export const evmRead = ({ kind, address, data }: StateRequest, block: BlockParameter): Call => ({
+export const OPCODES = { address: "30", balance: "31", code: "3b", storage: "54" } as const
+
+const evmParams = ({ kind, address, data }: StateRequest, block: BlockParameter): ReadonlyArray<unknown> => {
+  if (kind === "balance" || kind === "code")
+    return [{ data: `0x73${address.slice(2)}${OPCODES[kind]}${RETURN_WORD}` }, block]
+  // No instruction reads a nonce, but the address of a creation follows from that of its sender.
+  if (kind === "nonce") return [{ from: address, data: `0x${OPCODES.address}${RETURN_WORD}` }, block]
+  const code = `0x7f${data.slice(2)}${OPCODES.storage}${RETURN_WORD}`
+  return [{ to: address, data: "0x" }, block, { [address]: { code } }]
+}
+
+/** Lets the EVM make a read that is no call. */
+export const evmRead = (request: StateRequest, block: BlockParameter): Call => ({
   method: "eth_call",
-  params:
-    kind === "balance"
-      ? [{ data: `0x73${address.slice(2)}31${RETURN_WORD}` }, block]
-      : [{ to: address, data: "0x" }, block, { [address]: { code: `0x7f${data.slice(2)}54${RETURN_WORD}` } }],
+  params: evmParams(request, block),
 })
+
+const toWord = (digits: string): string => `0x${digits.toLowerCase().padStart(64, "0")}`
+
+/** The word that `evmRead` finds if this answer is right. */
+export const expectedWord = ({ kind, address }: StateRequest, answer: string | null): string | null =>
+  kind === "nonce" && answer !== null
+    ? toWord(getCreateAddress({ from: address as `0x${string}`, nonce: BigInt(answer) }).slice(2))
+    : answer
 
 /** The word that `evmRead` found; undefined if it did not run. */
 export const evmWord = (result: unknown): string | undefined =>
@@ -73,29 +90,43 @@ export const evmWord = (result: unknown): string | undefined =>
 
 export const HEAD: Call = { method: "eth_blockNumber", params: [] }
 
+const METHODS = { balance: "eth_getBalance", code: "eth_getCode", nonce: "eth_getTransactionCount" }
+
 export const singleCall = ({ kind, address, data }: StateRequest, block: BlockParameter): Call => {
-  if (kind === "balance") return { method: "eth_getBalance", params: [address, block] }
   if (kind === "storage") return { method: "eth_getStorageAt", params: [address, data, block] }
+  if (kind !== "view" && kind !== "call") return { method: METHODS[kind], params: [address, block] }
   return { method: "eth_call", params: [{ to: address, data }, block], resultOfError: executionError }
 }
 
 /** More counts as a revert. As a failure, it would let any contract delay a network. */
 const MAX_ANSWER_BYTES = 2 ** 20
 
-/** Reads the result of `singleCall`. Balances and slots become one word. Throws `MalformedAnswer`. */
+const isHex = (result: unknown): result is string =>
+  typeof result === "string" && result.startsWith("0x") && areDigits(result, 2)
+
+/** The result of a `singleCall` that is no call, as one word; null if it is malformed. */
+export const wordOf = ({ kind }: StateRequest, result: unknown): string | null => {
+  if (!isHex(result)) return null
+  if (kind !== "code") return result.length <= HASH_LENGTH ? toWord(result.slice(2)) : null
+  // Some nodes write empty code as a quantity.
+  return result.length % 2 === 0 || result === "0x0" ? toWord(((result.length - 2) >> 1).toString(16)) : null
+}
+
+/** Reads the result of `singleCall`. Throws `MalformedAnswer`. */
 export const singleAnswer = (request: StateRequest, result: unknown): string | null => {
-  if (result === REVERTED) return null
-  if (typeof result === "string" && result.startsWith("0x") && areDigits(result, 2)) {
+  if (!isCall(request)) {
+    const word = wordOf(request, result)
+    if (word !== null) return word
+  } else if (result === REVERTED) return null
+  else if (isHex(result)) {
     if (result.length > 2 + 2 * MAX_ANSWER_BYTES) return null
-    if (isCall(request)) {
-      if (result.length % 2 === 0) return result.toLowerCase()
-    } else if (result.length <= HASH_LENGTH) return `0x${result.slice(2).toLowerCase().padStart(64, "0")}`
+    if (result.length % 2 === 0) return result.toLowerCase()
   }
   throw new MalformedAnswer(`the answer for ${request.address} should be hex data, but is ${show(result)}`)
 }
 
 const ZERO_WORD = `0x${"0".repeat(64)}`
 
-/** Whether it is an empty balance or slot. Frontier also gives that for a block whose state it lacks. */
+/** Whether it is a zero that is not the result of a call. Frontier also gives that for a block whose state it lacks. */
 export const isZero = (request: StateRequest, answer: string | null): boolean =>
   !isCall(request) && answer === ZERO_WORD

@@ -64,7 +64,7 @@ interface Streak {
   readonly hadValue: boolean
 }
 
-/** Judges one read of an event or call, for which a null can be normal. */
+/** Judges one read of an event, for which a null can be normal. */
 export class EventRead {
   readonly read: Read
   /** The addresses that it is made at; null if the selector does not name them. */

@@ -10,7 +10,7 @@ import { DeclaredTypes, elementary, ParameterReader } from "../parameters.ts"
 import { expectedSignature, orMessage } from "../signatures.ts"
 import { Tokens } from "../solidity.ts"
 import { hasPlaceholder, parseArgument, type Placeholders, type ValueOf } from "./arguments.ts"
-import { type StateRequest, stateRequest } from "./request.ts"
+import { ACCOUNT_KINDS, type AccountKind, type StateRequest, stateRequest } from "./request.ts"
 import { type Decode, exactFit, outputDecoder, slotDecoder } from "./values.ts"
 
 /** The function that a read calls. */
@@ -77,6 +77,10 @@ const WrittenRead = Schema.Struct({
   function: Schema.optionalKey(Signature).annotateKey({ description: "The signature of the function to call." }),
   args: Schema.optionalKey(Schema.Array(Schema.Unknown)).annotateKey({ description: "The call's arguments." }),
   balance: Schema.optionalKey(Schema.String).annotateKey({ description: "The address whose balance is read." }),
+  code: Schema.optionalKey(Schema.String).annotateKey({
+    description: "The address whose code is measured, in bytes. A plain account has 0, or 23 under EIP-7702.",
+  }),
+  nonce: Schema.optionalKey(Schema.String).annotateKey({ description: "The address whose nonce is read." }),
   storage: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract whose storage is read." }),
   slot: Schema.optionalKey(Schema.Union([Schema.String, Schema.Finite])).annotateKey({
     description: "The storage slot.",
@@ -88,7 +92,7 @@ const WrittenRead = Schema.Struct({
 })
 type WrittenRead = typeof WrittenRead.Type
 
-/** Reads by name. Each is the result of a function, a balance or a storage slot. */
+/** Reads by name. Each is the result of a function, a balance, the size of code, a nonce or a storage slot. */
 export const Reads = Schema.Record(Schema.String, WrittenRead)
 export type Reads = typeof Reads.Type
 
@@ -99,7 +103,7 @@ export interface Read {
   readonly type: FieldType
   /** In lower case, or a placeholder with its `$`. */
   readonly address: string
-  /** Null for a balance or slot. */
+  /** Null unless it calls a function. */
   readonly selector4: string | null
   /** Whether its arguments or slot have no placeholder. */
   readonly hasFixedData: boolean
@@ -116,6 +120,8 @@ const MAX_BLOCKS_AGO = 100
 const KEYS = {
   function: ["address", "function", "args"],
   balance: ["balance"],
+  code: ["code"],
+  nonce: ["nonce"],
   storage: ["storage", "slot", "type"],
 }
 
@@ -137,6 +143,10 @@ const parameter = (type: string, components: ReadonlyArray<NamedParameter> = [])
   components,
 })
 
+const accountForm =
+  (kind: AccountKind): ParseForm =>
+  () => ({ kind, outputs: [parameter("uint256")], decode: slotDecoder("uint256"), data: () => "" })
+
 const FORMS: Record<keyof typeof KEYS, ParseForm> = {
   function: (path, read, placeholders, problems) => {
     const parsed = parseFunction(`${path}.function`, read.function!, problems)
@@ -155,7 +165,9 @@ const FORMS: Record<keyof typeof KEYS, ParseForm> = {
       },
     }
   },
-  balance: () => ({ kind: "balance", outputs: [parameter("uint256")], decode: slotDecoder("uint256"), data: () => "" }),
+  balance: accountForm("balance"),
+  code: accountForm("code"),
+  nonce: accountForm("nonce"),
   storage: (path, read, placeholders, problems) => {
     const isHash = typeof read.slot === "string" && placeholders.get(read.slot.slice(1))?.kind === "bytes"
     const slot = parseArgument(
@@ -192,9 +204,12 @@ const parseRead = (
   const path = `reads.${name}`
   if (!/^[A-Za-z]\w*$/.test(name))
     problems.push({ path, message: "a name must begin with a letter, followed by letters, digits or _" })
-  const kind = (["function", "balance", "storage"] as const).find((key) => read[key] !== undefined)
+  const kind = (["function", ...ACCOUNT_KINDS, "storage"] as const).find((key) => read[key] !== undefined)
   if (kind === undefined) {
-    problems.push({ path, message: "expected address and function, or balance, or storage and slot" })
+    problems.push({
+      path,
+      message: "expected address and function, or balance, or code, or nonce, or storage and slot",
+    })
     return null
   }
   const { blocks_ago: blocksAgo = 0, ...ofKind } = read

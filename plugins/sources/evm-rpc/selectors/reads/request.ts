@@ -1,9 +1,13 @@
+/** What can be read of any address. `code` is the size of its code. */
+export const ACCOUNT_KINDS = ["balance", "code", "nonce"] as const
+export type AccountKind = (typeof ACCOUNT_KINDS)[number]
+
 /** One question about the state at a block. Equal requests of several monitors are sent once. */
 export interface StateRequest {
   /** A `view` can share a call with others. A `call` may write, so it goes alone. */
-  readonly kind: "view" | "call" | "balance" | "storage"
+  readonly kind: "view" | "call" | "storage" | AccountKind
   readonly address: string
-  /** The call data or the slot; empty for a balance. */
+  /** The call data or the slot; otherwise empty. */
   readonly data: string
   /** How many blocks before that block the state is read. */
   readonly blocksAgo: number

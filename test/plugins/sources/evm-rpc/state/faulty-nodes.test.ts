@@ -20,10 +20,17 @@ import { drive, makeSource, quick, scan, watching } from "../driver.ts"
 import { live } from "../live.ts"
 import { assetsOf, countingChain, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
-const KINDS = ["view", "call", "balance", "storage"] as const
-const WORDS = ["balance", "storage"] as const
-const WORD_METHODS = ["eth_getBalance", "eth_getStorageAt"]
-const DATA = { view: "0x12345678", call: "0x12345678", balance: "", storage: `0x${"0".repeat(64)}` }
+const KINDS = ["view", "call", "balance", "storage", "code", "nonce"] as const
+const WORDS = ["balance", "storage", "code", "nonce"] as const
+const WORD_METHODS = ["eth_getBalance", "eth_getStorageAt", "eth_getCode", "eth_getTransactionCount"]
+const DATA = {
+  view: "0x12345678",
+  call: "0x12345678",
+  balance: "",
+  code: "",
+  nonce: "",
+  storage: `0x${"0".repeat(64)}`,
+}
 
 const nodesOf = Effect.fnUntraced(function* (...list: ReadonlyArray<SimulatedNode>) {
   const config = Schema.decodeUnknownSync(evmRpc.config)({ ...quick, urls: list.map(({ url }) => url) })
@@ -46,6 +53,8 @@ const reader = Effect.fnUntraced(function* (...list: ReadonlyArray<SimulatedNode
 
 const all = <A>(value: A) => KINDS.map(() => value)
 
+const allWords = <A>(value: A) => WORDS.map(() => value)
+
 const nodeWith = (chain: SimulatedChain, ...some: ReadonlyArray<NodeFault>) =>
   Effect.tap(simulatedNode(chain), (node) => Effect.sync(() => node.misbehave(...some)))
 
@@ -57,6 +66,8 @@ const reads = {
   call: { address: addressOf(1), function: "function f() returns (uint256)" },
   balance: { balance: addressOf(1) },
   slot: { storage: addressOf(1), slot: 0, type: "uint256" },
+  code: { code: addressOf(1) },
+  nonce: { nonce: addressOf(1) },
 }
 
 describe("a read", () => {
@@ -72,7 +83,7 @@ describe("a read", () => {
         { http: { status: 400, body: "Bad Request" } },
       ]
       for (const refusal of refusals)
-        for (const methods of [/call|Balance|Storage/, /Storage/]) {
+        for (const methods of [/call|Balance|Storage|Code|Count/, /Storage/, /Code/]) {
           const node = yield* simulatedNode(chain)
           node.fault = (method, params) =>
             methods.test(method) && params.some((one) => one.blockHash) ? refusal : undefined
@@ -105,25 +116,23 @@ describe("a read", () => {
   )
 
   live(
-    "takes no balance or slot from the head of a node whose calls are right",
+    "takes no balance, slot, code or nonce from the head of a node whose calls are right",
     Effect.gen(function* () {
       const chain = fastChain().mine(23)
       const honest = yield* simulatedNode(chain)
       for (const more of [[], [faults.noStateOverrides("refuses")], [faults.noStateOverrides("ignores"), noBatches()]])
-        for (const [method, expected] of [
-          ["eth_getBalance", [1022, 1022, "unknown", 1022]],
-          ["eth_getStorageAt", [1022, 1022, 1022, "unknown"]],
-        ] as const) {
+        for (const [i, method] of WORD_METHODS.entries()) {
+          const expected = KINDS.map((kind) => (kind === WORDS[i] ? "unknown" : 1022))
           const node = yield* nodeWith(chain, faults.stateOfHead(new Set([method])), ...more)
           const read = yield* reader(node)
-          assert.deepStrictEqual([yield* read(23), yield* read(22)], [all(1023), [...expected]], method)
+          assert.deepStrictEqual([yield* read(23), yield* read(22)], [all(1023), expected], method)
           assert.deepStrictEqual(yield* (yield* reader(node, honest))(22), all(1022), method)
         }
     }),
   )
 
   live(
-    "takes no balance or slot from the head of a node that refuses unknown blocks",
+    "takes no balance, slot, code or nonce from the head of a node that refuses unknown blocks",
     Effect.gen(function* () {
       const chain = countingChain().mine(5)
       const node = yield* nodeWith(chain, faults.stateOfHead(new Set(WORD_METHODS)))
@@ -133,7 +142,7 @@ describe("a read", () => {
           : undefined
       const read = yield* reader(node)
       assert.deepStrictEqual(yield* read(5), all(1005))
-      for (const block of [2, 4]) assert.deepStrictEqual(yield* read(block, WORDS), ["unknown", "unknown"])
+      for (const block of [2, 4]) assert.deepStrictEqual(yield* read(block, WORDS), allWords("unknown"))
     }),
   )
 
@@ -149,7 +158,7 @@ describe("a read", () => {
         if (block === undefined) return { result: null }
         return method === "eth_getBalance" ? { result: `0x${(10 * (1000 + block.number)).toString(16)}` } : undefined
       }
-      assert.deepStrictEqual(yield* (yield* reader(node))(3, WORDS), [10_030, 1003])
+      assert.deepStrictEqual(yield* (yield* reader(node))(3, WORDS), [10_030, 1003, 1003, 1003])
     }),
   )
 
@@ -182,7 +191,10 @@ describe("a read", () => {
         const node = yield* nodeWith(chain, ...more)
         node.fault = (method) => (method === "eth_getStorageAt" ? { result: "0x0" } : undefined)
         const read = yield* reader(node)
-        assert.deepStrictEqual([...(yield* read(2)), ...(yield* read(1))], [1, 1, 1, "unknown", 0, 0, 0, ofZero])
+        assert.deepStrictEqual(
+          [...(yield* read(2)), ...(yield* read(1))],
+          [1, 1, 1, "unknown", 1, 1, 0, 0, 0, ofZero, 0, 0],
+        )
         // A balance that is not zero says nothing about the slot.
         const both = WORDS.map((kind) => stateRequest(kind, addressOf(1), DATA[kind]))
         assert.hasAllKeys((yield* readState(yield* nodesOf(node), chain.head, both)).unread, [both[1]!.key])
@@ -238,7 +250,14 @@ describe("a read", () => {
         ),
       )
       yield* waitUntil("the rest is read", () => receiver.of("state").length + receiver.of("token").length === 3)
-      assert.deepStrictEqual(receiver.of("state")[0].reads, { view: "3", call: "3", balance: "3", slot: "3" })
+      assert.deepStrictEqual(receiver.of("state")[0].reads, {
+        view: "3",
+        call: "3",
+        balance: "3",
+        slot: "3",
+        code: "3",
+        nonce: "3",
+      })
       assert.isEmpty(receiver.of("event"))
     }),
   )
@@ -249,13 +268,32 @@ describe("a read", () => {
       const chain = fastChain().mine(23)
       for (const more of [[], [faults.onlyPlainCalls()]]) {
         const read = yield* reader(yield* nodeWith(chain, faults.zeroForLateState(2), ...more))
-        for (const block of [23, 22]) assert.deepStrictEqual(yield* read(block, WORDS), ["unknown", "unknown"])
-        assert.deepStrictEqual(yield* read(21, WORDS), [1021, 1021])
+        for (const block of [23, 22]) assert.deepStrictEqual(yield* read(block, WORDS), allWords("unknown"))
+        assert.deepStrictEqual(yield* read(21, WORDS), allWords(1021))
       }
       // Its calls reach another machine, which has the state.
       const split = yield* simulatedNode(chain)
-      split.fault = (method) => (/Balance|Storage/.test(method) ? { result: "0x0" } : undefined)
-      assert.deepStrictEqual(yield* (yield* reader(split))(23), [1023, 1023, "unknown", "unknown"])
+      split.fault = (method) => (WORD_METHODS.includes(method) ? { result: "0x0" } : undefined)
+      assert.deepStrictEqual(yield* (yield* reader(split))(23), [1023, 1023, ...allWords("unknown" as const)])
+    }),
+  )
+
+  live(
+    "takes no empty code that the EVM contradicts, however right the node's other answers are",
+    Effect.gen(function* () {
+      const chain = countingChain().mine(3)
+      const requests = Array.from({ length: 15 }, (_, i) => stateRequest("code", addressOf(i + 1), ""))
+      const [node, honest] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
+      const nodes = yield* nodesOf(node)
+      assert.strictEqual((yield* readState(nodes, chain.at(1)!, requests)).answers.size, 15)
+      for (const result of ["0x", "0x0", "", null]) {
+        node.fault = (method, [address]) =>
+          method === "eth_getCode" && address === addressOf(15) ? { result } : undefined
+        const { key } = requests.at(-1)!
+        assert.containsAllKeys((yield* readState(nodes, chain.head, requests)).unread, [key], `${result}`)
+        const { answers } = yield* readState(yield* nodesOf(node, honest), chain.head, requests)
+        assert.strictEqual(Number(answers.get(key)), 15_003)
+      }
     }),
   )
 
@@ -341,7 +379,7 @@ describe("a read", () => {
         const node = yield* simulatedNode(chain)
         node.fault = (method, params) => (method === "eth_call" && params.length > 2 ? fault : undefined)
         assert.strictEqual((yield* readState(yield* nodesOf(node), chain.head, slots)).answers.size, 2)
-        assert.deepStrictEqual(yield* (yield* reader(node))(1), [7, 7, 0, 0])
+        assert.deepStrictEqual(yield* (yield* reader(node))(1), [7, 7, ...allWords(0)])
       }
     }),
   )
@@ -384,9 +422,9 @@ describe("a read", () => {
       const requests = KINDS.map((kind) => stateRequest(kind, addressOf(1), DATA[kind]))
       const counter = countStateRequests(node)
       yield* readState(nodes, node.chain.at(1)!, requests)
-      assert.deepStrictEqual([counter.requests, node.count("eth_call")], [6, 6])
+      assert.deepStrictEqual([counter.requests, node.count("eth_call")], [10, 8])
       for (let block = 2; block <= 9; block++) yield* readState(nodes, node.chain.at(block)!, requests)
-      assert.deepStrictEqual([counter.requests, node.count("eth_call")], [6 + 8, 6 + 4 * 8])
+      assert.deepStrictEqual([counter.requests, node.count("eth_call")], [10 + 8, 8 + 4 * 8])
     }),
   )
 })

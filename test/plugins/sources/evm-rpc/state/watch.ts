@@ -4,7 +4,7 @@ import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import type { StateSelector } from "../../../../../plugins/sources/evm-rpc/selectors/state.ts"
 import { type ChainOptions, SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import type { SimulatedNode } from "../../../../../server/devnet/simulated/node.ts"
-import { STATE_METHODS } from "../../../../../server/devnet/simulated/state.ts"
+import { asksForState } from "../../../../../server/devnet/simulated/state.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
@@ -31,7 +31,7 @@ export const countStateRequests = (node: SimulatedNode) => {
     name: "counts",
     says: "counts requests",
     respond: (calls) => {
-      if (calls.some(({ method }) => STATE_METHODS.has(method))) counter.requests++
+      if (calls.some(({ method, params }) => asksForState(method, params))) counter.requests++
       return undefined
     },
   })

@@ -384,7 +384,11 @@ describe("a monitor is refused", () => {
     [{ ...plus(1), blocks_ago: 101 }, "n.blocks_ago: expected a whole number from 0 to 100"],
     [{ balance: "$address", blocks_ago: -1 }, "n.blocks_ago: expected a whole number"],
     [{ balance: "$address", blocks_ago: 0.5 }, "n.blocks_ago: expected a whole number"],
-    [{}, "expected address and function"],
+    [{ code: "$args.value" }, "n.code: '$args.value' has the type int, but address is needed"],
+    [{ code: "args.to" }, "n.code: expected an address"],
+    [{ code: "$args.to", nonce: "$args.to" }, "n.nonce: cannot be combined with code"],
+    [{ nonce: "$to" }, "n.nonce: '$to' is not a placeholder of this selector, which has $address"],
+    [{ address: "$address" }, "expected address and function, or balance, or code, or nonce, or storage and slot"],
   ] as const)("for the read %j", ([n, message]) => assert.include(problemsOf({ ...transfers, reads: { n } }), message))
 
   it("with the problems of its selector and its reads together", () => {
@@ -398,6 +402,10 @@ describe("a monitor is refused", () => {
     assert.include(
       problemsOf({ kind: "transaction", include: ["token"] }, null, evmMempool),
       "selector.include: evm-mempool reads no",
+    )
+    assert.include(
+      problemsOf({ kind: "transaction", reads: { n: { nonce: "$to" } } }, null, evmMempool),
+      "selector.reads: evm-mempool reads no",
     )
   })
 })
