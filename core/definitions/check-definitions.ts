@@ -20,6 +20,7 @@ import { checkRoute, checkSilence, type FutureSinks, namedSinkProblems } from ".
 import { checkMessages, nameProblems } from "./check-wording.ts"
 import { compileMonitor, matchRevisionOf, type MonitorParts, monitorProblems } from "./compile-monitor.ts"
 import { decodeDefinition } from "./decode-definition.ts"
+import { type NetworkSource, pluginOfNetwork } from "./network-plugin.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
 /** Definitions as they were written: JSON in camelCase. */
@@ -105,7 +106,7 @@ const checkNetwork = Effect.fnUntraced(function* (context: CheckContext, input: 
   }
   const config = yield* checkPlugin(context, "source", fields, catalog.networks.get(id)?.definition.config)
   if (Result.isFailure(config)) problems.push(...config.failure)
-  const source = context.plugins.source(fields.module ?? "")
+  const source = pluginOfNetwork(context.plugins, { module: "", ...fields })
   if (source !== undefined) problems.push(...nameProblems(source, fields.names))
   if (definition === null || Result.isFailure(config) || problems.length > 0) return Result.fail(problems)
   const complete = { ...definition, config: config.success }
@@ -137,7 +138,7 @@ const partsOf = (input: unknown, { selector, predicate = null }: Partial<Monitor
 /** Checks a monitor against the networks and sinks as they will be. */
 const checkMonitor = (
   { catalog, plugins, isStrict }: CheckContext,
-  moduleOf: (network: string) => string | null | undefined,
+  networkOf: (id: string) => NetworkSource | null | undefined,
   sinks: FutureSinks,
   input: unknown,
   messageProblems: ReadonlyArray<Problem> = [],
@@ -145,13 +146,13 @@ const checkMonitor = (
   const { definition, fields, problems: wrong } = decodeDefinition(MonitorDefinition, input)
   const problems: Array<Problem> = [...wrong, ...messageProblems, ...namedSinkProblems(input, sinks)]
   const { network } = fields
-  const module = network === undefined ? null : moduleOf(network)
-  const plugin = typeof module === "string" ? plugins.source(module) : undefined
-  if (module === undefined) {
+  const source = network === undefined ? null : networkOf(network)
+  const plugin = source ? pluginOfNetwork(plugins, source) : undefined
+  if (source === undefined) {
     const state = catalog.deleting.has(network!) ? "is being deleted" : "does not exist"
     problems.push({ path: "network", message: `network "${network}" ${state}` })
-  } else if (plugin === undefined && module !== null) {
-    const { message } = missingPlugin(plugins, "source", module)
+  } else if (plugin === undefined && source !== null) {
+    const { message } = missingPlugin(plugins, "source", source.module)
     problems.push({ path: "network", message: `network "${network}": ${message}` })
   }
   if (definition === null || plugin === undefined) {
@@ -201,7 +202,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const networks: Array<Stored<NetworkDefinition>> = []
   const sinks: Array<Stored<SinkDefinition>> = []
   /** The ids of refused definitions. A monitor that refers to one gets no additional problem. */
-  const brokenNetworks = new Map<unknown, string | null>()
+  const brokenNetworks = new Map<unknown, NetworkSource | null>()
   const brokenSinks = new Set<unknown>()
   for (const [index, input] of set.networks.entries()) {
     const checked = yield* checkNetwork(context, input)
@@ -219,10 +220,10 @@ export const checkDefinitions = Effect.fnUntraced(function* (
       refused.push({ kind: "sink", index, problems: checked.failure })
     }
   }
-  const modules = new Map(networks.map(({ definition }) => [definition.id, definition.module]))
+  const putNetworks = new Map(networks.map(({ definition }) => [definition.id, definition]))
   const sinkModules = new Map(sinks.map(({ definition }) => [definition.id, definition.module]))
-  const moduleOf = (id: string) =>
-    modules.get(id) ?? (brokenNetworks.has(id) ? brokenNetworks.get(id) : storedModuleOf(context, id))
+  const networkOf = (id: string) =>
+    putNetworks.get(id) ?? (brokenNetworks.has(id) ? brokenNetworks.get(id) : storedNetworkOf(context, id))
   const futureSinks: FutureSinks = {
     has: (id) => sinkModules.has(id) || registry.get(id) !== undefined || brokenSinks.has(id),
     isDestination: (id) => {
@@ -243,7 +244,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const now = yield* Clock.currentTimeMillis
   const messageProblems = yield* checkMessages(catalog, set.monitors)
   const monitors = yield* checkEach("monitor", (input) =>
-    checkMonitor(context, moduleOf, futureSinks, input, messageProblems.get(fieldOf(input, "message"))),
+    checkMonitor(context, networkOf, futureSinks, input, messageProblems.get(fieldOf(input, "message"))),
   )
   const routes = yield* checkEach("route", (input) => checkRoute(input, futureSinks))
   const silences = yield* checkEach("silence", (input) => checkSilence(input, futureSinks, { now, isStrict }))
@@ -252,10 +253,10 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
   for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.get(id)!, problems })
   for (const [index, input] of set.networks.entries()) {
-    const module = sourceOf(context, input)
+    const source = sourceOf(context, input)
     const id = fieldOf(input, "id")
-    if (module === null || typeof id !== "string") continue
-    const { fitting, problems } = recompileMonitors(context, { id, module }, ids)
+    if (source === null || typeof id !== "string") continue
+    const { fitting, problems } = recompileMonitors(context, id, putNetworks.get(id) ?? source, ids)
     monitors.push(...fitting)
     if (problems.length === 0) continue
     const known = refused.findIndex((one) => one.kind === "network" && one.index === index)
@@ -266,37 +267,44 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   return Result.succeed({ networks, monitors, sinks, lists: lists.changes, routes, silences })
 })
 
-const storedModuleOf = ({ catalog }: CheckContext, id: string): string | undefined =>
-  catalog.deleting.has(id) ? undefined : catalog.networks.get(id)?.definition.module
+const storedNetworkOf = ({ catalog }: CheckContext, id: string): NetworkSource | undefined =>
+  catalog.deleting.has(id) ? undefined : catalog.networks.get(id)?.definition
 
 /** A network's module, if that plugin exists and can therefore validate the network's monitors. */
-const sourceOf = ({ plugins }: CheckContext, input: unknown): string | null => {
+const sourceOf = ({ plugins }: CheckContext, input: unknown): NetworkSource | null => {
   const module = fieldOf(input, "module")
-  return typeof module === "string" && plugins.source(module) !== undefined ? module : null
+  return typeof module === "string" && plugins.source(module) !== undefined ? { module } : null
 }
 
 /**
- * Recompiles a network's stored monitors, except those in `put`. All must fit if the module changes. Otherwise only
- * those that did not compile are retried, because the change may have fixed them.
+ * Recompiles a network's stored monitors, except those in `put`. All must fit if the module or its addresses change.
+ * Otherwise only those that did not compile are retried, because the change may have fixed them.
  */
 const recompileMonitors = (
   { catalog, plugins, deletedMonitors }: CheckContext,
-  network: Pick<NetworkDefinition, "id" | "module">,
+  id: string,
+  network: NetworkSource,
   put: ReadonlyMap<unknown, number>,
 ): { readonly fitting: ReadonlyArray<MonitorEntry>; readonly problems: ReadonlyArray<Problem> } => {
-  const plugin = plugins.source(network.module)
+  const plugin = pluginOfNetwork(plugins, network)
   const fitting: Array<MonitorEntry> = []
   const problems: Array<Problem> = []
-  const moved = catalog.networks.get(network.id)?.definition.module !== network.module
-  for (const entry of plugin === undefined ? [] : catalog.monitorsOf(network.id)) {
+  const before = catalog.networks.get(id)?.definition
+  const isSameModule = before?.module === network.module
+  const moved =
+    !isSameModule || (network.config !== undefined && pluginOfNetwork(plugins, before)?.address !== plugin?.address)
+  for (const entry of plugin === undefined ? [] : catalog.monitorsOf(id)) {
     const { definition } = entry.stored
     if (put.has(definition.id) || deletedMonitors.has(definition.id)) continue
     if (!moved && Result.isSuccess(entry.active)) continue
-    const active = compileMonitor(plugin!, definition, new MonitorLists(catalog.lists, network.id))
+    const active = compileMonitor(plugin!, definition, new MonitorLists(catalog.lists, id))
     if (Result.isSuccess(active)) fitting.push({ ...entry, active })
     else {
       const reasons = problemsText(active.failure)
-      problems.push({ path: "module", message: `monitor "${definition.id}" does not fit it: ${reasons}` })
+      problems.push({
+        path: isSameModule && moved ? "config" : "module",
+        message: `monitor "${definition.id}" does not fit it: ${reasons}`,
+      })
     }
   }
   return { fitting, problems }

@@ -1,7 +1,7 @@
 import { Effect, Option, Schema } from "effect"
 import { shortened } from "../base/text.ts"
 import { sentenceProblems } from "../message/sentence.ts"
-import { checksumProblem } from "../model/fields.ts"
+import { addressFault } from "../model/fields.ts"
 import type { Problem } from "../model/problem.ts"
 import { MonitorDefinition, type NetworkDefinition } from "../model/resource.ts"
 import type { SourcePlugin } from "../plugin/source.ts"
@@ -15,7 +15,7 @@ export const nameProblems = (plugin: SourcePlugin, names: NetworkDefinition["nam
     const address = plugin.address.parse(written)
     if (address === null) {
       const message =
-        checksumProblem(plugin.address, written) ??
+        addressFault(plugin.address, written) ??
         `is not an address of ${plugin.name}; write the address as the key, and its name as the value`
       return [{ path, message }]
     }

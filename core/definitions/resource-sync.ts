@@ -7,16 +7,17 @@ import type { StoredMonitor, StoredResources, StoredSink } from "../storage/stor
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { compileMonitor } from "./compile-monitor.ts"
 import type { SinkPauses } from "./sink-pauses.ts"
+import { pluginOfNetwork } from "./network-plugin.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
 /** A stored monitor with its compiled form, or why it does not compile here. */
 export const monitorEntry = (catalog: Catalog, plugins: Plugins["Service"], stored: StoredMonitor): MonitorEntry => {
   const { definition, effectiveFrom } = stored
-  const module = catalog.networks.get(definition.network)?.definition.module
-  const plugin = module === undefined ? undefined : plugins.source(module)
+  const network = catalog.networks.get(definition.network)?.definition
+  const plugin = network && pluginOfNetwork(plugins, network)
   const active =
     plugin === undefined
-      ? Result.fail([{ path: "network", message: `no source plugin is named "${module}"` }])
+      ? Result.fail([{ path: "network", message: `no source plugin is named "${network?.module}"` }])
       : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   if (active._tag === "Success") loadSkipped(active.success.compiled, stored.skipped ?? [])
   return { stored, active, effectiveFrom, waitsFor: null, error: null }

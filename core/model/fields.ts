@@ -81,13 +81,16 @@ export interface AddressFormat {
   readonly parse: (text: string) => string | null
   /** Formats a canonical address for JSON (on EVM: with its checksum). */
   readonly format: (canonical: string) => string
+  /** Ends a sentence about a text that does not parse: `is an address of Litecoin, not of Bitcoin`. */
+  readonly fault?: (text: string) => string
 }
 
-/** For a text that is not an address: what to do if only its case is wrong. Otherwise null. */
-export const checksumProblem = (address: AddressFormat, text: string): string | null =>
-  address.parse(text.toLowerCase()) === null
+/** For a text that is not an address: what the format says of it, or what to do if only its case is wrong. Otherwise null. */
+export const addressFault = (address: AddressFormat, text: string): string | null =>
+  address.fault?.(text) ??
+  (address.parse(text.toLowerCase()) === null
     ? null
-    : "has a wrong checksum; look for a typing error, or write it in lower case"
+    : "has a wrong checksum; look for a typing error, or write it in lower case")
 
 /** What a selector yields. `identity` lists the paths (`block.hash`, `args`) that identify an event. */
 export interface EventShape {

@@ -42,7 +42,8 @@ const addressListFormats = new WeakMap<AddressFormat, Required<Pick<ListUse, "ch
 export const addressListFormat = (address: AddressFormat): Required<Pick<ListUse, "check">> => {
   const check = (value: string) => {
     const canonical = address.parse(value)
-    if (canonical === null) return "an address"
+    if (canonical === null)
+      return address.fault === undefined ? "an address" : `an address, but it ${address.fault(value)}`
     return normalValue(canonical) === normalValue(value) ? null : `the address written as ${canonical}`
   }
   if (!addressListFormats.has(address)) addressListFormats.set(address, { check })

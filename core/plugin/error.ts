@@ -6,6 +6,8 @@ export class PluginRefused extends Schema.TaggedError<PluginRefused>()("PluginRe
   reason: Schema.String,
   /** The problems per field, if known. Paths are relative to the config. */
   problems: Schema.optionalKey(Schema.Array(Problem)),
+  /** For `recognise`: something answers, but it is not this plugin's kind of node. Another plugin may know it. */
+  isOtherKind: Schema.optionalKey(Schema.Boolean),
   cause: Schema.optionalKey(Schema.Defect()),
 }) {
   /** Builds a refusal from field problems. */

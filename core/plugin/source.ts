@@ -370,6 +370,11 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly resumable: boolean
   /** Validates a decoded selector and describes its events. Must be pure. */
   readonly describe: (selector: Selector) => SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
+  /**
+   * Replaces `address` and `describe` for the monitors of one network, if its config decides which addresses are valid.
+   * Must be pure, depend only on `fixed` fields, and return the same `address` object for the same chain.
+   */
+  readonly forNetwork?: (config: Config) => Pick<SourcePlugin<Config, Selector>, "address" | "describe">
   /** What a valid selector will miss on a network with this config, shown as the monitor's `warning`. Must be pure. */
   readonly warnings?: (selector: Selector, config: Config) => ReadonlyArray<string>
   /** Words its events for people. Without it, a message lists the fields of the event. */
@@ -410,6 +415,7 @@ export const SourcePlugin = {
           | "sinceMargin"
           | "journalDepth"
           | "resumable"
+          | "forNetwork"
           | "warnings"
           | "wording"
           | "presets"

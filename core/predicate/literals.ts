@@ -25,9 +25,9 @@ const textLiteral = (compiler: Compiler, node: Node, text: string, expected: Cel
   switch (expected?.kind) {
     case "address": {
       const address = compiler.shape.address.parse(text)
-      return address === null
-        ? compiler.refuse(node, `${excerpt(node)} is not an address, but it is compared with one`)
-        : constant(expected, address)
+      if (address !== null) return constant(expected, address)
+      const fault = compiler.shape.address.fault?.(text) ?? "is not an address, but it is compared with one"
+      return compiler.refuse(node, `${excerpt(node)} ${fault}`)
     }
     case "bytes": {
       const hex = text.toLowerCase()

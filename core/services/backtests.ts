@@ -4,6 +4,7 @@ import { type BacktestRange, checkRange } from "../backtest/range.ts"
 import { type BacktestError, runBacktest } from "../backtest/run.ts"
 import { checkDefinitions } from "../definitions/check-definitions.ts"
 import { compileMonitor } from "../definitions/compile-monitor.ts"
+import { pluginOfNetwork } from "../definitions/network-plugin.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
@@ -73,7 +74,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
     const id = definitions[0]!.network
     const network = catalog.networks.get(id)?.definition
     if (network === undefined) return yield* new NotFound({ resource: `network "${id}"` })
-    const plugin = plugins.source(network.module)
+    const plugin = pluginOfNetwork(plugins, network)
     if (plugin?.resumable !== true) {
       const why = plugin === undefined ? "is not loaded" : "cannot read the past"
       return yield* new SourceRefused({ reason: `network "${id}" cannot be ${verb}: ${network.module} ${why}` })

@@ -1,5 +1,6 @@
 import { Effect, Result, Schema } from "effect"
 import { readSelector } from "../definitions/compile-monitor.ts"
+import { pluginOfNetwork } from "../definitions/network-plugin.ts"
 import { decodeDefinition } from "../definitions/decode-definition.ts"
 import { NotFound, Refused } from "../definitions/error.ts"
 import { messageProblemOf } from "../message/messages.ts"
@@ -79,12 +80,12 @@ export const makeDescriptions = Engine.useSync(({ catalog, plugins, messages }):
       return plugin === undefined ? null : descriptionOf(plugin)
     }),
   describeSelector: Effect.fnUntraced(function* (network, selector) {
-    const module = catalog.networks.get(network)?.definition.module
-    if (module === undefined) {
+    const source = catalog.networks.get(network)?.definition
+    if (source === undefined) {
       return yield* new NotFound({ resource: `network "${network}"`, known: [...catalog.networks.keys()] })
     }
-    const plugin = plugins.source(module)
-    if (plugin === undefined) return yield* new NotFound({ resource: `the source plugin "${module}"` })
+    const plugin = pluginOfNetwork(plugins, source)
+    if (plugin === undefined) return yield* new NotFound({ resource: `the source plugin "${source.module}"` })
     const { definition, problems } = decodeDefinition(WithSelector, { selector })
     const read = definition === null ? Result.fail(problems) : readSelector(plugin, definition.selector)
     if (Result.isFailure(read)) return yield* new Refused({ resource: "the selector", problems: read.failure })

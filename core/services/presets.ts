@@ -2,7 +2,8 @@ import { hash } from "node:crypto"
 import { Effect, Predicate } from "effect"
 import { oneLine } from "../base/harmless.ts"
 import { NotFound, Refused } from "../definitions/error.ts"
-import { checksumProblem } from "../model/fields.ts"
+import { pluginOfNetwork } from "../definitions/network-plugin.ts"
+import { addressFault } from "../model/fields.ts"
 import { firstProblems, type Problem } from "../model/problem.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { type SourceError, SourceUnavailable } from "../plugin/error.ts"
@@ -110,11 +111,11 @@ const inspect = Effect.fnUntraced(function* (
   const refuse = (message: string) => new Refused({ resource: "the address", problems: [{ path, message }] })
   if (source.inspect === undefined)
     return yield* refuse(`network "${network.id}" is read by ${network.module}, which cannot inspect addresses`)
-  const format = (yield* Plugins).source(network.module)!.address
+  const format = pluginOfNetwork(yield* Plugins, network)!.address
   const address = format.parse(written.trim())
   if (address !== null)
     return yield* Effect.timeoutOrElse(source.inspect(address), { duration: TIMEOUT_S * 1000, orElse: tooSlow })
-  const fault = checksumProblem(format, written.trim()) ?? `is not an address of ${network.module}`
+  const fault = addressFault(format, written.trim()) ?? `is not an address of ${network.module}`
   return yield* refuse(`'${oneLine(written, 100)}' ${fault}`)
 }, Effect.scoped)
 

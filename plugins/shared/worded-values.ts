@@ -2,7 +2,7 @@ import { Predicate } from "effect"
 import type { FieldType, Json, WordedField } from "../../core/plugin/index.ts"
 import { firstFew, formatAmount, formatCount, formatTime, harmless, shortHex } from "../../core/plugin/index.ts"
 
-/* Words the values of events, for sources with EVM addresses. */
+/* Words the values of events. */
 
 /** One value of an event. Records and lists of records become several. */
 export interface Value extends WordedField {
@@ -33,11 +33,15 @@ const TIME = /(?:time|timestamp|deadline|expiry|expiration|expires|until|^eta|va
 const LIST_LENGTH = 350
 const SUMMARY_LENGTH = 300
 
+/** The start and the end of an address. Others can imitate the result, so show the whole too. */
+export const shortAddress = (address: string): string =>
+  address.startsWith("0x") || address.length <= 16 ? shortHex(address) : `${address.slice(0, 8)}…${address.slice(-6)}`
+
 export const addressValue = (name: string, address: string, { nameOf, explorer }: AddressBook): Value => {
   const known = nameOf(address)
   return {
     name,
-    short: known ?? (address === ZERO_ADDRESS ? "the zero address" : shortHex(address)),
+    short: known ?? (address === ZERO_ADDRESS ? "the zero address" : shortAddress(address)),
     value: known === undefined ? address : `${known} (${address})`,
     url: explorer && `${explorer}/address/${address}`,
     identifies: true,

@@ -36,8 +36,10 @@ export interface BlockChain<Selector> {
   /**
    * Whether another block has replaced this one, which is not after the last head. Fails if that cannot be told.
    * Leave it out if only final blocks are read.
+   *
+   * @param newest the last block that was emitted
    */
-  readonly isOrphaned?: (anchor: Anchor) => Effect.Effect<boolean, SourceError>
+  readonly isOrphaned?: (anchor: Anchor, newest: Anchor) => Effect.Effect<boolean, SourceError>
 }
 
 const unlinked = (block: ReadBlock, what: string) =>

@@ -1,13 +1,15 @@
-import { Effect, Result } from "effect"
-import type { Anchor, Cursor, SourceError, SourceOutcome, SourceRun } from "../../../core/plugin/index.ts"
-import { backoff, endOf, nextOf, SourceUnavailable } from "../../../core/plugin/index.ts"
+import { Effect } from "effect"
+import type {
+  Anchor,
+  Cursor,
+  SourceError,
+  SourceOutcome,
+  SourceRefused,
+  SourceRun,
+} from "../../../core/plugin/index.ts"
+import { endOf, nextOf } from "../../../core/plugin/index.ts"
+import { type Nodes, pollNodes, RpcFailure, type Step } from "../json-rpc/index.ts"
 import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks } from "./chain.ts"
-
-/** Reads fail while a chain reorganises, so a failure is reported only when it is repeated. */
-const SILENT_FAILURES = 1
-const RETRY_MS = { first: 100, longest: 5000 }
-
-type Step = "read" | "idle" | SourceOutcome
 
 class Follower<Selector> {
   readonly #chain: BlockChain<Selector>
@@ -52,13 +54,13 @@ class Follower<Selector> {
     yield* this.#run.emit(batch)
     this.#cursor = batch.upTo
     this.#anchors = [...this.#anchors, ...blocks.map(anchorOf)].slice(-this.#run.resume.depth - 1)
-    return batch.upTo.primary < head.confirmed ? "read" : "idle"
+    return batch.upTo.primary < head.confirmed ? "more" : "idle"
   }).pipe(Effect.tapError(() => Effect.sync(() => (this.#checkedHead = undefined))))
 
   /** Only another block in place of an emitted one is a reorganisation. A lower head alone is not. */
   readonly #findFork = Effect.fnUntraced(function* (this: Follower<Selector>, head: ChainHead) {
-    const { isOrphaned } = this.#chain
-    if (isOrphaned === undefined) return null
+    if (this.#chain.isOrphaned === undefined) return null
+    const isOrphaned = (anchor: Anchor) => this.#chain.isOrphaned!(anchor, this.#anchors.at(-1)!)
     const anchors = this.#anchors.filter(({ primary }) => primary <= head.latest)
     if (anchors.length === 0 || !(yield* isOrphaned(anchors.at(-1)!))) return null
     let [kept, orphaned] = [-1, anchors.length - 1]
@@ -92,29 +94,19 @@ const unconfirmed = ({ latest, confirmed }: ChainHead, next: number): string | n
     ? `block ${next} is read when the chain reaches block ${next + latest - confirmed}`
     : null
 
+const failureOf = (error: SourceError): RpcFailure | SourceRefused => {
+  if (error._tag === "SourceRefused") return error
+  return error.cause instanceof RpcFailure ? error.cause : new RpcFailure({ kind: "missing", reason: error.reason })
+}
+
 /** A source's `run`: emits blocks until a reorganisation replaces some. Reports and retries what is unavailable. */
-export const followBlocks = Effect.fnUntraced(function* <Selector>(
+export const followBlocks = <Selector>(
+  nodes: Pick<Nodes, "list">,
   chain: BlockChain<Selector>,
   pollIntervalMs: number,
   run: SourceRun<Selector>,
-): Effect.fn.Return<SourceOutcome, SourceError> {
-  const follower = new Follower(chain, run)
-  let reported: string | null = null
-  const report = Effect.fnUntraced(function* (reason: string | null) {
-    if (reason !== reported) yield* run.trouble(reason)
-    reported = reason
+): Effect.Effect<SourceOutcome, SourceRefused> =>
+  Effect.suspend(() => {
+    const follower = new Follower(chain, run)
+    return pollNodes(nodes, run, pollIntervalMs, Effect.mapError(follower.step, failureOf), () => follower.trouble)
   })
-  for (let failures = 0; ;) {
-    const step = yield* Effect.result(follower.step)
-    if (Result.isFailure(step)) {
-      if (!(step.failure instanceof SourceUnavailable)) return yield* step.failure
-      if (++failures > SILENT_FAILURES) yield* report(step.failure.reason)
-      yield* Effect.sleep(backoff(RETRY_MS.first, RETRY_MS.longest, failures))
-      continue
-    }
-    if (typeof step.success === "object") return step.success
-    failures = 0
-    yield* report(follower.trouble)
-    if (step.success === "idle") yield* Effect.sleep(pollIntervalMs)
-  }
-})

@@ -60,13 +60,14 @@ export type Step = "more" | "idle" | SourceOutcome
 
 /**
  * A source's `run`: repeats `step`, and waits for `intervalMs` when it is idle. A step that fails is tried again, and
- * its reason is the network's error until one succeeds.
+ * its reason is the network's error until one succeeds. From then on, that is `trouble`.
  */
 export const pollNodes = Effect.fnUntraced(function* (
   { list }: Pick<Nodes, "list">,
   run: Pick<SourceRun<unknown>, "trouble">,
   intervalMs: number,
   step: Effect.Effect<Step, RpcFailure | SourceRefused>,
+  trouble: () => string | null = () => null,
 ): Effect.fn.Return<SourceOutcome, SourceRefused> {
   let reported: string | null = null
   const report = (reason: string | null) =>
@@ -77,7 +78,7 @@ export const pollNodes = Effect.fnUntraced(function* (
     })
   for (;;) {
     const next = yield* retryReporting(Effect.provideService(step, OnSlowFailover, report), report)
-    yield* report(null)
+    yield* report(trouble())
     if (next === "more") continue
     if (next !== "idle") {
       if (next._tag === "Invalidated") for (const node of list) forgetFork(node, next.from.primary)

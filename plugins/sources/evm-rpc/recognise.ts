@@ -4,16 +4,13 @@ import {
   Egress,
   formatDuration,
   isSecretReference,
-  PluginRefused,
   type RecognisedNode,
-  Secrets,
   secretsOf,
 } from "../../../core/plugin/index.ts"
 import { makeTransport } from "../../shared/json-rpc/index.ts"
-import type { RpcFailure } from "./rpc/errors.ts"
+import { ANSWER_SECONDS, readNodeUrl, unusableNode } from "../../shared/json-rpc/recognise.ts"
 import { evmDialect } from "./rpc/client.ts"
 
-const ANSWER_SECONDS = 10
 const LOCAL_CHAINS = new Set([1337, 31_337])
 /** These mine on demand, also as a fork that has a public chain's id. */
 const LOCAL_CLIENTS = /^(anvil|hardhat|ganache)/i
@@ -25,20 +22,6 @@ const MEASURED_BLOCKS = 100
 
 const Quantity = Schema.String.check(Schema.isPattern(/^0x[\da-f]{1,13}$/i))
 const Header = Schema.Struct({ number: Quantity, timestamp: Quantity })
-
-const refused = (reason: string) => new PluginRefused({ reason })
-
-const resolve = (reference: string) =>
-  Secrets.use((secrets) => secrets.resolve(reference)).pipe(
-    Effect.mapError((cause) => new PluginRefused({ cause, reason: cause.message })),
-  )
-
-/** Only a public name without a scheme is taken to have TLS. */
-const withScheme = (text: string): string => {
-  if (/^[a-z][a-z\d+.-]*:\/\//i.test(text)) return text
-  const host = URL.parse(`http://${text}`)?.hostname ?? ""
-  return `${/^[\d.]+$|^[^.]+$|\.(?:local|localhost|internal)$/.test(host) ? "http" : "https"}://${text}`
-}
 
 /** Where nodes and providers usually serve HTTP, given their WebSocket. */
 const httpBeside = (socket: URL): URL => {
@@ -65,14 +48,7 @@ const connect = Effect.fnUntraced(function* (url: URL) {
     )
 })
 
-const adviceFor = ({ kind, status }: RpcFailure, isSocket: boolean): string => {
-  if (isSocket) return "Blocks are read over HTTP, which is not served beside this WebSocket; give the node's HTTP URL"
-  if (status === 401 || status === 403) return "Check the key or password in the URL"
-  if (status === 429) return "Try again later, or use another node"
-  if (kind === "unreachable" && (status === undefined || status >= 500))
-    return "Check the URL, including http:// or https://, and that the node runs"
-  return "This does not seem to be an EVM node; give the URL of its JSON-RPC API"
-}
+const NO_HTTP = "Blocks are read over HTTP, which is not served beside this WebSocket; give the node's HTTP URL"
 
 const nameOf = Effect.fnUntraced(function* (chainId: number) {
   if (LOCAL_CHAINS.has(chainId)) return "local"
@@ -94,24 +70,14 @@ const idOf = (name: string): string =>
 /** Asks the node at a URL, or at a reference to one, which chain it serves, and chooses the settings for it. */
 export const recogniseEvm = Effect.fnUntraced(function* (written: string) {
   const isReference = isSecretReference(written)
-  const text = isReference ? Redacted.value(yield* resolve(written)).trim() : written
-  const given = /[\s\p{Cc}]|%(?![\da-f]{2})/iu.test(text) ? null : URL.parse(withScheme(text))
-  if (given === null || !/^(?:http|ws)s?:$/.test(given.protocol))
-    return yield* refused("the node's URL is not valid; write it as https://HOST/PATH or http://127.0.0.1:8545")
+  const given = yield* readNodeUrl(written, 8545)
   const isSocket = given.protocol.startsWith("ws")
-  if (isReference && !/^https?:\/\//i.test(text))
-    return yield* refused(`${written} must hold a URL that starts with http:// or https://`)
   const url = isSocket ? httpBeside(given) : given
   const call = yield* connect(url)
   const [id, head] = yield* Effect.all([
     call(Quantity, "eth_chainId"),
     call(Header, "eth_getBlockByNumber", "latest", false),
-  ]).pipe(
-    Effect.mapError(
-      (cause) =>
-        new PluginRefused({ cause, reason: `the node cannot be used: ${cause.reason}. ${adviceFor(cause, isSocket)}` }),
-    ),
-  )
+  ]).pipe(Effect.mapError((cause) => unusableNode(cause, "an EVM node", isSocket ? NO_HTTP : undefined)))
   const [chainId, height] = [Number(id), Number(head.number)]
   // The first block's time is often 0.
   const span = Math.min(MEASURED_BLOCKS, height - 1)

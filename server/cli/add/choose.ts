@@ -10,6 +10,8 @@ import { countMatches } from "./counts.ts"
 export interface Choice {
   readonly resources: Resources["Service"]
   readonly inspection: InspectionView
+  /** The source plugin of the network. Others have presets of the same names. */
+  readonly module: string
   readonly mayAsk: boolean
   /** Whether the seeds have a monitor of this id. */
   readonly exists: (monitor: GeneratedMonitor) => boolean
@@ -53,8 +55,9 @@ const setFlags = (missing: ReadonlyArray<PresetParameter>): string =>
 
 /** The monitors of the preset that the user named. */
 export const chooseNamed = Effect.fnUntraced(function* (choice: Choice, name: string, given: PresetValues) {
-  const { resources, inspection } = choice
-  const parameters = (yield* resources.presets).find((preset) => preset.name === name)?.parameters ?? []
+  const { resources, inspection, module } = choice
+  const presets = yield* resources.presets
+  const parameters = presets.find((preset) => preset.name === name && preset.module === module)?.parameters ?? []
   const missing = parameters.filter((one) => one.required === true && !given[one.name])
   const monitors = yield* resources.generateMonitors(inspection, name, given).pipe(
     Effect.catchTag("Refused", (cause) => {

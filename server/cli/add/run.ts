@@ -79,7 +79,8 @@ export const runAdd = Effect.fnUntraced(
 
     const existing = new Map(seeds.all("monitor").map((seed) => [idOf(seed), seed]))
     const exists = ({ definition }: GeneratedMonitor) => existing.has(definition.id)
-    const choice: Choice = { resources, inspection, exists, mayAsk: canAsk(options.yes) }
+    const module = String(seeds.all("network").find((seed) => idOf(seed) === network)?.input["module"])
+    const choice: Choice = { resources, inspection, module, exists, mayAsk: canAsk(options.yes) }
     const monitors = Option.isSome(options.preset)
       ? yield* chooseNamed(choice, options.preset.value, values)
       : yield* chooseSuggested(choice, options.yes)

@@ -1,18 +1,17 @@
 import { join } from "node:path"
-import { Console, Effect, FileSystem, Layer, Option, References, Schema } from "effect"
+import { Console, Effect, FileSystem, Option, References, Schema } from "effect"
 import { shellWord } from "../../../core/base/text.ts"
 import { NetworkDefinition } from "../../../core/model/resource.ts"
-import { Egress, type RecognisedNode, Secrets } from "../../../core/plugin/index.ts"
-import { recogniseEvm } from "../../../plugins/sources/evm-rpc/recognise.ts"
-import { CommandFailed, failed } from "../client/command-failed.ts"
+import type { RecognisedNode } from "../../../core/plugin/index.ts"
+import { failed } from "../client/command-failed.ts"
 import { isServerUp } from "../client/is-up.ts"
 import { table } from "../client/table.ts"
-import { runtimeOptions } from "../engine.ts"
 import { configuredSeeds, isSameDirectory, serveCommand } from "../hints.ts"
 import { type NewFile, seedFile, writeNewFiles } from "../new-files.ts"
-import { idOf, offlineEnvironment, type ReadSeeds, readSeeds } from "../offline.ts"
-import { askText, askUntilAccepted, canAsk, readSettings } from "../questions.ts"
+import { idOf, type ReadSeeds, readSeeds } from "../offline.ts"
+import { canAsk, readSettings } from "../questions.ts"
 import { addToDotEnv, readDotEnv } from "./dot-env-file.ts"
+import { chooseNode, type ChosenNode } from "./node.ts"
 import { chooseSink } from "./sink.ts"
 import { Variables } from "./variables.ts"
 
@@ -27,24 +26,6 @@ interface Options {
 
 const SEEDS_DIR = "BLOCKWATCHER_SEEDS_DIR"
 
-const chooseNode = Effect.fnUntraced(function* (url: Option.Option<string>) {
-  // The server's own policy, so that a node that works now also works then.
-  const { egress } = runtimeOptions(yield* offlineEnvironment)
-  const services = yield* Layer.build(
-    Layer.merge(Egress.layer({ loopback: false, allow: [], ...egress }), Secrets.layer),
-  )
-  const recognise = (written: string) =>
-    recogniseEvm(written.trim()).pipe(
-      Effect.mapError((cause) => new CommandFailed({ cause, reason: cause.reason })),
-      Effect.provideContext(services),
-    )
-  if (Option.isSome(url)) return yield* recognise(url.value)
-  return yield* askUntilAccepted(
-    askText("The node's URL (hidden, as it may hold a key)", { isSecret: true }),
-    recognise,
-  )
-}, Effect.scoped)
-
 const refuseTaken = (seeds: ReadSeeds, kind: "network" | "sink" | "route", id: string, advice: string) => {
   const seed = seeds.all(kind).find((one) => idOf(one) === id)
   if (seed === undefined) return Effect.void
@@ -58,11 +39,11 @@ const withReferences = (id: string, config: RecognisedNode["config"], variables:
   ...(typeof config["ws_url"] === "string" && { ws_url: variables.refer(`${id}_WS_URL`, config["ws_url"]) }),
 })
 
-const networkFile = (id: string, node: RecognisedNode, variables: Variables): NewFile =>
+const networkFile = (id: string, node: ChosenNode, variables: Variables): NewFile =>
   seedFile(`networks/${id}.yaml`, [
     {
       header: ["A network says which chain to read. The values of env: references are in .env."],
-      definition: { id, module: "evm-rpc", config: withReferences(id, node.config, variables) },
+      definition: { id, module: node.module, config: withReferences(id, node.config, variables) },
       comments: Object.fromEntries(Object.entries(node.comments).map(([key, text]) => [`config.${key}`, text])),
     },
   ])

@@ -32,7 +32,7 @@ export const MessageBadge = ({ status, severity }: Pick<Message, "status" | "sev
 
 /** Keeps a short address such as `0x7099…79C8` on one line. */
 const unbroken = (text: string) =>
-  text.split(/(0x[\da-f]{4}…[\da-f]{4})/i).map((part, i) =>
+  text.split(/(0x[\da-f]{4}…[\da-f]{4}|\w{8}…\w{6})/i).map((part, i) =>
     i % 2 === 0 ? (
       part
     ) : (

@@ -1,4 +1,4 @@
-const isHex = (value: string): boolean => /^0x[\da-f]+$/i.test(value)
+import { isHexOrAddress } from "../../ui/address.ts"
 
 /** Without the quotes, spaces and invisible characters that come with a paste. */
 export const cleaned = (text: string): string =>
@@ -8,13 +8,13 @@ export const cleaned = (text: string): string =>
     .replace(/^["'“‘](.*)["'”’]$/, "$1")
     .trim()
 
-/** Other values than hex can have spaces and semicolons in them. */
+/** Other values than hex and addresses can have spaces and semicolons in them. */
 const separated = (text: string): ReadonlyArray<string> => {
   const words = text
     .split(/[\s;]+/)
     .map(cleaned)
     .filter(Boolean)
-  return words.every(isHex) ? words : [cleaned(text)]
+  return words.every(isHexOrAddress) ? words : [cleaned(text)]
 }
 
 /** The distinct values of a text that has one per line, or commas between them. As in a seed, `#` starts a comment. */
@@ -28,6 +28,6 @@ export const pastedValues = (text: string): ReadonlyArray<string> => [
   ),
 ]
 
-/** The values that are not hex, if others are. They are probably a heading or a second column. */
+/** The values that are neither hex nor addresses, if others are. They are probably a heading or a second column. */
 export const strayValues = (values: ReadonlyArray<string>): ReadonlyArray<string> =>
-  values.some(isHex) ? values.filter((value) => !isHex(value)) : []
+  values.some(isHexOrAddress) ? values.filter((value) => !isHexOrAddress(value)) : []

@@ -1,11 +1,11 @@
 import { useState } from "react"
 import { useApi } from "../../api/queries.ts"
 import { useParameters } from "../../shell/location.ts"
+import { isAddress } from "../../ui/address.ts"
 import { Button } from "../../ui/button.tsx"
 import { Form, Select, TextField } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { trimmed } from "../../ui/schema-form/text.ts"
-import { addressOf } from "./draft.ts"
 import { INSPECT, Presets, type PresetsProps } from "./presets.tsx"
 
 interface Props extends Omit<PresetsProps, "inspection"> {
@@ -25,7 +25,7 @@ export const FromAddress = ({ networks, network, ...props }: Props) => {
     setParameters({ network, address: trimmed(written) })
   }
   const type = (written: string) =>
-    addressOf({ address: trimmed(written) }) ? inspect(written) : setTyped({ address, text: written })
+    isAddress(trimmed(written)) ? inspect(written) : setTyped({ address, text: written })
   const problem = query.error?.problems.find(({ path }) => path === "address")?.message
   return (
     <div className="editor-presets">
@@ -40,7 +40,6 @@ export const FromAddress = ({ networks, network, ...props }: Props) => {
           <TextField
             label="Address"
             isCode
-            placeholder="0x…"
             value={text}
             onChange={type}
             description="A contract or a wallet. You get the presets that fit it."

@@ -28,9 +28,13 @@ const RECOGNISE = graphql(`
 
 const BUILT_IN = new Map([
   ["evm-rpc", "An EVM chain (evm-rpc)"],
+  ["bitcoin-rpc", "Bitcoin, Litecoin or Dogecoin (bitcoin-rpc)"],
   ["evm-mempool", "Pending EVM transactions (evm-mempool)"],
   ["http-json", "A JSON API (http-json)"],
 ])
+
+/** Built-in sources come first, in the order above. */
+const rankOf = ({ name }: Plugin): number => (BUILT_IN.has(name) ? [...BUILT_IN.keys()].indexOf(name) : BUILT_IN.size)
 
 /** Asks for a node first, if the plugin can make the config from it. */
 const NewNetwork = ({ plugin: { name: module, configSchema, recognisesNodes } }: { readonly plugin: Plugin }) => {
@@ -57,7 +61,7 @@ const NewNetwork = ({ plugin: { name: module, configSchema, recognisesNodes } }:
       <SchemaField
         schema={{ type: "string", writeOnly: true }}
         label="Node URL"
-        description="Such as https://HOST/KEY or http://127.0.0.1:8545. The server asks it which chain it serves."
+        description="Such as https://HOST/KEY or http://USER:PASSWORD@127.0.0.1:PORT. The server asks it which chain it serves."
         isRequired
         value={url}
         onChange={setUrl}
@@ -88,7 +92,7 @@ export default function NewNetworkPage() {
         {({ plugins }) => {
           const sources = plugins
             .filter(({ kind, error }) => kind === "source" && error === null)
-            .toSorted((a, b) => Number(b.recognisesNodes) - Number(a.recognisesNodes))
+            .toSorted((a, b) => Number(b.recognisesNodes) - Number(a.recognisesNodes) || rankOf(a) - rankOf(b))
           const plugin = sources.find(({ name }) => name === module) ?? sources[0]
           if (plugin === undefined) return <Empty title="No source plugin is loaded">A network needs one.</Empty>
           return (

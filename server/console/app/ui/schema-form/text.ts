@@ -1,3 +1,4 @@
+import { isHexOrAddress } from "../address.ts"
 import { type JsonSchema, namedValues } from "./schema.ts"
 
 /* Converts between what is typed and what is stored. Text that cannot be read stays text, so that it is refused. */
@@ -49,7 +50,7 @@ export const numberError = (members: ReadonlyArray<JsonSchema>, value: unknown):
 export const linesOf = (text: string): ReadonlyArray<string> =>
   text.split("\n").flatMap((line) => {
     const words = line.split(/[\s,;]+/).filter((word) => word !== "")
-    return words.every((word) => /^0x[\da-f]+$/i.test(word)) ? words : [line]
+    return words.every(isHexOrAddress) ? words : [line]
   })
 
 /** Throws for text that is not JSON. An integer that would lose digits becomes text. */
