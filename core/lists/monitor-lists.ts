@@ -37,13 +37,13 @@ export class MonitorLists implements ListScope {
       const list = this.#lists.get(use.list)
       return someValue(list, text, use.encode, (index) => list.isMemberAt(index, this.#primary, this.#current))
     }
-    const { field } = use
-    if (field !== undefined) {
-      this.#fields.push((fields) => {
-        const value = field.reduce<FieldValue>((inner, name) => (inner as Fields | null)?.[name] ?? null, fields)
-        return typeof value !== "object" && has(String(value))
-      })
+    const isMember = (fields: Fields, path: ReadonlyArray<string>) => {
+      const value = path.reduce<FieldValue>((inner, name) => (inner as Fields | null)?.[name] ?? null, fields)
+      return typeof value !== "object" && has(String(value))
     }
+    const { field, anyField } = use
+    if (field !== undefined) this.#fields.push((fields) => isMember(fields, field))
+    if (anyField !== undefined) this.#fields.push((fields) => anyField.some((path) => isMember(fields, path)))
     this.uses.push(use)
     return has
   }

@@ -12,6 +12,8 @@ export interface ListUse {
    * scans blocks again that were read without a new member.
    */
   readonly field?: ReadonlyArray<string>
+  /** Instead of `field`: the paths of several fields, of which one must be a member. */
+  readonly anyField?: ReadonlyArray<ReadonlyArray<string>>
   /**
    * Set if the source must search the past of a value that is new to the list before it finds the value's events. The
    * runtime scans the blocks since the change when a batch's `searching` no longer names the list.

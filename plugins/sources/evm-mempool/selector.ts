@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import type { Problem, RecordType, SelectorDescription } from "../../../core/plugin/index.ts"
 import { CallSelector, readCalls, signedCall, type WatchedCalls } from "../evm-rpc/selectors/call.ts"
-import { includeKey, readsKey } from "../evm-rpc/selectors/details.ts"
+import { includeKey, logsKey, readsKey } from "../evm-rpc/selectors/details.ts"
 import { isFactory } from "../evm-rpc/selectors/factory.ts"
 import { describeLists } from "../evm-rpc/selectors/addresses-and-lists.ts"
 import type { WatchedTransactions } from "../evm-rpc/selectors/transaction.ts"
@@ -10,7 +10,7 @@ import { HASH } from "../evm-rpc/wire/abi.ts"
 
 /** Selectors have the same form as those of `evm-rpc`. */
 export const Selector = Schema.Union([
-  Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey }),
+  Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey, ...logsKey }),
   Schema.Struct({ ...TransactionSelector.fields, ...includeKey, ...readsKey }),
 ])
 export type Selector = typeof Selector.Type
@@ -21,7 +21,7 @@ export const readSelector = (
 ): WatchedCalls | WatchedTransactions | { readonly problems: ReadonlyArray<Problem> } => {
   const watched = selector.kind === "call" ? readCalls(selector) : readTransactionSelector(selector)
   const problems = "problems" in watched ? [...watched.problems] : []
-  for (const path of ["include", "reads"])
+  for (const path of ["include", "reads", "logs"])
     if (path in selector)
       problems.push({
         path,
@@ -34,7 +34,7 @@ export const readSelector = (
       message:
         "evm-mempool reads no logs, so it does not know which contracts a factory creates; list addresses, or watch the calls with evm-rpc once they are mined",
     })
-  if (selector.kind === "call" && selector.depth === "any")
+  if (selector.depth === "any")
     problems.push({
       path: "depth",
       message:

@@ -1,6 +1,6 @@
 import type { PendingTransaction, TransactionSpec } from "./pool.ts"
 import { type Dialect, flatTraces, nestedTraces, prestateDiff, replayedDiff } from "./traces.ts"
-import { SENDER, transactionHash, transactionsOf } from "./transactions.ts"
+import { logsByTransaction, SENDER, transactionHash, transactionsOf } from "./transactions.ts"
 import { answerState, asksForState, blockIndexOf } from "./state.ts"
 import type { ChainView, LogSpec, SimulatedBlock } from "./view.ts"
 
@@ -40,8 +40,8 @@ const rawLog = (
   blockNumber: hex(block.number),
   blockHash: block.hash,
   ...(view.blockTimestamps ? { blockTimestamp: hex(block.timestamp) } : {}),
-  transactionHash: log.transaction === null ? null : transactionHash(block, index),
-  transactionIndex: log.transaction === null ? null : hex(index),
+  transactionHash: log.transaction === null ? null : transactionHash(block, log.transaction ?? index),
+  transactionIndex: log.transaction === null ? null : hex(log.transaction ?? index),
   logIndex: hex(index),
   removed: false,
 })
@@ -105,7 +105,7 @@ export const rawBlock = (block: SimulatedBlock, full: boolean): Readonly<Record<
 const STATUS = { success: "0x1", reverted: "0x0" } as const
 
 const rawReceipt = (block: SimulatedBlock, spec: TransactionSpec, index: number, view: View) => {
-  const log = block.logs[index]
+  const logs = logsByTransaction(block).get(index) ?? []
   const { status = "success" } = spec
   return {
     blockHash: block.hash,
@@ -114,7 +114,7 @@ const rawReceipt = (block: SimulatedBlock, spec: TransactionSpec, index: number,
     transactionIndex: hex(index),
     ...(status === null ? {} : { status: STATUS[status] }),
     contractAddress: spec.creates ?? null,
-    logs: log === undefined || log.transaction === null ? [] : [rawLog(block, log, index, view)],
+    logs: logs.map((at) => rawLog(block, block.logs[at]!, at, view)),
   }
 }
 

@@ -13,7 +13,7 @@ export interface CallSpec {
   readonly calls?: ReadonlyArray<CallSpec>
 }
 
-/** A transaction to include in a simulated block. Log `i` of the block belongs to transaction `i`. */
+/** A transaction to include in a simulated block. By default, log `i` of the block belongs to transaction `i`. */
 export interface TransactionSpec {
   readonly from?: string
   /** Null creates a contract. */

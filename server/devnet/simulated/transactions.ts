@@ -20,3 +20,15 @@ export const transactionsOf = ({ logs, transactions }: SimulatedBlock): Readonly
   ...transactions,
   ...logs.slice(transactions.length).map(({ address }) => ({ to: address })),
 ]
+
+const groupedLogs = new WeakMap<SimulatedBlock, ReadonlyMap<number | null, ReadonlyArray<number>>>()
+
+/** The indexes of a block's logs, by that of their transaction. */
+export const logsByTransaction = (block: SimulatedBlock): ReadonlyMap<number | null, ReadonlyArray<number>> => {
+  const transactionOf = (index: number) => {
+    const { transaction = index } = block.logs[index]!
+    return transaction
+  }
+  if (!groupedLogs.has(block)) groupedLogs.set(block, Map.groupBy(block.logs.keys(), transactionOf))
+  return groupedLogs.get(block)!
+}

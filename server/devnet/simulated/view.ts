@@ -5,8 +5,8 @@ export interface LogSpec {
   readonly address: string
   readonly topics: ReadonlyArray<string>
   readonly data: string
-  /** Null for a log without a transaction, as some chains have. */
-  readonly transaction?: null
+  /** The index of its transaction, by default its own. Null for a log without a transaction, as some chains have. */
+  readonly transaction?: number | null
 }
 
 /** A validator's withdrawal to include in a simulated block. */

@@ -40,3 +40,13 @@ contract PoolFactory {
         pool.swap();
     }
 }
+
+contract Bridge {
+    event MessageSent(address indexed sender, uint256 amount);
+
+    /// Trusts whatever the caller names as the token.
+    function deposit(Token token, uint256 amount) external {
+        if (address(token).code.length > 0) token.transfer(address(this), amount);
+        emit MessageSent(msg.sender, amount);
+    }
+}

@@ -55,7 +55,7 @@ const innerMiss = Effect.fnUntraced(function* (
   { id, selector, lists }: Interest<Selector>,
   { header: { number }, only, isReverted, transactions }: Contents,
 ) {
-  if (selector.kind !== "call" && selector.kind !== "native_transfer") return null
+  if (selector.kind !== "call" && selector.kind !== "transaction" && selector.kind !== "native_transfer") return null
   if (isReverted || transactions.length === 0) return null
   const finds = (wider: Selector) =>
     scan({
@@ -73,12 +73,12 @@ const innerMiss = Effect.fnUntraced(function* (
       }),
       Effect.catchCause(() => Effect.succeed(null)),
     )
-  const what = selector.kind === "call" ? "call" : "transfer"
+  const what = selector.kind === "native_transfer" ? "transfer" : "call"
   if (selector.depth !== "any") {
     const found = yield* finds({ ...selector, depth: "any" })
     const text = `A contract makes this ${what} inside the transaction, and the selector sees only transactions themselves. Set "depth": "any".`
     if (found === true) return { distance: 0, text }
-    if (found === null)
+    if (found === null && selector.kind !== "transaction")
       return {
         distance: 9,
         text: `No node served a trace, so an inner ${what} is not ruled out; that needs "depth": "any".`,
@@ -133,7 +133,7 @@ export const describeContents = Effect.fnUntraced(function* (
       ? "The transaction reverted, so it emitted nothing. A `call` selector also sees calls that fail."
       : "The transaction reverted, so no transfer or inner call of it took effect."
   return [
-    ...(contents.isReverted && watched.kind !== "transaction" ? [reverted] : []),
+    ...(contents.isReverted && (watched.kind !== "transaction" || watched.depth === "any") ? [reverted] : []),
     ...[...new Set(nearest.map(({ text }) => text))].slice(0, MAX_MISSES),
     overview(contents),
   ]

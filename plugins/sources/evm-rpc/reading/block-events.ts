@@ -33,12 +33,18 @@ const blockFields = (header: Header): Fields => ({
   },
 })
 
-const transactionFields = (header: Header, { transaction, receipt }: WantedTransaction): Fields => ({
+export const transactionFields = (
+  header: Header,
+  { transaction, receipt }: Pick<WantedTransaction, "transaction" | "receipt">,
+  { via, path } = OWN_CALL,
+): Fields => ({
   kind: "transaction",
   from: transaction.from,
   to: transaction.to,
   value: transaction.value,
   input: inputOf(transaction),
+  via,
+  path,
   status: receipt.status,
   creates: transaction.to === null ? receipt.creates : null,
   transaction: { hash: transaction.hash, index: transaction.index },

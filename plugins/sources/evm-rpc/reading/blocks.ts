@@ -36,6 +36,8 @@ const AT_ONCE = 8
 
 type Found = Pick<WantedTransaction, "transaction" | "routes">
 
+const UNDECIDED: TransactionRoutes = { interests: [], calls: [] }
+
 /** A block with its wanted transactions, before their receipts are fetched. */
 interface Unproven extends Omit<Block, "transactions"> {
   readonly found: ReadonlyArray<Found>
@@ -55,7 +57,7 @@ const readBlock = Effect.fnUntraced(function* (
   const found: Array<Found> = []
   const candidates: Array<Transaction> = []
   for (const transaction of transactions) {
-    const routes = routing.routes(transaction, number)
+    const routes = routing.needsCreated(transaction) ? UNDECIDED : routing.routes(transaction, number)
     if (routes !== null) found.push({ transaction, routes })
     else if (routing.mayConcern(transaction)) candidates.push(transaction)
   }
@@ -86,6 +88,7 @@ const readBlocks = Effect.fnUntraced(function* (
 const withReceipts = (
   node: RpcNode,
   blocks: ReadonlyArray<Unproven>,
+  routing: TransactionRouting,
 ): Effect.Effect<ReadonlyArray<Block>, RpcFailure> =>
   Effect.map(
     receiptsOf(
@@ -97,7 +100,10 @@ const withReceipts = (
         ...block,
         transactions: found.flatMap((one) => {
           const receipt = receipts.get(one.transaction)
-          return receipt === undefined ? [] : [{ ...one, receipt }]
+          if (receipt === undefined) return []
+          if (one.routes !== UNDECIDED) return [{ ...one, receipt }]
+          const routes = routing.routes({ ...one.transaction, creates: receipt.creates }, block.header.number)
+          return routes === null ? [] : [{ ...one, routes, receipt }]
         }),
       })),
   )
@@ -120,6 +126,7 @@ export const blocksOfHeaders = Effect.fnUntraced(function* (
   return yield* withReceipts(
     node,
     blocks.map((block, i) => ({ ...block, header: headers[i]! })),
+    routing,
   )
 })
 
@@ -139,5 +146,5 @@ export const blocksInRange = Effect.fnUntraced(function* (
   for (const [i, { header }] of blocks.entries())
     if (i > 0 && header.parentHash !== blocks[i - 1]!.header.hash)
       return yield* changed(node, `block ${header.number} does not follow block ${header.number - 1}`)
-  return yield* withReceipts(node, blocks)
+  return yield* withReceipts(node, blocks, routing)
 })

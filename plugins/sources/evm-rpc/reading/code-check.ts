@@ -3,6 +3,8 @@ import { firstFew, type Interest, type SourceRun } from "../../../../core/plugin
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { SOONEST_CHECK_MS, waitToCheckAgain } from "../../../shared/json-rpc/index.ts"
 import type { Nodes } from "../rpc/nodes.ts"
+import type { DetailedSelector } from "../selectors/details.ts"
+import { eventsOf } from "../selectors/event.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import { readSelector, type Selector } from "../selectors/selector.ts"
 import { lackingHashes } from "../wire/code.ts"
@@ -24,6 +26,8 @@ const SHOWN = 5
 /** What a selector expects of some contracts. */
 interface Expectation {
   readonly interest: Interest<Selector>
+  /** The entry of `logs` that expects it; null for the selector itself. */
+  readonly path: string | null
   readonly addresses: ReadonlyArray<string>
   readonly what: "event" | "function"
   /** Signatures by their first topic or their first four bytes. */
@@ -52,8 +56,10 @@ const expectationOf = (interest: Interest<Selector>): Expectation | null => {
   const watched = readSelector(interest.selector)
   if ("problems" in watched || !("factory" in watched)) return null
   const isAbi = "abi" in interest.selector
-  const expect = (addresses: ReadonlyArray<string> | null, rest: Omit<Expectation, "interest" | "addresses">) =>
-    addresses === null ? null : { interest, addresses: addresses.slice(0, MAX_ADDRESSES), ...rest }
+  const expect = (
+    addresses: ReadonlyArray<string> | null,
+    rest: Omit<Expectation, "interest" | "path" | "addresses">,
+  ) => (addresses === null ? null : { interest, path: null, addresses: addresses.slice(0, MAX_ADDRESSES), ...rest })
   const { factory } = watched
   if (factory !== null) {
     return expect(factory.addresses, { what: "event", signatures: ofEvents([factory.event]), isAbi: false })
@@ -66,6 +72,24 @@ const expectationOf = (interest: Interest<Selector>): Expectation | null => {
   return expect(watched.addresses, { what: "function", signatures, isAbi })
 }
 
+const expectationsOf = (interest: Interest<Selector>): ReadonlyArray<Expectation> => {
+  const { logs = {} }: DetailedSelector = interest.selector
+  const ofLogs = Object.entries(logs).map(([name, { address = [], event }]): Expectation => {
+    const named = [address].flat().flatMap((one) => evmAddress.parse(one) ?? [])
+    // A contract that comes from the event may have the events that the named ones lack.
+    const signatures = ofEvents(named.length === [address].flat().length ? eventsOf({ event }, []) : [])
+    return {
+      interest,
+      path: `logs.${name}`,
+      addresses: named.slice(0, MAX_ADDRESSES),
+      what: "event",
+      signatures,
+      isAbi: false,
+    }
+  })
+  return [expectationOf(interest) ?? [], ofLogs].flat()
+}
+
 /**
  * Warns of monitors whose contracts have no code, or whose code lacks their events or functions. It runs next to the
  * network and never delays it. Its failed requests count against no node, because many nodes do not serve code.
@@ -76,7 +100,7 @@ export class CodeCheck {
   readonly #perSecond: number
   readonly #due = Latch.makeUnsafe(false)
   #interests: ReadonlyArray<Interest<Selector>> = []
-  readonly #expectations = new WeakMap<object, Expectation | null>()
+  readonly #expectations = new WeakMap<object, ReadonlyArray<Expectation>>()
   #contracts = new Map<string, Contract>()
   /** The contracts that are not known to be right. */
   #inQuestion = new Map<string, Contract>()
@@ -124,8 +148,10 @@ export class CodeCheck {
       if (due.length > 0) yield* this.#read(due, now)
       for (const expectation of this.#unreported) {
         this.#unreported.delete(expectation)
+        const { interest, path } = expectation
+        const at = (text: string) => (path === null ? text : `${path}: ${text}`)
         for (const [subject, problem] of Object.entries(this.#problemsOf(expectation)))
-          yield* report({ interest: expectation.interest, subject, level: "warning", problem })
+          yield* report({ interest, subject: at(subject), level: "warning", problem: problem && at(problem) })
       }
       if (due.length === 0) continue
       yield* Effect.sleep((1000 * due.length) / this.#perSecond)
@@ -140,11 +166,12 @@ export class CodeCheck {
     for (const contract of before.values()) contract.expectedBy = []
     this.#contracts = new Map()
     this.#inQuestion = new Map()
-    for (const interest of interests) {
-      if (!this.#expectations.has(interest.selector)) this.#expectations.set(interest.selector, expectationOf(interest))
-      const known = this.#expectations.get(interest.selector) ?? null
-      if (known === null) continue
-      const expectation = { ...known, interest }
+    const expectations = interests.flatMap((interest) => {
+      if (!this.#expectations.has(interest.selector))
+        this.#expectations.set(interest.selector, expectationsOf(interest))
+      return this.#expectations.get(interest.selector)!.map((known) => ({ ...known, interest }))
+    })
+    for (const expectation of expectations) {
       this.#unreported.add(expectation)
       for (const address of expectation.addresses) {
         const contract = this.#contracts.get(address) ?? before.get(address) ?? unknownContract()

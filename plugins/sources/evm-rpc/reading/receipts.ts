@@ -80,6 +80,7 @@ type Hashed = Pick<Transaction, "hash">
 export interface TransactionsOfBlock {
   readonly header: Header
   readonly transactions: ReadonlyArray<Hashed>
+  readonly keepsLogs?: boolean
 }
 
 /** The receipt of each transaction. One that never ran in its block has no entry. */
@@ -226,7 +227,7 @@ const readList = Effect.fnUntraced(function* (
   }
   if (!isOpen(search)) return "receipts"
   // A list proves that a receipt is absent only if all of it can be read.
-  const receipts = yield* node.client.read(() => listed.map(readReceipt))
+  const receipts = yield* node.client.read(() => listed.map((one) => readReceipt(one)))
   return receipts.some(({ blockHash }) => blockHash === search.header.hash) ? "receipts" : "empty"
 })
 
@@ -245,11 +246,11 @@ const readSingly = Effect.fnUntraced(function* (
 /** Keeps a receipt of this block. For a receipt of another block, keeps only the height: some chains repeat a hash. */
 const keep = Effect.fnUntraced(function* (
   node: RpcNode,
-  { header, found, missing }: Search,
+  { header, found, missing, keepsLogs }: Search,
   hash: string,
   answer: unknown,
 ): Effect.fn.Return<void, RpcFailure> {
-  const receipt = yield* node.client.read(() => readReceipt(answer))
+  const receipt = yield* node.client.read(() => readReceipt(answer, keepsLogs))
   if (receipt.hash !== hash)
     return yield* node.client.failure(
       "malformed",

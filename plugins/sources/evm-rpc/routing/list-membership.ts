@@ -1,8 +1,9 @@
 import type { ListView } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import type { TopicList, WithLists } from "../selectors/addresses-and-lists.ts"
+import type { PARTIES } from "../selectors/transaction.ts"
 import type { Log } from "../wire/logs.ts"
-import type { Transaction } from "../wire/transactions.ts"
+import type { RoutedCall } from "../wire/transactions.ts"
 import { type ListedEvent, type LogShape, NO_ROUTES, type Route } from "./log-bucket.ts"
 import { MAX_FILTER_ENTRIES } from "./log-filter.ts"
 
@@ -18,23 +19,27 @@ export const listOfField = ({ lists = [], views }: WithLists, name: string): Lis
 }
 
 /** Whether the lists of an interest hold the sender and the receiver of a transaction, call or transfer. */
-export type HoldsTransaction = (id: string, transaction: Transaction, block: number) => boolean
+export type HoldsTransaction = (id: string, call: RoutedCall, block: number) => boolean
 
-const holds = (list: ListView | null, address: string | null, block: number) =>
-  list === null || (address !== null && list.has(address, block))
+type Party = (typeof PARTIES)[number]
+
+/** Each list of a selector, with the addresses of which it must hold one. */
+const partyLists = ({ lists = [], views }: WithLists) =>
+  lists.flatMap((use) => {
+    const parties = (use.field ?? use.anyField?.flat()) as ReadonlyArray<Party> | undefined
+    return parties === undefined ? [] : [{ parties, view: views!(use) }]
+  })
 
 /** Null if no interest has a list. */
 export const transactionLists = (interests: ReadonlyArray<InterestWithLists>): HoldsTransaction | null => {
   const byId = new Map(
-    interests
-      .map(({ id, watched }) => [id, { from: listOfField(watched, "from"), to: listOfField(watched, "to") }] as const)
-      .filter(([, { from, to }]) => from !== null || to !== null),
+    interests.map(({ id, watched }) => [id, partyLists(watched)] as const).filter(([, { length }]) => length > 0),
   )
   if (byId.size === 0) return null
-  return (id, { from, to }, block) => {
-    const lists = byId.get(id)
-    return lists === undefined || (holds(lists.from, from, block) && holds(lists.to, to, block))
-  }
+  return (id, call, block) =>
+    byId
+      .get(id)
+      ?.every(({ parties, view }) => parties.some((name) => call[name] != null && view.has(call[name], block))) ?? true
 }
 
 /** The lists of one event of an interest. */

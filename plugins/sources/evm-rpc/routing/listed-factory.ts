@@ -5,6 +5,7 @@ import { describeEvents, type WatchedEvents } from "../selectors/event.ts"
 import { factoryAt, listedArguments, type WatchedFactory } from "../selectors/factory.ts"
 import type { WatchedState } from "../selectors/state.ts"
 import type { Child, Factories } from "./factories.ts"
+import { ENCODED } from "./log-events.ts"
 
 const valueOf = (kind: string, text: string): FieldValue =>
   kind === "int" ? BigInt(text) : kind === "bool" ? text === "true" : text
@@ -28,7 +29,7 @@ export class ListedFactory {
     const factory = watched.factory!
     const described =
       watched.kind === "state" ? null : watched.kind === "call" ? describeCalls(watched) : describeEvents(watched)
-    this.names = Object.keys(described?.fields.fields ?? {})
+    this.names = [...Object.keys(described?.fields.fields ?? {}), ENCODED]
     this.#factories = factories
     this.#addresses = factory.list === null ? null : views({ list: factory.list })
     this.#arguments = listedArguments(factory).map(({ name, type, use }) => ({ name, ...type, view: views(use) }))

@@ -1,5 +1,5 @@
 import type { Cursor, Fields, SourceEvent } from "../../../../core/plugin/index.ts"
-import { FIRST_LOG, type Log, transactionOf } from "../wire/logs.ts"
+import { encodedOf, FIRST_LOG, type Log, transactionOf } from "../wire/logs.ts"
 import type { LogShape } from "./log-bucket.ts"
 import type { LogRouting } from "./log-routing.ts"
 
@@ -8,6 +8,9 @@ type BlockFields = { readonly number: number; readonly hash: string; readonly ti
 
 /** The event time of a block in ms since 1970; null if it has no timestamp. */
 export const timeOf = ({ timestamp }: BlockFields): number | null => (timestamp === null ? null : timestamp * 1000)
+
+/** The undeclared field with a log's topics and data, by which it is found in its receipt. */
+export const ENCODED = "encoded"
 
 /**
  * An event and its lazily computed fields in one object. Usually a predicate reads just one argument, and one object
@@ -63,6 +66,10 @@ class LogEvent implements SourceEvent {
 
   get log() {
     return { index: this.#log.index }
+  }
+
+  get [ENCODED]() {
+    return encodedOf(this.#log)
   }
 
   get transaction() {

@@ -1,11 +1,13 @@
 import { Effect } from "effect"
 import type { Fields, Interest, InterestSet } from "../../../../core/plugin/index.ts"
-import { type DetailedSelector, readsOf, wantsDetails, wantsReads } from "../selectors/details.ts"
+import { type DetailedSelector, logsOf, readsOf, wantsDetails, wantsReads } from "../selectors/details.ts"
 import type { WatchedContracts, WatchedFactory } from "../selectors/factory.ts"
 import type { Read } from "../selectors/reads/read.ts"
 import { describeSelector, readSelector, type Selector, type Watched } from "../selectors/selector.ts"
 import { Factories } from "./factories.ts"
 import { type ListedFactories, ListedFactory } from "./listed-factory.ts"
+import { ENCODED } from "./log-events.ts"
+import { LogListMatcher } from "./log-lists.ts"
 import { compileLogs, type LogRouting } from "./log-routing.ts"
 import { SignatureCheck } from "./signature-check.ts"
 import { StateRoute } from "./state-route.ts"
@@ -20,12 +22,13 @@ export interface DetailedInterest {
   readonly contracts: ReadonlyArray<string> | null
   readonly include: ReadonlyArray<string>
   readonly reads: ReadonlyArray<Read> | null
+  readonly logs: ReadonlyArray<LogListMatcher> | null
   /** The names of all its fields. */
   readonly names: ReadonlyArray<string>
   readonly mayMatch: (fields: Fields) => boolean
 }
 
-/** The interests that have `include` or `reads`, by id. */
+/** The interests that have `include`, `logs` or `reads`, by id. */
 export type Details = ReadonlyMap<string, DetailedInterest>
 
 const compileDetails = (interests: ReadonlyArray<Interest<Selector>>): Details => {
@@ -40,7 +43,9 @@ const compileDetails = (interests: ReadonlyArray<Interest<Selector>>): Details =
     const written = "address" in selector ? selector.address : "to" in selector ? selector.to : []
     const named = [written].flat().filter((one) => typeof one === "string")
     const contracts = named.length === 0 ? null : named.map((address) => address.toLowerCase())
-    details.set(id, { id, selector, contracts, include, reads, names: Object.keys(fields), mayMatch })
+    const logs = "logs" in selector ? logsOf(selector, fields, []).map((list) => new LogListMatcher(list)) : null
+    const names = [...Object.keys(fields), ...(logs === null ? [] : [ENCODED])]
+    details.set(id, { id, selector, contracts, include, reads, logs, names, mayMatch })
   }
   return details
 }
@@ -120,7 +125,7 @@ export class Routing {
     this.signatures = new SignatureCheck([...readyEvents, ...readyCalls], factories)
     const transfers = ofKind("native_transfer")
     this.transfers = transfers.length === 0 ? null : new TransferRouting(transfers)
-    this.traces = TraceRouting.of(readyCalls, transfers)
+    this.traces = TraceRouting.of(readyCalls, ofKind("transaction"), transfers)
     this.transactions = new TransactionRouting(
       readyCalls,
       ofKind("transaction"),

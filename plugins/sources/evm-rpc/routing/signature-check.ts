@@ -62,10 +62,9 @@ const TOKEN_EVENTS = new Set(["Transfer(address,address,uint256)", "Approval(add
 const namesContracts = ({ addresses, list }: Wanted): boolean => addresses !== null || list != null
 
 /** ERC-20 and ERC-721 share first topics, so a correct monitor of all contracts of one standard also sees the other. */
-const isTokenStandard = (wanted: Wanted): boolean =>
-  !namesContracts(wanted) &&
-  TOKEN_EVENTS.has(wanted.event.signature) &&
-  wanted.event.parameters.every(({ indexed, name }, i) => (i < 2 ? indexed : !indexed || /id$/i.test(name)))
+export const isTokenStandard = ({ signature, parameters }: WatchedEvent): boolean =>
+  TOKEN_EVENTS.has(signature) &&
+  parameters.every(({ indexed, name }, i) => (i < 2 ? indexed : !indexed || /id$/i.test(name)))
 
 const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
   `logs of ${event.signature} from ${evmAddress.format(log.address)} do not decode as the selector describes them: the one in block ${log.block} ` +
@@ -89,7 +88,7 @@ class Results {
 }
 
 /** One way to decode a topic. */
-class Form {
+export class Form {
   readonly event: WatchedEvent
   readonly #shape: LogShape
   readonly #fits: Fits
@@ -204,7 +203,9 @@ export class SignatureCheck {
         ? own
         : [...own, { id, addresses: factory.addresses, children: null, event: factory.event }]
     })
-    const checked = wanted.filter((one) => one.event.topic0 !== null && !isTokenStandard(one))
+    const checked = wanted.filter(
+      (one) => one.event.topic0 !== null && (namesContracts(one) || !isTokenStandard(one.event)),
+    )
     this.#wanted = Map.groupBy(checked, ({ event }) => event.topic0)
   }
 

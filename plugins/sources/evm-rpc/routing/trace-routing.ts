@@ -1,7 +1,12 @@
 import type { WatchedTransfers } from "../selectors/native-transfer.ts"
 import { DEPLOYER, type Transaction } from "../wire/transactions.ts"
 import type { Route } from "./log-bucket.ts"
-import { type CallShape, type InterestInCalls, TransactionRouting } from "./transaction-routing.ts"
+import {
+  type CallShape,
+  type InterestInCalls,
+  type InterestInTransactions,
+  TransactionRouting,
+} from "./transaction-routing.ts"
 
 interface InterestInTransfers {
   readonly id: string
@@ -35,22 +40,34 @@ export class TransferRouting {
       : this.interests(transaction, block).length > 0
 }
 
-const isTraced = ({ watched }: InterestInCalls | InterestInTransfers): boolean => watched.depth === "any"
+/** In place of a function's selector: every call and creation. */
+export const ALL_CALLS = "*"
+
+const isTraced = ({ watched }: InterestInCalls | InterestInTransactions | InterestInTransfers): boolean =>
+  watched.depth === "any"
 
 /** The interests that need traces. */
 export class TraceRouting {
   /** For each interest, the selectors of the functions whose inner calls it needs. */
   readonly needs: ReadonlyMap<string, ReadonlyArray<string>>
   readonly transfers: TransferRouting
+  /** Null if no interest wants inner calls as transactions. */
+  readonly transactions: TransactionRouting | null
   readonly #calls: TransactionRouting
   readonly #delegateCalls: TransactionRouting
 
-  private constructor(calls: ReadonlyArray<InterestInCalls>, transfers: ReadonlyArray<InterestInTransfers>) {
+  private constructor(
+    calls: ReadonlyArray<InterestInCalls>,
+    transactions: ReadonlyArray<InterestInTransactions>,
+    transfers: ReadonlyArray<InterestInTransfers>,
+  ) {
     this.needs = new Map<string, ReadonlyArray<string>>([
       ...calls.map(({ id, watched }) => [id, watched.functions.map(({ selector4 }) => selector4)] as const),
+      ...transactions.map(({ id }) => [id, [ALL_CALLS]] as const),
       ...transfers.map(({ id }) => [id, []] as const),
     ])
     this.transfers = new TransferRouting(transfers)
+    this.transactions = transactions.length === 0 ? null : new TransactionRouting([], transactions)
     this.#calls = new TransactionRouting(calls, [])
     this.#delegateCalls = new TransactionRouting(
       calls.filter(({ watched }) => watched.delegate),
@@ -59,9 +76,13 @@ export class TraceRouting {
   }
 
   /** Null if none of these interests needs traces. */
-  static of(calls: ReadonlyArray<InterestInCalls>, transfers: ReadonlyArray<InterestInTransfers>): TraceRouting | null {
-    if (!calls.some(isTraced) && !transfers.some(isTraced)) return null
-    return new TraceRouting(calls.filter(isTraced), transfers.filter(isTraced))
+  static of(
+    calls: ReadonlyArray<InterestInCalls>,
+    transactions: ReadonlyArray<InterestInTransactions>,
+    transfers: ReadonlyArray<InterestInTransfers>,
+  ): TraceRouting | null {
+    if (![...calls, ...transactions, ...transfers].some(isTraced)) return null
+    return new TraceRouting(calls.filter(isTraced), transactions.filter(isTraced), transfers.filter(isTraced))
   }
 
   /** The interests that want an inner call. */

@@ -1,8 +1,8 @@
 import type { WatchedCalls } from "../selectors/call.ts"
-import type { WatchedTransactions } from "../selectors/transaction.ts"
+import { PARTIES, type WatchedTransactions } from "../selectors/transaction.ts"
 import { formName } from "../wire/abi.ts"
 import { compileArguments, type DecodeArguments } from "../wire/decode.ts"
-import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
+import { type RoutedCall, SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
 import { type Children, existsAt, type Origins } from "./factories.ts"
 import { type HoldsTransaction, transactionLists } from "./list-membership.ts"
 import type { Route } from "./log-bucket.ts"
@@ -66,9 +66,20 @@ class CallBucket {
   }
 }
 
+/** An interest in transactions. */
+export interface InterestInTransactions {
+  readonly id: string
+  readonly watched: WatchedTransactions
+}
+
 interface ListedTransactions extends WatchedTransactions {
   readonly id: string
+  readonly involved: ReadonlySet<string | null | undefined> | null
 }
+
+/** Whether a selector may name the contract that a transaction creates. */
+const looksAtCreated = ({ involves, to, depth, lists = [] }: WatchedTransactions): boolean =>
+  involves !== null || (depth === "any" && to !== null) || lists.some(({ anyField }) => anyField !== undefined)
 
 const compare = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0)
 
@@ -88,11 +99,14 @@ class ByReceiver {
     for (const receiver of receivers ?? []) addTo(this.#to, receiver, listed)
   }
 
-  collect({ to, value }: Transaction, interests: Array<string>): void {
+  collect(call: RoutedCall, interests: Array<string>): void {
+    const { to, value, creates } = call
     const amount = value ?? 0n
-    for (const list of [this.#anyone, this.#to.get(to) ?? []])
-      for (const { id, creation, minValue } of list) {
+    const ofCreated = creates == null ? [] : (this.#to.get(creates)?.filter(({ depth }) => depth === "any") ?? [])
+    for (const list of [this.#anyone, this.#to.get(to) ?? [], ofCreated])
+      for (const { id, creation, minValue, involved } of list) {
         if (minValue > amount) break
+        if (involved !== null && !PARTIES.some((name) => involved.has(call[name]))) continue
         if (creation === null || creation === (to === null)) interests.push(id)
       }
   }
@@ -112,6 +126,7 @@ export class TransactionRouting {
   /** Whether the blocks are traced too. */
   readonly isTraced: boolean
   readonly #isTransfer: IsTransfer | undefined
+  readonly #looksAtCreated: boolean
   readonly #holds: HoldsTransaction | null
   readonly #calls = new Map<string, CallBucket>()
   readonly #from = new Map<string, ByReceiver>()
@@ -119,7 +134,7 @@ export class TransactionRouting {
 
   constructor(
     calls: ReadonlyArray<InterestInCalls>,
-    transactions: ReadonlyArray<{ readonly id: string; readonly watched: WatchedTransactions }>,
+    transactions: ReadonlyArray<InterestInTransactions>,
     isTransfer?: IsTransfer,
     isTraced = false,
   ) {
@@ -127,6 +142,7 @@ export class TransactionRouting {
     this.#isTransfer = isTransfer
     this.hasTransfers = isTransfer !== undefined
     this.isEmpty = calls.length + transactions.length === 0 && !this.hasTransfers
+    this.#looksAtCreated = transactions.some(({ watched }) => looksAtCreated(watched))
     this.#holds = transactionLists([...calls, ...transactions])
     const shapes = new Map<string, CallShape>()
     for (const interest of calls)
@@ -144,7 +160,7 @@ export class TransactionRouting {
     this.hasFactories = [...this.#calls.values()].some((bucket) => bucket.hasFactories)
     const byValue = transactions.toSorted(({ watched: a }, { watched: b }) => compare(a.minValue, b.minValue))
     for (const { id, watched } of byValue) {
-      const listed = { ...watched, id }
+      const listed = { ...watched, id, involved: watched.involves && new Set(watched.involves) }
       if (watched.from === null) this.#fromAnyone.add(listed)
       for (const sender of watched.from ?? []) {
         let here = this.#from.get(sender)
@@ -155,14 +171,19 @@ export class TransactionRouting {
   }
 
   /** The interests that want a transaction; null if none does. Omit `block` for a pending transaction. */
-  routes(transaction: Transaction, block = Number.POSITIVE_INFINITY): TransactionRoutes | null {
+  routes(transaction: RoutedCall, block = Number.POSITIVE_INFINITY): TransactionRoutes | null {
     const interests = this.#interests(transaction, block)
     const calls = this.#callRoutes(transaction, block)
     const isWanted = interests.length + calls.length > 0 || this.#isTransfer?.(transaction, block) === true
     return isWanted ? { interests, calls } : null
   }
 
-  #interests(transaction: Transaction, block: number): ReadonlyArray<string> {
+  /** Whether only its receipt can tell which interests want a transaction. */
+  needsCreated({ to }: Transaction): boolean {
+    return this.#looksAtCreated && to === null
+  }
+
+  #interests(transaction: RoutedCall, block: number): ReadonlyArray<string> {
     const interests: Array<string> = []
     this.#fromAnyone.collect(transaction, interests)
     if (transaction.from !== null) this.#from.get(transaction.from)?.collect(transaction, interests)

@@ -48,6 +48,12 @@ const checkAddress = (value: string): string | null =>
 export const addressList = (path: string, written: unknown, field = path): ReadonlyArray<ListUse> =>
   isListReference(written) ? [{ list: written.list, path, field: [field], check: checkAddress }] : []
 
+/** Like `addressList`, where one of several fields must be a member. */
+export const anyAddressList = (path: string, written: unknown, fields: ReadonlyArray<string>): ReadonlyArray<ListUse> =>
+  isListReference(written)
+    ? [{ list: written.list, path, anyField: fields.map((name) => [name]), check: checkAddress }]
+    : []
+
 /** Converts between the values of a list, the topics of one type, and the text of their decoded fields. */
 interface TopicFormat extends Pick<ListUse, "check" | "encode"> {
   /** Null if the value does not fit the type. */

@@ -1,6 +1,7 @@
 import { Schema } from "effect"
 import type { FieldHints, FieldType, Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { UINT256 } from "../wire/abi.ts"
+import { type LogList, logsType, OtherLogs, parseLogs } from "./other-logs.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 
 const Include = Schema.Array(Schema.Literals(["transaction", "token", "gas"]))
@@ -16,11 +17,17 @@ export const readsKey = {
     description: "Contract state to read with each event, under names of your choice.",
   }),
 }
+export const logsKey = {
+  logs: Schema.optionalKey(OtherLogs).annotateKey({
+    description: "Other logs of the same transaction, as lists under names of your choice.",
+  }),
+}
 
 export interface DetailedSelector {
   readonly kind: string
   readonly include?: typeof Include.Type
   readonly reads?: Reads
+  readonly logs?: OtherLogs
 }
 
 const KINDS = new Set(["event", "call", "transaction", "native_transfer"])
@@ -28,7 +35,7 @@ const KINDS = new Set(["event", "call", "transaction", "native_transfer"])
 export const wantsReads = ({ kind, reads }: DetailedSelector): boolean => KINDS.has(kind) && reads !== undefined
 
 export const wantsDetails = (selector: DetailedSelector): boolean =>
-  selector.include !== undefined || wantsReads(selector)
+  selector.include !== undefined || selector.logs !== undefined || wantsReads(selector)
 
 const TRANSACTION: RecordType["fields"] = {
   from: { kind: "address", optional: true },
@@ -62,6 +69,8 @@ const hintOf = (include: string) => `add "include": ["${include}"] to the select
 
 const HINTS: FieldHints = {
   token: hintOf("token"),
+  logs: 'add "logs": { "NAME": { "address": …, "event": … } } to an event or call selector',
+  via: 'add "depth": "any" to a call or transaction selector',
   ...Object.fromEntries(Object.keys(TRANSACTION).map((name) => [`transaction.${name}`, hintOf("transaction")])),
   ...Object.fromEntries(Object.keys(GAS).map((name) => [`transaction.${name}`, hintOf("gas")])),
 }
@@ -73,23 +82,33 @@ const pathsOf = (fields: RecordType["fields"], prefix = ""): ReadonlyArray<reado
     ...(type.kind === "record" ? pathsOf(type.fields, `${prefix}${name}.`) : []),
   ])
 
+const placeholdersOf = (fields: RecordType["fields"]) => new Map(pathsOf({ address: { kind: "address" }, ...fields }))
+
 /** The reads of a selector whose events have these fields. Except in a log, `$address` is `$to`. Adds errors to `problems`. */
 export const readsOf = (
   { reads = {} }: DetailedSelector,
   fields: RecordType["fields"],
   problems: Array<Problem>,
-): ReadonlyArray<Read> => parseReads(reads, new Map(pathsOf({ address: { kind: "address" }, ...fields })), problems)
+): ReadonlyArray<Read> => parseReads(reads, placeholdersOf(fields), problems)
+
+/** The same for its lists of other logs. */
+export const logsOf = (
+  { logs = {} }: DetailedSelector,
+  fields: RecordType["fields"],
+  problems: Array<Problem>,
+): ReadonlyArray<LogList> => parseLogs(logs, placeholdersOf(fields), problems)
 
 type Described = SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
 
-/** Adds the fields of `include` and `reads`, or their problems, to the description of a selector. */
+/** Adds the fields of `include`, `logs` and `reads`, or their problems, to the description of a selector. */
 export const describeDetails = (selector: DetailedSelector, described: Described): Described => {
   if (!KINDS.has(selector.kind)) return described
-  const { include = [], reads } = selector
+  const { include = [], logs, reads } = selector
   if ("problems" in described) {
     const problems = [...described.problems]
     // The fields are not known, so any placeholder is accepted.
     parseReads(reads ?? {}, { get: () => null, keys: () => [] }, problems)
+    parseLogs(logs ?? {}, { get: () => null, keys: () => [] }, problems)
     return { problems }
   }
   const fields = { ...described.fields.fields }
@@ -100,6 +119,7 @@ export const describeDetails = (selector: DetailedSelector, described: Described
   }
   if (include.includes("token")) fields["token"] = TOKEN
   const problems: Array<Problem> = []
+  if (logs !== undefined) fields["logs"] = logsType(logsOf(selector, fields, problems))
   if (reads !== undefined) fields["reads"] = readsType(readsOf(selector, fields, problems))
   return problems.length > 0 ? { problems } : { ...described, fields: { ...described.fields, fields }, hints: HINTS }
 }

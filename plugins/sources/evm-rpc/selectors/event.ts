@@ -56,7 +56,10 @@ const distinct = (
   return [...byTopics.values()]
 }
 
-const eventsOf = (selector: EventSelector, problems: Array<Problem>): ReadonlyArray<WatchedEvent> => {
+export const eventsOf = (
+  selector: Omit<EventSelector, "kind" | "address">,
+  problems: Array<Problem>,
+): ReadonlyArray<WatchedEvent> => {
   if (selector.event === ANY_EVENT && selector.abi === undefined) {
     if (selector.args !== undefined)
       problems.push({ path: "args", message: `the event "${ANY_EVENT}" has no arguments; leave them out` })

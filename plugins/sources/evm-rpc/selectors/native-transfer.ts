@@ -17,7 +17,6 @@ export type NativeTransferSelector = typeof NativeTransferSelector.Type
 /** A parsed selector. */
 export interface WatchedTransfers extends Omit<WatchedTransactions, "kind"> {
   readonly kind: "native_transfer"
-  readonly depth: Depth
 }
 
 /** Parses a selector, or returns all its problems. */

@@ -2,19 +2,19 @@ import { Schema } from "effect"
 import type { Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { blockDescription, BlockSelector, type WatchedBlocks } from "./block.ts"
 import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./call.ts"
-import { describeDetails, includeKey, readsKey } from "./details.ts"
+import { describeDetails, includeKey, logsKey, readsKey } from "./details.ts"
 import { describeEvents, EventSelector, readEvents, type WatchedEvents } from "./event.ts"
 import { describeFactory } from "./factory.ts"
 import { describeLists } from "./addresses-and-lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
 import type { WatchedTransactions } from "./transaction.ts"
-import { readTransactionSelector, transactionDescription, TransactionSelector } from "./transaction.ts"
+import { describeTransactions, readTransactionSelector, TransactionSelector } from "./transaction.ts"
 
 /** What a monitor looks for. */
 export const Selector = Schema.Union([
-  Schema.Struct({ ...EventSelector.fields, ...includeKey, ...readsKey }),
-  Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey }),
+  Schema.Struct({ ...EventSelector.fields, ...includeKey, ...readsKey, ...logsKey }),
+  Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey, ...logsKey }),
   Schema.Struct({ ...TransactionSelector.fields, ...includeKey, ...readsKey }),
   BlockSelector,
   Schema.Struct({ ...NativeTransferSelector.fields, ...includeKey, ...readsKey }),
@@ -56,7 +56,7 @@ const describe = (watched: Watched): SelectorDescription => {
     case "call":
       return describeCalls(watched)
     case "transaction":
-      return transactionDescription
+      return describeTransactions(watched)
     case "block":
       return blockDescription
     case "native_transfer":

@@ -1,6 +1,6 @@
 import { Schema } from "effect"
-import type { TraceRouting } from "../routing/trace-routing.ts"
-import { DEPLOYER, hasOpenReceiver, SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
+import { ALL_CALLS, type TraceRouting } from "../routing/trace-routing.ts"
+import { DEPLOYER, hasOpenReceiver, type RoutedCall, SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
 import { BOOTLOADER, standardFrames } from "./dialects.ts"
 import { isDoubtfulPayment, Sums, sumsOf, withoutCopies } from "./doubts.ts"
 import { type Calls, Frame, isDelegate, movesValue } from "./frames.ts"
@@ -20,7 +20,7 @@ const TracedTransaction = Schema.Struct({
 export type TracedTransaction = typeof TracedTransaction.Type
 
 /**
- * What is kept of a block's trace: all inner transfers, and the inner calls of `functions`. It does not depend on
+ * What is kept of a block's trace: all inner transfers, and the inner calls of `functions` or `ALL_CALLS`. It does not depend on
  * addresses, so it stays valid when lists, factories or filters change.
  */
 export const BlockTrace = Schema.Struct({
@@ -116,7 +116,8 @@ export const keptOf = (
   const all = withoutCopies({ from, to: calls.to, value }, standardFrames(calls, chainId))
   const { frames: inner, ...paid } = innerFrames(own, calls, all)
   const frames = inner.flatMap((frame) => {
-    if (functions.has(functionOf(frame)) && !PRECOMPILED.test(frame.to)) return [frame]
+    const isWatched = functions.has(functionOf(frame)) || (functions.has(ALL_CALLS) && frame.via !== "selfdestruct")
+    if (isWatched && !PRECOMPILED.test(frame.to)) return [frame]
     return movesValue(frame) ? [{ ...frame, input: "0x" }] : []
   })
   return { hash, index, position, ownCalls: own.length, frames, ...paid, ...withSums(own, calls, inner) }
@@ -139,17 +140,35 @@ export const checkedLater = (
   return { ...stored, frames, ...(own.length > 0 && withSums(own, calls, frames)) }
 }
 
-/** The interests that want a frame, as a transfer or as a call. */
+/** A frame in the form of a transaction: a creation has no receiver, and a delegate call moves nothing. */
+export const asTransaction = ({ hash, index, position }: TracedTransaction, frame: Frame): RoutedCall => ({
+  hash,
+  index,
+  position,
+  call: 0,
+  from: frame.from,
+  to: frame.via === "create" ? null : frame.to,
+  creates: frame.via === "create" ? frame.to : null,
+  value: isDelegate(frame) || frame.via === "staticcall" ? 0n : frame.value,
+  input: frame.input,
+})
+
+/** The interests that want a frame, as a transfer, a call or a transaction. */
 export const interestsIn = (
   routing: TraceRouting,
   block: number,
-  { hash, index, position }: TracedTransaction,
+  traced: TracedTransaction,
   frame: Frame,
 ): ReadonlyArray<string> => [
   ...(movesValue(frame) ? routing.transfers.interests(frame, block) : []),
   ...routing
-    .calls({ ...frame, hash, index, position, call: 0 }, isDelegate(frame), block)
+    .calls(
+      { ...frame, hash: traced.hash, index: traced.index, position: traced.position, call: 0 },
+      isDelegate(frame),
+      block,
+    )
     .flatMap(({ interests }) => interests),
+  ...(routing.transactions?.routes(asTransaction(traced, frame), block)?.interests ?? []),
 ]
 
 /** Whether an interest wants one of the transaction's frames for which `holds` is true. */

@@ -40,6 +40,13 @@ export class Bloom {
     return (set / BITS) ** BITS_EACH
   }
 
+  /** Whether it has a bit that none of these values sets. */
+  exceeds({ bytes, masks }: BloomBits): boolean {
+    const rest = Uint8Array.from(this.#bytes)
+    for (const [i, at] of bytes.entries()) rest[at]! &= ~masks[i]!
+    return rest.some((byte) => byte !== 0)
+  }
+
   /**
    * The index of the first value from `start` on that the bloom may contain, or -1. Reliable only if the node filled it
    * in.

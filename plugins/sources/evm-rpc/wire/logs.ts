@@ -215,6 +215,9 @@ export const transactionOf = ({
   return { hash: transactionHash.toLowerCase(), index }
 }
 
+/** Equal for logs of one contract with the same topics and data. */
+export const encodedOf = ({ topics, data }: Log): string => `${topics.join()} ${data}`.toLowerCase()
+
 export const transactionIndexOf = (log: Log): number | null => optionalQuantity(log.transactionIndex)
 
 const byTransaction = (a: Log, b: Log): number => (transactionIndexOf(a) ?? 0) - (transactionIndexOf(b) ?? 0)

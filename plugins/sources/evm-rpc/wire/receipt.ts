@@ -26,6 +26,9 @@ export interface Receipt {
   /** As the node sent them, since few monitors read them. */
   readonly gasUsed?: unknown
   readonly effectiveGasPrice?: unknown
+  /** The same, and kept only on request, because they are large. */
+  readonly logs?: unknown
+  readonly logsBloom?: unknown
 }
 
 /** A receipt with the transaction and the block that it names. */
@@ -54,7 +57,7 @@ const readPayments = (logs: unknown): ReadonlyArray<LoggedPayment> =>
   })
 
 /** Throws `MalformedAnswer`. */
-export const readReceipt = (answer: unknown): PlacedReceipt => {
+export const readReceipt = (answer: unknown, keepsLogs = false): PlacedReceipt => {
   const raw = readObject(answer, "a receipt")
   const status = readStatus(raw["status"])
   const address = optionalAddress(raw["contractAddress"])
@@ -68,6 +71,7 @@ export const readReceipt = (answer: unknown): PlacedReceipt => {
     ...(payments.length > 0 && { payments }),
     gasUsed: raw["gasUsed"],
     effectiveGasPrice: raw["effectiveGasPrice"],
+    ...(keepsLogs && { logs: raw["logs"], logsBloom: raw["logsBloom"] }),
   }
 }
 

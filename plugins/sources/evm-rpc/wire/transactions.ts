@@ -40,6 +40,11 @@ export interface Transaction {
   readonly maxPriorityFeePerGas?: unknown
 }
 
+/** A transaction or inner call as selectors see it. Only a receipt or a trace names the contract that it `creates`. */
+export interface RoutedCall extends Transaction {
+  readonly creates?: string | null
+}
+
 /** Higher indexes would run into the cursors of logs. */
 const MAX_INDEX = FIRST_LOG / 2
 

@@ -1,7 +1,7 @@
 import { formatAmount, type WordedAmount, type WordingContext } from "../../../../core/plugin/index.ts"
 import { type AddressBook, plainValue, type Value } from "../../../shared/worded-values.ts"
 import { readCalls } from "../selectors/call.ts"
-import { readEvents } from "../selectors/event.ts"
+import { eventsOf, readEvents } from "../selectors/event.ts"
 import { parseReads, type Read } from "../selectors/reads/read.ts"
 import type { Selector } from "../selectors/selector.ts"
 import type { NamedParameter } from "../wire/abi.ts"
@@ -18,6 +18,8 @@ export interface Selected {
   /** In lower case, if it watches exactly one contract. */
   readonly contract: string | undefined
   readonly reads: ReadonlyMap<string, Read>
+  /** The events of its lists of other logs. */
+  readonly logs?: ReadonlyMap<string, Selected["items"]>
 }
 
 export interface Context extends AddressBook {
@@ -43,6 +45,7 @@ const parse = (selector: Selector): Selected => {
     items: watched.kind === "event" ? watched.events : watched.functions,
     contract: onlyAddress(selector.address),
     reads,
+    logs: new Map(Object.entries(selector.logs ?? {}).map(([name, { event }]) => [name, eventsOf({ event }, [])])),
   }
 }
 

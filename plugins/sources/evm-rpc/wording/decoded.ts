@@ -1,9 +1,9 @@
 import { parseAbiParameters } from "viem/utils"
-import type { WordedEvent } from "../../../../core/plugin/index.ts"
+import { formatCount, type WordedEvent } from "../../../../core/plugin/index.ts"
 import { addressValue, summaryOf, type Value, valuesOf } from "../../../shared/worded-values.ts"
 import { nameParameters, recordOf } from "../wire/abi.ts"
 import { coinAmount, coinValue, type Context } from "./context.ts"
-import type { Call, Decoded, Log } from "./event.ts"
+import type { Call, Decoded, Event, Log } from "./event.ts"
 import { meaningOf, withRoleName } from "./known.ts"
 import { stateOf, viaFields } from "./payments.ts"
 import { tokenActionOf } from "./tokens.ts"
@@ -32,6 +32,22 @@ export const wordLog = (log: Log, context: Context): WordedEvent => {
     amount: action?.amount,
   }
 }
+
+const SHOWN_LOGS = 3
+
+/** For each list of other logs: their count for the sentence, and the first few for a field. */
+export const logValues = ({ logs = {} }: Event, context: Context): ReadonlyArray<Value> =>
+  Object.entries(logs).map(([name, list]) => {
+    if (list === null) return { name, value: "unknown", short: "unknown" }
+    if (list.length === 0) return { name, value: "no such log in the transaction", short: "missing" }
+    const selected = { ...context.selected, items: context.selected.logs?.get(name) ?? [], contract: undefined }
+    const shown = list
+      .slice(0, SHOWN_LOGS)
+      .map((log) => wordLog({ ...log, kind: "event" }, { ...context, selected }).text)
+    const more = list.length > SHOWN_LOGS ? [`and ${formatCount(list.length - SHOWN_LOGS)} more`] : []
+    const short = list.length === 1 ? "1 log" : `${formatCount(list.length)} logs`
+    return { name, value: [...shown, ...more].join("; "), short }
+  })
 
 export const wordCall = (call: Call, context: Context): WordedEvent => {
   const args = argumentsOf(call, context)

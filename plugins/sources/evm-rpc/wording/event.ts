@@ -27,6 +27,7 @@ type Common = {
   } | null
   readonly token?: Token
   readonly reads?: JsonObject
+  readonly logs?: Readonly<Record<string, ReadonlyArray<Decoded & { readonly address: string }> | null>>
 }
 
 export type Decoded = { readonly name: string; readonly signature: string; readonly args: JsonObject }

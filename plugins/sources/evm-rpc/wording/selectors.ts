@@ -42,11 +42,13 @@ export const wordSelector = (selector: Selector, context: Context): WordedSelect
       const of = name === undefined ? "" : ` of ${name}`
       return worded(`call${of}`, `calls${of}`, at("on", "Contract", selector.address))
     }
-    case "transaction":
-    case "native_transfer": {
-      const noun = selector.kind === "transaction" ? "transaction" : "transfer"
-      return worded(noun, `${noun}s`, at("from", "From", selector.from), at("to", "To", selector.to))
+    case "transaction": {
+      const noun = selector.depth === "any" ? "call" : "transaction"
+      const ends = [at("from", "From", selector.from), at("to", "To", selector.to)]
+      return worded(noun, `${noun}s`, ...ends, at("involving", "Account", selector.involves))
     }
+    case "native_transfer":
+      return worded("transfer", "transfers", at("from", "From", selector.from), at("to", "To", selector.to))
     case "block":
       return worded("block", "blocks")
     case "state": {

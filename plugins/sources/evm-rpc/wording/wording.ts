@@ -8,7 +8,7 @@ import {
 import { addressValue, fewParts } from "../../../shared/worded-values.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { coinValue, type Context, contextOf } from "./context.ts"
-import { wordCall, wordLog } from "./decoded.ts"
+import { logValues, wordCall, wordLog } from "./decoded.ts"
 import type { Block, Event } from "./event.ts"
 import { wordPayment } from "./payments.ts"
 import { readValues, wordSample } from "./reads.ts"
@@ -75,7 +75,7 @@ const wordEvent = (event: Event, context: Context): WordedEvent => {
       : []),
     ...(block ? [{ name: "Block", value: `${block.number}`, url: page(`block/${block.number}`) }] : []),
   ]
-  const reads = event.kind === "state" ? [] : readValues(event.reads ?? {}, context)
+  const reads = event.kind === "state" ? [] : [...logValues(event, context), ...readValues(event.reads ?? {}, context)]
   const own = [...fields, ...reads, ...tokenFields(event.token), ...transactionFields(event, context)]
   const place = fields
     .filter(({ name, identifies }) => identifies && /^(Contract|Token|Account)$/.test(name))

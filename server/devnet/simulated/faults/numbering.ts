@@ -1,17 +1,22 @@
 import type { NodeFault } from "../fault.ts"
 import { hex } from "../methods.ts"
+import { logsByTransaction } from "../transactions.ts"
 import { onObjects } from "./answers.ts"
 
-const renumbered = (indexOf: (index: number) => number) =>
+const renumbered = (indexOf: (index: number, log: Readonly<Record<string, unknown>>) => number) =>
   onObjects((object) =>
-    "logIndex" in object ? { ...object, logIndex: hex(indexOf(Number(object["logIndex"]))) } : object,
+    "logIndex" in object ? { ...object, logIndex: hex(indexOf(Number(object["logIndex"]), object)) } : object,
   )
 
-/** Each simulated transaction has one log, so every index is 0. */
 export const indexPerTransaction = (): NodeFault => ({
   name: "index-per-transaction",
   says: "starts logIndex at 0 in each transaction",
-  answer: renumbered(() => 0),
+  answer: (call, view, answer) =>
+    renumbered((index, { blockHash, transactionIndex }) => {
+      const block = view.chain.byHash(String(blockHash))
+      const own = block && logsByTransaction(block).get(Number(transactionIndex))
+      return Math.max(0, own?.indexOf(index) ?? 0)
+    })(call, view, answer),
 })
 
 /** More than a simulated block has logs, so that the shift can be undone. */

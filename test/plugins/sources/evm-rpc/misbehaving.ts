@@ -30,8 +30,21 @@ const BLOCK_MS = 40
 const TOKENS = [1, 2, 3]
 const PAYEE = addressOf(77)
 
+/** Every block has a log of this token. */
+const FILLER = addressOf(9)
+
+/** Monitors that look inside transactions. A deferred event would be lost with its run, because no records are kept. */
+const INSIDE: InterestSet<Selector>["interests"] = [
+  {
+    id: "other logs",
+    selector: { kind: "event", event: TRANSFER, address: FILLER, logs: { others: { event: TRANSFER } } },
+    mustBeOnTime: true,
+  },
+  { id: "inner calls", selector: { kind: "transaction", depth: "any", involves: FILLER, min_value: 1 } },
+]
+
 /** One monitor a token, so that a bloom shows which of their logs is missing, and one of transactions. */
-const interests = (withTransactions: boolean): InterestSet<Selector> => ({
+const interests = (withTransactions: boolean, looksInside: boolean): InterestSet<Selector> => ({
   version: 1,
   interests: [
     ...TOKENS.map((token) => ({
@@ -39,6 +52,7 @@ const interests = (withTransactions: boolean): InterestSet<Selector> => ({
       selector: { kind: "event" as const, event: TRANSFER, address: addressOf(token) },
     })),
     ...(withTransactions ? [{ id: "payments", selector: { kind: "transaction" as const, to: PAYEE } }] : []),
+    ...(looksInside ? INSIDE : []),
   ],
 })
 
@@ -73,8 +87,10 @@ class Held {
 
   get keys(): ReadonlyArray<string> {
     return this.#standing.map((event) => {
-      const { block, args, kind } = event.fields() as any
+      const { block, args, kind, logs, via, value } = event.fields() as any
       const { primary, secondary } = event.cursor
+      if (via === "call") return `inner ${block.hash} ${value}`
+      if (logs !== undefined) return `others ${block.hash} ${logs.others?.map((log: any) => log.args.value)}`
       return `${kind} ${primary}:${indexInBlock(secondary % 2 ** 20)} ${block.hash}${args === undefined ? "" : ` ${args.value}`}`
     })
   }
@@ -104,6 +120,15 @@ const expectedOf = (chain: SimulatedChain, to: number, withTransactions: boolean
     : []),
 ]
 
+/** The last two logs of a block share a transaction. */
+const expectedInside = (chain: SimulatedChain, to: number): ReadonlyArray<string> =>
+  chain.fromGenesis
+    .slice(1, to + 1)
+    .flatMap(({ hash, logs, transactions }) => [
+      `others ${hash} ${logs.slice(-2, -1).map(({ data }) => BigInt(data))}`,
+      ...transactions.flatMap(({ calls = [] }) => calls.map(({ value }) => `inner ${hash} ${value}`)),
+    ])
+
 const play = Effect.fnUntraced(function* (
   seed: number,
   trace: (text: string) => void,
@@ -112,6 +137,7 @@ const play = Effect.fnUntraced(function* (
   const random = new Random(seed, "blocks")
   const withTransactions = seed % 2 === 1
   const confirmations = seed % 3 === 0 ? 4 : 0
+  const looksInside = seed % 5 === 3
   const withSocket = seed % 4 >= 2
   const chain = new SimulatedChain({ seed: `${seed}` })
   const usesTag = seed % 6 === 3
@@ -119,14 +145,18 @@ const play = Effect.fnUntraced(function* (
   const mine = () =>
     chain.mine(
       1,
-      () => [
-        ...random
+      () => {
+        const logs = random
           .shuffle(TOKENS)
           .slice(0, random.between(0, TOKENS.length))
-          .map((token) => transfer(token, 2, 3, random.between(1, 1_000_000))),
-        transfer(9, 2, 3, 4),
-      ],
-      () => (random.chance(0.5) ? [{ to: PAYEE, value: random.between(1, 1000) }] : []),
+          .map((token) => transfer(token, 2, 3, random.between(1, 1_000_000)))
+        return [...logs, { ...transfer(9, 2, 3, 4), ...(looksInside && { transaction: Math.max(0, logs.length - 1) }) }]
+      },
+      () => {
+        if (!random.chance(0.5)) return []
+        const value = random.between(1, 1000)
+        return [{ to: PAYEE, value, ...(looksInside && { calls: [{ to: FILLER, value }] }) }]
+      },
     )
   for (let i = 0; i < 5; i++) mine()
   const nodes = [yield* simulatedNode(chain), yield* simulatedNode(chain), yield* simulatedNode(chain)]
@@ -147,7 +177,7 @@ const play = Effect.fnUntraced(function* (
     const { driven } = yield* drive(source, {
       cursor,
       anchors: held.anchors,
-      interests: interests(withTransactions),
+      interests: interests(withTransactions, looksInside),
     })
     held.began(driven)
     return driven
@@ -193,7 +223,10 @@ const play = Effect.fnUntraced(function* (
   mine()
   mine()
   problems.push(...(yield* caughtUp("at the end")))
-  const expected = expectedOf(chain, target(), withTransactions).toSorted()
+  const expected = [
+    ...expectedOf(chain, target(), withTransactions),
+    ...(looksInside ? expectedInside(chain, target()) : []),
+  ].toSorted()
   const keys = () => held.keys.toSorted()
   const settled = () => keys().join() === expected.join()
   for (let i = 0; i < 80 && !settled(); i++) {

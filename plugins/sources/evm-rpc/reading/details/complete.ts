@@ -5,12 +5,13 @@ import type { Unread } from "../../selectors/reads/request.ts"
 import type { Block } from "../blocks.ts"
 import type { Chain, Reading } from "../chain.ts"
 import { contractOf, type Draft, draftOf, eventOf } from "./draft.ts"
+import { addLogs } from "./event-logs.ts"
 import { addReads } from "./event-reads.ts"
 import { NO_TOKEN } from "./tokens.ts"
 import { addTransactions } from "./transactions.ts"
 
 /**
- * Adds the fields of `include` and `reads` to a batch's events, and drops those that cannot match whatever they say.
+ * Adds the fields of `include`, `logs` and `reads` to a batch's events, and drops those that cannot match whatever they say.
  *
  * @param blocks those that were fetched for the batch
  */
@@ -49,6 +50,11 @@ const complete = Effect.fnUntraced(function* (
   if (ofTokens.length > 0) yield* chain.retrying("token", ofTokens, (some) => addTokens(chain, some))
   drafts = drafts.filter(stays)
   yield* addTransactions(chain, including(drafts, "transaction", "gas"), blocks)
+  drafts = drafts.filter(stays)
+  yield* addLogs(
+    chain,
+    drafts.filter(({ interest }) => interest.logs !== null),
+  )
   drafts = drafts.filter(stays)
   yield* addReads(
     chain,

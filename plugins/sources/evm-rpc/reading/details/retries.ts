@@ -19,7 +19,7 @@ const NO_RETRIES_MS = 60_000
 
 /** Runs `attempt`, which sets a field in the drafts and returns those that it could not read. */
 export type Retrying = (
-  field: "token" | "reads",
+  field: "token" | "logs" | "reads",
   drafts: ReadonlyArray<Draft>,
   attempt: (drafts: ReadonlyArray<Draft>) => Effect.Effect<ReadonlyMap<Draft, Unread>, RpcFailure | SourceRefused>,
 ) => Effect.Effect<void, RpcFailure | SourceRefused>
@@ -45,7 +45,11 @@ export const servedHeader = (nodes: Nodes, { number, hash }: BlockId) =>
  * reads work again, so that they keep up with the chain.
  */
 export const makeRetrying = (nodes: Nodes): Retrying => {
-  const failingSince = { token: new Map<string, number>(), reads: new Map<string, number>() }
+  const failingSince = {
+    token: new Map<string, number>(),
+    logs: new Map<string, number>(),
+    reads: new Map<string, number>(),
+  }
   return Effect.fnUntraced(function* (field, drafts, attempt) {
     const failing = failingSince[field]
     let unread = yield* attempt(drafts)

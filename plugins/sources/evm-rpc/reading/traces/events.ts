@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib"
 import { Effect } from "effect"
 import type { Cursor, Skipped, SourceBatch, SourceEvent, SourceRefused } from "../../../../../core/plugin/index.ts"
 import { compareCursors, isAfter } from "../../../../../core/plugin/index.ts"
@@ -5,11 +6,18 @@ import { timeOf } from "../../routing/log-events.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { TraceRouting, Transfer, TransferRouting } from "../../routing/trace-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import { type BlockTrace, functionOf, interestsIn, isWanted, type TracedTransaction } from "../../traces/block-trace.ts"
+import {
+  asTransaction,
+  type BlockTrace,
+  functionOf,
+  interestsIn,
+  isWanted,
+  type TracedTransaction,
+} from "../../traces/block-trace.ts"
 import { isDelegate, movesValue } from "../../traces/frames.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Transaction } from "../../wire/transactions.ts"
-import { blockOf, callFields, FIRST_TRANSACTION, type Origin, OWN_CALL } from "../block-events.ts"
+import { blockOf, callFields, FIRST_TRANSACTION, type Origin, OWN_CALL, transactionFields } from "../block-events.ts"
 import type { Block } from "../blocks.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
@@ -95,6 +103,37 @@ const innerCallEvents = (
   })
 }
 
+/** More equal calls than one trace can hold. */
+const EQUAL_CALLS = 2 ** 20
+
+/**
+ * Inner calls as transactions. They share the identity of their transaction, so the index tells them apart. It comes
+ * from their content, because a position would name another call at a node that leaves some out.
+ */
+const innerTransactionEvents = (
+  header: Header,
+  traced: TracedTransaction,
+  { transactions }: TraceRouting,
+): ReadonlyArray<SourceEvent> => {
+  if (transactions === null) return []
+  const equalBefore = counter()
+  return traced.frames.flatMap((frame) => {
+    const transaction = asTransaction(traced, frame)
+    const content = crc32([frame.from, frame.to, transaction.value, functionOf(frame)].join())
+    const index = (1 + content) * EQUAL_CALLS + equalBefore(content)
+    const interests = transactions.routes(transaction, header.number)?.interests ?? []
+    if (interests.length === 0) return []
+    const receipt = { ...SUCCEEDED, creates: transaction.creates ?? null }
+    return {
+      cursor: { primary: header.number, secondary: FIRST_TRANSACTION + traced.position },
+      index,
+      interests,
+      time: timeOf(header),
+      fields: () => transactionFields(header, { transaction, receipt }, frame),
+    }
+  })
+}
+
 /** The transactions after `after` with a frame that an interest wants, unless their receipts deny that they succeeded. */
 const matchedTransactions = Effect.fnUntraced(function* (
   chain: Chain,
@@ -171,7 +210,13 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
     const { header } = block
     const wanted = matched?.get(header.hash) ?? []
     const traced = wanted.map((one) => ({ ...one, frames: one.frames.filter(({ isDoubtful }) => !isDoubtful) }))
-    const calls = traces === null ? [] : traced.flatMap((one) => innerCallEvents(header, one, traces))
+    const calls =
+      traces === null
+        ? []
+        : traced.flatMap((one) => [
+            ...innerCallEvents(header, one, traces),
+            ...innerTransactionEvents(header, one, traces),
+          ])
     const trace = read?.traces.get(header.hash)
     const { receivers, unproven } = yield* receiversIn(chain, block, transfers, trace)
     const events = [...transferEvents(block, receivers, traced, routing), ...calls]

@@ -22,6 +22,7 @@ const NOWHERE = of(9)
 const CONTRACTS = [
   [TOKEN, manual.Token],
   [FACTORY, manual.PoolFactory],
+  [of(8), manual.Bridge],
   ...[1, 2].map((digit) => [of(digit), state.Vault] as const),
   ...[4, 5, 6, 7].map((digit) => [of(digit), state.Market] as const),
 ] as const
@@ -30,6 +31,7 @@ const abi = parseAbi([
   "function transfer(address, uint256)",
   "function approve(address, uint256)",
   "function createAndSwap()",
+  "function deposit(address, uint256)",
   "function setAssets(uint256)",
   "function withdraw(uint256)",
   "function set(int256, uint112, uint112)",
@@ -40,6 +42,7 @@ const TRAFFIC = (
     [TOKEN, "transfer", [WALLET, 5n]],
     [TOKEN, "approve", [WALLET, 5n]],
     [FACTORY, "createAndSwap", []],
+    [of(8), "deposit", [TOKEN, 5n]],
     [of(1), "setAssets", [100n]],
     [of(1), "withdraw", [60n]],
     [of(5), "set", [1n, 1n, 1n]],

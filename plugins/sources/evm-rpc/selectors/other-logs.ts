@@ -1,0 +1,106 @@
+import { Schema } from "effect"
+import type { Problem, RecordType } from "../../../../core/plugin/index.ts"
+import { recordOfAny } from "../wire/abi.ts"
+import { eventsOf } from "./event.ts"
+import { Signatures } from "./items.ts"
+import type { WatchedEvent } from "./log-event.ts"
+import { parseArgument, type Placeholders, type ValueOf } from "./reads/arguments.ts"
+
+const Emitters = Schema.Union([Schema.String, Schema.Array(Schema.String)]).annotate({
+  message:
+    "expected an address, a field such as $address, or several; to use a list, leave it out and write logs.NAME.exists(l, l.address in list('ID'))",
+})
+
+/** Other logs of an event's transaction, by name. */
+export const OtherLogs = Schema.Record(
+  Schema.String,
+  Schema.Struct({
+    address: Schema.optionalKey(Emitters).annotateKey({
+      description: "The contract: one address, several, or a field such as $address. All by default.",
+    }),
+    event: Signatures.annotateKey({ description: "The signature of an event, or several; * for every log." }),
+  }),
+)
+export type OtherLogs = typeof OtherLogs.Type
+
+/** A parsed entry of `logs`. */
+export interface LogList {
+  readonly name: string
+  readonly events: ReadonlyArray<WatchedEvent>
+  /** Null for all contracts. The function returns null if the event lacks a field that it refers to. */
+  readonly addresses: ((valueOf: ValueOf) => ReadonlySet<string> | null) | null
+}
+
+const MAX_LISTS = 16
+const MAX_ADDRESSES = 500
+
+const ADDRESS = { name: "address", type: "address", indexed: false, components: [] }
+
+const parseAddresses = (
+  path: string,
+  written: typeof Emitters.Type,
+  placeholders: Placeholders,
+  problems: Array<Problem>,
+): LogList["addresses"] => {
+  const listed = [written].flat()
+  if (listed.length === 0 || listed.length > MAX_ADDRESSES) {
+    const message = `expected 1 to ${MAX_ADDRESSES} addresses, but found ${listed.length}; leave the key out to match any`
+    problems.push({ path, message })
+    return () => null
+  }
+  const parts = listed.map((one, i) =>
+    parseArgument(typeof written === "string" ? path : `${path}.${i}`, ADDRESS, one, placeholders, problems),
+  )
+  return (valueOf) => {
+    const misfits: Array<Problem> = []
+    const addresses = new Set(parts.map((part) => part(valueOf, misfits) as string))
+    return misfits.length === 0 ? addresses : null
+  }
+}
+
+/** Parses the `logs` of a selector, and adds errors to `problems`. */
+export const parseLogs = (
+  written: OtherLogs,
+  placeholders: Placeholders,
+  problems: Array<Problem>,
+): ReadonlyArray<LogList> => {
+  const entries = Object.entries(written)
+  if (entries.length > MAX_LISTS) {
+    const message = `has ${entries.length} names, but ${MAX_LISTS} is the limit; one name can have several events`
+    problems.push({ path: "logs", message })
+    return []
+  }
+  return entries.map(([name, { address, event }]) => {
+    const own: Array<Problem> = []
+    const events = eventsOf({ event }, own)
+    if (address === undefined && events.some(({ topic0 }) => topic0 === null))
+      own.push({
+        path: "address",
+        message: 'is missing: only the address of its contract distinguishes the logs of "*" or of an anonymous event',
+      })
+    const addresses = address === undefined ? null : parseAddresses("address", address, placeholders, own)
+    if (!/^[A-Za-z]\w*$/.test(name))
+      problems.push({
+        path: `logs.${name}`,
+        message: "a name must begin with a letter, followed by letters, digits or _",
+      })
+    for (const { path, message } of own) problems.push({ path: `logs.${name}.${path}`, message })
+    return { name, events, addresses }
+  })
+}
+
+const itemType = ({ events }: LogList): RecordType => ({
+  kind: "record",
+  fields: {
+    name: { kind: "string" },
+    signature: { kind: "string" },
+    address: { kind: "address" },
+    args: recordOfAny(events),
+  },
+})
+
+/** The type of the field `logs`. A list that is not known is null, and never empty. */
+export const logsType = (lists: ReadonlyArray<LogList>): RecordType => ({
+  kind: "record",
+  fields: Object.fromEntries(lists.map((list) => [list.name, { kind: "list", items: itemType(list), optional: true }])),
+})
