@@ -25,6 +25,8 @@ export interface HttpRequest {
   readonly maxBytes: number
   /** What happens beyond `maxBytes`: fail as `too-large`, or keep the beginning. */
   readonly overflow: "fail" | "truncate"
+  /** Asks for a response in gzip and unpacks it. `maxBytes` then limits the unpacked body. */
+  readonly gzip?: boolean
 }
 
 /** A complete response, or its beginning with `overflow: "truncate"`. */

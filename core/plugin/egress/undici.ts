@@ -1,9 +1,18 @@
+import { createGunzip, type Gunzip } from "node:zlib"
 import { Agent, type buildConnector, type Dispatcher } from "undici"
 import { Effect } from "effect"
 import { failureOf } from "./dial.ts"
 import { HttpFailure, type HttpRequest, type HttpResponse } from "./http.ts"
 
 const CONNECTIONS_PER_ORIGIN = 64
+
+const GZIP = /^(x-)?gzip$/i
+const GZIP_FIRST_BYTE = 0x1f
+/** Unpacking stops at most this far beyond the limit. */
+const UNPACKED_CHUNK = 64 * 1024
+
+/** More than gzip needs for a body of this size, even if that does not shrink. */
+const packedSizeOf = (bytes: number): number => 1.01 * bytes + 1024
 
 const flatten = (headers: Readonly<Record<string, string | Array<string> | undefined>>) => {
   const flat: Record<string, string> = {}
@@ -40,6 +49,10 @@ class Exchange implements Dispatcher.DispatchHandler {
   #controller: Dispatcher.DispatchController | undefined
   #isFinished = false
   #bytes = 0
+  /** Whether the response says that it is in the gzip that was asked for. */
+  #isPacked = false
+  #packedBytes = 0
+  #gunzip: Gunzip | undefined
   #status = 0
   #headers: Readonly<Record<string, string>> = {}
 
@@ -70,12 +83,40 @@ class Exchange implements Dispatcher.DispatchHandler {
     if (status < 200) return
     this.#status = status
     this.#headers = flatten(headers)
+    this.#isPacked = this.#request.gzip === true && GZIP.test(this.#headers["content-encoding"] ?? "")
+    if (this.#isPacked) return
     if (this.#request.overflow === "fail" && Number(this.#headers["content-length"]) > this.#request.maxBytes) {
       this.#tooLarge()
     }
   }
 
   onResponseData(_controller: Dispatcher.DispatchController, chunk: Buffer) {
+    if (this.#isFinished || chunk.length === 0) return
+    // A proxy may have unpacked the body and left the header.
+    if (this.#gunzip === undefined && chunk[0] !== GZIP_FIRST_BYTE) this.#isPacked = false
+    if (!this.#isPacked) return this.#keep(chunk)
+    const gunzip = (this.#gunzip ??= this.#startUnpacking())
+    if (gunzip.writableEnded) return
+    this.#packedBytes += chunk.length
+    gunzip.write(chunk)
+    // This bounds what waits to be unpacked: it reaches the limit, or it is no honest gzip.
+    if (this.#packedBytes > packedSizeOf(this.#request.maxBytes)) gunzip.end()
+  }
+
+  #startUnpacking(): Gunzip {
+    const { "content-encoding": _encoding, "content-length": _length, ...headers } = this.#headers
+    this.#headers = headers
+    return createGunzip({ chunkSize: UNPACKED_CHUNK })
+      .on("data", (chunk: Buffer) => this.#keep(chunk))
+      .on("end", () => {
+        this.#succeed()
+        // Whatever follows the gzip data is not waited for.
+        this.#controller?.abort(new Error("unpacked"))
+      })
+      .on("error", ({ message }) => this.#fail("transport", `the gzip of the response is damaged: ${message}`))
+  }
+
+  #keep(chunk: Buffer) {
     if (this.#isFinished) return
     const room = this.#request.maxBytes - this.#bytes
     this.#bytes += chunk.length
@@ -89,7 +130,8 @@ class Exchange implements Dispatcher.DispatchHandler {
   }
 
   onResponseEnd() {
-    this.#succeed()
+    if (this.#gunzip === undefined) this.#succeed()
+    else this.#gunzip.end()
   }
 
   onResponseError(_controller: Dispatcher.DispatchController, error: Error) {
@@ -104,7 +146,8 @@ class Exchange implements Dispatcher.DispatchHandler {
   }
 
   #tooLarge() {
-    this.#fail("too-large", `the response is larger than ${this.#request.maxBytes} bytes`)
+    const when = this.#gunzip === undefined ? "" : " when unpacked"
+    this.#fail("too-large", `the response is larger than ${this.#request.maxBytes} bytes${when}`)
   }
 
   #fail(kind: HttpFailure["kind"], what: string) {
@@ -116,6 +159,7 @@ class Exchange implements Dispatcher.DispatchHandler {
     if (this.#isFinished) return
     this.#isFinished = true
     clearTimeout(this.#timer)
+    this.#gunzip?.destroy()
     // If resumed now, the fiber would send its next request while this connection still counts as busy.
     if (effect !== undefined) queueMicrotask(() => this.#resume(effect))
   }
@@ -145,13 +189,16 @@ export const undiciTransport = (connect: buildConnector.connector) =>
         (request: HttpRequest): Effect.Effect<HttpResponse, HttpFailure> =>
           Effect.callback((resume) => {
             const exchange = new Exchange(request, resume)
-            const { url } = request
+            const { url, headers } = request
             agent.dispatch(
               {
                 origin: url.origin,
                 path: url.pathname + url.search,
                 method: request.method,
-                headers: withCredentials(url, request.headers),
+                headers: withCredentials(
+                  url,
+                  request.gzip === true ? { ...headers, "accept-encoding": "gzip" } : headers,
+                ),
                 body: request.body ?? null,
               },
               exchange,

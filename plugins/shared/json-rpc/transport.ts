@@ -33,6 +33,8 @@ export interface Dialect {
   readonly classify: (error: NodeError) => Classified | null
   /** Parses a response body in place of `parseJson`, and returns what that would. It must not keep the buffer. */
   readonly parse?: (body: Buffer) => unknown
+  /** False if answers are not to be requested in gzip. */
+  readonly gzip?: boolean
   /** The most calls in one request; 100 by default. With 1, a list of calls of one method is sent four at a time. */
   readonly maxBatch?: number
   /** Whether a call asks for several blocks, so that its caller can ask for fewer. */
@@ -99,6 +101,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
         timeoutMs,
         maxBytes: Math.min(MAX_BYTES, left),
         overflow: "fail",
+        gzip: dialect.gzip ?? true,
       })
       .pipe(
         Effect.mapError(({ kind, reason }) => {

@@ -1,4 +1,6 @@
 import { type AddressInfo, createServer, type Server } from "node:net"
+import { randomBytes } from "node:crypto"
+import { gzipSync } from "node:zlib"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
 import { addressFilter } from "../../../core/plugin/egress/address.ts"
@@ -337,3 +339,77 @@ const silentServer = Effect.acquireRelease(
   }),
   (server) => Effect.sync(() => server.close()),
 ).pipe(Effect.map((server) => (server.address() as AddressInfo).port))
+
+describe("a response in gzip", () => {
+  const packed = (body: string | Buffer, status = 200) =>
+    respond(status, { headers: { "content-encoding": "gzip" }, body })
+
+  const receive = Effect.fnUntraced(function* (body: string | Buffer, options: Partial<HttpRequest> = {}) {
+    const receiver = yield* startReceiver()
+    receiver.always(packed(body))
+    return yield* send(receiver.origin, { gzip: true, ...options })
+  }, Effect.provide(local))
+
+  it.live("is asked for and unpacked only on request, over one connection", () =>
+    Effect.gen(function* () {
+      const receiver = yield* startReceiver()
+      const plain = Buffer.from(randomBytes(200_000).toString("hex"))
+      receiver.always(packed(gzipSync(plain)))
+      const unpacked = yield* send(receiver.origin, { gzip: true })
+      assert.isTrue(plain.equals(unpacked.body))
+      assert.notProperty(unpacked.headers, "content-encoding")
+      const untouched = yield* send(receiver.origin)
+      assert.isTrue(gzipSync(plain).equals(untouched.body))
+      assert.strictEqual(untouched.headers["content-encoding"], "gzip")
+      const [first, second] = receiver.requests
+      assert.deepStrictEqual(
+        [first!.headers["accept-encoding"], second!.headers["accept-encoding"]],
+        ["gzip", undefined],
+      )
+      assert.strictEqual(first!.clientPort, second!.clientPort)
+    }).pipe(Effect.provide(local)),
+  )
+
+  it.live.each([10, 300_000])(
+    "may unpack to exactly the limit of %i bytes, even if packing made it larger",
+    (maxBytes) =>
+      Effect.gen(function* () {
+        const plain = randomBytes(maxBytes)
+        assert.isTrue(plain.equals((yield* receive(gzipSync(plain), { maxBytes })).body))
+        const error = yield* Effect.flip(receive(gzipSync(plain), { maxBytes: maxBytes - 1 }))
+        assert.include(error.message, `larger than ${maxBytes - 1} bytes when unpacked`)
+      }),
+  )
+
+  it.live("is refused or cut at the limit, without unpacking the rest", () =>
+    Effect.gen(function* () {
+      // 8 GB, and damage at the end that only a full read would find.
+      const member = gzipSync(Buffer.alloc(8_000_000, "x"))
+      const bomb = Buffer.concat([...Array.from({ length: 1000 }, () => member), member.subarray(0, 20)])
+      assert.propertyVal(yield* Effect.flip(receive(bomb)), "kind", "too-large")
+      const { body } = yield* receive(bomb, { maxBytes: 5, overflow: "truncate" })
+      assert.strictEqual(String(body), "xxxxx")
+    }),
+  )
+
+  it.live("fails if it is cut off, has a wrong checksum, or is long and holds nothing", () =>
+    Effect.gen(function* () {
+      const whole = gzipSync("an answer")
+      const empty = gzipSync("")
+      const hollow = Buffer.concat([
+        whole.subarray(0, 10),
+        Buffer.alloc(500_000, Buffer.from([0, 0, 0, 255, 255])),
+        empty.subarray(10),
+      ])
+      for (const body of [whole.subarray(0, -4), Buffer.concat([whole.subarray(0, -8), Buffer.alloc(8)]), hollow]) {
+        const error = yield* Effect.flip(receive(body, { maxBytes: 100 }))
+        assert.propertyVal(error, "kind", "transport")
+        assert.include(error.message, "the gzip of the response is damaged")
+      }
+    }),
+  )
+
+  it.live.each(["", "plain text"])("is read as it is if the body is %j", (text) =>
+    Effect.map(receive(text), ({ body }) => assert.strictEqual(String(body), text)),
+  )
+})

@@ -15,6 +15,8 @@ export const evmDialect: Dialect = {
   trivialCall: { method: "eth_chainId", params: [] },
   classify,
   parse: parseBody,
+  // Packing and unpacking would slow down catching up from a node nearby.
+  gzip: false,
   spansBlocks: ({ params: [filter] }) => Predicate.isObject(filter) && filter["fromBlock"] !== filter["toBlock"],
 }
 
