@@ -74,6 +74,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
     PLUGIN_BASE,
   ),
   "plugins/sources/evm-mempool": [...PLUGIN_BASE, EVM_RPC],
+  "plugins/shared/json-rpc": [PLUGIN_API, "plugins/shared/http.ts"],
   "plugins/shared": [PLUGIN_API],
   plugins: PLUGIN_BASE,
   [CONSOLE_APP]: ["core/base/format.ts"],

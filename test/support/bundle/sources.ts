@@ -18,7 +18,12 @@ const PROGRAMS = ["bin/blockwatcher.js", ...TEST_SERVERS].map((file) => join(roo
 
 /** The files through which those programs and their plugins reach the sources. */
 const ENTRIES = globSync(
-  [...TEST_SERVERS, "server/cli/main.ts", "{core,core/plugin,plugins/*/*}/index.ts"].map((glob) => join(root, glob)),
+  [
+    ...TEST_SERVERS,
+    "server/cli/main.ts",
+    "{core,core/plugin,plugins/{sources,sinks}/*}/index.ts",
+    "plugins/shared/json-rpc/api.ts",
+  ].map((glob) => join(root, glob)),
 )
 
 const register = (): string => `
@@ -29,7 +34,7 @@ if (${JSON.stringify(PROGRAMS)}.includes(process.argv[1]))
     load(url, context, next) {
       if (!entries.includes(url)) return next(url, context)
       const entry = JSON.stringify(new URL(entries.indexOf(url) + ".mjs", import.meta.url))
-      const names = url.includes("/plugins/") ? ["*", "{ default }"] : ["*"]
+      const names = url.includes("/plugins/") && !url.includes("/plugins/shared/") ? ["*", "{ default }"] : ["*"]
       const source = names.map((name) => "export " + name + " from " + entry).join(";")
       return { format: "module", source, shortCircuit: true }
     },

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { RateLimit } from "../../../../../plugins/shared/json-rpc/index.ts"
+import { RateLimit } from "../../../../plugins/shared/json-rpc/index.ts"
 
 /** Runs a network for 20 s, with or without a greedy borrower. Returns the time of each call of both. */
 const run = Effect.fnUntraced(function* (

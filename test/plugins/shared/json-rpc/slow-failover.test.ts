@@ -1,19 +1,15 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import type { RpcClient } from "../../../../../plugins/sources/evm-rpc/rpc/client.ts"
-import { RpcFailure } from "../../../../../plugins/sources/evm-rpc/rpc/errors.ts"
-import { makeNodes } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
-import { OnSlowFailover } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
+import { makeNodes, OnSlowFailover, type RpcClient, RpcFailure } from "../../../../plugins/shared/json-rpc/index.ts"
 
 it.effect("nodes that hang are reported after two timeouts, until another one answers", () =>
   Effect.gen(function* () {
     const nodes = yield* makeNodes(
       ["a", "b", "c", "good"].map((label) => ({ label }) as RpcClient),
-      1,
-      1000,
+      { id: 1, identify: () => Effect.succeed(1), mismatch: String, head: () => Effect.succeed(0) },
+      (node) => node,
     )
-    for (const node of nodes.list) node.chainId = 1
     const reports: Array<string> = []
     const request = yield* nodes
       .use(({ client: { label } }) =>

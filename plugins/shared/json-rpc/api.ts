@@ -1,0 +1,28 @@
+/** JSON-RPC for sources, beginning with `connectNodes`. Import it as `blockwatcher/plugin/json-rpc`. */
+
+export { parseJson } from "./body.ts"
+export type { RpcClient } from "./client.ts"
+export {
+  type Checkpoint,
+  confirmationsField,
+  hasNodeUrl,
+  NODE_SECRETS,
+  nodeFields,
+  pollIntervalField,
+  type Start,
+  startField,
+} from "./config.ts"
+export type { NodeConfig } from "./endpoints.ts"
+export {
+  type Classified,
+  type FailureKind,
+  MalformedAnswer,
+  type NodeError,
+  RpcFailure,
+  standardKind,
+  unavailable,
+} from "./errors.ts"
+export { type ChainCheck, type Choice, type Nodes, noteHead, type RpcNode } from "./nodes.ts"
+export { connectNodes, pollNodes, retryBriefly, spareRequestsOf, type Step } from "./source.ts"
+export { configuredStart, findStart, type StartReads } from "./start.ts"
+export type { Answer, Call, Dialect } from "./transport.ts"

@@ -1,0 +1,247 @@
+import { assert, describe } from "@effect/vitest"
+import { Effect, Fiber, Result, Schema } from "effect"
+import { Secrets } from "../../../../core/plugin/index.ts"
+import * as Rpc from "../../../../plugins/shared/json-rpc/api.ts"
+import { respond } from "../../../support/receiver.ts"
+import { waitUntil } from "../../../support/wait.ts"
+import { secretsFrom } from "../../sources/evm-rpc/driver.ts"
+import { live } from "../../sources/evm-rpc/live.ts"
+import { ledgerNode, result } from "./ledger-node.ts"
+
+const getChain = { method: "getChain", params: [] }
+const getBlock = (height: number) => ({ method: "getBlock", params: [height] })
+const head = (client: Rpc.RpcClient) => client.get(Schema.Int, { method: "getHeight", params: [] })
+const Block = Schema.Struct({ hash: Schema.String })
+
+const connect = (config: Rpc.NodeConfig, dialect: Partial<Rpc.Dialect> = {}, secrets: Record<string, string> = {}) =>
+  Rpc.connectNodes(
+    config,
+    {
+      trivialCall: getChain,
+      classify: ({ code }) => (code === -8 || code === -32005 ? { kind: "missing" } : null),
+      ...dialect,
+    },
+    {
+      id: "main",
+      identify: (client) => client.get(Schema.String, getChain),
+      mismatch: (id) => `it serves ${id}`,
+      head,
+    },
+  ).pipe(Effect.provideService(Secrets, secretsFrom(secrets)))
+
+const hashAt = (nodes: Rpc.Nodes, height: number) =>
+  nodes.use(({ client }) => Effect.map(client.get(Block, getBlock(height)), ({ hash }) => hash))
+
+const benched = ({ list }: Rpc.Nodes) => list.map(({ health }) => health.benched)
+
+describe("on a chain that is not EVM,", () => {
+  live(
+    "a node on another chain is asked for nothing else, and is refused if it is alone",
+    Effect.gen(function* () {
+      const [astray, good] = [yield* ledgerNode({ chain: "test" }), yield* ledgerNode()]
+      assert.strictEqual(yield* hashAt(yield* connect({ urls: [astray.url, good.url] }), 3), "main3")
+      assert.isEmpty(astray.sizes("getBlock"))
+      const error = yield* Effect.flip((yield* connect({ url: astray.url })).verify)
+      assert.strictEqual(error._tag, "SourceRefused")
+      assert.include(error.reason, "it serves test")
+    }),
+  )
+
+  live(
+    "the source's classes decide about errors, whatever their HTTP status and whatever EVM means by their code",
+    Effect.gen(function* () {
+      const [short, behind, good] = [yield* ledgerNode({ height: 2 }), yield* ledgerNode(), yield* ledgerNode()]
+      behind.fault = ({ method }) => (method === "getBlock" ? { code: -32005, message: "Node is behind" } : undefined)
+      const nodes = yield* connect({ urls: [short.url, behind.url, good.url] })
+      assert.strictEqual(yield* hashAt(nodes, 3), "main3")
+      assert.deepStrictEqual(benched(nodes), [false, false, false])
+      const { client } = nodes.list[0]!
+      assert.include(yield* Effect.flip(client.call(getBlock(3))), { kind: "missing", code: -8 })
+      assert.include(yield* Effect.flip(client.call({ method: "other", params: [] })), { kind: "unsupported" })
+    }),
+  )
+
+  live(
+    "an answer that fails a check benches its node, and the next is asked",
+    Effect.gen(function* () {
+      const [shapeless, forged, good] = [yield* ledgerNode(), yield* ledgerNode(), yield* ledgerNode()]
+      shapeless.fault = ({ method }) => (method === "getBlock" ? result({ hash: 3 }) : undefined)
+      forged.fault = ({ method }) => (method === "getBlock" ? result({ hash: "forged" }) : undefined)
+      const nodes = yield* connect({ urls: [shapeless.url, forged.url, good.url] })
+      const check = ({ hash }: typeof Block.Type) => {
+        if (hash === "forged") throw new Rpc.MalformedAnswer("the hash is wrong")
+        return hash
+      }
+      const hash = yield* nodes.use(({ client }) =>
+        Effect.flatMap(client.get(Block, getBlock(3)), (block) => client.read(() => check(block))),
+      )
+      assert.strictEqual(hash, "main3")
+      assert.deepStrictEqual(benched(nodes), [true, true, false])
+    }),
+  )
+
+  live(
+    "calls go in batches of at most maxBatch, and each gets its own answer",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode({ height: 6 })
+      const nodes = yield* connect({ url: node.url }, { maxBatch: 3 })
+      const answers = yield* nodes.use(({ client }) => client.batch([1, 7, 2, 3, 4, 5, 6].map(getBlock)))
+      assert.deepStrictEqual(
+        answers.map(Result.match({ onSuccess: (block: any) => block.height, onFailure: ({ kind }) => kind })),
+        [1, "missing", 2, 3, 4, 5, 6],
+      )
+      assert.deepStrictEqual(node.sizes("getBlock"), [3, 3, 1])
+    }),
+  )
+
+  live(
+    "the source's parser gets the whole text of an answer of 8 MB that came in gzip",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode()
+      const text = `{"padding":"${"x".repeat(8_000_000)}","amount":18446744073709551615}`
+      node.fault = ({ method }) => (method === "getBlock" ? { text } : undefined)
+      const parse = (body: Buffer) => Rpc.parseJson(String(body).replace(/(?<="amount":)\d+/, '"$&"'))
+      const nodes = yield* connect({ url: node.url }, { parse })
+      const block = yield* nodes.use(({ client }) => client.get(Schema.Struct({ amount: Schema.String }), getBlock(1)))
+      assert.strictEqual(block.amount, "18446744073709551615")
+      const { answer } = node.requests.at(-1)!
+      assert.isBelow(answer.kind === "respond" ? answer.body!.length : Infinity, 100_000)
+    }),
+  )
+
+  live(
+    "a rate limit with unknown words is recognised, because it also hits the trivial call",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode()
+      const { client } = (yield* connect({ url: node.url })).list[0]!
+      const kinds: Array<string> = []
+      for (let i = 0; i < 3; i++) {
+        node.fault = () => undefined
+        yield* head(client)
+        node.fault = () => ({ code: 7, message: "not so fast" })
+        kinds.push((yield* Effect.flip(client.call(getBlock(1)))).kind)
+      }
+      assert.deepStrictEqual(kinds, ["overload", "overload", "quota"])
+    }),
+  )
+
+  live(
+    "timeout_ms ends the wait for a node",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode()
+      node.always({ kind: "hang" })
+      const error = yield* Effect.flip(hashAt(yield* connect({ url: node.url, timeout_ms: 100 }), 1))
+      assert.include(error.reason, "no complete response within 100 ms")
+    }),
+  )
+})
+
+describe("credentials", () => {
+  live(
+    "in a URL are sent as Basic auth instead of login, even with a bare percent sign",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode()
+      node.login = "me:p@ss100%"
+      const nodes = yield* connect({ url: node.url.replace("//", "//me:p%40ss100%@"), login: "other:other" })
+      assert.strictEqual(yield* hashAt(nodes, 1), "main1")
+    }),
+  )
+
+  for (const key of ["login", "url"])
+    live(
+      `in the secret of ${key} are read again after HTTP 401`,
+      Effect.gen(function* () {
+        const node = yield* ledgerNode()
+        const secrets: Record<string, string> = {}
+        const restart = (login: string) => {
+          node.login = login
+          secrets["file:cookie"] = key === "login" ? login : node.url.replace("//", `//${login}@`)
+        }
+        restart("__cookie__:first-password")
+        const nodes = yield* connect({ url: node.url, [key]: "file:cookie" }, {}, secrets)
+        yield* hashAt(nodes, 1)
+        restart("__cookie__:second-password")
+        assert.strictEqual(yield* hashAt(nodes, 2), "main2")
+        node.fault = () => ({ code: -8, message: "second-password may not" })
+        assert.notInclude((yield* Effect.flip(hashAt(nodes, 2))).reason, "second-password")
+
+        node.login = "someone:else"
+        const before = node.requests.length
+        assert.include((yield* Effect.flip(hashAt(nodes, 3))).reason, "HTTP 401")
+        assert.strictEqual(node.requests.length, before + 1)
+        delete secrets["file:cookie"]
+        assert.include((yield* Effect.flip(hashAt(nodes, 3))).reason, "HTTP 401")
+      }),
+    )
+
+  live(
+    "that are read again never lead to a node whose chain was not checked",
+    Effect.gen(function* () {
+      const [node, astray] = [yield* ledgerNode(), yield* ledgerNode({ chain: "test" })]
+      const secrets = { "file:url": node.url }
+      const nodes = yield* connect({ url: "file:url" }, {}, secrets)
+      yield* nodes.verify
+      node.login = "new:login"
+      secrets["file:url"] = astray.url.replace("//", "//new:login@")
+      assert.include((yield* Effect.flip(hashAt(nodes, 1))).reason, "HTTP 401")
+      assert.isEmpty(astray.requests)
+    }),
+  )
+
+  live(
+    "are masked when a node quotes them",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode()
+      const config = { url: node.url, login: "me:my-password", headers: { "X-Token": "env:TOKEN" } }
+      const nodes = yield* connect(config, {}, { "env:TOKEN": "my-long-token" })
+      node.always(({ headers }) =>
+        respond(403, { body: `no ${headers["x-token"]} ${headers["authorization"]} my-password` }),
+      )
+      const { reason } = yield* Effect.flip(hashAt(nodes, 1))
+      assert.strictEqual(node.requests[0]!.headers["x-token"], "my-long-token")
+      assert.include(reason, "HTTP 403: no ")
+      for (const secret of ["my-long-token", "my-password", btoa(config.login)]) assert.notInclude(reason, secret)
+    }),
+  )
+
+  live(
+    "that cannot be used are all named at once",
+    Effect.gen(function* () {
+      const config = { urls: ["env:URL"], login: "env:LOGIN", headers: { "x-token": "env:TOKEN" } }
+      const { message } = yield* Effect.flip(connect(config, {}, { "env:LOGIN": "only-a-password" }))
+      for (const part of ["urls.0", "headers.x-token", "user:password"]) assert.include(message, part)
+      assert.notInclude(message, "only-a-password")
+    }),
+  )
+})
+
+describe("retries:", () => {
+  live(
+    "polling reports why it waits once, and clears that when the node has the block",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode({ height: 2 })
+      const nodes = yield* connect({ url: node.url })
+      const troubles: Array<string | null> = []
+      const run = { trouble: (reason: string | null) => Effect.sync(() => void troubles.push(reason)) }
+      const step = Effect.as(hashAt(nodes, 3), { _tag: "Completed" } as const)
+      const polling = yield* Effect.forkScoped(Rpc.pollNodes(nodes, run, 10, step))
+      yield* waitUntil("it has tried four times", () => node.sizes("getBlock").length >= 4)
+      node.height = 3
+      yield* Fiber.join(polling)
+      assert.deepStrictEqual(troubles, [
+        `${new URL(node.url).host}: getBlock: Block height out of range (code -8)`,
+        null,
+      ])
+    }),
+  )
+
+  live(
+    "a read that somebody waits for gives up after four attempts",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode({ height: 2 })
+      const error = yield* Effect.flip(Rpc.retryBriefly(hashAt(yield* connect({ url: node.url }), 3)))
+      assert.strictEqual(error._tag, "SourceUnavailable")
+      assert.lengthOf(node.sizes("getBlock"), 4)
+    }),
+  )
+})
