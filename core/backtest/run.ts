@@ -40,7 +40,10 @@ const MAX_PROBLEMS = 10
 
 /** The network's answers stand in for state that nodes have dropped. Those of the backtest let a scan resume. */
 const combine = (stored: Answers, own: Answers): Answers => ({
-  get: stored.get,
+  get: (keys, from, to) =>
+    Effect.zipWith(stored.get(keys, from, to), own.get(keys, from, to), (old, found) => [
+      ...new Map([...old, ...found].map((one) => [`${one.primary} ${one.hash} ${one.key}`, one])).values(),
+    ]),
   before: (key, primary) =>
     Effect.flatMap(own.before(key, primary), (found) =>
       Effect.map(stored.before(key, primary), (other) =>

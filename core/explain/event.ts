@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { isGated } from "../gates/evaluation.ts"
-import type { Fields, JsonObject } from "../model/fields.ts"
+import { type Fields, hasDeparted, type JsonObject } from "../model/fields.ts"
 import { failureText, type MatchReport, matchEvents } from "../pipeline/matcher.ts"
 import type { SourceEvent } from "../plugin/source.ts"
 import type { Comparison } from "../predicate/comparisons.ts"
@@ -22,6 +22,9 @@ export interface Evaluated {
 }
 
 const MAX_COMPARISONS = 20
+
+const DEPARTED =
+  "The member has left since the last sample, so it is not read here. That ends its alert, if it has one. These are its last values."
 
 /** Null if a list of the selector does not hold the event, and the reason if it does not decode. */
 export const evaluate = (
@@ -86,6 +89,7 @@ export const explainEvent = Effect.fnUntraced(function* (
   if (past !== undefined && !stored!.isRetracted) return past
 
   const now = yield* Effect.suspend((): Effect.Effect<Finding, StorageError, Storage> => {
+    if (hasDeparted(evaluated.fields)) return Effect.succeed({ verdict: "NOT_SELECTED", text: DEPARTED })
     if (isMiss(evaluated)) {
       const usesList = compiled.lists?.uses.some(({ path }) => path === "predicate")
       const text = sentences(

@@ -72,6 +72,14 @@ export const UNREAD: unique symbol = Symbol.for("blockwatcher/unread")
 
 export const unreadOf = (fields: Fields): string | undefined => (fields as { readonly [UNREAD]?: string })[UNREAD]
 
+/**
+ * Set to true in a member's last fields to say that it has no more samples. Such an event matches nothing, and only ends the
+ * alert of the member in the field `key`.
+ */
+export const DEPARTED: unique symbol = Symbol.for("blockwatcher/departed")
+
+export const hasDeparted = (fields: Fields): boolean => DEPARTED in fields
+
 /** For fields that a selector lacks, by path: what to do to get them. Shown when an expression uses one. */
 export type FieldHints = { readonly [path: string]: string }
 

@@ -12,7 +12,7 @@ export interface Alert {
   readonly since: number
   /** The id of the firing match. */
   readonly id: string
-  /** Set if a change of the monitor or its list, or the end of a backfill, resolved it. */
+  /** Set if a change of the monitor, its list or its members, or the end of a backfill, resolved it. */
   readonly reason?: "monitor_edited" | "monitor_disabled" | "monitor_deleted" | "key_removed" | "backfill_ended"
 }
 

@@ -1,7 +1,8 @@
 import { errorText } from "../base/error-text.ts"
 import type { MonitorLists } from "../lists/monitor-lists.ts"
 import { type Cursor, isAfter } from "../model/cursor.ts"
-import { type Fields, type JsonObject, unreadOf } from "../model/fields.ts"
+import { type Fields, hasDeparted, type JsonObject, unreadOf } from "../model/fields.ts"
+import { expectsKeys, isAlertGate } from "../model/gate.ts"
 import type { Gate } from "../model/policy.ts"
 import type { Problem } from "../model/problem.ts"
 import { encodePayload } from "../model/sink-event.ts"
@@ -52,8 +53,11 @@ export interface CompiledGate extends GateExpressions {
 export interface Observation {
   readonly monitor: string
   readonly key: string
-  /** `fire` and `resolve` are for `edge`, `restart` is a hit of `absence`, and `open` and `close` are for `opens`. */
-  readonly signal: "fire" | "resolve" | "restart" | "open" | "close"
+  /**
+   * `fire` and `resolve` are for `edge`, `restart` is a hit of `absence`, and `open` and `close` are for `opens`. `leave` is
+   * the departure of a member.
+   */
+  readonly signal: "fire" | "resolve" | "restart" | "open" | "close" | "leave"
   readonly cursor: Cursor
   readonly time: number
   /** Its id and JSON, which few observations need. If that fails, it returns null and adds to `undecodable`. */
@@ -154,6 +158,17 @@ const evaluate = (
 
 const PLAIN: Verdict = {}
 
+/** Null if the member can have no alert that depends on its samples. The list in `keys` says itself who is expected. */
+const leaving = ({ gate }: CompiledMonitor, fields: Fields, time: number | null): Verdict | null => {
+  if (gate === null || time === null || !isAlertGate(gate.gate) || expectsKeys(gate.gate)) return null
+  try {
+    return { signal: "leave", key: gate.keyOf(fields), time }
+  } catch (error) {
+    if (!(error instanceof PredicateFailure)) throw error
+    return null
+  }
+}
+
 const isHitIn = (verdict: Verdict | null): boolean =>
   verdict !== null && !("path" in verdict) && !("signal" in verdict && ["resolve", "open"].includes(verdict.signal))
 
@@ -214,10 +229,13 @@ export const matchEvents = (
       }
       if (monitor.lists?.selects(fields, event.cursor.primary) === false) continue
       const isSample = monitor.samples === true || event.sample === true
-      if (isSample) report.sampled.add(monitor.id)
-      const verdict = evaluate(monitor, fields, event.time)
-      const sample = isSample && unreadOf(fields) === undefined ? fields : null
-      report.sightings.push({ monitor, cursor: event.cursor, time: event.time, isHit: isHitIn(verdict), sample })
+      const isDeparture = hasDeparted(fields)
+      const verdict = (isDeparture ? leaving : evaluate)(monitor, fields, event.time)
+      if (!isDeparture) {
+        if (isSample) report.sampled.add(monitor.id)
+        const sample = isSample && unreadOf(fields) === undefined ? fields : null
+        report.sightings.push({ monitor, cursor: event.cursor, time: event.time, isHit: isHitIn(verdict), sample })
+      }
       if (verdict === null) continue
       if ("path" in verdict) {
         report.failures.push({ monitor: monitor.id, cursor: event.cursor, ...verdict })

@@ -106,7 +106,7 @@ export type {
   RecordType,
   ScalarKind,
 } from "../model/fields.ts"
-export { FORM, UNREAD, unreadOf } from "../model/fields.ts"
+export { DEPARTED, FORM, UNREAD, unreadOf } from "../model/fields.ts"
 export { jsonSize } from "../model/json-size.ts"
 export { addressListFormat } from "../model/lists.ts"
 export {

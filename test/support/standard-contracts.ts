@@ -100,6 +100,14 @@ export class StandardContracts {
     return safe
   }
 
+  /** A Safe at an address that the manual names. */
+  async safeAt(address: Address): Promise<void> {
+    const { client } = this.#node
+    const bytecode = await client.getCode({ address: await this.safeSingleton("1.4.1") })
+    await client.setCode({ address, bytecode: bytecode! })
+    await this.transact({ to: address, data: StandardContracts.SAFE_SETUP })
+  }
+
   /** The owner sends it, which counts as its signature. */
   execute(safe: Address, to: Address, data: Hex, value = 0n) {
     return this.send(

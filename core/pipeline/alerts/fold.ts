@@ -40,6 +40,13 @@ const seconds = (ms: number): number => Math.floor(ms / 1000)
 const idOf = (...parts: ReadonlyArray<string | number>): string => hash("sha256", JSON.stringify(parts), "hex")
 const rowName = (state: KeyState): string => `${formatCursor(state.cursor)} ${nameOfKey(state)}`
 
+/** Whether a state ends with the departure of a member. Members may share a key, which then belongs to the one that fired it. */
+const belongsTo = ({ gate: { gate } }: OpenSeries, { opened, firing }: KeyState, departure: Observation): boolean => {
+  if (gate.by?.trim() === "key") return true
+  const member = (opened ?? firing?.event)?.["key"]
+  return member !== undefined && member === departure.show()?.event["key"]
+}
+
 /** The rules of `edge` and `absence`. It turns observations into rows and matches, which the caller stores. */
 export class Fold {
   readonly #network: string
@@ -179,6 +186,7 @@ export class Fold {
       if (signal === "open") return { since: time, opened: shown.event }
       return { firing: this.#fire(series, observation, time, { ...shown, id: this.#usableId(shown.id) }) }
     }
+    if (signal === "leave" && !belongsTo(series, last, observation)) return {}
     if (last.firing !== null) {
       const shown = observation.show()
       if (shown === null) return {}
@@ -193,7 +201,11 @@ export class Fold {
         ? [idOf("resolved", alert.id), last.cursor]
         : [this.#usableId(shown.id), observation.cursor]
       const resolved = { alert: { ...alert, status: "resolved" as const }, event: shown.event, time, sinks }
-      this.#matches.push({ ...this.#match(series, id, cursor, resolved), offeredTo })
+      const removed = signal === "leave" && {
+        alert: { ...resolved.alert, reason: "key_removed" as const },
+        event: last.firing.event,
+      }
+      this.#matches.push({ ...this.#match(series, id, cursor, { ...resolved, ...removed }), offeredTo })
     }
     return { ...EMPTY, since: signal === "restart" ? time : null }
   }

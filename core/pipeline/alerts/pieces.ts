@@ -7,7 +7,8 @@ export type Item = NewMatch | Observation
 
 export const isObservation = (item: Item): item is Observation => "signal" in item
 
-export const isHit = ({ signal }: Observation): boolean => signal !== "resolve" && signal !== "open"
+export const isHit = ({ signal }: Observation): boolean =>
+  signal !== "resolve" && signal !== "open" && signal !== "leave"
 
 /**
  * The cursor that is minted while a cursor takes several transactions. It is in the same primary, so the primary's anchor

@@ -45,7 +45,7 @@ const scanOnce = (
   const factories = new Factories(range.records)
   const routing = routingOf(Effect.succeed(range.interests), factories)
   const ahead = new RangesAhead(chain, scope)
-  const sampler = new Sampler(chain, range.sampleEnd === true ? range.to : null)
+  const sampler = new Sampler(chain, { tested: range.sampleEnd === true ? range.to : null })
   let at = range.from
   /** The last block that was yielded. */
   let last: Anchor | undefined

@@ -5,7 +5,7 @@ import { CHANGING_SINK, NETWORK, type SinkSetup, TOKENS, transfersOf } from "../
 import { balanceAt, everyBlocks, everySeconds, payments, supplyAt, tokenTransfers, withdrawCalls } from "./events.ts"
 import { during, type Expected, folded, matching } from "./expected.ts"
 import type { History } from "./history.ts"
-import { ACCOUNTS, CONTRACTS } from "./traffic.ts"
+import { ACCOUNTS, CONTRACTS, ownersAt } from "./traffic.ts"
 
 /** A monitor's definition, together with the oracle's way to compute its matches. */
 export interface RuleMonitor {
@@ -30,9 +30,13 @@ const VAULT = ACCOUNTS[0]!
 
 const supplyOf = (address: string) => ({ x: { address, function: "function totalSupply() view returns (uint256)" } })
 
-const samples = <X>(blocks: ReadonlyArray<SimulatedBlock>, read: (block: SimulatedBlock, address: string) => X) =>
+const samples = <X>(
+  blocks: ReadonlyArray<SimulatedBlock>,
+  read: (block: SimulatedBlock, address: string) => X,
+  ago = 0,
+) =>
   blocks.map((block, i) => {
-    const before = blocks[i - 1]
+    const before = blocks.slice(0, i).findLast(({ timestamp }) => block.timestamp - timestamp >= ago)
     const [x, previous] = [read(block, VAULT), before && read(before, VAULT)]
     return { block, x, previous, text: `${x} after ${previous} of ${before?.hash}` }
   })
@@ -65,6 +69,28 @@ export const RULE_MONITORS: ReadonlyArray<RuleMonitor> = [
     selector: { kind: "state", every: "60s", reads: { x: { balance: VAULT } } },
     predicate: "has(previous) && reads.x < previous.reads.x",
     expected: (chain) => matching(samples(everySeconds(chain, 60), balanceAt), ({ x, previous = 0n }) => x < previous),
+  },
+  {
+    id: "fell-since",
+    selector: { kind: "state", every: "60s", ago: "150s", reads: { x: { balance: VAULT } } },
+    predicate: "has(previous) && reads.x < previous.reads.x",
+    expected: (chain) =>
+      matching(samples(everySeconds(chain, 60), balanceAt, 150), ({ x, previous = 0n }) => x < previous),
+  },
+  {
+    id: "owner-rich",
+    selector: {
+      kind: "state",
+      every: 6,
+      each: { address: VAULT, function: "function getOwners() view returns (address[])" },
+      reads: { x: { balance: "$key" } },
+    },
+    predicate: "reads.x > 60",
+    expected: (chain) =>
+      matching(
+        everyBlocks(chain, 6).flatMap((block) => (ownersAt(block) ?? []).flatMap((key) => balances([block], key))),
+        ({ x }) => x > 60,
+      ),
   },
   {
     id: "low",

@@ -1,3 +1,4 @@
+import { type Address, encodeAbiParameters } from "viem"
 import type { ChainOptions } from "../../../server/devnet/simulated/chain.ts"
 import type { CallSpec, TransactionSpec } from "../../../server/devnet/simulated/pool.ts"
 import { type Random, shareOf } from "../../../server/devnet/simulated/random.ts"
@@ -11,6 +12,13 @@ export const CONTRACTS = ACCOUNTS.slice(3)
 
 /** The selector of `withdraw(uint256)`. */
 export const WITHDRAW = "0x2e1a7d4d"
+
+/** The selector of `getOwners()`. */
+const GET_OWNERS = "0xa0e67e2b"
+
+/** What `getOwners()` gives in a block; null if it reverts. */
+export const ownersAt = ({ hash }: { readonly hash: string }): ReadonlyArray<string> | null =>
+  shareOf(`no owners ${hash}`) < 0.1 ? null : ACCOUNTS.filter((account) => shareOf(`owner ${account} ${hash}`) < 0.4)
 
 const CALL_TYPES = ["CALL", "CALL", "CALL", "DELEGATECALL", "CALLCODE", "CREATE", "SELFDESTRUCT"] as const
 
@@ -41,6 +49,10 @@ export const nextTransactions = (random: Random): ReadonlyArray<TransactionSpec>
 export const CHAIN_WITH_STATE: ChainOptions = {
   withdrawalsOf: (number) => (number % 7 === 0 ? [{ to: ACCOUNTS[number % ACCOUNTS.length]!, gwei: number }] : []),
   state: ({ kind, address, data }, { hash }) => {
+    if (data === GET_OWNERS) {
+      const owners = ownersAt({ hash }) as ReadonlyArray<Address> | null
+      return owners && encodeAbiParameters([{ type: "address[]" }], [owners])
+    }
     const share = (what: string) => shareOf(`${what} ${kind} ${address} ${data} ${hash}`)
     return kind === "call" && share("reverts") < 0.1 ? null : BigInt(Math.floor(100 * share("value")))
   },

@@ -1,6 +1,7 @@
 import { Metric } from "effect"
 import type { Fields, SourceRecord } from "../../../../core/plugin/index.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
+import { recordedKey } from "../selectors/keys.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import { type Child, type Children, type Factories, nameOf, NO_ANNOUNCEMENT, recordOf } from "./factories.ts"
@@ -93,14 +94,15 @@ export class Creations {
 
 /** The contract that the fields of a factory's log announce; null if they do not decode, or its address is zero. */
 export const announcedBy = (
-  { param, lists, event }: WatchedFactory,
+  { param, paramType, lists, event }: WatchedFactory,
   read: () => Fields,
 ): Pick<Child, "address" | "announcement"> | null => {
   try {
     const fields = read()
     const args = fields["args"] as Fields
-    const address = args[param]
-    if (typeof address !== "string" || address === ZERO_ADDRESS) return null
+    const value = args[param]
+    if (value == null || (paramType.kind === "address" && value === ZERO_ADDRESS)) return null
+    const address = recordedKey(paramType, String(value))
     if (lists.length === 0) return { address, announcement: NO_ANNOUNCEMENT }
     const values = [fields["address"], ...event.lists.map(({ field }) => args[field![1]!])]
     return { address, announcement: values.map(String) }

@@ -5,6 +5,7 @@ import { addTo } from "./multimap.ts"
 
 /** A contract that a factory created, with the position of its creation log. */
 export interface Child extends LogPosition {
+  /** Or the `recordedKey` of a member that is no contract. */
   readonly address: string
   /** Empty, unless its factory has lists: then the address that announced it, and the arguments that they test. */
   readonly announcement: ReadonlyArray<string>

@@ -1,14 +1,12 @@
-import type { Fields, FieldValue, ListView, ListViews, SourceEvent } from "../../../../core/plugin/index.ts"
+import type { Fields, FieldType, ListView, ListViews, SourceEvent } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { describeCalls, type WatchedCalls } from "../selectors/call.ts"
 import { describeEvents, type WatchedEvents } from "../selectors/event.ts"
 import { factoryAt, listedArguments, type WatchedFactory } from "../selectors/factory.ts"
+import { valueOfText } from "../selectors/keys.ts"
 import type { WatchedState } from "../selectors/state.ts"
 import type { Child, Factories } from "./factories.ts"
 import { ENCODED } from "./log-events.ts"
-
-const valueOf = (kind: string, text: string): FieldValue =>
-  kind === "int" ? BigInt(text) : kind === "bool" ? text === "true" : text
 
 /**
  * The factory of an interest that has lists in it. Each address that its list ever had is searched and followed as a
@@ -23,7 +21,11 @@ export class ListedFactory {
   readonly #addresses: ListView | null
   /** The number of values that the list of addresses ever had. */
   readonly #size: number
-  readonly #arguments: ReadonlyArray<{ readonly name: string; readonly kind: string; readonly view: ListView }>
+  readonly #arguments: ReadonlyArray<{
+    readonly name: string
+    readonly kind: FieldType["kind"]
+    readonly view: ListView
+  }>
 
   constructor(watched: WatchedEvents | WatchedCalls | WatchedState, views: ListViews, factories: Factories) {
     const factory = watched.factory!
@@ -60,7 +62,7 @@ export class ListedFactory {
       .find((one) => one.block <= block && this.#byKey.has(one.by.key) && this.holds(one, block))
     if (origin === undefined) return null
     const [address, ...texts] = origin.announcement
-    const args = this.#arguments.map(({ name, kind }, i) => [name, valueOf(kind, texts[i]!)])
+    const args = this.#arguments.map(({ name, kind }, i) => [name, valueOfText(kind, texts[i]!)])
     return { address: address!, args: Object.fromEntries(args) }
   }
 }

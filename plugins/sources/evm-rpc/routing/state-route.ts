@@ -1,6 +1,7 @@
-import type { Fields, Interest } from "../../../../core/plugin/index.ts"
+import type { Fields, FieldValue, Interest } from "../../../../core/plugin/index.ts"
 import { MAX_MEMBERS, type Row } from "../selectors/each.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
+import { keyOfRecorded, MAX_KEY, recordedKey, valueOfText } from "../selectors/keys.ts"
 import type { StateRequest } from "../selectors/reads/request.ts"
 import { requestsOf, type WatchedState } from "../selectors/state.ts"
 import type { Children, Factories } from "./factories.ts"
@@ -16,6 +17,8 @@ export class StateRoute {
   readonly mayMatch: StateInterest["mayMatch"]
   /** The factories whose children are its members. */
   readonly followed: ReadonlyArray<WatchedFactory>
+  /** How many members its call listed when it was last read; a guess before that. */
+  lastListed = 100
   readonly #lists: StateInterest["lists"]
   readonly #children: ReadonlyArray<Children>
   readonly #listed: ListedFactory | null
@@ -39,7 +42,7 @@ export class StateRoute {
   }
 
   /**
-   * Oldest first, factory by factory.
+   * Oldest first, factory by factory. Empty if a call lists them, because it must be read first.
    *
    * @param announced further children of its factories
    */
@@ -55,18 +58,26 @@ export class StateRoute {
     for (const children of [...this.#children, ...more])
       for (const child of children.list)
         if (child.block <= block && (this.#listed?.holds(child, block) ?? true)) keys.add(child.address)
-    return Array.from(keys, (key) => ({ key }))
+    return Array.from(keys, (key) => ({ key: keyOfRecorded(factory.paramType, key) }))
+  }
+
+  /** The field `key` of a member's sample. */
+  fieldOf(key: string): FieldValue {
+    return valueOfText(this.watched.keyType?.kind ?? "string", key)
   }
 
   /** The field `factory` of a member's sample, if the factory has lists. */
   originOf(key: string, block: number): Fields | null {
-    return this.#listed && { factory: this.#listed.fieldOf(key, block) }
+    return this.#listed && { factory: this.#listed.fieldOf(recordedKey(this.watched.factory!.paramType, key), block) }
   }
 
   /** The member's request for each read, or why one of its values does not fit. */
   requestsOf(member: Row): ReadonlyArray<StateRequest> | string {
+    const { reads, factory, call } = this.watched
+    if ((factory ?? call) !== null && Buffer.byteLength(member.key) > MAX_KEY)
+      return `the limit of ${MAX_KEY} bytes for the text of a key`
     if (this.#requests.size > 2 * MAX_MEMBERS) this.#requests.clear()
-    const requests = this.#requests.get(member.key) ?? requestsOf(this.watched.reads, member)
+    const requests = this.#requests.get(member.key) ?? requestsOf(reads, { ...member, key: this.fieldOf(member.key) })
     this.#requests.set(member.key, requests)
     return requests
   }

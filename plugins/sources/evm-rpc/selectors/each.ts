@@ -2,18 +2,25 @@ import { Schema } from "effect"
 import { type Fields, ListReference, type Problem } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { Factory, readFactory, type WatchedFactory } from "./factory.ts"
+import { Signature } from "./items.ts"
+import { MEMBER_FUNCTION, type MemberCall, readMemberCall } from "./member-call.ts"
 
 export const MAX_MEMBERS = 10_000
 
 const Table = Schema.Array(Schema.Record(Schema.String, Schema.Json))
 
-/** One struct instead of a union of two, so that an error inside the factory is reported as such. */
+/** One struct instead of a union of three, so that an error inside the factory is reported as such. */
 const Reference = Schema.Struct({
   list: Schema.optionalKey(ListReference.fields.list).annotateKey({
     description: "The id of the list whose values are the members.",
   }),
   factory: Schema.optionalKey(Factory).annotateKey({ description: "The factory whose contracts are the members." }),
-})
+  address: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract that lists the members." }),
+  function: Schema.optionalKey(Signature).annotateKey({
+    description: "The signature of its function that returns the members as an array.",
+  }),
+  args: Schema.optionalKey(Schema.Array(Schema.Unknown)).annotateKey({ description: "That call's arguments." }),
+}).annotate({ title: "List, factory or function" })
 
 /** The members that a `state` selector samples one by one. */
 export const Each = Schema.Union([Table, Reference])
@@ -21,10 +28,11 @@ export const Each = Schema.Union([Table, Reference])
 /** The values of a member's placeholders. */
 export type Row = Fields & { readonly key: string }
 
-/** A parsed `each`. It has a factory, a list or rows. */
+/** A parsed `each`. It has a factory, a list, a call or rows. */
 export interface WatchedMembers {
   readonly factory: WatchedFactory | null
   readonly list: string | null
+  readonly call: MemberCall | null
   readonly rows: ReadonlyArray<Row>
 }
 
@@ -49,11 +57,19 @@ const readTable = (table: typeof Table.Type, problems: Array<Problem>): Readonly
 
 /** Parses `each`, and adds errors to `problems`. Without it there is one member, whose key is empty. */
 export const readEach = (each: typeof Each.Type | undefined, problems: Array<Problem>): WatchedMembers => {
-  const none = { factory: null, list: null, rows: [] }
+  const none = { factory: null, list: null, call: null, rows: [] }
   if (each === undefined) return { ...none, rows: [{ key: "" }] }
   if ("length" in each) return { ...none, rows: readTable(each, problems) }
-  const { list = null, factory = null } = each
-  if ((list === null) === (factory === null))
-    problems.push({ path: "each", message: "expected a table, or either list or factory" })
-  return { ...none, list, factory: factory && readFactory("each.factory", factory, problems) }
+  const { list, factory, ...call } = each
+  const isCall = Object.keys(call).length > 0
+  if ([list !== undefined, factory !== undefined, isCall].filter(Boolean).length !== 1)
+    problems.push({ path: "each", message: "expected a table, or either list, or factory, or address and function" })
+  else if (isCall && call.function === undefined)
+    problems.push({ path: "each.function", message: `is missing; expected a signature such as ${MEMBER_FUNCTION}` })
+  return {
+    ...none,
+    list: list ?? null,
+    factory: factory === undefined ? null : readFactory("each.factory", factory, "keys", problems),
+    call: call.function === undefined ? null : readMemberCall(call, problems),
+  }
 }

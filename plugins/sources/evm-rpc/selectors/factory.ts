@@ -1,11 +1,12 @@
 import { Schema } from "effect"
 import { keccak256, stringToHex } from "viem/utils"
-import type { ListUse, Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
+import type { FieldType, ListUse, Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { firstProblems, under } from "../../../../core/plugin/index.ts"
 import { recordOf } from "../wire/abi.ts"
 import { ArgumentFilter } from "./argument-filter.ts"
 import { readItems, Signature } from "./items.ts"
 import { Addresses, addressList, readAddresses } from "./addresses-and-lists.ts"
+import { isKeyType, KEY_TYPES } from "./keys.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 const expectedStart = { message: "expected the number of a block" }
@@ -17,7 +18,9 @@ const expectedStart = { message: "expected the number of a block" }
 export const Factory = Schema.Struct({
   address: Addresses.annotateKey({ description: "The factory's address, several or a list." }),
   event: Signature.annotateKey({ description: "The event that announces a contract." }),
-  param: Schema.String.annotateKey({ description: "The argument that holds the new address." }),
+  param: Schema.String.annotateKey({
+    description: "The argument that holds the new address. In each, it may also hold an id of another type.",
+  }),
   args: Schema.optionalKey(ArgumentFilter).annotateKey({
     description: "Required values of the announcement's indexed arguments.",
   }),
@@ -44,10 +47,14 @@ export interface WatchedFactory {
   /** All its lists, each for a part of the field `factory` of events. */
   readonly lists: ReadonlyArray<ListUse>
   readonly event: WatchedEvent
-  /** The argument that holds the child's address. */
+  /** The argument that holds the child's address, or in `each` its key. */
   readonly param: string
+  readonly paramType: FieldType
   readonly start: number | null
 }
+
+/** What a selector needs from a factory. */
+export type Announced = "contracts" | "keys"
 
 const keyOf = ({ addresses, lists, event, param, start }: Omit<WatchedFactory, "key">): string => {
   const parts = [
@@ -63,8 +70,25 @@ const keyOf = ({ addresses, lists, event, param, start }: Omit<WatchedFactory, "
   return `factory ${keccak256(stringToHex(JSON.stringify(parts)))}`
 }
 
+const paramProblem = ({ name, parameters }: WatchedEvent, param: string, needs: Announced): string | null => {
+  const { fields } = recordOf(parameters)
+  const fitting = parameters.filter((one) => (needs === "keys" ? isKeyType(fields[one.name]!) : one.type === "address"))
+  if (fitting.some((one) => one.name === param)) return null
+  const type = parameters.find((one) => one.name === param)?.type
+  const [needed, such] = needs === "keys" ? [KEY_TYPES, "that can be a key"] : ["address", "of type address"]
+  const those = `its arguments ${such} are ${fitting.map((one) => one.name).join(", ") || "none"}`
+  return type === undefined
+    ? `${name} has no argument '${param}'; ${those}`
+    : `'${param}' is of type ${type}, not ${needed}; ${those}`
+}
+
 /** Parses a factory, or adds all its errors to `problems`. */
-export const readFactory = (path: string, factory: Factory, problems: Array<Problem>): WatchedFactory | null => {
+export const readFactory = (
+  path: string,
+  factory: Factory,
+  needs: Announced,
+  problems: Array<Problem>,
+): WatchedFactory | null => {
   const { param, args = {}, start = null } = factory
   const wrong: Array<Problem> = []
   const addresses = readAddresses("address", factory.address, wrong) ?? []
@@ -76,12 +100,8 @@ export const readFactory = (path: string, factory: Factory, problems: Array<Prob
         path: "event",
         message: `${event.name} is anonymous: nothing in a log says that it is of this event`,
       })
-    const type = event.parameters.find(({ name }) => name === param)?.type
-    const named = event.parameters.flatMap((parameter) => (parameter.type === "address" ? [parameter.name] : []))
-    const those = `its arguments of type address are ${named.join(", ") || "none"}`
-    if (type === undefined) wrong.push({ path: "param", message: `${event.name} has no argument '${param}'; ${those}` })
-    else if (type !== "address")
-      wrong.push({ path: "param", message: `'${param}' is of type ${type}, not address; ${those}` })
+    const message = paramProblem(event, param, needs)
+    if (message !== null) wrong.push({ path: "param", message })
   }
   problems.push(...under(path, firstProblems(wrong)))
   if (event === null || wrong.length > 0) return null
@@ -91,7 +111,8 @@ export const readFactory = (path: string, factory: Factory, problems: Array<Prob
     path: `${path}.${use.path}`,
     field: ["factory", ...use.field!],
   }))
-  const read = { addresses, list: ofAddress[0]?.list ?? null, lists, event, param, start }
+  const paramType = recordOf(event.parameters).fields[param]!
+  const read = { addresses, list: ofAddress[0]?.list ?? null, lists, event, param, paramType, start }
   return { key: keyOf(read), ...read }
 }
 
@@ -134,5 +155,5 @@ export const isFactory = (
 /** Parses a selector's `address`, or adds all its errors to `problems`. */
 export const readContracts = (address: Contracts | undefined, problems: Array<Problem>): WatchedContracts =>
   isFactory(address)
-    ? { addresses: [], factory: readFactory("address.factory", address.factory, problems) }
+    ? { addresses: [], factory: readFactory("address.factory", address.factory, "contracts", problems) }
     : { addresses: readAddresses("address", address, problems), factory: null }

@@ -1,10 +1,18 @@
 import { Schema } from "effect"
-import { durationMs, type Problem, type SelectorDescription } from "../../../../core/plugin/index.ts"
+import {
+  durationMs,
+  type Fields,
+  type FieldType,
+  type Problem,
+  type SelectorDescription,
+} from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
-import { columnsOf, Each, readEach, type Row, type WatchedMembers } from "./each.ts"
+import { columnsOf, Each, readEach, type WatchedMembers } from "./each.ts"
 import { blockFields } from "./fields.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 import type { StateRequest } from "./reads/request.ts"
+
+const AGO = 'a time such as "1h" or "1d"'
 
 /** What contracts answer at regular blocks. */
 export const StateSelector = Schema.Struct({
@@ -13,7 +21,10 @@ export const StateSelector = Schema.Struct({
     description: "A time such as 5m, or a number of blocks; 60s by default.",
   }),
   each: Schema.optionalKey(Each).annotateKey({
-    description: "Members that each get their own sample: a table, a list or a factory.",
+    description: "Members that each get their own sample: a table, a list, a factory, or the result of a function.",
+  }),
+  ago: Schema.optionalKey(Schema.String.annotate({ message: `expected ${AGO}` })).annotateKey({
+    description: "A time such as 1h: previous is the newest sample that is at least this old, not the last one.",
   }),
   reads: Reads.annotateKey({ description: "What to read, under names of your choice." }),
 })
@@ -25,13 +36,25 @@ export interface Interval {
   readonly length: number
 }
 
+/** Only for estimates. */
+const USUAL_BLOCK_SECONDS = 12
+
+/** About how many blocks an interval has. */
+export const usualDistance = ({ unit, length }: Interval): number =>
+  unit === "blocks" ? length : Math.ceil(length / USUAL_BLOCK_SECONDS)
+
+/** The most that a monitor keeps for `ago`: samples times members times reads. */
+export const MAX_KEPT_VALUES = 100_000
+
 /** A parsed selector. */
 export interface WatchedState extends WatchedMembers {
   readonly kind: "state"
   readonly every: Interval
+  /** In seconds. */
+  readonly ago: number | null
   readonly reads: ReadonlyArray<Read>
   /** Null without `each`. */
-  readonly keyKind: "address" | "string" | null
+  readonly keyType: FieldType | null
 }
 
 const readInterval = (every: string | number, problems: Array<Problem>): Interval => {
@@ -46,8 +69,22 @@ const readInterval = (every: string | number, problems: Array<Problem>): Interva
   return interval
 }
 
+/** @param values of one sample, as far as the selector tells */
+const readAgo = (ago: string, every: Interval, values: number, problems: Array<Problem>): number => {
+  const seconds = durationMs(ago) / 1000
+  const distance = every.unit === "seconds" ? every.length : every.length * USUAL_BLOCK_SECONDS
+  const kept = (Math.ceil(seconds / distance) + 1) * values
+  if (!Number.isSafeInteger(seconds) || seconds < 1)
+    problems.push({ path: "ago", message: `expected ${AGO}, but found ${JSON.stringify(ago)}` })
+  else if (distance > 0 && kept > MAX_KEPT_VALUES) {
+    const message = `would keep about ${kept} values (samples × members × reads), and the limit is ${MAX_KEPT_VALUES}; raise every, or lower ago`
+    problems.push({ path: "ago", message })
+  }
+  return seconds
+}
+
 /** A member's request for each read, or why one of its values does not fit. */
-export const requestsOf = (reads: ReadonlyArray<Read>, row: Row): ReadonlyArray<StateRequest> | string => {
+export const requestsOf = (reads: ReadonlyArray<Read>, row: Fields): ReadonlyArray<StateRequest> | string => {
   const requests: Array<StateRequest> = []
   for (const read of reads) {
     const request = read.request((name) => row[name] ?? null)
@@ -72,7 +109,9 @@ export const readStateSelector = (
   const every = readInterval(selector.every ?? "60s", problems)
   const members = readEach(selector.each, problems)
   const columns = selector.each === undefined ? [] : [...columnsOf(members.rows)]
-  const type = members.factory === null ? null : ({ kind: "address" } as const)
+  const type = members.factory?.paramType ?? members.call?.keyType ?? null
+  const values = Math.max(1, members.rows.length) * Object.keys(selector.reads).length
+  const ago = selector.ago === undefined ? null : readAgo(selector.ago, every, values, problems)
   const ofReads: Array<Problem> = []
   const reads = parseReads(selector.reads, new Map(columns.map((name) => [name, type])), ofReads)
   if (ofReads.length > 0) return { problems: [...problems, ...ofReads] }
@@ -85,14 +124,15 @@ export const readStateSelector = (
   return {
     kind: "state",
     every,
+    ago,
     reads,
     ...members,
-    keyKind: selector.each === undefined ? null : keyKindOf(members, reads),
+    keyType: selector.each === undefined ? null : (type ?? { kind: keyKindOf(members, reads) }),
   }
 }
 
 /** The fields of a sample, and those that identify it. */
-export const describeState = ({ reads, keyKind, list }: WatchedState): SelectorDescription => {
+export const describeState = ({ reads, keyType, list }: WatchedState): SelectorDescription => {
   const values = readsType(reads)
   const check = (key: string) => {
     const requests = requestsOf(reads, { key })
@@ -103,13 +143,13 @@ export const describeState = ({ reads, keyKind, list }: WatchedState): SelectorD
       kind: "record",
       fields: {
         kind: { kind: "string" },
-        ...(keyKind === null ? {} : { key: { kind: keyKind } }),
+        ...(keyType === null ? {} : { key: keyType }),
         reads: values,
         previous: { kind: "record", optional: true, fields: { reads: values, block: blockFields } },
         block: blockFields,
       },
     },
-    identity: ["block.number", "block.hash", ...(keyKind === null ? [] : ["key"])],
+    identity: ["block.number", "block.hash", ...(keyType === null ? [] : ["key"])],
     samples: true,
     ...(list === null ? {} : { lists: [{ list, path: "each", field: ["key"], check }] }),
   }

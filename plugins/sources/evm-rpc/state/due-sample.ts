@@ -1,12 +1,19 @@
 import { Effect } from "effect"
-import type { Cursor, SourceEvent, StoredAnswer } from "../../../../core/plugin/index.ts"
+import {
+  type Cursor,
+  DEPARTED,
+  type Fields,
+  type SourceEvent,
+  type StoredAnswer,
+} from "../../../../core/plugin/index.ts"
 import type { Member, ReadCheck } from "../reading/state/read-check.ts"
 import { timeOf } from "../routing/log-events.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import { MAX_MEMBERS, type Row } from "../selectors/each.ts"
+import { isTextOf } from "../selectors/keys.ts"
 import type { StateAnswers, StateRequest, Unread } from "../selectors/reads/request.ts"
+import { usualDistance } from "../selectors/state.ts"
 import { decodeSample, type MemberAnswers, type Sample, type SampleBlock } from "./sample.ts"
-import { usualDistance } from "./sampled-blocks.ts"
 
 /** A sample comes after everything that happened in its block. */
 export const sampleCursor = ({ number }: Pick<SampleBlock, "number">): Cursor => ({
@@ -27,26 +34,45 @@ export class DueSample {
   problem: string | null = null
   /** Why the last attempt left members unread. */
   unread: Unread | null = null
-  readonly #keys: Array<string> = []
+  /** Null while the members are not known. */
+  #keys: ReadonlySet<string> | null = null
+  /** The call that lists the members, until it has an answer. */
+  #openCall: StateRequest | null = null
   /** The members on which the predicate may be true. */
   readonly #wanted: Array<Member> = []
   #open: Array<Member> = []
 
   constructor(route: StateRoute, { number, hash, timestamp }: SampleBlock, stored: StoredAnswer | undefined) {
     this.route = route
-    const keptUntil = number + usualDistance(route.watched.every)
+    const { every, ago } = route.watched
+    const keptUntil = number + usualDistance(every) + usualDistance({ unit: "seconds", length: ago ?? 0 })
     this.sample =
       stored === undefined
-        ? { interest: route.id, block: { number, hash, timestamp }, members: new Map(), keptUntil }
+        ? { interest: route.id, block: { number, hash, timestamp }, members: new Map(), listing: undefined, keptUntil }
         : decodeSample(stored)
   }
 
-  readonly addMembers = Effect.fnUntraced(function* (this: DueSample, rows: ReadonlyArray<Row>) {
+  /** Adds the members. If a call lists them, it takes those of the answer, or else asks for it. */
+  addMembers(rows: ReadonlyArray<Row> = []): Effect.Effect<void> {
+    const { route, sample } = this
+    const { call } = route.watched
+    if (call === null) return this.#add(rows)
+    if (route.mayMatch?.({ kind: "state", block: sample.block }) === false) return Effect.void
+    this.#openCall = this.listed === undefined ? call.request : null
+    const keys = call.keysOf(this.listed ?? null)
+    if (keys === null) return Effect.void
+    route.lastListed = Math.min(keys.length, MAX_MEMBERS)
+    return this.#add(keys.map((key) => ({ key })))
+  }
+
+  readonly #add = Effect.fnUntraced(function* (this: DueSample, rows: ReadonlyArray<Row>) {
+    this.#keys = new Set(rows.map(({ key }) => key))
     if (rows.length > MAX_MEMBERS) this.problem = TOO_MANY
-    for (const row of rows.slice(0, MAX_MEMBERS)) {
+    for (const [i, row] of rows.slice(0, MAX_MEMBERS).entries()) {
       const { key } = row
-      if (this.#keys.push(key) % AT_ONCE === 0) yield* Effect.yieldNow
-      if (this.route.mayMatch?.({ kind: "state", key, block: this.sample.block }) === false) continue
+      if ((i + 1) % AT_ONCE === 0) yield* Effect.yieldNow
+      if (this.route.mayMatch?.({ kind: "state", key: this.route.fieldOf(key), block: this.sample.block }) === false)
+        continue
       const requests = this.route.requestsOf(row)
       if (typeof requests === "string") this.problem ??= `a member of each does not fit ${requests}`
       else this.#wanted.push({ key, requests })
@@ -54,8 +80,18 @@ export class DueSample {
     this.#open = this.#wanted.filter((member) => this.#missing(member).length > 0)
   })
 
+  /** The answer of the call that lists the members; undefined if there is none. */
+  get listed(): string | null | undefined {
+    const { listing } = this.sample
+    return listing?.[0] === this.route.watched.call?.request.key ? listing?.[1] : undefined
+  }
+
+  get awaitsMembers(): boolean {
+    return this.#openCall !== null
+  }
+
   get isComplete(): boolean {
-    return this.#open.length === 0
+    return this.#open.length === 0 && !this.awaitsMembers
   }
 
   /** Whether it is incomplete, and another attempt may change that. */
@@ -63,17 +99,30 @@ export class DueSample {
     return !this.isComplete && this.unread?.isGone !== true
   }
 
-  /** Whether it shows how the reads fare. It also does if the last member was removed. */
+  /** Whether it shows how the reads fare. It also does if there are no members to read. */
   get hasAnswers(): boolean {
-    return this.#open.length < this.#wanted.length || this.#keys.length === 0
+    return (
+      this.#open.length < this.#wanted.length ||
+      (this.#keys === null ? this.listed !== undefined : this.#keys.size === 0)
+    )
   }
 
   get requests(): ReadonlyArray<StateRequest> {
-    return this.#open.flatMap((member) => this.#missing(member))
+    return this.#openCall !== null ? [this.#openCall] : this.#open.flatMap((member) => this.#missing(member))
+  }
+
+  /** Keeps the answers to `requests`. Returns whether that changed the sample. */
+  accept(state: StateAnswers): Effect.Effect<boolean> {
+    if (this.#openCall === null) return Effect.succeed(this.#acceptReads(state))
+    const { key } = this.#openCall
+    this.unread = state.unread.get(key) ?? null
+    if (this.unread !== null) return Effect.succeed(false)
+    this.sample.listing = [key, state.answers.get(key) ?? null]
+    return Effect.as(this.addMembers(), true)
   }
 
   /** Keeps the answers of the members that are complete now. Returns whether there are any. */
-  accept({ answers, unread }: StateAnswers): boolean {
+  #acceptReads({ answers, unread }: StateAnswers): boolean {
     const { block, members } = this.sample
     const open = this.#open
     this.#open = []
@@ -94,13 +143,13 @@ export class DueSample {
 
   tell(check: ReadCheck): Effect.Effect<void> {
     const answerOf = ({ key }: StateRequest, member: string) => this.#answersOf(member)[key] ?? null
-    return check.noteSample(this.route, this.sample.block.number, this.#complete, answerOf)
+    return check.noteSample(this.route, this.sample.block.number, this.#complete, answerOf, this.listed)
   }
 
   /** Gives the members that were not read their older answers. Returns whether that changed the sample. */
   carryOver(previous: Sample): boolean {
     const { members } = this.sample
-    const absent = this.#keys.filter((key) => !members.has(key) && previous.members.has(key))
+    const absent = [...previous.members.keys()].filter((key) => !members.has(key) && !this.#hasLeft(key))
     for (const key of absent) members.set(key, previous.members.get(key)!)
     return absent.length > 0
   }
@@ -108,31 +157,56 @@ export class DueSample {
   /** One event for each member that was read. */
   events(previous: Sample | null): ReadonlyArray<SourceEvent> {
     const { block, members } = this.sample
-    const { id, watched } = this.route
-    const shared = {
-      cursor: sampleCursor(block),
-      index: 0,
-      interests: [id],
-      time: timeOf(block),
-    }
+    const shared = this.#position
     return this.#complete.map(({ key, requests }) => {
-      const decode = ({ block, answers }: MemberAnswers) => ({
-        reads: Object.fromEntries(
-          watched.reads.map((read, i) => [read.name, read.decode(answers[requests[i]!.key] ?? null)]),
-        ),
-        block,
-      })
       const [now, before] = [members.get(key)!, previous?.members.get(key)]
       const origin = this.route.originOf(key, block.number)
       const fields = () => ({
         kind: "state",
-        key,
+        key: this.route.fieldOf(key),
         ...origin,
-        ...decode(now),
-        previous: before === undefined ? null : decode(before),
+        ...this.#decode(requests, now),
+        previous: before === undefined ? null : this.#decode(requests, before),
       })
       return { ...shared, fields }
     })
+  }
+
+  /** One event for each member of the last sample that the call no longer lists. The runtime follows lists itself. */
+  departures(last: Sample | null): ReadonlyArray<SourceEvent> {
+    const { call } = this.route.watched
+    if (last === null || call === null) return []
+    return [...last.members].flatMap(([key, { answers }]) => {
+      // The key may be of another type, if the monitor was edited.
+      if (!this.#hasLeft(key) || !isTextOf(call.keyType, key)) return []
+      const requests = this.route.requestsOf({ key })
+      if (typeof requests === "string") return []
+      const fields = () => ({
+        kind: "state",
+        key: this.route.fieldOf(key),
+        ...this.#decode(requests, { answers, block: this.sample.block }),
+        previous: null,
+        [DEPARTED]: true,
+      })
+      return [{ ...this.#position, fields }]
+    })
+  }
+
+  #hasLeft(key: string): boolean {
+    return this.#keys?.has(key) === false
+  }
+
+  get #position(): Omit<SourceEvent, "fields"> {
+    const { block } = this.sample
+    return { cursor: sampleCursor(block), index: 0, interests: [this.route.id], time: timeOf(block) }
+  }
+
+  #decode(requests: ReadonlyArray<StateRequest>, { block, answers }: MemberAnswers): Fields {
+    const values = this.route.watched.reads.map((read, i) => [
+      read.name,
+      read.decode(answers[requests[i]!.key] ?? null),
+    ])
+    return { reads: Object.fromEntries(values), block }
   }
 
   get #complete(): ReadonlyArray<Member> {

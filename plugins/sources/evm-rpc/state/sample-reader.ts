@@ -146,12 +146,19 @@ export class SampleReader {
     const readBlock = Effect.fnUntraced(function* (samples: ReadonlyArray<DueSample>) {
       for (const one of samples) one.unread = failed.get(one.route)?.[FAILED_BLOCKS - 1] ?? null
       const asked = samples.filter(({ unread }) => unread === null)
-      const state = yield* read(
-        nodes,
-        samples[0]!.sample.block,
-        asked.flatMap(({ requests }) => requests),
-      )
-      const changed = new Set(asked.filter((one) => one.accept(state)))
+      const changed = new Set<DueSample>()
+      const ask = Effect.fnUntraced(function* (some: ReadonlyArray<DueSample>) {
+        const state = yield* read(
+          nodes,
+          samples[0]!.sample.block,
+          some.flatMap(({ requests }) => requests),
+        )
+        for (const one of some) if (yield* one.accept(state)) changed.add(one)
+      })
+      const unlisted = asked.filter(({ awaitsMembers }) => awaitsMembers)
+      yield* ask(asked)
+      const listed = unlisted.filter(({ awaitsMembers, isComplete }) => !awaitsMembers && !isComplete)
+      if (listed.length > 0) yield* ask(listed)
       for (const one of asked)
         failed.set(one.route, changed.has(one) ? [] : [...(failed.get(one.route) ?? []), one.unread!])
       hasRead ||= changed.size > 0

@@ -14,29 +14,35 @@ export interface Sample {
   readonly interest: string
   readonly block: SampleBlock
   readonly members: Map<string, MemberAnswers>
+  /** What the call in `each` gave; undefined if there is none, or until it is read. */
+  listing: Listing | undefined
   keptUntil: number
 }
+
+export type Listing = readonly [request: string, answer: string | null]
 
 type Stored = readonly [
   timestamp: number | null,
   members: ReadonlyArray<readonly [key: string, answers: MemberAnswers["answers"], older: SampleBlock | null]>,
+  listing?: Listing,
 ]
 
 const PREFIX = "state:"
 
 export const sampleKey = (interest: string): string => PREFIX + interest
 
-export const encodeSample = ({ interest, block, members, keptUntil }: Sample): StoredAnswer => {
+export const encodeSample = ({ interest, block, members, listing, keptUntil }: Sample): StoredAnswer => {
   const stored: Stored = [
     block.timestamp,
     Array.from(members, ([key, one]) => [key, one.answers, one.block.hash === block.hash ? null : one.block]),
+    ...(listing === undefined ? ([] as const) : ([listing] as const)),
   ]
   return { key: sampleKey(interest), primary: block.number, hash: block.hash, keptUntil, value: JSON.stringify(stored) }
 }
 
 export const decodeSample = ({ key, primary, hash, value, keptUntil = primary }: StoredAnswer): Sample => {
-  const [timestamp, stored] = JSON.parse(value) as Stored
+  const [timestamp, stored, listing] = JSON.parse(value) as Stored
   const block = { number: primary, hash, timestamp }
   const members = new Map(stored.map(([member, answers, older]) => [member, { answers, block: older ?? block }]))
-  return { interest: key.slice(PREFIX.length), block, members, keptUntil }
+  return { interest: key.slice(PREFIX.length), block, members, listing, keptUntil }
 }

@@ -7,13 +7,6 @@ import type { Interval } from "../selectors/state.ts"
 import type { Header } from "../wire/header.ts"
 import type { Fork } from "./fork.ts"
 
-/** Only for estimates. */
-const USUAL_BLOCK_SECONDS = 12
-
-/** About how many blocks apart samples are. */
-export const usualDistance = ({ unit, length }: Interval): number =>
-  unit === "blocks" ? length : Math.ceil(length / USUAL_BLOCK_SECONDS)
-
 export interface SampledBlocks {
   /** Oldest first. */
   readonly headers: ReadonlyArray<Header>
@@ -78,18 +71,29 @@ export const countSampled = Effect.fnUntraced(function* (fork: Fork, from: numbe
   return before === null || last === null ? blocks : Math.min(blocks, last - before + Number(from === 0))
 })
 
-/** The newest sampled block before the end of the fork, if the nodes have it. */
-export const sampledBeforeEnd = Effect.fnUntraced(function* (fork: Fork, { unit, length }: Interval) {
-  const parent = fork.end.number - 1
-  if (parent < 0) return []
-  let found = yield* fork.earlier(unit === "blocks" ? parent - (parent % length) : parent)
+/** The oldest block up to `last` from which on all pass a test, as far as the nodes have them. */
+const firstOfRun = Effect.fnUntraced(function* (fork: Fork, last: Header, test: (header: Header) => boolean) {
+  let found = last
+  for (let [low, step] = [0, 1]; low < found.number; step *= 2) {
+    const number: number = Math.max(found.number - step, Math.floor((low + found.number) / 2))
+    const header: Header | null = yield* fork.earlier(number)
+    if (header !== null && test(header)) found = header
+    else low = number + 1
+  }
+  return found
+})
+
+/** The newest sampled block before the end of the fork that is at least `ago` seconds older, if the nodes have it. */
+export const sampledBeforeEnd = Effect.fnUntraced(function* (
+  fork: Fork,
+  { unit, length }: Interval,
+  ago: number | null,
+) {
+  const isTooNew = ({ timestamp }: Header) => (fork.end.timestamp ?? 0) - (timestamp ?? 0) < ago!
+  const newest = (ago === null ? fork.end : yield* firstOfRun(fork, fork.end, isTooNew)).number - 1
+  if (newest < 0) return []
+  const found = yield* fork.earlier(unit === "blocks" ? newest - (newest % length) : newest)
   if (found === null) return []
-  if (unit === "seconds")
-    for (let [low, step] = [0, 1]; low < found.number; step *= 2) {
-      const number: number = Math.max(found.number - step, Math.floor((low + found.number) / 2))
-      const header: Header | null = yield* fork.earlier(number)
-      if (header !== null && periodOf(header, length) === periodOf(found, length)) found = header
-      else low = number + 1
-    }
-  return [found]
+  if (unit === "blocks") return [found]
+  return [yield* firstOfRun(fork, found, (header) => periodOf(header, length) === periodOf(found, length))]
 })

@@ -1,56 +1,21 @@
 import { Effect } from "effect"
-import type { Answers, Cursor, Skipped, SourceBatch } from "../../../../core/plugin/index.ts"
+import type { Cursor, Skipped, SourceBatch } from "../../../../core/plugin/index.ts"
 import { compareCursors, isAfter, nextOf } from "../../../../core/plugin/index.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { isBlock } from "../reading/gaps.ts"
+import { listingVerdict } from "../reading/state/read-problems.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
+import { usualDistance } from "../selectors/state.ts"
 import type { Header } from "../wire/header.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { Fork } from "./fork.ts"
+import { History, type Linked } from "./history.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
-import { decodeSample, encodeSample, type Sample, sampleKey } from "./sample.ts"
-import { countSampled, sampledBeforeEnd, sampledBlocks, usualDistance } from "./sampled-blocks.ts"
-
-/** The newest stored sample of an interest on this fork before a block. */
-const sampleBefore = Effect.fnUntraced(function* (answers: Answers, fork: Fork, interest: string, block: number) {
-  for (let before = block; ;) {
-    const rows = yield* answers.before(sampleKey(interest), before)
-    const header = rows.length === 0 ? null : yield* fork.earlier(rows[0]!.primary)
-    if (header === null) return null
-    const row = rows.find(({ hash }) => hash === header.hash)
-    if (row !== undefined) return decodeSample(row)
-    before = header.number
-  }
-})
-
-/**
- * Gives each sample of one interest its `previous`, up to the block `to`. Returns the events, the newest sample, and the
- * samples that must be stored again.
- */
-const linkPrevious = (previous: Sample | null, due: ReadonlyArray<DueSample>, to: number) => {
-  const changed = new Set<Sample>()
-  let last = previous
-  /** A sample must outlive the journal while it is the `previous` of a block. Doubling its life keeps the writes rare. */
-  const keepFor = (block: number) => {
-    if (last === null || last.keptUntil >= block) return
-    last.keptUntil = 2 * block - last.block.number
-    changed.add(last)
-  }
-  const events = due.flatMap((one) => {
-    const { sample } = one
-    if (sample.members.size === 0) return []
-    keepFor(sample.block.number)
-    if (last !== null && one.carryOver(last)) changed.add(sample)
-    const found = one.events(last)
-    last = sample
-    return found
-  })
-  keepFor(to)
-  return { events, last, changed: [...changed] }
-}
+import { encodeSample } from "./sample.ts"
+import { countSampled, sampledBeforeEnd, sampledBlocks } from "./sampled-blocks.ts"
 
 /** Headers that are kept from when they are first seen, enough for half an hour of 200 ms blocks. */
 const KEPT_HEADERS = 10_000
@@ -65,43 +30,61 @@ const PENDING = "waiting for the first sample"
 const GONE = "no node has the state any more; add an archive node to urls to sample old blocks"
 const UNTIMED = "the nodes give no timestamp for the block or its parent; set every to a number of blocks"
 
-const skippedOf = ({ route, sample: { block }, unread, problem }: DueSample): ReadonlyArray<Skipped> => {
-  const reason = unread === null ? problem : unread.isGone ? GONE : `no node answered the reads (${unread.reason})`
-  return reason === null ? [] : [{ interest: route.id, from: block.number, to: block.number, count: 1, reason }]
+const skippedFor = ({ route, sample: { block } }: DueSample, reason: string | null): ReadonlyArray<Skipped> =>
+  reason === null ? [] : [{ interest: route.id, from: block.number, to: block.number, count: 1, reason }]
+
+const skippedOf = (one: DueSample): ReadonlyArray<Skipped> => {
+  const { unread, problem } = one
+  return skippedFor(
+    one,
+    unread === null ? problem : unread.isGone ? GONE : `no node answered the reads (${unread.reason})`,
+  )
 }
 
+const unlistedOf = (one: DueSample): ReadonlyArray<Skipped> =>
+  one.listed === undefined ? [] : skippedFor(one, listingVerdict(one.route.watched.call!, one.listed).problem)
+
+const NOTHING: Linked = { events: [], changed: [] }
+
 interface Progress {
-  /** The newest sample; undefined until it was looked up. */
-  last?: Sample | null | undefined
+  /** Undefined until it was looked up. */
+  history?: History | undefined
   isPending: boolean
   revision?: string | undefined
   /** The head when the monitor was added. It misses nothing by having no samples up to there. */
   readonly addedAt: number
 }
 
+/** A scan has no monitor with an `error`, so it reports a sample as skipped if its members are unknown. */
+export interface Scan {
+  /** The block of a monitor test, which is sampled whatever the intervals say. */
+  readonly tested: number | null
+}
+
 /** Adds the samples of `state` selectors to the consecutive batches of a run, scan or recheck. */
 export class Sampler {
   readonly reader: SampleReader
   readonly #chain: Chain
-  readonly #tested: number | null
+  readonly #scan: Scan | null
   readonly #headers = new Map<number, Header>()
   readonly #progress = new Map<string, Progress>()
   /** Null before the first `track`. */
   #states: ReadonlyArray<StateRoute> | null = null
 
-  /** @param tested the block of a monitor test, which is sampled whatever the intervals say */
-  constructor(chain: Chain, tested: number | null = null) {
+  constructor(chain: Chain, scan: Scan | null = null) {
     this.#chain = chain
-    this.#tested = tested
+    this.#scan = scan
     this.reader = new SampleReader(chain)
   }
 
   /** Shortens a range whose samples would be too many for one batch. */
   limit(from: number, to: number): number {
     let perBlock = 0
-    for (const route of this.#states ?? [])
-      perBlock +=
-        (Math.max(1, route.membersAt(to).length) * route.watched.reads.length) / usualDistance(route.watched.every)
+    for (const route of this.#states ?? []) {
+      const { call, reads, every } = route.watched
+      const members = call === null ? route.membersAt(to).length : route.lastListed
+      perBlock += (Math.max(1, members) * reads.length) / usualDistance(every)
+    }
     return Math.min(to, from + Math.floor(BATCH_ANSWERS / perBlock))
   }
 
@@ -158,9 +141,9 @@ export class Sampler {
     const due = yield* this.reader.read(fork, [{ route, block, members: route.membersAt(block.number) }])
     return Effect.gen({ self: this }, function* () {
       const progress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
-      if (progress.last === undefined) progress.last = yield* sampleBefore(answers, fork, route.id, block.number)
-      const { events, last, changed } = linkPrevious(progress.last, due, block.number + reach)
-      progress.last = last
+      const history = yield* this.#historyOf(progress, fork, route, block.number)
+      yield* history.prepare(fork, due)
+      const { events, changed } = history.link(due, block.number + reach)
       yield* answers.put(changed.map(encodeSample))
       return { events, skipped: due.flatMap(skippedOf) }
     })
@@ -183,6 +166,17 @@ export class Sampler {
     this.#states = states
   }
 
+  readonly #historyOf = Effect.fnUntraced(function* (
+    this: Sampler,
+    progress: Progress,
+    fork: Fork,
+    route: StateRoute,
+    block: number,
+  ) {
+    if (progress.history?.ago === route.watched.ago) return progress.history
+    return (progress.history = yield* History.load(this.#chain.answers, fork, route, block))
+  })
+
   readonly #sample = Effect.fnUntraced(function* (
     this: Sampler,
     { batch, routing }: ReadBatch,
@@ -193,11 +187,15 @@ export class Sampler {
     const from = nextOf(after)
     const { answers } = this.#chain
     // Deferred samples come before the interest's new ones.
-    for (const [id, progress] of this.#progress)
-      if (deferred?.isDeferred(id) !== true && progress.last === undefined)
-        progress.last = yield* sampleBefore(answers, fork, id, from)
+    for (const route of routing.states)
+      if (deferred?.isDeferred(route.id) !== true)
+        yield* this.#historyOf(this.#progress.get(route.id)!, fork, route, from)
     const plan = yield* this.#plan(routing.states, fork, from)
     const due = yield* this.reader.read(fork, plan.wanted, deferred)
+    const byRoute = Map.groupBy(due, ({ route }) => route)
+    // All that can fail comes before the first change, because the batch is then read again.
+    for (const [route, own] of byRoute)
+      yield* (yield* this.#historyOf(this.#progress.get(route.id)!, fork, route, from)).prepare(fork, own)
     const begins = new Map<string, number>()
     /** Notes a sample that puts a pending interest into effect. */
     const begin = (id: string, block: number) => {
@@ -205,7 +203,6 @@ export class Sampler {
       if (progress.isPending) begins.set(id, block)
       progress.isPending = false
     }
-    const byRoute = Map.groupBy(due, ({ route }) => route)
     for (const { route, block } of plan.wanted) {
       if (byRoute.has(route)) continue
       const progress = this.#progress.get(route.id)!
@@ -214,24 +211,24 @@ export class Sampler {
         // The runtime ignores the late samples of a monitor that was not in effect.
         begin(route.id, block.number)
       } else {
-        // An earlier run emitted this sample. It is newer than `last`, so the next one must look it up.
-        progress.last = undefined
+        // An earlier run emitted this sample. The history lacks it, so the next one must look it up.
+        progress.history = undefined
       }
     }
-    const skipped = [...plan.skipped, ...due.flatMap(skippedOf)].filter(({ interest, to, reason }) => {
+    const byInterest = routing.states.map(
+      (route) => this.#progress.get(route.id)!.history?.link(byRoute.get(route) ?? [], fork.end.number) ?? NOTHING,
+    )
+    const unlisted = this.#scan === null ? [] : due.flatMap(unlistedOf)
+    const skipped = [...plan.skipped, ...due.flatMap(skippedOf), ...unlisted].filter(({ interest, to, reason }) => {
       const { isPending, addedAt } = this.#progress.get(interest)!
       return to >= from && !(reason === GONE && isPending && to <= addedAt)
     })
-    const byInterest = routing.states.map((route) => {
-      const progress = this.#progress.get(route.id)!
+    for (const [i, route] of routing.states.entries()) {
       const own = byRoute.get(route) ?? []
-      const continued = linkPrevious(progress.last ?? null, own, fork.end.number)
-      if (progress.last !== undefined) progress.last = continued.last
-      const observed = continued.events[0]?.cursor.primary
+      const observed = byInterest[i]!.events[0]?.cursor.primary
       const first = own.find(({ isComplete, sample }) => isComplete || sample.block.number === observed)
       if (first !== undefined) begin(route.id, first.sample.block.number)
-      return continued
-    })
+    }
     yield* answers.put(byInterest.flatMap(({ changed }) => changed.map(encodeSample)))
     const samples = byInterest.flatMap(({ events }) => events).filter(({ cursor }) => isAfter(cursor, after))
     // A late sample is accepted only with the hash of its block, and a range does not know all hashes.
@@ -265,8 +262,11 @@ export class Sampler {
         continue
       }
       const { headers, untimed } =
-        from === this.#tested
-          ? { headers: [...(yield* sampledBeforeEnd(fork, watched.every)), fork.end].filter(isBlock), untimed: [] }
+        from === this.#scan?.tested
+          ? {
+              headers: [...(yield* sampledBeforeEnd(fork, watched.every, watched.ago)), fork.end].filter(isBlock),
+              untimed: [],
+            }
           : yield* sampledBlocks(fork, from, watched.every)
       for (const block of headers) wanted.push({ route, block, members: route.membersAt(block.number) })
       for (const range of untimed)

@@ -20,6 +20,8 @@ export interface Selected {
   readonly reads: ReadonlyMap<string, Read>
   /** The events of its lists of other logs. */
   readonly logs?: ReadonlyMap<string, Selected["items"]>
+  /** Whether a sample is compared with one of some time ago. */
+  readonly hasAgo?: boolean
 }
 
 export interface Context extends AddressBook {
@@ -38,6 +40,7 @@ export const onlyAddress = (written: unknown): string | undefined => {
 const parse = (selector: Selector): Selected => {
   const written = "reads" in selector ? selector.reads : {}
   const reads = new Map(parseReads(written, { get: () => null, keys: () => [] }, []).map((read) => [read.name, read]))
+  if (selector.kind === "state") return { ...NOTHING, reads, hasAgo: selector.ago !== undefined }
   if (selector.kind !== "event" && selector.kind !== "call") return { ...NOTHING, reads }
   const watched = selector.kind === "event" ? readEvents(selector) : readCalls(selector)
   if ("problems" in watched) return NOTHING

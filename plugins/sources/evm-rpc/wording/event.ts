@@ -50,8 +50,8 @@ export type Payment = Common &
   }
 export type Sample = Common & {
   readonly kind: "state"
-  readonly key?: string
-  readonly previous: { readonly reads: JsonObject } | null
+  readonly key?: string | boolean
+  readonly previous: { readonly reads: JsonObject; readonly block?: Common["block"] } | null
 }
 
 export type Event = Log | Call | Payment | Sample | (Common & { readonly kind: "block"; readonly block: Block })

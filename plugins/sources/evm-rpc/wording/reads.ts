@@ -1,4 +1,4 @@
-import { harmless, type JsonObject, type WordedEvent } from "../../../../core/plugin/index.ts"
+import { formatDuration, harmless, type JsonObject, type WordedEvent } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import {
   addressValue,
@@ -44,7 +44,15 @@ const memberOf = (key: string, context: Context): Value =>
     ? { name: "Key", value: key, short: harmless(key, 80), identifies: true }
     : addressValue("Key", key, context)
 
-export const wordSample = ({ key, reads = {}, previous }: Sample, context: Context): WordedEvent => {
+/** How much older `previous` is, if the selector has `ago`. */
+const ageOf = ({ block, previous }: Sample, { selected }: Context): string | undefined => {
+  const [now, then] = [block?.timestamp, previous?.block?.timestamp]
+  return selected.hasAgo === true && now != null && then != null ? formatDuration((now - then) * 1000, 2) : undefined
+}
+
+export const wordSample = (sample: Sample, context: Context): WordedEvent => {
+  const { reads = {}, previous } = sample
+  const key = sample.key === undefined ? undefined : String(sample.key)
   const readings = changedFirst(
     Object.entries(reads).flatMap(([name, json]) => {
       const before = previous?.reads[name] ?? null
@@ -58,9 +66,11 @@ export const wordSample = ({ key, reads = {}, previous }: Sample, context: Conte
   const places = new Map(readings.flatMap(({ place }) => (place === undefined ? [] : [[place.value, place] as const])))
   const member = key === undefined ? undefined : memberOf(key, context)
   const isOnePlace = new Set(readings.map(({ place }) => place?.value)).size === 1
-  const text = isOnePlace
+  const values = isOnePlace
     ? sampleText(readings.map((reading) => reading.text)) + at(readings[0]!.place)
     : sampleText(readings.map((reading) => reading.text + at(reading.place)))
+  const age = readings.some(({ isChanged }) => isChanged) ? ageOf(sample, context) : undefined
+  const text = age === undefined ? values : `${values}, compared with ${age} earlier`
   return {
     text: member === undefined || text.includes(` ${member.short}`) ? text : `For ${member.short}, ${text}`,
     fields: [

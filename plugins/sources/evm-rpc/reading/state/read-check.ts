@@ -1,15 +1,22 @@
 import { Clock, Effect } from "effect"
-import { compareCursors, type Cursor, type Finding, type Interest } from "../../../../../core/plugin/index.ts"
+import {
+  compareCursors,
+  type Cursor,
+  type Finding,
+  type Interest,
+  type SourceRefused,
+} from "../../../../../core/plugin/index.ts"
 import { SOONEST_CHECK_MS, waitToCheckAgain } from "../../../../shared/json-rpc/index.ts"
 import type { DetailedInterest, Routing } from "../../routing/routing.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
+import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
-import { MAX_MEMBERS } from "../../selectors/each.ts"
+import { MAX_MEMBERS, type Row } from "../../selectors/each.ts"
 import type { Read } from "../../selectors/reads/read.ts"
 import { type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
 import { lackingHashes } from "../../wire/code.ts"
 import { codeAt, fetchLatestHeader } from "../block-reads.ts"
-import { EventRead, type Fault, faultOf, FINE, type Verdict, verdictOf } from "./read-problems.ts"
+import { EventRead, type Fault, faultOf, FINE, listingVerdict, type Verdict, verdictOf } from "./read-problems.ts"
 import { readState } from "./reader.ts"
 
 /** Of a selector's addresses, this many are tried. */
@@ -54,7 +61,7 @@ interface Status {
 interface Trial {
   readonly status: Status
   readonly requests: ReadonlyArray<StateRequest>
-  readonly judge: (block: number, answerOf: AnswerOf) => Effect.Effect<void>
+  readonly judge: (block: number, answerOf: AnswerOf) => Effect.Effect<void, RpcFailure | SourceRefused>
 }
 
 /**
@@ -98,17 +105,22 @@ export class ReadCheck {
         )
   }
 
-  /** Judges the members that were read at a block. */
+  /**
+   * Judges the members that were read at a block.
+   *
+   * @param listed the answer of the call that lists them, if there is one
+   */
   noteSample(
     { id, watched, selector }: StateRoute,
     block: number,
     members: ReadonlyArray<Member>,
     answerOf: (request: StateRequest, member: string) => string | null,
+    listed?: string | null,
   ): Effect.Effect<void> {
     const status = this.#statusOf(id, selector)
     if (status === undefined || block < (status.newest?.primary ?? 0)) return Effect.void
     status.newest = { primary: block, secondary: 0 }
-    const hasEach = watched.keyKind !== null
+    const hasEach = watched.keyType !== null
     const verdicts = watched.reads.map((read, i) => {
       const faults = new Map<string, Fault>()
       for (const { key, requests } of members) {
@@ -116,9 +128,10 @@ export class ReadCheck {
         const fault = request.blocksAgo > block ? null : faultOf(read, answerOf(request, key))
         if (fault !== null) faults.set(hasEach ? key : request.address, fault)
       }
-      return [read.name, verdictOf(read, faults, hasEach ? members.length : null)] as const
+      return [`reads.${read.name}`, verdictOf(read, faults, hasEach ? members.length : null)] as const
     })
-    return this.#tell(status, verdicts, members.length > 0)
+    if (listed === undefined) return this.#tell(status, verdicts, members.length > 0)
+    return this.#tell(status, [["each", listingVerdict(watched.call!, listed)], ...verdicts], true)
   }
 
   /** Judges the answers for one monitor's events, which are in order. */
@@ -181,20 +194,33 @@ export class ReadCheck {
   })
 
   #trialOfState(status: Status, route: StateRoute, head: number): Trial {
-    const members = route
-      .membersAt(head)
-      .slice(0, MAX_MEMBERS)
-      .flatMap((row) => {
-        const requests = route.mayMatch?.({ kind: "state", key: row.key }) === false ? "" : route.requestsOf(row)
-        return typeof requests === "string" ? [] : [{ key: row.key, requests }]
-      })
+    const { call } = route.watched
+    if (call === null) return this.#trialOfMembers(status, route, route.membersAt(head))
+    return {
+      status,
+      requests: [call.request],
+      judge: (block, answerOf) => {
+        const listed = answerOf(call.request)
+        const rows = (call.keysOf(listed) ?? []).map((key) => ({ key }))
+        const trial = this.#trialOfMembers(status, route, rows, listed)
+        return trial.requests.length === 0 ? trial.judge(block, answerOf) : this.#run([trial])
+      },
+    }
+  }
+
+  #trialOfMembers(status: Status, route: StateRoute, rows: ReadonlyArray<Row>, listed?: string | null): Trial {
+    const members = rows.slice(0, MAX_MEMBERS).flatMap((row) => {
+      const requests =
+        route.mayMatch?.({ kind: "state", key: route.fieldOf(row.key) }) === false ? "" : route.requestsOf(row)
+      return typeof requests === "string" ? [] : [{ key: row.key, requests }]
+    })
     return {
       status,
       requests: members.flatMap(({ requests }) => requests),
       judge: (block, answerOf) =>
         // The head may be lower than a sample that was judged, and the next trial must still be set.
         Effect.andThen(this.#schedule(status, status.problemSince !== null), () =>
-          this.noteSample(route, block, members, answerOf),
+          this.noteSample(route, block, members, answerOf, listed),
         ),
     }
   }
@@ -237,7 +263,7 @@ export class ReadCheck {
   }
 
   #tellOfEvents(status: Status, isTried: boolean): Effect.Effect<void> {
-    const verdicts = Array.from(status.ofEvents, ([name, { verdict }]) => [name, verdict] as const)
+    const verdicts = Array.from(status.ofEvents, ([name, { verdict }]) => [`reads.${name}`, verdict] as const)
     return this.#tell(status, verdicts, isTried)
   }
 
@@ -245,14 +271,14 @@ export class ReadCheck {
   readonly #tell = Effect.fnUntraced(function* (
     this: ReadCheck,
     status: Status,
-    verdicts: ReadonlyArray<readonly [read: string, verdict: Verdict]>,
+    verdicts: ReadonlyArray<readonly [subject: string, verdict: Verdict]>,
     isTried: boolean,
   ) {
     if (status.failures > 0) yield* this.#send(status, "reads", FINE)
     status.failures = 0
     const hasProblem = verdicts.some(([, { problem }]) => problem !== null)
     if (isTried) yield* this.#schedule(status, hasProblem)
-    for (const [name, verdict] of verdicts) yield* this.#send(status, `reads.${name}`, verdict)
+    for (const [subject, verdict] of verdicts) yield* this.#send(status, subject, verdict)
   })
 
   #schedule(status: Status, hasProblem: boolean): Effect.Effect<void> {

@@ -1,5 +1,6 @@
 import { type Finding, firstFew } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
+import type { MemberCall } from "../../selectors/member-call.ts"
 import type { Read } from "../../selectors/reads/read.ts"
 
 /** Why a read has no value. With `doubtful` it has one, but the answer looks like that of another type. */
@@ -55,6 +56,15 @@ export const verdictOf = (read: Read, faults: ReadonlyMap<string, Fault>, member
     level: nulls.length > 0 ? "error" : "warning",
     problem: `reads.${read.name} ${state}${count}: ${reasons.join("; ")}; check ${WORDS[groups[0]![0]][1]}`,
   }
+}
+
+/** Judges the answer of the call that lists the members of `each`. */
+export const listingVerdict = ({ read, request }: MemberCall, answer: string | null): Verdict => {
+  const fault = faultOf(read, answer)
+  if (fault === null) return FINE
+  const [what, check] = WORDS[fault]
+  const problem = `each gives no members, so nothing is sampled: ${what} at ${listed([request.address])}; check ${check}`
+  return { level: "error", problem }
 }
 
 /** The answers of one address since its last value. */

@@ -8,6 +8,7 @@ import { anvil } from "../../../../support/anvil.ts"
 import { codeBlocks } from "../../../../support/code-blocks.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
+import { StandardContracts } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
 import manual from "../../../../support/contracts/Manual.json" with { type: "json" }
 import state from "../../../../support/contracts/State.json" with { type: "json" }
@@ -127,6 +128,7 @@ it.live(
         const { data } = yield* Effect.promise(() => full.client.call({ data: bytecode as Hex }))
         yield* Effect.promise(() => full.client.setCode({ address, bytecode: data! }))
       }
+      yield* Effect.promise(() => new StandardContracts(full).safeAt(of(8)))
       const network = (id: string, url: string, chainId: number) => ({
         id,
         module: "evm-rpc",

@@ -1,0 +1,44 @@
+import type { FieldType, Fields, FieldValue, Problem } from "../../../../core/plugin/index.ts"
+import { isKeyType, KEY_TYPES } from "./keys.ts"
+import { parseReads, type Read, type Reads } from "./reads/read.ts"
+import type { StateRequest } from "./reads/request.ts"
+
+/** The function whose result lists the members of `each`. */
+export interface MemberCall {
+  readonly read: Read
+  readonly request: StateRequest
+  readonly keyType: FieldType
+  /** Each key once, in the order of the answer. Null if the call gave no value. */
+  readonly keysOf: (answer: string | null) => ReadonlyArray<string> | null
+}
+
+export const MEMBER_FUNCTION = "function getOwners() view returns (address[])"
+
+/** Parses the call, or adds its errors to `problems`. */
+export const readMemberCall = (written: Reads[string], problems: Array<Problem>): MemberCall | null => {
+  const found: Array<Problem> = []
+  const [read] = parseReads({ each: written }, new Map(), found)
+  problems.push(...found.map((problem) => ({ ...problem, path: problem.path.replace(/^reads\./, "") })))
+  if (read === undefined || found.length > 0) return null
+  const outputs: ReadonlyArray<readonly [string | null, FieldType]> =
+    read.type.kind === "record" ? Object.entries(read.type.fields) : [[null, read.type]]
+  const lists = outputs.flatMap(([name, type]) => (type.kind === "list" ? [{ name, keyType: type.items }] : []))
+  if (lists.length !== 1 || !isKeyType(lists[0]!.keyType)) {
+    const expected = lists.length === 1 ? `an array in which each element is ${KEY_TYPES}` : "exactly one array"
+    problems.push({ path: "each.function", message: `must return ${expected}, as in ${MEMBER_FUNCTION}` })
+    return null
+  }
+  const { name, keyType } = lists[0]!
+  return {
+    read,
+    // It has no placeholders, so nothing can misfit.
+    request: read.request(() => null) as StateRequest,
+    keyType,
+    keysOf: (answer) => {
+      const value = read.decode(answer)
+      if (value === null) return null
+      const values = (name === null ? value : (value as Fields)[name]) as ReadonlyArray<FieldValue>
+      return [...new Set(values.map(String))]
+    },
+  }
+}
