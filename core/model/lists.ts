@@ -1,5 +1,3 @@
-import type { AddressFormat } from "./fields.ts"
-
 /** A place where a monitor uses a list. */
 export interface ListUse {
   readonly list: string
@@ -36,18 +34,3 @@ export interface ListScope {
 /** The form in which a value is stored and compared. Only hex is case-insensitive. */
 export const normalValue = (text: string): string =>
   /[A-FX]/.test(text) && /^0x[0-9a-f]*$/i.test(text) ? text.toLowerCase() : text
-
-/** Shared by all monitors of a plugin, so that a list is checked once. */
-const addressListFormats = new WeakMap<AddressFormat, Required<Pick<ListUse, "check">>>()
-
-/** For the use of a list of addresses. It refuses other spellings than the canonical one, which would never match. */
-export const addressListFormat = (address: AddressFormat): Required<Pick<ListUse, "check">> => {
-  const check = (value: string) => {
-    const canonical = address.parse(value)
-    if (canonical === null)
-      return address.fault === undefined ? "an address" : `an address, but it ${address.fault(value)}`
-    return normalValue(canonical) === normalValue(value) ? null : `the address written as ${canonical}`
-  }
-  if (!addressListFormats.has(address)) addressListFormats.set(address, { check })
-  return addressListFormats.get(address)!
-}

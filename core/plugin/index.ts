@@ -108,7 +108,7 @@ export type {
 } from "../model/fields.ts"
 export { DEPARTED, FORM, UNREAD, unreadOf } from "../model/fields.ts"
 export { jsonSize } from "../model/json-size.ts"
-export { addressListFormat } from "../model/lists.ts"
+export { addressListFormat } from "../model/address-list.ts"
 export {
   type Labels,
   type Message,

@@ -1,5 +1,6 @@
+import { addressListFormat } from "../model/address-list.ts"
 import type { AddressFormat } from "../model/fields.ts"
-import { addressListFormat, type ListUse, normalValue } from "../model/lists.ts"
+import { type ListUse, normalValue } from "../model/lists.ts"
 import type { Compiler, Expression, Scope } from "./expression.ts"
 import { NOT_KNOWN } from "./failure.ts"
 import { excerpt, type Node, type NodeOf } from "./syntax.ts"

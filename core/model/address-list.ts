@@ -1,0 +1,17 @@
+import type { AddressFormat } from "./fields.ts"
+import { type ListUse, normalValue } from "./lists.ts"
+
+/** Shared by all monitors of a plugin, so that a list is checked once. */
+const addressListFormats = new WeakMap<AddressFormat, Required<Pick<ListUse, "check">>>()
+
+/** For the use of a list of addresses. It refuses other spellings than the canonical one, which would never match. */
+export const addressListFormat = (address: AddressFormat): Required<Pick<ListUse, "check">> => {
+  const check = (value: string) => {
+    const canonical = address.parse(value)
+    if (canonical === null)
+      return address.fault === undefined ? "an address" : `an address, but it ${address.fault(value)}`
+    return normalValue(canonical) === normalValue(value) ? null : `the address written as ${canonical}`
+  }
+  if (!addressListFormats.has(address)) addressListFormats.set(address, { check })
+  return addressListFormats.get(address)!
+}
