@@ -59,6 +59,8 @@ const SELECTORS: Readonly<Record<string, readonly [selector: object, amount: str
   inner: [{ ...call, address: addressOf(0x5005), depth: "any" }, "args.value", "from"],
   transaction: [{ kind: "transaction", to: addressOf(4) }, "value", "from"],
   native: [{ kind: "native_transfer", to: addressOf(0x5006), depth: "any" }, "value", "from"],
+  codes: [{ kind: "transaction", reads: { x: { code: "$from" } } }, "reads.x", "from"],
+  nonces: [{ kind: "native_transfer", depth: "any", reads: { x: { nonce: "$to" } } }, "reads.x", "to"],
   block: [{ kind: "block" }, "block.timestamp % 10", null],
   state: [{ kind: "state", every: 3, reads: { x: balance } }, "reads.x", null],
   timed: [{ kind: "state", every: "1m", reads: { x: balance } }, "reads.x", null],

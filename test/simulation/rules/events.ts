@@ -53,5 +53,7 @@ const TOTAL_SUPPLY = "0x18160ddd"
 export const supplyAt = (block: SimulatedBlock, address: string) =>
   stateAt(block, { kind: "call", address, data: TOTAL_SUPPLY }) as bigint | null
 
-export const balanceAt = (block: SimulatedBlock, address: string) =>
-  stateAt(block, { kind: "balance", address, data: "" }) as bigint
+export const accountAt = (block: SimulatedBlock, kind: "balance" | "code" | "nonce", address: string) =>
+  stateAt(block, { kind, address, data: "" }) as bigint
+
+export const balanceAt = (block: SimulatedBlock, address: string) => accountAt(block, "balance", address)

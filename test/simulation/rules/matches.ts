@@ -12,7 +12,7 @@ const textOf = (event: any): string => {
   const { kind, from, to, args, reads, transaction } = event
   switch (kind) {
     case "native_transfer":
-      return `${from} pays ${event.value} to ${to} in ${transaction?.hash ?? null}`
+      return `${from} pays ${event.value} to ${to} in ${transaction?.hash ?? null}${reads === undefined ? "" : ` reads ${reads.code} ${reads.nonce}`}`
     case "call":
       return `${from} withdraws ${args.amount} from ${to} in ${transaction.hash}`
     case "state":

@@ -2,7 +2,16 @@ import type { Gate } from "../../../core/model/policy.ts"
 import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
 import type { ChainView, SimulatedBlock } from "../../../server/devnet/simulated/view.ts"
 import { CHANGING_SINK, NETWORK, type SinkSetup, TOKENS, transfersOf } from "../setup.ts"
-import { balanceAt, everyBlocks, everySeconds, payments, supplyAt, tokenTransfers, withdrawCalls } from "./events.ts"
+import {
+  accountAt,
+  balanceAt,
+  everyBlocks,
+  everySeconds,
+  payments,
+  supplyAt,
+  tokenTransfers,
+  withdrawCalls,
+} from "./events.ts"
 import { during, type Expected, folded, matching } from "./expected.ts"
 import type { History } from "./history.ts"
 import { ACCOUNTS, CONTRACTS, ownersAt } from "./traffic.ts"
@@ -120,6 +129,18 @@ export const RULE_MONITORS: ReadonlyArray<RuleMonitor> = [
     id: "paid",
     selector: { kind: "native_transfer", depth: "transaction", min_value: "700" },
     expected: (chain) => matching(payments(chain), ({ isInner, value }) => !isInner && value >= 700),
+  },
+  {
+    id: "paid-small",
+    selector: { kind: "native_transfer", depth: "any", reads: { code: { code: "$to" }, nonce: { nonce: "$to" } } },
+    predicate: "value >= 700 && (reads.code < 30 || reads.nonce < 30)",
+    expected: (chain) => {
+      const read = payments(chain).map((it) => {
+        const [code, nonce] = [accountAt(it.block, "code", it.to), accountAt(it.block, "nonce", it.to)]
+        return { ...it, least: code < nonce ? code : nonce, text: `${it.text} reads ${code} ${nonce}` }
+      })
+      return matching(read, ({ value, least }) => value >= 700 && least < 30)
+    },
   },
   {
     id: "withdrawn",

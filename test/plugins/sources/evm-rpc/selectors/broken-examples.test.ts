@@ -1,16 +1,17 @@
 /** Breaks one thing at a time in each example of docs/reference/selectors.md, on a real node with the contracts that they name. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
-import { type Address, encodeFunctionData, type Hex, parseAbi } from "viem"
+import { type Address, encodeFunctionData, type Hex, pad, parseAbi } from "viem"
 import { parse } from "yaml"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
-import { anvil } from "../../../../support/anvil.ts"
+import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
 import { codeBlocks } from "../../../../support/code-blocks.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { StandardContracts } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
 import manual from "../../../../support/contracts/Manual.json" with { type: "json" }
+import standard from "../../../../support/contracts/Standard.json" with { type: "json" }
 import state from "../../../../support/contracts/State.json" with { type: "json" }
 import { quick } from "../driver.ts"
 
@@ -18,12 +19,14 @@ const of = (digit: number): Address => `0x${`${digit}`.repeat(40)}`
 const TOKEN = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const FACTORY = "0x1F98431c8aD98523631AE4a59f267346ea31F984"
 const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+const OWNED: Address = `0x${"12".repeat(20)}`
 const NOWHERE = of(9)
 
 const CONTRACTS = [
   [TOKEN, manual.Token],
   [FACTORY, manual.PoolFactory],
   [of(8), manual.Bridge],
+  [OWNED, standard.EchoingOwnable],
   ...[1, 2].map((digit) => [of(digit), state.Vault] as const),
   ...[4, 5, 6, 7].map((digit) => [of(digit), state.Market] as const),
 ] as const
@@ -33,6 +36,7 @@ const abi = parseAbi([
   "function approve(address, uint256)",
   "function createAndSwap()",
   "function deposit(address, uint256)",
+  "function transferOwnership(address)",
   "function setAssets(uint256)",
   "function withdraw(uint256)",
   "function set(int256, uint112, uint112)",
@@ -46,6 +50,7 @@ const TRAFFIC = (
     [of(8), "deposit", [TOKEN, 5n]],
     [of(1), "setAssets", [100n]],
     [of(1), "withdraw", [60n]],
+    [OWNED, "transferOwnership", [WALLET]],
     [of(5), "set", [1n, 1n, 1n]],
   ] as const
 ).map(([to, functionName, args]) => ({ to, data: encodeFunctionData({ abi, functionName, args }) }))
@@ -125,10 +130,11 @@ it.live(
     Effect.gen(function* () {
       const [full, empty] = [yield* anvil(), yield* anvil(["--chain-id", "7"])]
       for (const [address, { bytecode }] of CONTRACTS) {
-        const { data } = yield* Effect.promise(() => full.client.call({ data: bytecode as Hex }))
+        const { data } = yield* Effect.promise(() => full.client.call({ account: WALLET, data: bytecode as Hex }))
         yield* Effect.promise(() => full.client.setCode({ address, bytecode: data! }))
       }
       yield* Effect.promise(() => new StandardContracts(full).safeAt(of(8)))
+      yield* Effect.promise(() => full.client.setStorageAt({ address: OWNED, index: 0, value: pad(ACCOUNT) }))
       const network = (id: string, url: string, chainId: number) => ({
         id,
         module: "evm-rpc",

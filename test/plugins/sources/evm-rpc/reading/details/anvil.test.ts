@@ -1,12 +1,10 @@
 import { afterAll, assert, beforeAll, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, encodeFunctionData, getAddress, type Hex, parseAbi } from "viem"
-import { parse } from "yaml"
 import { ACCOUNT, Anvil, type SentTransaction } from "../../../../../support/anvil.ts"
-import { codeBlocks } from "../../../../../support/code-blocks.ts"
 import { waitUntil } from "../../../../../support/wait.ts"
 import contracts from "../../../../../support/contracts/State.json" with { type: "json" }
-import { monitor, watch } from "./watch.ts"
+import { documented, monitor, watch } from "./watch.ts"
 import { inRealTime } from "../../live.ts"
 
 /** The addresses in docs/reference/selectors.md. */
@@ -36,14 +34,6 @@ const view = (address: string, signature: string, returns: string, ...args: Arra
   function: `function ${signature} view returns (${returns})`,
   args,
 })
-
-const documented = (id: string) => {
-  const { code } = codeBlocks("json", "yaml").find(
-    (block) => block.place.startsWith("docs/reference/selectors.md") && block.code.includes(id),
-  )!
-  assert.isAtMost(code.trimEnd().split("\n").length, 15)
-  return parse(code)
-}
 
 describe("contracts on a real node", { concurrent: false }, () => {
   let node: Anvil
