@@ -34,6 +34,17 @@ export interface PutCommands {
 const labelOf = (kind: ResourceKind, input: unknown): string =>
   Predicate.hasProperty(input, "id") && typeof input.id === "string" ? `${kind} "${input.id}"` : `the ${kind}`
 
+/**
+ * GraphQL has a sum's `above` only as text. A stored number that comes back as its digits stays a number, because the
+ * two have different revisions, and the gate would start again.
+ */
+const withStoredLimit = ({ monitors }: Engine["Service"]["catalog"], input: unknown): unknown => {
+  if (!Predicate.isObject(input) || !Predicate.isObject(input["gate"])) return input
+  const stored = monitors.get(String(input["id"]))?.stored.definition.gate
+  const isSame = stored?.type === "sum" && input["gate"]["above"] === `${stored.above}`
+  return isSame ? { ...input, gate: { ...input["gate"], above: stored.above } } : input
+}
+
 /** Validates one definition as a put does. */
 export const checkOne = Effect.fnUntraced(function* (engine: Engine["Service"], kind: ResourceKind, input: unknown) {
   const checked = yield* checkDefinitions(engine, { [`${kind}s`]: [input] }, { isStrict: true })
@@ -88,7 +99,7 @@ export const makePutCommands = Effect.fnUntraced(function* (
     putMonitor: Effect.fn("Resources.putMonitor")(function* (input, options = {}) {
       const entry = yield* put(
         "monitor",
-        input,
+        withStoredLimit(catalog, input),
         options,
         (id) => catalog.monitors.get(id)?.stored.revision,
         ({ monitors: [monitor] }) =>

@@ -19,13 +19,15 @@ const monitor = (id: string, more: object = {}) => ({
   ...more,
 })
 
+const SUM = { type: "sum", of: "args.value", above: 100, window: "1h" }
+
 const runtime = Blockwatcher.layer({
   storage: layerSqlite({ path: ":memory:" }),
   pluginDirectories: builtInDirectories,
   resources: {
     networks: [{ id: "main", module: "evm-rpc", config: { chain_id: 1, urls: ["http://127.0.0.1:1"] } }],
     lists: [{ id: "deposits", values: [] }],
-    monitors: Array.from({ length: 200 }, (_, i) => monitor(`m${i}`, { sinks: [] })),
+    monitors: Array.from({ length: 200 }, (_, i) => monitor(`m${i}`, { sinks: [], ...(i === 199 && { gate: SUM }) })),
   },
 })
 
@@ -62,6 +64,17 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
     const { errors } = await graphql(url, query, { match: { monitors: [] } })
     assert.strictEqual(errors[0]?.extensions?.code, "INVALID")
     assert.include(errors[0]?.message, "match.monitors")
+  })
+
+  test("a monitor that is saved as it was read keeps its revision, also with a number as its limit", async (url) => {
+    const { input, revision } = (await graphqlData(url, '{ monitor(id: "m199") { input revision } }')).monitor
+    const revisionWith = async (above: string) => {
+      const changed = { ...input, gate: { ...input.gate, above }, validateOnly: true }
+      const put = "mutation ($input: MonitorInput!) { putMonitor(input: $input) { revision } }"
+      return (await graphqlData(url, put, { input: changed })).putMonitor.revision
+    }
+    assert.strictEqual(await revisionWith(input.gate.above), revision)
+    assert.notStrictEqual(await revisionWith("101"), revision)
   })
 
   test("an empty ifRevision only creates", async (url) => {
