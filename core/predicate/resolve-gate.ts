@@ -25,20 +25,25 @@ const isDigits = (text: string): boolean => text.length <= MAX_DIGITS && /^\d+$/
 
 const refused = (message: string) => ({ problems: [{ path: "", message }] })
 
+const withExample = (problem: Problem): Problem =>
+  problem.message.includes(EXAMPLE)
+    ? problem
+    : { ...problem, message: `${problem.message}; the limit must be a constant, as in 1000000 or ${EXAMPLE}` }
+
 /** The digits of a sum's `above`, which is a constant expression. */
 export const limitOf = (
   source: string,
 ): { readonly digits: string } | { readonly problems: ReadonlyArray<Problem> } => {
   if (isDigits(source)) return { digits: source }
   const program = compileProgram(source, NO_EVENT, PURPOSE, String)
-  if ("problems" in program) return program
+  if ("problems" in program) return { problems: program.problems.map(withExample) }
   try {
     const digits = program.evaluate({})
     return isDigits(digits)
       ? { digits }
       : refused(`is ${digits}; it must be 0 or more, with at most ${MAX_DIGITS} digits`)
   } catch (error) {
-    return refused(failureOf(error).message)
+    return { problems: [withExample({ path: "", message: failureOf(error).message })] }
   }
 }
 
