@@ -16,7 +16,7 @@ export interface Valued {
 
 /** A condition that is not made of others. */
 export interface Comparison extends Valued {
-  /** The first that are not literals, and the fields in their arithmetic. */
+  /** The first that are not literals, and the fields that they are computed from. */
   readonly operands: ReadonlyArray<Valued>
   readonly failure: string | null
 }
@@ -46,11 +46,33 @@ const operandsOf = (node: Node): ReadonlyArray<Node> => {
   }
 }
 
-/** An operand, and what it is computed from. */
-const partsOf = (node: Node): ReadonlyArray<Node> => {
-  const isArithmetic = node.op === "+" || node.op === "-" || node.op === "*" || node.op === "/" || node.op === "%"
-  return isArithmetic ? [node, ...node.args.flatMap(partsOf).filter(({ op }) => op === "." || op === "id")] : [node]
+/** What arithmetic or a function computes with. The arguments of a macro have values only while it runs. */
+const inputsOf = (node: Node): ReadonlyArray<Node> => {
+  switch (node.op) {
+    case "+":
+    case "-":
+    case "*":
+    case "/":
+    case "%":
+      return node.args
+    case "-_":
+      return [node.args]
+    case "call":
+      return node.args[1]
+    case "rcall":
+      return [node.args[1]]
+    default:
+      return []
+  }
 }
+
+/** An operand, and the fields that it is computed from. */
+const partsOf = (node: Node): ReadonlyArray<Node> => [
+  node,
+  ...inputsOf(node)
+    .flatMap(partsOf)
+    .filter(({ op }) => op === "." || op === "id"),
+]
 
 /** The range of a node leaves out the parentheses of its first and last operand. */
 const sourceOf = ({ input, start, end }: Node): string => {

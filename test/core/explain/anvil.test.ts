@@ -143,6 +143,11 @@ describe("explain, on anvil", () => {
       const { pay, says, resources, token } = yield* start(() => ({
         whales: { predicate: `(args.value + 1) * 2 > 2000000000000000000000003 && !(args.to in list("customers"))` },
         ratio: { predicate: "100 / (args.value - 40) > 1" },
+        near: { predicate: "abs(args.value - 45) > max(block.number, 1) * 100" },
+        contract: {
+          selector: { kind: "transaction", reads: { size: { code: "$from" } } },
+          predicate: "reads.size > 0",
+        },
         burst: { gate: { type: "threshold", count: 3, windowMs: 3_600_000, by: "args.from" } },
         once: { gate: { type: "max_once", windowMs: 3_600_000 } },
         total: { gate: { type: "sum", of: "args.value", above: "100", window: "1h" } },
@@ -151,6 +156,8 @@ describe("explain, on anvil", () => {
       }))
       const [first, second] = [yield* pay(40n), yield* pay(50n)]
       yield* says("ratio", first, "PREDICATE_FAILED", "by zero", "(args.value is 40)", "dead letter")
+      yield* says("near", first, "PREDICATE_FALSE", "(abs(args.value - 45) is 5, args.value is 40,", "block.number is")
+      yield* says("contract", first, "PREDICATE_FALSE", "(reads.size is 0)")
       const HELD = "HELD_BY_GATE"
       yield* says("burst", second, HELD, `2 of 3 hits for the key ${ACCOUNT} within 1 h`)
       yield* says("once", second, HELD, `a hit in block ${first.block} matched`, "dropped for 1 h")

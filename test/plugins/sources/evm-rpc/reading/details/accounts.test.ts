@@ -16,6 +16,7 @@ import { lacksMethod } from "../../../../../../server/devnet/simulated/faults/tr
 import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../../../server/devnet/simulated/transfer.ts"
 import { sortItems } from "../../../../../core/backtest/support.ts"
+import { messageOf } from "../../../../../core/message/rendering.ts"
 import { ACCOUNT, Anvil, type SentTransaction } from "../../../../../support/anvil.ts"
 import standard from "../../../../../support/contracts/Standard.json" with { type: "json" }
 import { temporaryFolder } from "../../../../../support/process.ts"
@@ -81,6 +82,8 @@ describe("code and nonces on a real node", { concurrent: false }, () => {
           [delegating.address, "23"],
         ],
       )
+      const { selector } = definition
+      assert.match(messageOf(events(definition.id)[1], { monitor: { selector } }).text, /; code is 23 bytes/)
       const past = sortItems(yield* Stream.runCollect(resources.backtest([definition], { from, to: blocks.at(-1)! })))
       assert.deepStrictEqual(
         past.matches.map(({ match }) => contentOf(match)),
