@@ -37,7 +37,7 @@ const countMembers = (text: string, path: Path): number => {
 const USE_SEVERAL = "list several paths in id, which together identify an element"
 
 export const tooMuch = (what: string): string =>
-  `the answer has more than ${what}, and the rest is not read; narrow the query in url`
+  `the answer has more than ${what}, and the rest is not read; narrow the query in url or body`
 
 export interface Element {
   readonly id: string

@@ -3,7 +3,7 @@ import type { Cursor, Decoding, Fields, Interest, SourceEvent } from "../../../c
 import type { Element } from "./elements.ts"
 import { formatJson, parseJson, rounded } from "./json.ts"
 import type { Entry, Memory } from "./memory.ts"
-import { valueAt } from "./path.ts"
+import { isMissing, keysOf, type Path, valueAt } from "./path.ts"
 import { type SelectedField, selectedFields, type Selector } from "./selector.ts"
 import { convertField, type ReadMember } from "./values.ts"
 
@@ -11,6 +11,10 @@ const atPath: ReadMember = (json, { path, type }) => convertField(valueAt(json, 
 
 /** A stored sample holds the members of its lists by name. */
 const atName: ReadMember = (json, { name, type }) => convertField(valueAt(json, [name]), type, atName)
+
+/** That does not show whether the path is right. */
+const collectsNothing = (path: Path, value: unknown): boolean =>
+  Array.isArray(value) && value.length === 0 && keysOf(path).includes("*")
 
 const digest = (text: string, length: number): string => hash("sha256", text, "base64url").slice(0, length)
 
@@ -35,12 +39,11 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
     const raw = valueAt(json, path)
     const member: ReadMember = (element, field) => readField(element, field, `${subject}.fields.`).value
     const value = convertField(raw, type, member)
-    if (raw !== null && problems.get(subject) !== null) {
-      const problem = raw === undefined ? "was not found; check the path" : "does not fit the type"
-      problems.set(
-        subject,
-        value === null || value === undefined ? `fields.${subject}: ${JSON.stringify(path)} ${problem}` : null,
-      )
+    if (problems.get(subject) !== null) {
+      const note = (problem: string) => problems.set(subject, `fields.${subject}: ${JSON.stringify(path)} ${problem}`)
+      if (isMissing(json, path)) note("was not found; check the path")
+      else if (value === undefined) note("does not fit the type")
+      else if (value !== null && !collectsNothing(path, value)) problems.set(subject, null)
     }
     return { raw, value }
   }

@@ -34,3 +34,12 @@ const follow = (value: unknown, [key, ...rest]: ReadonlyArray<string>): unknown 
 
 /** The value at a path; undefined if there is none. */
 export const valueAt = (value: unknown, path: Path): unknown => follow(value, keysOf(path))
+
+const lacks = (value: unknown, [key, ...rest]: ReadonlyArray<string>): boolean => {
+  if (key === undefined || value === null) return false
+  if (key === "*" && Array.isArray(value)) return value.length > 0 && value.every((element) => lacks(element, rest))
+  return !isContainer(value) || !Object.hasOwn(value, key) || lacks(Reflect.get(value, key), rest)
+}
+
+/** Whether the path leads nowhere. With a `*`, its value is then an empty list, like that of a list without elements. */
+export const isMissing = (value: unknown, path: Path): boolean => lacks(value, keysOf(path))

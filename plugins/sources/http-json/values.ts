@@ -17,7 +17,7 @@ const msOfIso = (text: string): number => {
 
 /** Whole seconds since 1970. */
 const timeOf = (text: string): number | undefined => {
-  const number = /^\d+(?:\.\d+)?(?:e\+?\d+)?$/i.test(text) ? Number(text) : NaN
+  const number = /^(?:\d+(?:\.\d+)?(?:e\+?\d+)?|0x[\da-f]+)$/i.test(text) ? Number(text) : NaN
   const ms = Number.isNaN(number) ? msOfIso(text) : number < LEAST_MS ? number * 1000 : number
   return ms >= 0 && ms < LEAST_MS * 1000 ? Math.floor(ms / 1000) : undefined
 }

@@ -11,7 +11,7 @@ import { messageOf, NOW, TREASURY } from "../../../core/message/rendering.ts"
 import { documentedResource } from "../../../support/code-blocks.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
 import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { waitFor } from "../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { makePolls, summary } from "./polls.ts"
 
 const query = "{ pool { tvl } }"
@@ -142,6 +142,7 @@ it.effect("a time is read from seconds, ms or ISO 8601", () =>
     for (const at of [
       1_700_000_000,
       "1700000000",
+      "0x6553f100",
       1_700_000_000.5,
       1_700_000_000_123,
       ...iso.map((time) => `2023-11-14${time}`),
@@ -196,6 +197,47 @@ it.live("a field of a list that is never found is the monitor's error", () =>
     })
     const [monitor] = yield* waitFor("an error", resourcesOf(runtime).monitors, ([one]) => one!.error !== null)
     assert.include(monitor!.error, 'fields.votes.fields.weight: "weight" was not found')
+  }),
+)
+
+it.live("a path with * that no element has is the monitor's error, and a list without elements hides nothing", () =>
+  Effect.gen(function* () {
+    const service = yield* startReceiver()
+    const answer = (swaps: ReadonlyArray<object>) => service.always(respond(200, { body: JSON.stringify({ swaps }) }))
+    answer([])
+    const selector = { fields: { usd: { type: "double", path: "swaps.*.usd" } } }
+    const runtime = yield* startRuntime({
+      plugins: [plugin],
+      resources: {
+        networks: [{ id: "api", module: "http-json", config: { url: service.origin, every: "20ms" } }],
+        monitors: [{ id: "total", network: "api", selector, predicate: "fields.usd.sum() > 5", sinks: [] }],
+      },
+    })
+    const error = Effect.map(resourcesOf(runtime).monitors, ([one]) => one!.error)
+    yield* waitUntil("the empty list was read", () => service.requests.length > 2)
+    assert.isNull(yield* error)
+    answer([{ USD: 7 }])
+    assert.include(yield* waitFor("an error", error, Boolean), '"swaps.*.usd" was not found')
+    answer([{}, { usd: 1 }])
+    yield* waitFor("no error", error, (text) => text === null)
+  }),
+)
+
+it.live("a body is not posted to where a redirect leads, and its type can be replaced", () =>
+  Effect.gen(function* () {
+    const service = yield* startReceiver()
+    service.always(respond(307, { headers: { location: "/elsewhere" } }))
+    const config = { url: service.origin, every: "20ms", body: { query }, headers: { "Content-Type": "text/json" } }
+    const runtime = yield* startRuntime({
+      plugins: [plugin],
+      resources: {
+        networks: [{ id: "api", module: "http-json", config }],
+        monitors: [{ id: "tvl", network: "api", selector: { fields: { tvl: "int" } }, sinks: [] }],
+      },
+    })
+    yield* waitFor("an error", networkNow(runtime, "api"), ({ error }) => /307.*not followed/.test(error ?? ""))
+    for (const { path, headers } of service.requests)
+      assert.deepStrictEqual([path, headers["content-type"]], ["/", "text/json"])
   }),
 )
 
