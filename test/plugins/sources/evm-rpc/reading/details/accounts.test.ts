@@ -173,20 +173,21 @@ describe("the reads of transactions and native transfers", () => {
   live(
     "are made once, and only for events that can still match",
     Effect.gen(function* () {
-      const node = yield* simulatedNode(countingChain())
+      const chain = countingChain()
+      const node = yield* simulatedNode(chain)
       const asked: Array<string> = []
       node.fault = (method, [address, at]) => {
-        if (/Code|TransactionCount|call/.test(method) && node.chain.byHash(at.blockHash)?.number === 2)
+        if (/Code|TransactionCount|call/.test(method) && chain.byHash(at.blockHash)?.number === 2)
           asked.push(method === "eth_call" ? "witness" : `${method} ${Number(address)}`)
         return undefined
       }
       const plain = Object.entries(selectors).map(([id, selector]) => monitor(`plain-${id}`, selector))
-      yield* Effect.scoped(Effect.flatMap(watch({ url: node.url }, plain), ({ reach }) => reach(mine(node.chain, 1))))
+      yield* Effect.scoped(Effect.flatMap(watch({ url: node.url }, plain), ({ reach }) => reach(mine(chain, 1))))
       assert.notMatch([...node.counts.keys()].join(), /Code|TransactionCount|eth_call/)
 
       const { reach, events } = yield* watch({ url: node.url }, [...plain, ...reading("value == 2 && reads.code > 0")])
       yield* waitUntil("block 1 matches", () => ids.every((id) => events(id).length === 1))
-      yield* reach(mine(node.chain, 1))
+      yield* reach(mine(chain, 1))
       assert.sameMembers(asked, ["witness", "eth_getCode 2", "eth_getTransactionCount 2", "witness"])
     }),
   )
@@ -230,10 +231,11 @@ describe("the reads of transactions and native transfers", () => {
   live(
     "show in the monitor's error if no node serves them",
     Effect.gen(function* () {
-      const node = yield* simulatedNode(countingChain())
+      const chain = countingChain()
+      const node = yield* simulatedNode(chain)
       node.misbehave(lacksMethod("eth_getTransactionCount"))
       const { resources, events } = yield* watch({ url: node.url }, reading("value == 1"))
-      mine(node.chain, 1)
+      mine(chain, 1)
       yield* waitFor("both say why", resources.monitors, (all) =>
         all.every(({ error }) => /reads.*eth_getTransactionCount/.test(error ?? "")),
       )
