@@ -20,6 +20,7 @@ const TOKEN = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const FACTORY = "0x1F98431c8aD98523631AE4a59f267346ea31F984"
 const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const OWNED: Address = `0x${"12".repeat(20)}`
+const SAFE: Address = `0x${"13".repeat(20)}`
 const NOWHERE = of(9)
 
 const CONTRACTS = [
@@ -133,7 +134,7 @@ it.live(
         const { data } = yield* Effect.promise(() => full.client.call({ account: WALLET, data: bytecode as Hex }))
         yield* Effect.promise(() => full.client.setCode({ address, bytecode: data! }))
       }
-      yield* Effect.promise(() => new StandardContracts(full).safeAt(of(8)))
+      yield* Effect.promise(() => new StandardContracts(full).safeAt(SAFE))
       yield* Effect.promise(() => full.client.setStorageAt({ address: OWNED, index: 0, value: pad(ACCOUNT) }))
       const network = (id: string, url: string, chainId: number) => ({
         id,

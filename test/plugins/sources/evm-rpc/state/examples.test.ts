@@ -11,7 +11,7 @@ import contracts from "../../../../support/contracts/State.json" with { type: "j
 import { callData, StandardContracts } from "../../../../support/standard-contracts.ts"
 import { Receiver, watch } from "./watch.ts"
 
-const [FEED, SAFE] = [..."48"].map((digit) => `0x${digit.repeat(40)}`) as [Address, Address]
+const [FEED, SAFE] = ["44", "13"].map((digits) => `0x${digits.repeat(20)}`) as [Address, Address]
 
 const documented = (id: string) => {
   const { code } = codeBlocks("yaml").find((block) => block.code.startsWith(`id: ${id}\n`))!
