@@ -153,6 +153,27 @@ describe("inner calls of transactions", () => {
   )
 
   live(
+    "are found late for an address that joins the list, in the stored traces",
+    Effect.gen(function* () {
+      const growing = new SimulatedChain().mine(1)
+      const node = yield* simulatedNode(growing)
+      const { resources, reach, events } = yield* watch({ url: node.url }, [])
+      yield* resources.putList({ id: "sanctioned", values: [] })
+      yield* resources.putMonitor(MONITORS[1])
+      yield* reach(1)
+      growing.mine(1, [], chain.head.transactions)
+      yield* reach(2)
+      node.misbehave(noTraces())
+      yield* resources.changeList("sanctioned", { add: [SANCTIONED], since: new Date(0) })
+      yield* waitUntil("both calls are found", () => events("party").length === 2)
+      assert.deepStrictEqual(
+        events("party").map(({ via }) => via),
+        ["transaction", "call"],
+      )
+    }),
+  )
+
+  live(
     "are reported as missing if no node has traces, while transactions still match",
     Effect.gen(function* () {
       const node = yield* simulatedNode(chain)

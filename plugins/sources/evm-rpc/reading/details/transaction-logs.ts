@@ -79,6 +79,12 @@ const provenLogs = Effect.fnUntraced(function* (
   return logs
 })
 
+/** A refused or bad receipt must not bench a node that serves blocks and logs. */
+const unlessDown = (failure: RpcFailure): RpcFailure =>
+  failure.kind === "unreachable" || failure.kind === "quota"
+    ? failure
+    : new RpcFailure({ kind: "missing", reason: failure.reason })
+
 /**
  * All logs of transactions of one block, by hash. What one node does not prove is asked of the next. `failure` says why
  * some are left out.
@@ -103,9 +109,8 @@ export const transactionLogs = Effect.fnUntraced(function* (
       if (Result.isSuccess(logs)) found.set(one.hash, logs.success)
       else failure ??= logs.failure
     }
-    // A bad receipt must not bench a node that serves blocks and logs.
-    if (failure !== null) return yield* new RpcFailure({ kind: "missing", reason: failure.reason })
-  })
+    if (failure !== null) return yield* failure
+  }, Effect.mapError(unlessDown))
   const failure = yield* nodes.use(ask, { from: block.number }).pipe(
     Effect.as(null),
     Effect.catchTag("RpcFailure", (failure) => Effect.succeed(failure)),

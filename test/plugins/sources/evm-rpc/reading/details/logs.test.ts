@@ -14,6 +14,9 @@ import { onObjects } from "../../../../../../server/devnet/simulated/faults/answ
 import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer, transfer721 } from "../../../../../../server/devnet/simulated/transfer.ts"
 import type { LogSpec } from "../../../../../../server/devnet/simulated/view.ts"
+import { created, CREATED, FACTORY } from "../../../../../support/factory.ts"
+import { waitUntil } from "../../../../../support/wait.ts"
+import { omit, three } from "../../audit/omitting.ts"
 import { jsonOf, makeSource, quick, scan, shapeOf, watching } from "../../driver.ts"
 import { live } from "../../live.ts"
 import { callData, TRANSFER_CALL } from "../../selectors/scanning.ts"
@@ -163,6 +166,43 @@ describe("the other logs of a transaction", () => {
       yield* reach(5)
       assert.lengthOf(events("m"), 1)
       assert.strictEqual(node.count("eth_getTransactionReceipt"), 2)
+    }),
+  )
+
+  for (const by of ["audit", "recheck"])
+    live(
+      `are added to an event that the ${by} finds late`,
+      Effect.gen(function* () {
+        const chain = chainWith(...three(1)).mine(3, three)
+        const node = yield* simulatedNode(chain)
+        omit(node, 1)
+        const late = monitor("late", { ...messages, logs: { paid: { event: TRANSFER } } }, "args.value == 11")
+        const config = { url: node.url, ...(by === "audit" ? { audit: "receipts" } : {}) }
+        const { reach, events, resources } = yield* watch(config, [late])
+        yield* reach(4)
+        if (by === "recheck") yield* resources.recheckNetwork("mainnet", { from: 1 })
+        yield* waitUntil("the log is found", () => events("late").length > 0)
+        assert.deepStrictEqual(
+          events("late").map(({ logs }) => logs.paid.map(({ args }: any) => args.value)),
+          [["10", "12"]],
+        )
+      }),
+    )
+
+  live(
+    "leave out the own log of a listed factory's contract",
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(chainWith(created(0xc1), transfer(0xc1, 5, 6, 1), transfer(2, 5, 6, 2)))
+      const address = { factory: { address: { list: "factories" }, event: CREATED, param: "pool", start: 1 } }
+      const { resources } = yield* watch({ url: node.url }, [])
+      yield* resources.putList({ id: "factories", values: [FACTORY] })
+      const tested = monitor("m", { ...messages, address, logs: { paid: { event: TRANSFER } } })
+      assert.deepStrictEqual(
+        (yield* resources.testMonitor(tested, 1)).map(({ event }: any) =>
+          event.logs.paid.map(({ args }: any) => args.value),
+        ),
+        [["2"]],
+      )
     }),
   )
 
