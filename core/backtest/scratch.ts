@@ -6,6 +6,7 @@ import { awaitSlice } from "../feed/time-slices.ts"
 import type { Messages } from "../message/messages.ts"
 import { revisionOf } from "../model/canonical.ts"
 import type { Cursor } from "../model/cursor.ts"
+import { repeatOf } from "../model/gate.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { claimNetwork } from "../ownership/claim-lease.ts"
 import { NetworkMetrics } from "../ownership/metrics.ts"
@@ -50,17 +51,19 @@ const STEP = 250
 const NO_SINKS: ReadonlyArray<string> = []
 
 const monitorsOf = (
-  active: ReadonlyArray<ActiveMonitor>,
+  tested: ReadonlyArray<{ readonly definition: MonitorDefinition; readonly active: ActiveMonitor }>,
   onPredicateFailure: NetworkMonitors["Service"]["onPredicateFailure"],
 ) => {
   const interests = new InterestVersions()
-  interests.replace(active)
+  interests.replace(tested.map(({ active }) => active))
+  const gates = new Map(tested.map(({ definition: { id, gate } }) => [id, gate]))
   const effective = new Map<CompiledMonitor, Cursor>()
   return NetworkMonitors.of({
     interests,
     currentOf: (id) => interests.peek(interests.current.version).get(id),
     sinksOf: () => NO_SINKS,
     ownSinksOf: () => NO_SINKS,
+    repeatOf: (id) => repeatOf(gates.get(id)),
     isDestination: () => false,
     silencesAt: () => null,
     hasSink: () => false,
@@ -96,10 +99,7 @@ export const openScratch = Effect.fnUntraced(function* (options: {
   const { owner, lease } = yield* Effect.provideService(claimNetwork(network, makeHolder(), 0), Storage, storage)
   const status = new NetworkStatus()
   const metrics = new NetworkMetrics(network, yield* Effect.context<never>())
-  const monitors = monitorsOf(
-    options.monitors.map(({ active }) => active),
-    options.onFailure,
-  )
+  const monitors = monitorsOf(options.monitors, options.onFailure)
   const forkGone = yield* Deferred.make<never, Conflict>()
   const pipeline = yield* makePipeline(
     () => Effect.void,

@@ -4,7 +4,14 @@ import type { ListUse } from "../model/lists.ts"
 import { type Problem, under } from "../model/problem.ts"
 import type { GateExpressions } from "../pipeline/matcher.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
-import { type CompiledKey, compileKey, keyOfText, keySyntax } from "../predicate/key.ts"
+import {
+  type CompiledKey,
+  compileDistinct,
+  compileKey,
+  distinctSyntax,
+  keyOfText,
+  keySyntax,
+} from "../predicate/key.ts"
 import { type CompiledPredicate, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
 import { limitOf } from "../predicate/resolve-gate.ts"
 import { listFormatOf } from "../predicate/shared-lists.ts"
@@ -13,7 +20,13 @@ import { compileSummand, summandSyntax } from "../predicate/summand.ts"
 /** A gate as it was written. Its expressions are checked even if other fields are invalid. */
 export type WrittenGate = { readonly [field: string]: unknown }
 
-const SYNTAX = { by: keySyntax, resolves: predicateSyntax, opens: predicateSyntax, of: summandSyntax }
+const SYNTAX = {
+  by: keySyntax,
+  distinct: distinctSyntax,
+  resolves: predicateSyntax,
+  opens: predicateSyntax,
+  of: summandSyntax,
+}
 
 const limitProblems = ({ above }: WrittenGate): ReadonlyArray<Problem> => {
   const limit = typeof above === "string" ? limitOf(above) : null
@@ -22,9 +35,10 @@ const limitProblems = ({ above }: WrittenGate): ReadonlyArray<Problem> => {
 
 /** Whether the plugin tells the times that the gate needs. */
 export const timeProblems = (plugin: SourcePlugin, gate: WrittenGate): ReadonlyArray<Problem> => {
-  if (plugin.eventTime && (gate["type"] !== "absence" || plugin.blockTimes === true)) return []
+  const timed = gate["type"] === "absence" ? "absence" : gate["repeat"] === undefined ? null : "repeat"
+  if (plugin.eventTime && (timed === null || plugin.blockTimes === true)) return []
   const reason = plugin.eventTime
-    ? `absence needs to know the time when no event comes, and ${plugin.name} does not tell it`
+    ? `${timed} needs to know the time when no event comes, and ${plugin.name} does not tell it`
     : `a gate needs event time, and the events of ${plugin.name} have none`
   return [{ path: "gate", message: `cannot be used here: ${reason}` }]
 }
@@ -64,6 +78,30 @@ const membersFor = ({ type }: CompiledKey, { address }: EventShape): Omit<ListUs
   }
 }
 
+/** A threshold that needs more values than `distinct` can have would never match. */
+const distinctProblems = (
+  { distinct, by, count }: WrittenGate,
+  { type }: CompiledKey,
+  shape: EventShape,
+): ReadonlyArray<Problem> => {
+  const source = String(distinct).trim()
+  const refuse = (why: string) => [
+    {
+      path: "gate.distinct",
+      message: `${why}, so it never has ${count} different values; write a field that differs between the hits, as in args.owner`,
+    },
+  ]
+  if (typeof count !== "number" || count < 2) return []
+  if (typeof by === "string" && by.trim() === source) return refuse("is the same as by")
+  const withoutEvent = compileDistinct(source, {
+    ...shape,
+    fields: { kind: "record", fields: {} },
+    listScope: undefined,
+  })
+  if (!("problems" in withoutEvent)) return refuse("is a constant")
+  return type.kind === "bool" && count > 2 ? refuse("is true or false") : []
+}
+
 export const compileGate = (
   gate: WrittenGate,
   shape: EventShape & SelectorDescription,
@@ -89,12 +127,15 @@ export const compileGate = (
   const list = Predicate.hasProperty(gate["keys"], "list") ? gate["keys"].list : undefined
   if (by !== undefined && typeof list === "string")
     shape.listScope?.use({ list, path: "gate.keys", ...membersFor(by, shape) })
+  const distinct = expression("distinct", compileDistinct)
+  if (distinct !== undefined) problems.push(...distinctProblems(gate, distinct, shape))
   const expressions: GateExpressions = {
     keyOf: by?.keyOf ?? (() => ""),
     formatKey: by?.type.kind === "address" ? shape.address.format : (key) => key,
     resolves: expression("resolves", compilePredicate)?.evaluate,
     opens: expression("opens", compilePredicate)?.evaluate,
     amountOf: expression("of", compileSummand)?.evaluate,
+    distinctOf: distinct?.keyOf,
     warnings,
     tolerated,
   }

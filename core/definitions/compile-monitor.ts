@@ -101,7 +101,7 @@ export const compileMonitor = (
 ): Compiled<ActiveMonitor> => {
   const { id, network, selector, predicate } = definition
   const gate = definition.gate && resolveGate(definition.gate)
-  const parts = compileParts(plugin, { selector, predicate, gate }, lists)
+  const parts = compileParts(plugin, { selector, predicate, gate: gate && { ...definition.gate, ...gate } }, lists)
   const mayMatch = (shape: CompiledParts["shape"]) =>
     predicate !== null && (gate === null || !observesMisses(gate)) ? compileMayMatch(predicate, shape) : undefined
   return Result.map(parts, ({ selector: decoded, shape, predicate: test, gate: expressions }) => ({

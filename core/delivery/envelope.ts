@@ -67,9 +67,20 @@ export const envelopeOf = (rows: ReadonlyArray<Row>): Envelope => {
   }
 }
 
-/** The alert that a row's match fires or resolves. The retraction of a firing match does not know it. */
+/** The alert that a row's match belongs to. The retraction of a firing match does not know it. */
 export const alertOf = ({ event, payload }: Row): Alert | undefined =>
   event === undefined ? gateFieldsOf(payload).alert : undefined
+
+/** The same, but not for a reminder. That has a receipt of its own, like a plain match, and leaves its alert's alone. */
+export const changedAlertOf = (row: Row): Alert | undefined => {
+  const alert = alertOf(row)
+  return alert?.reminder === undefined ? alert : undefined
+}
+
+/** Whether a row must come after the earlier deliveries of its alert. */
+export const followsFiring = (row: Row): boolean =>
+  isResolving(row) ||
+  (row.event === undefined && row.payload.includes('"reminder":') && alertOf(row)?.reminder !== undefined)
 
 /** Whether a row's match resolves an alert. */
 export const isResolving = (row: Row): boolean =>
@@ -78,7 +89,7 @@ export const isResolving = (row: Row): boolean =>
 /** Whether the row retracts a match that resolved an alert. */
 export const mayReopen = (row: Row): boolean => row.kind === "retracted" && isResolving(row)
 
-/** Whether the row's match fires an alert. */
+/** Whether the row's match fires an alert, or reminds of it. */
 export const isFiring = (row: Row): boolean => row.kind === "match" && alertOf(row)?.status === "firing"
 
 /** Alerts per read, which keeps it to a few ms. */

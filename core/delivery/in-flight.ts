@@ -1,12 +1,11 @@
 import { Effect, Latch } from "effect"
-import { alertOf, isResolving } from "./envelope.ts"
-import { keyOf } from "./receipts.ts"
+import { alertOf, followsFiring } from "./envelope.ts"
 import { isRetraction, type Unit } from "./unit.ts"
 
 /**
  * The units that a worker is delivering concurrently. Matches may overlap, and so may retractions of different matches.
  * A retraction never overlaps with a match: it waits for earlier matches, and later matches wait for it. A resolution
- * and its retraction wait for the earlier deliveries of their alert, whose receipts they need. They take a place meanwhile,
+ * and its retraction wait for the earlier deliveries of their alert, whose receipts they need. So does a reminder. They take a place meanwhile,
  * so that later units can pass them.
  */
 export class InFlight {
@@ -26,12 +25,12 @@ export class InFlight {
     return !isRetraction(unit) || !this.#units.keys().some((each) => isOfSameMatch(each, unit))
   }
 
-  /** The wait for the other units of the alerts that this one resolves. Call it before the next unit begins. */
+  /** The wait for the other units of the alerts that this one resolves or reminds of. Call it before the next unit begins. */
   afterItsAlert(unit: Unit): Effect.Effect<void> {
-    if (!unit.items.some(({ row }) => isResolving(row))) return Effect.void
+    if (!unit.items.some(({ row }) => followsFiring(row))) return Effect.void
     const alerts = new Set(unit.items.map(({ row }) => alertOf(row)?.id))
     const earlier = [...this.#units].filter(
-      ([other]) => other !== unit && other.items.some(({ row }) => alerts.has(keyOf(row))),
+      ([other]) => other !== unit && other.items.some(({ row }) => alerts.has(alertOf(row)?.id ?? row.matchId)),
     )
     return Effect.forEach(earlier, ([, ended]) => ended.await, { discard: true })
   }

@@ -37,9 +37,12 @@ export const renderItems = Effect.fnUntraced(function* (
   const itemOf = Effect.fnUntraced(function* (matches: ReadonlyArray<Match>, rows: ReadonlyArray<Row>) {
     const { id, alert } = matches.at(-1)!
     const receipts = receiptsOf(rows)
-    const message = yield* messages.of(matches, { retracted: event.type === "retracted" })
+    const retracted = event.type === "retracted"
+    const message = yield* messages.of(matches, { retracted })
     const reopening = reopens === undefined ? undefined : yield* messages.of([reopens])
-    const item = { key: alert?.id ?? id, matches, message, ...(hasEnded && { hasEnded }) }
+    // A sink that closes the incident of a retracted key must leave the alert open.
+    const key = alert === undefined || (retracted && alert.reminder !== undefined) ? id : alert.id
+    const item = { key, matches, message, ...(hasEnded && { hasEnded }) }
     return Object.assign(receipts, item, reopening && { reopens: reopening })
   })
 

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { Receipt } from "../storage/storage.ts"
-import { alertOf, readFirings, type Row } from "./envelope.ts"
+import { changedAlertOf, readFirings, type Row } from "./envelope.ts"
 
 /** The receipts of one key, for all its lives. */
 export type Lives = ReadonlyArray<Receipt>
@@ -9,7 +9,7 @@ export type Lives = ReadonlyArray<Receipt>
 /** Keys per read, which keeps it to a few ms. */
 const PAGE = 500
 
-export const keyOf = (row: Row): string => alertOf(row)?.id ?? row.matchId
+export const keyOf = (row: Row): string => changedAlertOf(row)?.id ?? row.matchId
 
 export const withReceipt = (lives: Lives, receipt: Receipt | null): Lives =>
   receipt === null ? lives : [...lives.filter(({ life }) => life !== receipt.life), receipt]
@@ -18,7 +18,7 @@ const newestOf = (lives: Lives): Receipt | undefined => lives.toSorted((a, b) =>
 
 /** The receipt that a row corrects. A resolving match does not know the life of its firing match, which is the newest. */
 export const correctedBy = (row: Row, lives: Lives): Receipt | undefined => {
-  if (alertOf(row)?.status !== "resolved") {
+  if (changedAlertOf(row)?.status !== "resolved") {
     return row.kind === "retracted" ? lives.find(({ life }) => life === row.life) : undefined
   }
   const newest = newestOf(lives)
@@ -37,7 +37,7 @@ export interface Told {
 }
 
 const statusAfter = ({ row, reopens }: Told, before: Receipt | undefined): Receipt["status"] => {
-  const alert = alertOf(row)
+  const alert = changedAlertOf(row)
   if (row.kind === "match") return alert?.status ?? "plain"
   if (alert?.status !== "resolved") return before === undefined || before.status === "plain" ? "plain" : "retracted"
   if (before?.status === "retracted") return "retracted"
@@ -52,7 +52,7 @@ export const receiptAfter = (told: Told, lives: Lives): Receipt | null => {
   if (before !== undefined) {
     return kept === undefined && status === "plain" ? null : { ...before, status, value: kept ?? before.value }
   }
-  const alert = alertOf(row)
+  const alert = changedAlertOf(row)
   const firesAgain = row.kind === "match" && status === "firing" && row.life > 1
   if (kept === undefined && !firesAgain) return null
   const life = alert?.status === "resolved" ? (newestOf(lives)?.life ?? 0) + 1 : row.life

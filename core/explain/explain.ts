@@ -5,7 +5,7 @@ import { Conflict, type Refused } from "../definitions/error.ts"
 import { awaitSlice } from "../feed/time-slices.ts"
 import type { Messages } from "../message/messages.ts"
 import type { JsonObject } from "../model/fields.ts"
-import type { Match } from "../model/sink-event.ts"
+import { gateFieldsOf, type Match } from "../model/sink-event.ts"
 import { type ActiveMonitor, interestOf } from "../pipeline/interest-versions.ts"
 import { type SourceError, SourceUnavailable } from "../plugin/error.ts"
 import type { Absent, Found, Subject } from "../plugin/locate.ts"
@@ -159,7 +159,11 @@ const explainOrphans = Effect.fnUntraced(function* (monitor: Explained, place: P
   const { id, network } = monitor.definition
   const storage = yield* Storage
   const prunedBefore = (yield* storage.prunedBefore(network)) ?? -Infinity
-  const orphans = (yield* storage.lastRetracted(network, id, MAX_RETRACTED)).filter(
+  // A reminder only repeats the event of its alert.
+  const retracted = (yield* storage.lastRetracted(network, id, MAX_RETRACTED)).filter(
+    ({ payload }) => gateFieldsOf(payload).alert?.reminder === undefined,
+  )
+  const orphans = retracted.filter(
     (match) => (place._tag === "Absent" || match.cursor.primary !== place.primary) && place.includes(eventOf(match)),
   )
   return yield* Effect.forEach(orphans.slice(0, MAX_EVENTS).toReversed(), (match) =>

@@ -31,10 +31,19 @@ const fullest = (hits: ReadonlyArray<StoredHit>, own: StoredHit, windowMs: numbe
   let most = { count: 0, total: 0n }
   let [first, total] = [0, 0n]
   const at = hits.indexOf(own)
-  for (const [i, { time, amount = 1n }] of hits.entries()) {
-    total += amount
-    while (time - hits[first]!.time > windowMs) total -= hits[first++]!.amount ?? 1n
-    if (first <= at && at <= i && total >= most.total) most = { count: i - first + 1, total }
+  /** The hits in the window for each value of `distinct`. Without that, each hit has its own. */
+  const values = new Map<unknown, number>()
+  const change = (hit: StoredHit, by: 1 | -1) => {
+    const value = hit.value ?? hit
+    values.set(value, (values.get(value) ?? 0) + by)
+    if (values.get(value) === 0) values.delete(value)
+    total += BigInt(by) * (hit.amount ?? 0n)
+  }
+  for (const [i, hit] of hits.entries()) {
+    change(hit, 1)
+    while (hit.time - hits[first]!.time > windowMs) change(hits[first++]!, -1)
+    const isFuller = hit.amount === undefined ? values.size >= most.count : total >= most.total
+    if (first <= at && at <= i && isFuller) most = { count: values.size, total }
   }
   return most
 }
@@ -51,6 +60,11 @@ export const explainHit = Effect.fnUntraced(function* (monitor: Explained, histo
   const [window, key] = [formatDuration(windowMs), keyText(monitor, match.gate.key)]
 
   if (own?.consumedAt) {
+    const { value, consumedAt } = own
+    const repeats = (other: StoredHit) =>
+      other.value === value && isAfter(other.cursor, cursor) && !isAfter(other.cursor, consumedAt)
+    if (value !== undefined && (!history.mayLack.matches || stored.some(repeats)))
+      return held(`A later hit${key} has the same value of distinct, and counts in its place.`)
     if (gate.type !== "sum" || compareCursors(own.consumedAt, cursor) === 0)
       return history.mayLack.matches
         ? ({ verdict: "MATCHED", text: PRUNED } satisfies Finding)
@@ -92,7 +106,7 @@ export const explainHit = Effect.fnUntraced(function* (monitor: Explained, histo
   const reached =
     gate.type === "sum"
       ? `the total${key} is ${total} in ${count} ${count === 1 ? "hit" : "hits"} within ${window}, and must be above ${gate.above}`
-      : `${count} of ${"count" in gate ? gate.count : 1} hits${key} within ${window}`
+      : `${count} of ${"count" in gate ? gate.count : 1} ${hit.value === undefined ? "hits" : "different values"}${key} within ${window}`
   const isPartial = stored.length >= MAX_HITS || history.mayLack.gateRows
   return held(
     own === undefined ? `The gate would hold it: ${reached}.` : `The gate holds it: ${reached}.`,

@@ -26,7 +26,12 @@ export interface NewMatch {
    */
   readonly failure?: string
   /** Set for a hit of a gated monitor. The gate decides in the same transaction whether it becomes a match. */
-  readonly gate?: { readonly gate: Gate; readonly key: string; readonly amount?: bigint | undefined }
+  readonly gate?: {
+    readonly gate: Gate
+    readonly key: string
+    readonly amount?: bigint | undefined
+    readonly value?: string | undefined
+  }
   /** Set for a match that fires or resolves an alert. */
   readonly series?: number
   /** Set to start a new life, and so to deliver it again, even if the match is canonical. */

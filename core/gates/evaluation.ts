@@ -24,6 +24,8 @@ export interface GateHit {
   readonly time: number
   /** What it adds to a `sum`. */
   readonly amount?: bigint | undefined
+  /** Its value of `distinct`. */
+  readonly value?: string | undefined
 }
 
 export const newHit = (pk: number, { id, cursor, time, gate }: GatedMatch): GateHit => ({
@@ -32,22 +34,35 @@ export const newHit = (pk: number, { id, cursor, time, gate }: GatedMatch): Gate
   cursor,
   time,
   amount: gate.amount,
+  value: gate.value,
 })
 
 /** Evaluates a gate for the hits of one key within one transaction. The caller reads and writes the rows. */
 export interface GateSession {
   /**
-   * Adds a hit. Returns the members of the emission that it completes, in cursor order. Otherwise the hit is `held`
+   * Adds a hit. Returns the hits that it consumes by completing an emission, in cursor order. Otherwise the hit is `held`
    * (store it) or `discarded` (do not).
    */
   readonly add: (hit: GateHit) => ReadonlyArray<GateHit> | "held" | "discarded"
+  /**
+   * Held hits that are no longer needed, by `pk`. Store each as consumed at its cursor here, so that a rollback of the
+   * hit that took its place holds it again.
+   */
+  readonly replaced?: ReadonlyMap<number, Cursor>
 }
 
 const inOrder = (a: GateHit, b: GateHit): number =>
   compareCursors(a.cursor, b.cursor) || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)
 
+/** The hits that count: with `distinct`, the last of each value. */
+const counted = (hits: ReadonlyArray<GateHit>): ReadonlyArray<GateHit> => {
+  if (hits[0]?.value === undefined) return hits
+  const last = new Map(hits.map((hit) => [hit.value, hit]))
+  return hits.filter((hit) => last.get(hit.value) === hit)
+}
+
 /**
- * Finds at least `count` hits, including the last one, whose times fit in the window. Picks the earliest such window.
+ * Finds hits of which at least `count` count, including the last one, whose times fit in the window. Picks the earliest such window.
  * @param hits in cursor order
  */
 const enough = (
@@ -56,13 +71,28 @@ const enough = (
 ): ReadonlyArray<GateHit> | null => {
   const newest = hits.at(-1)!.time
   const near = hits.filter(({ time }) => Math.abs(newest - time) <= windowMs)
-  if (near.length < count) return null
+  if (near.length < count || counted(near).length < count) return null
   if (near.every(({ time }) => time <= newest)) return near
   // Times are not monotonic, so the hits on both sides of the newest may span more than the window.
   const times = near.map(({ time }) => time).toSorted((a, b) => a - b)
-  const from = times.find((time, i) => time <= newest && times[i + count - 1]! - time <= windowMs)
-  return from === undefined ? null : near.filter(({ time }) => from <= time && time - from <= windowMs)
+  const windowFrom = (from: number) => near.filter(({ time }) => from <= time && time - from <= windowMs)
+  const from = times.find(
+    (time, i) =>
+      time <= newest && times[i + count - 1]! - time <= windowMs && counted(windowFrom(time)).length >= count,
+  )
+  return from === undefined ? null : windowFrom(from)
 }
+
+/**
+ * Finds a hit between two others that span at most the window. Every window that has it has one of those too, so not even
+ * a late hit needs it. Without such hits, a value has at most two in any window.
+ * @param hits of one value, in cursor order
+ */
+const spareAmong = (hits: ReadonlyArray<GateHit>, windowMs: number): number =>
+  hits.findIndex(({ time }, i) => {
+    const [before, after] = [hits[i - 1]?.time ?? NaN, hits[i + 1]?.time ?? NaN]
+    return before <= time && time <= after && after - before <= windowMs
+  })
 
 /**
  * `threshold`: a hit is counted with the earlier unconsumed hits. When `count` of them fit in the window, they become
@@ -71,7 +101,17 @@ const enough = (
  */
 const threshold = (gate: Gate & { readonly type: "threshold" }, held: ReadonlyArray<GateHit>): GateSession => {
   let open = held.toSorted(inOrder)
+  const replaced = new Map<number, Cursor>()
+  const dropSpare = (value: string): void => {
+    const same = open.filter((hit) => hit.value === value)
+    const at = spareAmong(same, gate.windowMs)
+    if (at === -1) return
+    replaced.set(same[at]!.pk, same[at + 1]!.cursor)
+    open.splice(open.indexOf(same[at]!), 1)
+    dropSpare(value)
+  }
   return {
+    replaced,
     add: (hit) => {
       const at = open.findLastIndex((earlier) => inOrder(earlier, hit) < 0) + 1
       open.splice(at, 0, hit)
@@ -82,6 +122,7 @@ const threshold = (gate: Gate & { readonly type: "threshold" }, held: ReadonlyAr
         open = open.filter((other) => !consumed.has(other))
         return members
       }
+      if (hit.value !== undefined) dropSpare(hit.value)
       return "held"
     },
   }
@@ -132,13 +173,13 @@ const sum = (above: bigint, windowMs: number, held: ReadonlyArray<GateHit>): Gat
   }
 }
 
-/** The matches that consumed hits become: all of them, or for a `sum` the last one with the total. */
+/** The matches that consumed hits become: those that count, or for a `sum` the last one with the total. */
 export const matchesOf = (
   { type }: Gate,
   consumed: ReadonlyArray<GateHit>,
   toMatch: (hit: GateHit) => NewMatch,
 ): ReadonlyArray<NewMatch> => {
-  if (type !== "sum") return consumed.map(toMatch)
+  if (type !== "sum") return counted(consumed).map(toMatch)
   // Without `event`, deliveries read the whole payload.
   const { event: _, payload, ...match } = toMatch(consumed.at(-1)!)
   const total = { sum: String(totalOf(consumed)), count: consumed.length }

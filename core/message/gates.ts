@@ -35,6 +35,9 @@ const valueAt = (event: JsonObject, path: string | null | undefined): string | u
   return typeof value === "string" || typeof value === "number" ? String(value) : undefined
 }
 
+/** The last name of an expression that is only the path of a field. */
+const fieldIn = (expression: string): string | undefined => /^(?:\w+\.)*(\w+)$/.exec(expression.trim())?.[1]
+
 /** Whose hits were counted and where: `from Treasury on Vault`. */
 const scopeOf = (key: string | undefined, by: string | null | undefined, place: string | undefined, words: Words) => {
   const label = key ? words.label(key) : undefined
@@ -52,7 +55,7 @@ const within = (gate: Gate | undefined) => gate && `within ${formatDuration(wind
 
 const wordAbsence = (
   absence: Absence,
-  { key }: Alert,
+  { key, reminder }: Alert,
   monitor: MonitorDefinition | undefined,
   words: Words,
 ): WordedEvent => {
@@ -60,7 +63,8 @@ const wordAbsence = (
   const time = absence.block.timestamp * 1000
   const silence = time - absence.since * 1000
   // Times are cut to seconds. A window that is still longer than the silence was set later.
-  const length = formatDuration(gate !== undefined && windowOf(gate) < silence + 1000 ? windowOf(gate) : silence)
+  const isWindow = reminder === undefined && gate !== undefined && windowOf(gate) < silence + 1000
+  const length = formatDuration(isWindow ? windowOf(gate) : silence, reminder === undefined ? undefined : 2)
   const since = { name: "Since", value: formatTime(absence.since * 1000) }
   if (absence.opened) {
     const { text, fields = [], links } = words.event(absence.opened)
@@ -119,7 +123,8 @@ const wordDigest = (matches: ReadonlyArray<Match>, anyGate: Gate | undefined, wo
   const { many, place } = words.selector()
   const count = formatCount(members.length)
   const scope = scopeOf(valueAt(matches[0]!.event, gate?.by), gate?.by, total?.note ?? place, words)
-  const text = sentence(count, many, total && `total ${inUnit(total.value, total)}`, within(gate), scope)
+  const distinct = gate?.distinct && sentence("with different", fieldIn(gate.distinct), "values")
+  const text = sentence(count, many, distinct, total && `total ${inUnit(total.value, total)}`, within(gate), scope)
   const shown = members.slice(-MEMBERS)
   const hidden = members.length - shown.length
   const whole = shown.flatMap(({ fields = [] }) => fields.filter(({ identifies }) => identifies))

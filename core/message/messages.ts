@@ -29,10 +29,10 @@ const templates = new WeakMap<MonitorDefinition, SentenceTemplate>()
 /** Why a monitor's `message` has failed in this process, if it has. */
 export const messageProblemOf = (monitor: MonitorDefinition): string | null => templates.get(monitor)?.problem ?? null
 
-/** The default message for a template. Its text lacks the mark of a resolved alert, which the result gets anyway. */
+/** The default message for a template. Its text lacks the mark of a resolution or reminder, which the result gets anyway. */
 const defaultOf = (matches: ReadonlyArray<Match>, origin: Origin) => {
   const message = renderMessage(matches, origin)
-  const marks = message.status === "resolved" ? renderMessage(matches, origin, { sentence: "." }).text.length - 1 : 0
+  const marks = message.status !== "match" ? renderMessage(matches, origin, { sentence: "." }).text.length - 1 : 0
   return messageVariable({ ...message, text: message.text.slice(marks) })
 }
 

@@ -1,4 +1,4 @@
-import { formatDuration } from "../base/format.ts"
+import { formatDuration, formatTime } from "../base/format.ts"
 import { harmless, oneLine } from "../base/harmless.ts"
 import type { Message, MessageField, MessageLink } from "../model/message.ts"
 import { severityOf } from "../model/resource.ts"
@@ -42,6 +42,10 @@ const resolvedMark = ({ reason, since }: Alert, time: number | null): string => 
 }
 
 const marksOf = (alert: Alert | undefined, time: number | null, retracted: boolean): string => {
+  if (alert?.reminder !== undefined) {
+    const what = retracted ? " was removed by a reorganisation" : `, unresolved since ${formatTime(alert.since * 1000)}`
+    return `Reminder ${alert.reminder}${what}: `
+  }
   if (alert?.status !== "resolved") return retracted ? "Removed by a reorganisation: " : ""
   return `${retracted ? "Removed by a reorganisation, so this no longer ends the alert: " : ""}${resolvedMark(alert, time)}`
 }

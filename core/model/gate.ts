@@ -1,11 +1,15 @@
 import { durationMs } from "./duration.ts"
-import type { Gate } from "./policy.ts"
+import type { Gate, GateDefinition } from "./policy.ts"
 
 /** The length of a gate's window in ms; 0 if it has none. */
 export const windowOf = (gate: Gate): number => {
   if (gate.type === "edge") return 0
   return "window" in gate ? durationMs(gate.window) : gate.windowMs
 }
+
+/** The interval of a gate's reminders in ms; null if it has none. */
+export const repeatOf = (gate: GateDefinition | null | undefined): number | null =>
+  gate != null && "repeat" in gate ? durationMs(gate.repeat) : null
 
 /** Whether its matches are alerts, which fire and resolve. */
 export const isAlertGate = ({ type }: Pick<Gate, "type">): boolean => type === "edge" || type === "absence"

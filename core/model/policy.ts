@@ -98,6 +98,14 @@ const hasOneWindow = Schema.makeFilter((gate: { readonly window?: string; readon
   const agree = gate.windowMs === undefined || gate.windowMs === durationMs(gate.window)
   return agree || { path: ["windowMs"], issue: "differs from window; keep only window" }
 })
+/** The minimum keeps a reminder from coming with every block. */
+const repeat = Schema.optionalKey(
+  Schema.String.check(
+    Schema.makeFilter((text) => durationMs(text) >= durationMs("1m") && durationMs(text) <= durationMs("366d"), {
+      expected: 'a duration from a minute to a year, such as "30m", "4h" or "1d"',
+    }),
+  ),
+)
 const limit = Schema.Union([Schema.String, Schema.Natural])
 const expression = Schema.optionalKey(Schema.String)
 const by = Schema.NullOr(Schema.String).pipe(orElse<string | null>(null))
@@ -105,16 +113,22 @@ const by = Schema.NullOr(Schema.String).pipe(orElse<string | null>(null))
 /**
  * Decides which hits become matches, by event time and separately for each value of the CEL expression `by`.
  * - `threshold`: `count` hits within `window` become one digest, then counting restarts. They are minted in one
- *   transaction, which the limit of 1,000 keeps below 100 ms.
+ *   transaction, which the limit of 1,000 keeps below 100 ms. With `distinct`, hits with the same value count as one.
  * - `max_once`: the first hit becomes a match, and hits within `window` of it are dropped.
  * - `sum`: the hit that takes the total of `of` within `window` over `above` becomes a match, then the total restarts.
  * - `edge`: an alert fires when the predicate begins to hold, and resolves when it no longer does.
  * - `absence`: an alert fires when no hit came for `window`, and resolves at the next hit.
+ *
+ * With `repeat`, an alert that still fires gets a reminder at that interval.
  */
 export const GateDefinition = Schema.Union([
-  Schema.Struct({ type: Schema.Literal("threshold"), count: between(1, 1_000), ...eitherWindow, by }).check(
-    hasOneWindow,
-  ),
+  Schema.Struct({
+    type: Schema.Literal("threshold"),
+    count: between(1, 1_000),
+    ...eitherWindow,
+    by,
+    distinct: expression,
+  }).check(hasOneWindow),
   Schema.Struct({
     type: Schema.Literal("max_once"),
     ...eitherWindow,
@@ -126,13 +140,14 @@ export const GateDefinition = Schema.Union([
     ),
   }).check(hasOneWindow),
   Schema.Struct({ type: Schema.Literal("sum"), of: Schema.String, above: limit, window, by }),
-  Schema.Struct({ type: Schema.Literal("edge"), by, resolves: expression }),
+  Schema.Struct({ type: Schema.Literal("edge"), by, resolves: expression, repeat }),
   Schema.Struct({
     type: Schema.Literal("absence"),
     window,
     by,
     opens: expression,
     keys: Schema.optionalKey(Schema.Struct({ list: Schema.NonEmptyString })),
+    repeat,
   }).check(
     Schema.makeFilter((gate) =>
       gate.keys === undefined || gate.by !== null
@@ -145,9 +160,9 @@ export type GateDefinition = typeof GateDefinition.Type
 
 type Resolved<G> = G extends { readonly type: "threshold" | "max_once" }
   ? Omit<G, "window" | "windowMs"> & { readonly windowMs: number }
-  : G
+  : Omit<G, "repeat">
 
-/** A gate as it runs: `above` is a number, and `threshold` and `max_once` have `windowMs`. */
+/** A gate as it runs: `above` is a number, and `threshold` and `max_once` have `windowMs`. `repeat` can change meanwhile. */
 export type Gate = Resolved<GateDefinition>
 
 /** The limit of a sink's concurrent deliveries per network. */

@@ -3,7 +3,7 @@ import { Struct } from "effect"
 import type { Cursor } from "./cursor.ts"
 import type { JsonObject } from "./fields.ts"
 
-/** Says that a match of an `edge` or `absence` gate begins or ends an alert. */
+/** Says that a match of an `edge` or `absence` gate begins or ends an alert, or is a reminder of it. */
 export interface Alert {
   readonly status: "firing" | "resolved"
   /** The value of the gate's `by`; empty without one. */
@@ -12,6 +12,8 @@ export interface Alert {
   readonly since: number
   /** The id of the firing match. */
   readonly id: string
+  /** Set if the match only says that the alert still fires. It counts from 1. Its retraction does not end the alert. */
+  readonly reminder?: number
   /** Set if a change of the monitor, its list or its members, or the end of a backfill, resolved it. */
   readonly reason?: "monitor_edited" | "monitor_disabled" | "monitor_deleted" | "key_removed" | "backfill_ended"
 }

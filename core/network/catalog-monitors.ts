@@ -1,5 +1,6 @@
 import type { Catalog, MonitorEntry } from "../definitions/catalog.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
+import { repeatOf } from "../model/gate.ts"
 import type { InterestVersions } from "../pipeline/interest-versions.ts"
 import type { CompiledMonitor } from "../pipeline/matcher.ts"
 import { NetworkMonitors } from "../pipeline/monitors.ts"
@@ -32,6 +33,7 @@ export const catalogMonitors = (
     sinksOf: (monitor) => catalog.sinksOf(network, monitor),
     ownSinksOf: (monitor) =>
       catalog.sinksOf(network, monitor) === null ? [] : (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []),
+    repeatOf: (monitor) => repeatOf(catalog.monitors.get(monitor)?.stored.definition.gate),
     isDestination: catalog.isDestination,
     silencesAt: (now) => (catalog.silences.all.size === 0 ? null : silencedAt(now)),
     hasSink: (sink) => sinks.get(sink) !== undefined,

@@ -40,6 +40,7 @@ export interface GateExpressions {
   readonly resolves: ((fields: Fields) => boolean) | undefined
   readonly opens: ((fields: Fields) => boolean) | undefined
   readonly amountOf: ((fields: Fields) => bigint) | undefined
+  readonly distinctOf: ((fields: Fields) => string) | undefined
   readonly warnings: ReadonlyArray<string>
   readonly tolerated?: ReadonlyArray<Problem>
 }
@@ -94,7 +95,7 @@ export interface MatchReport {
 export interface MatchFailure {
   readonly monitor: string
   /** The field of the monitor that failed. */
-  readonly path: "selector" | "predicate" | "gate" | `gate.${"by" | "of" | "opens" | "resolves"}`
+  readonly path: "selector" | "predicate" | "gate" | `gate.${"by" | "distinct" | "of" | "opens" | "resolves"}`
   readonly reason: string
 }
 
@@ -148,8 +149,10 @@ const evaluate = (
     path = "gate.by"
     const key = gate.keyOf(fields)
     if (signal !== null) return { signal, key, time }
+    path = "gate.distinct"
+    const value = gate.distinctOf?.(fields)
     path = "gate.of"
-    return { gate: { gate: gate.gate, key, amount: gate.amountOf?.(fields) } }
+    return { gate: { gate: gate.gate, key, value, amount: gate.amountOf?.(fields) } }
   } catch (error) {
     if (!(error instanceof PredicateFailure)) throw error
     return { path, reason: error.message }

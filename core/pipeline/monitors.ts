@@ -14,6 +14,8 @@ export class NetworkMonitors extends Context.Service<
     readonly sinksOf: SinksOf
     /** The sinks that a monitor lists itself, without those of routes. */
     readonly ownSinksOf: (monitor: string) => ReadonlyArray<string>
+    /** The interval of a monitor's reminders in ms; null if it has none. It changes without a new revision. */
+    readonly repeatOf: (monitor: string) => number | null
     /** The silences that hold at a time in ms; null if there are none. */
     readonly silencesAt: (now: number) => Silences | null
     readonly isDestination: (sink: string) => boolean

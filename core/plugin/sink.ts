@@ -26,7 +26,8 @@ export interface Receipts {
 export interface DeliveryItem extends Receipts {
   /**
    * The id of the alert, or else of the (last) match. A retraction or resolution of that has the same key. The members of a
-   * gate's digest are retracted one by one, each with its own key and the digest's receipt.
+   * gate's digest are retracted one by one, each with its own key and the digest's receipt. A reminder has the key of its
+   * alert, but its retraction has the reminder's own id.
    */
   readonly key: string
   /** One match, or those of a gate's digest. For a retraction, the match that it undoes. */

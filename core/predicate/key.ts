@@ -34,8 +34,17 @@ const PURPOSE: Purpose = {
   accepted: "a string, an address, bytes, a bool or an int, as in args.from",
 }
 
+const DISTINCT: Purpose = {
+  ...PURPOSE,
+  name: "the value",
+  instead: "write a field, as in args.owner, or leave it out to count every hit",
+}
+
 /** Checks only the syntax of a key expression, which needs no event shape. */
 export const keySyntax = (source: string): ReadonlyArray<Problem> => syntaxProblems(source, PURPOSE)
+
+/** The same for the `distinct` of a threshold. */
+export const distinctSyntax = (source: string): ReadonlyArray<Problem> => syntaxProblems(source, DISTINCT)
 
 /**
  * Compiles the CEL expression that groups a gate's hits, or returns every problem with its line and column. Its value
@@ -44,9 +53,14 @@ export const keySyntax = (source: string): ReadonlyArray<Problem> => syntaxProbl
 export const compileKey = (
   source: string,
   shape: EventShape,
+  purpose = PURPOSE,
 ): CompiledKey | { readonly problems: ReadonlyArray<Problem> } => {
-  const program = compileProgram(source, shape, PURPOSE, (value) =>
+  const program = compileProgram(source, shape, purpose, (value) =>
     typeof value === "string" ? keyOfText(value) : String(value),
   )
   return "problems" in program ? program : { keyOf: program.evaluate, type: program.type, warnings: program.warnings }
 }
+
+/** Compiles the expression whose different values a threshold counts. They are compared as keys are. */
+export const compileDistinct = (source: string, shape: EventShape): ReturnType<typeof compileKey> =>
+  compileKey(source, shape, DISTINCT)

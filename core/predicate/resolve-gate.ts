@@ -49,7 +49,7 @@ export const limitOf = (
 
 /**
  * A gate in the spelling that earlier releases stored, so that all spellings have one revision and share their state.
- * An invalid limit stays as it is, since `compileGate` refuses it.
+ * It has no `repeat`, so that alerts stay open when that changes. An invalid limit stays as it is, since `compileGate` refuses it.
  */
 export const resolveGate = (gate: GateDefinition): Gate => {
   switch (gate.type) {
@@ -62,7 +62,9 @@ export const resolveGate = (gate: GateDefinition): Gate => {
       const limit = limitOf(`${gate.above}`)
       return typeof gate.above === "string" && "digits" in limit ? { ...gate, above: limit.digits } : gate
     }
-    default:
-      return gate
+    default: {
+      const { repeat: _, ...rest } = gate
+      return rest
+    }
   }
 }

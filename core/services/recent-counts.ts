@@ -12,7 +12,7 @@ const LIMIT_MS = 8_000
 
 interface Result {
   readonly progress: BacktestProgress
-  /** By monitor. A digest fires once, and a resolution not at all. */
+  /** By monitor. A digest fires once, and a resolution or reminder not at all. */
   readonly fired: ReadonlyMap<string, number>
   /** The monitors for which blocks could not be read. */
   readonly incomplete: ReadonlySet<string>
@@ -57,6 +57,7 @@ const backtest = Effect.fnUntraced(function* (
       return Effect.void
     }
     const { monitor, alert, event } = item.match
+    if (alert?.reminder !== undefined) return Effect.void
     if (alert?.status === "resolved") {
       if (firedEarly.delete(monitor)) count(monitor, -1)
     } else if (item.emission === null || item.emission !== emission) {

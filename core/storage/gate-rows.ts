@@ -10,14 +10,16 @@ export type HitTuple = readonly [
   secondary: number,
   time: number,
   amount: string | null,
+  value: string | null,
 ]
 
-export const storedHit = ([pk, id, primary, secondary, time, amount]: HitTuple): GateHit => ({
+export const storedHit = ([pk, id, primary, secondary, time, amount, value]: HitTuple): GateHit => ({
   pk,
   id,
   cursor: { primary, secondary },
   time,
   amount: amount === null ? undefined : BigInt(amount),
+  value: value ?? undefined,
 })
 
 /** Rows per statement. On SQLite, a statement blocks everything else. */

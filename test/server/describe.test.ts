@@ -200,6 +200,8 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
     assert.deepStrictEqual(await marked(url, PUT, gated, source), [["gate.resolves", "'nope'"]])
     const by = monitor("x", { gate: { type: "EDGE", by: "args.too" } })
     assert.deepStrictEqual(await marked(url, PUT, by, "args.too"), [["gate.by", "too"]])
+    const distinct = monitor("x", { gate: { type: "THRESHOLD", count: 2, window: "1h", distinct: "args.too" } })
+    assert.deepStrictEqual(await marked(url, PUT, distinct, "args.too"), [["gate.distinct", "too"]])
 
     const predicate = `${BEFORE}args.valeu > 1`
     const input = monitor("x", { predicate })

@@ -8,4 +8,10 @@ describe("the whole system over a simulated chain", { timeout: 900_000 }, () => 
     test.onTestFinished(() => postgres.close())
     assert.deepStrictEqual(await runSeed(2, { postgres }), [])
   })
+
+  it("keeps reminders and distinct values on PostgreSQL", async (test) => {
+    const postgres = await Postgres.start()
+    test.onTestFinished(() => postgres.close())
+    assert.deepStrictEqual(await runSeed(3, { postgres, moreGates: true, only: new Set(["Chain"]) }), [])
+  })
 })

@@ -34,7 +34,7 @@ export interface Known {
   readonly mayBeLate: (place: LogPlace) => boolean
   /** Whether the source put off the match's reads. It then keeps its order only within its monitor. */
   readonly wasDeferred: (member: Member) => boolean
-  readonly mayBeTakenBack: (place: LogPlace) => boolean
+  readonly mayBeTakenBack: (member: Member) => boolean
   readonly heard: (place: LogPlace) => void
 }
 

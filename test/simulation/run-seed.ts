@@ -30,6 +30,8 @@ export interface Options {
   readonly routing?: boolean
   /** Adds monitors that are backfilled. The seed must allow routes. */
   readonly backfills?: boolean
+  /** Adds reminders, distinct values and other spellings of gates to a seed with rules. */
+  readonly moreGates?: boolean
   /** Plays rounds of these kinds only. */
   readonly only?: ReadonlySet<Event["_tag"]>
   /** Replaces the seed's rounds; it has to start the driver. */
@@ -183,6 +185,7 @@ export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {
       database: yield* temporaryDatabase(options.postgres),
       hasRouting: options.routing === true || mutant?.needsRouting === true,
       hasBackfills: options.backfills === true || mutant?.needsBackfills === true,
+      hasMoreGates: options.moreGates === true || mutant?.needsMoreGates === true,
       mutant: mutant ?? null,
       trace: trace ?? null,
     })

@@ -14,7 +14,8 @@ import { parseKind } from "./schedule.ts"
  *
  * --mutant I breaks the rule of that mutant; --workers W uses W processes; --only A,B plays rounds of these
  * kinds only; --repeat R plays each of the --seeds R times; --rules plays only seeds with rules; --routing plays only
- * seeds that allow routes and silences, and adds them; --backfills adds backfills to the same seeds; --postgres uses PostgreSQL.
+ * seeds that allow routes and silences, and adds them; --backfills adds backfills to the same seeds;
+ * --more-gates plays only seeds with rules, and adds further gates; --postgres uses PostgreSQL.
  */
 
 const { values } = parseArgs({
@@ -28,6 +29,7 @@ const { values } = parseArgs({
     rules: { type: "boolean", default: false },
     routing: { type: "boolean", default: false },
     backfills: { type: "boolean", default: false },
+    "more-gates": { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
     workers: { type: "string" },
   },
@@ -35,13 +37,15 @@ const { values } = parseArgs({
 
 const isWorker = process.env["SIMULATION_WORKER"] !== undefined
 
+const needsRules = values.rules || values["more-gates"]
 const needsPlainSeed = values.routing || values.backfills
-if (needsPlainSeed && (values.rules || (values.seed !== undefined && !allowsRouting(Number(values.seed)))))
+if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRouting(Number(values.seed)))))
   throw new Error("--routing and --backfills need a seed with one node and no rules, such as 1, 6, 7, 8 or 12")
 
 const options = {
   routing: values.routing,
   backfills: values.backfills,
+  moreGates: values["more-gates"],
   postgres: values.postgres && (isWorker || values.seed !== undefined) ? await Postgres.start() : undefined,
   ...(values.mutant === undefined ? {} : { mutant: MUTANTS[Number(values.mutant)]! }),
   ...(values.only === undefined ? {} : { only: new Set(values.only.split(",").map(parseKind)) }),
@@ -76,7 +80,7 @@ const playAll = async (): Promise<void> => {
   const startedAt = performance.now()
   const seeds: Array<number> = []
   for (let seed = Number(values.from); seeds.length < Number(values.seeds); seed++)
-    if ((!values.rules || hasRules(seed)) && (!needsPlainSeed || allowsRouting(seed))) seeds.push(seed)
+    if ((!needsRules || hasRules(seed)) && (!needsPlainSeed || allowsRouting(seed))) seeds.push(seed)
   const count = seeds.length * Number(values.repeat)
   let next = 0
   const failed: Array<number> = []

@@ -92,6 +92,7 @@ export class World {
     readonly chain: SimulatedChain
     readonly routing: Routing | null
     readonly hasBackfills: boolean
+    readonly hasMoreGates: boolean
     readonly mutant: Mutant | null
     readonly trace: ((text: string) => void) | null
   }) {
@@ -107,7 +108,7 @@ export class World {
     const lineup = lineupOf(seed)
     this.providers =
       lineup === null ? null : new Providers({ seed, lineup, chain, nodes, log: (text) => this.log(text) })
-    this.rules = hasRules(seed) ? new Rules(this) : null
+    this.rules = hasRules(seed) ? new Rules(this, options.hasMoreGates) : null
     const all = lineup === null ? MONITORS : PROVIDER_MONITORS.filter(({ gate }) => lineup.gates || gate === null)
     // One is enough next to the many monitors of rules, routes or backfills.
     const own = all.filter(
@@ -116,8 +117,11 @@ export class World {
     const monitors = routing === null ? own : [...own, ...ROUTED_PLAIN]
     this.hasLedger = hasLedger(seed)
     this.monitors = this.hasLedger ? withLedger(monitors) : monitors
+    const thresholds = this.rules?.monitors.filter(({ gate }) => gate?.type === "threshold") ?? []
     this.gated = new Set(
-      [...this.monitors, ...(this.backfills?.monitors ?? [])].filter(({ gate }) => gate !== null).map(({ id }) => id),
+      [...this.monitors, ...thresholds, ...(this.backfills?.monitors ?? [])]
+        .filter(({ gate }) => gate !== null)
+        .map(({ id }) => id),
     )
     this.takenBack = new TakenBack(chain)
     if (lineup === null) {
@@ -165,7 +169,8 @@ export class World {
   }
 
   /** Whether there was a reason to retract a block's matches. */
-  mayBeTakenBack(place: LogPlace): boolean {
+  mayBeTakenBack(member: Member): boolean {
+    const place = this.rules?.reminders.get(member.id) ?? member
     const isInvented = this.chain.byHash(place.hash) === undefined
     return isInvented || this.takenBack.has(place) || this.#isContested(place.block, place.block)
   }
@@ -247,6 +252,7 @@ export const makeWorld = (options: {
   readonly database: Database
   readonly hasRouting: boolean
   readonly hasBackfills: boolean
+  readonly hasMoreGates: boolean
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null
 }): Effect.Effect<World, never, Scope.Scope> =>

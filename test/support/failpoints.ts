@@ -45,6 +45,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   setListVersion: ["setListVersion"],
   keyStates: [],
   waitingKeys: [],
+  remindedKeys: [],
   activeKeys: [],
   firingKeys: [],
   unsentKeys: [],

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Context, Effect } from "effect"
+import { Context, Effect, Stream } from "effect"
 import { encodeFunctionData, type Hex, keccak256, parseAbi, toHex } from "viem"
 import { Feed } from "../../core/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
@@ -12,21 +12,30 @@ import { resourcesOf, startRuntime } from "../support/runtime.ts"
 const abi = parseAbi([
   "function initialize(string symbol)",
   "function mint(address to, uint256 value)",
+  "function approve(address spender, uint256 value)",
+  "function pause()",
+  "function unpause()",
   "function grantRole(bytes32 role, address account)",
 ] as Array<string>)
 
+const deployToken = Effect.gen(function* () {
+  const { client, url } = yield* anvil()
+  const mined = (sending: () => Promise<Hex>) =>
+    Effect.promise(async () => client.waitForTransactionReceipt({ hash: await sending(), pollingInterval: 10 }))
+  const token = yield* mined(() => client.sendTransaction({ account: ACCOUNT, data: standard.Token.bytecode as Hex }))
+  const callAs = Effect.fnUntraced(function* (account: Hex, functionName: string, ...args: ReadonlyArray<unknown>) {
+    const data = encodeFunctionData({ abi, functionName, args })
+    const receipt = yield* mined(() => client.sendTransaction({ account, to: token.contractAddress!, data }))
+    return Number(receipt.blockNumber)
+  })
+  const config = { url, chain_id: 31337, poll_interval_ms: 20, confirmations: 0, start: 1 }
+  const call = (name: string, ...args: ReadonlyArray<unknown>) => callAs(ACCOUNT, name, ...args)
+  return { client, token, call, callAs, config }
+})
+
 it.live("the manual's monitors fire on their incidents, and not on near misses", () =>
   Effect.gen(function* () {
-    const { client, url } = yield* anvil()
-    const mined = (sending: () => Promise<Hex>) =>
-      Effect.promise(async () => client.waitForTransactionReceipt({ hash: await sending(), pollingInterval: 10 }))
-    const token = yield* mined(() => client.sendTransaction({ account: ACCOUNT, data: standard.Token.bytecode as Hex }))
-    const call = Effect.fnUntraced(function* (functionName: string, ...args: ReadonlyArray<unknown>) {
-      const data = encodeFunctionData({ abi, functionName, args })
-      const receipt = yield* mined(() => client.sendTransaction({ account: ACCOUNT, to: token.contractAddress!, data }))
-      return Number(receipt.blockNumber)
-    })
-    const config = { url, chain_id: 31337, poll_interval_ms: 20, confirmations: 0, start: 1 }
+    const { token, call, config } = yield* deployToken
     const sender = documentedResource("heavy-sender")
     sender["selector"].address = token.contractAddress
     const runtime = yield* startRuntime({
@@ -56,5 +65,68 @@ it.live("the manual's monitors fire on their incidents, and not on near misses",
       ...[over, ...large].map((block) => ["heavy-sender", block]),
       ...large.map((block) => ["bursts", block]),
     ])
+  }),
+)
+
+it.live("the manual's monitors count different holders and remind of a pause, live as in a backtest", () =>
+  Effect.gen(function* () {
+    const { client, token, call, callAs, config } = yield* deployToken
+    const start = (yield* call("initialize", "USDC")) + 1
+    const paused = documentedResource("still-paused")
+    paused["selector"].reads.paused.address = token.contractAddress
+    const monitors = [documentedResource("many-approvals"), paused]
+    const runtime = yield* startRuntime({
+      plugins: [evmRpc],
+      resources: {
+        networks: [{ id: "mainnet", module: "evm-rpc", config: { ...config, start } }],
+        sinks: [{ id: "alerts", deliver: () => Effect.void }],
+        monitors,
+      },
+    })
+    const { explain, backtest } = resourcesOf(runtime)
+    const explained = Effect.fnUntraced(function* (monitor: string, block: number) {
+      yield* waitForCheckpoint(runtime, "mainnet", block)
+      return (yield* explain(monitor, { block })).map(({ text }) => text).join(" ")
+    })
+    const afterHours = (hours: number) =>
+      Effect.promise(async () => {
+        await client.increaseTime({ seconds: hours * 3600 })
+        await client.mine({ blocks: 1 })
+        return Number(await client.getBlockNumber())
+      })
+
+    const holders = yield* Effect.promise(() => client.getAddresses())
+    const approve = (holder: number, spender = 9) => callAs(holders[holder]!, "approve", holders[spender], 1n)
+    const approvals = yield* Effect.forEach([0, 0, 0, 1, 2, 3], (holder) => approve(holder))
+    yield* approve(4, 8)
+    assert.include(yield* explained("many-approvals", approvals[5]!), "4 of 5 different values")
+    assert.include(yield* explained("many-approvals", approvals[1]!), "has the same value of distinct")
+    approvals.push(yield* approve(4))
+
+    const fired = yield* call("pause")
+    yield* afterHours(23)
+    const [first, second] = [yield* afterHours(2), yield* afterHours(100)]
+    assert.include(yield* explained("still-paused", second), "Reminder 2")
+    const resolved = yield* call("unpause")
+    const last = yield* afterHours(48)
+
+    yield* waitForCheckpoint(runtime, "mainnet", last)
+    const { items } = yield* Context.get(runtime, Feed).matches({ first: 100, after: "0" })
+    const matches = items.map(({ match }) => match)
+    assert.deepStrictEqual(
+      matches.map(({ cursor, alert }) => [cursor.primary, alert?.reminder ?? alert?.status]),
+      [
+        ...approvals.slice(2).map((block) => [block, undefined]),
+        [fired, "firing"],
+        [first, 1],
+        [second, 2],
+        [resolved, "resolved"],
+      ],
+    )
+    const tested = yield* Stream.runCollect(backtest(monitors, { from: start, to: last }))
+    assert.deepStrictEqual(
+      tested.flatMap((item) => (item._tag === "BacktestMatch" ? [item.match.id] : [])),
+      matches.map(({ id }) => id),
+    )
   }),
 )

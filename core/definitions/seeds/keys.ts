@@ -82,7 +82,7 @@ export const seedProblem = (kind: string, { path, message, ...rest }: Problem): 
   const [field = ""] = path.split(".", 1)
   // In other fields and in expressions, such words are the user's and must not be rewritten.
   const isOurs = Object.hasOwn(NAMES, field)
-    ? !/^gate\.(by|of|above|opens|resolves)$/.test(path)
+    ? !/^gate\.(by|distinct|of|above|opens|resolves)$/.test(path)
     : // An unknown key is answered with the known ones, and only a network has one that seeds write differently.
       kind === "network" && !Object.hasOwn(NetworkDefinition.fields, field)
   return { ...rest, path: seedPath(path), message: isOurs ? seedWords(message) : message }

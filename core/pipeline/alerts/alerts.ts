@@ -20,7 +20,7 @@ import { mayHaveEnded, sendUnsilenced } from "./silenced.ts"
 
 type Monitors = ReadonlyMap<string, CompiledMonitor>
 
-const NO_TIME = "gate: a block has no time, so absences cannot fire; use another node"
+const NO_TIME = "gate: a block has no time, so absences cannot fire and reminders cannot come; use another node"
 
 /**
  * Leaves out the late observations from before the last change of their key in an ended series of the same revision.
@@ -111,7 +111,15 @@ export const makeAlerts = Effect.fnUntraced(function* (
       }
       if (series?.revision !== revision) continue
       const keyLists = keyListsOf(compiled)
-      next.set(monitor, { ...series, gate, keyLists, testedVersion: 0, oldestSince: -Infinity, silenced: null })
+      next.set(monitor, {
+        ...series,
+        gate,
+        keyLists,
+        testedVersion: 0,
+        oldestSince: -Infinity,
+        oldestReminded: -Infinity,
+        silenced: null,
+      })
     }
     open = next
   })
@@ -183,18 +191,20 @@ export const makeAlerts = Effect.fnUntraced(function* (
       yield* openSeries(all, (monitor) => beginOf(monitor) !== null)
       blocks.next(batch, before.primary)
       const clockStartOf = (id: string) => clockStart(input, all.get(id)!, beginOf(all.get(id)!))
-      const pass: Pass = { ...input, fold, blocks, open, clockStartOf, removeUnlisted: removeKeysDuringFold }
+      const { repeatOf } = monitors
+      const pass: Pass = { ...input, fold, blocks, open, repeatOf, clockStartOf, removeUnlisted: removeKeysDuringFold }
       const hasTime = batch.times?.at(-1)?.time != null
       for (const series of open.values()) {
-        const needsTime = series.gate.gate.type === "absence"
-        if (needsTime && batch.upTo.primary > before.primary) {
+        const isAbsence = series.gate.gate.type === "absence"
+        const needsTime = isAbsence || repeatOf(series.monitor) !== null
+        if (batch.upTo.primary > before.primary) {
           yield* noteFinding(all.get(series.monitor)!, {
             subject: "time",
             level: "error",
-            problem: hasTime ? null : NO_TIME,
+            problem: needsTime && !hasTime ? NO_TIME : null,
           })
         }
-        if (needsTime && !hasTime) continue
+        if (isAbsence && !hasTime) continue
         if (yield* applyListsBeforeBatch(pass, series)) yield* resolveEnded
         if (series.expectsKeys && !started.has(series)) yield* startClocks(pass, series)
         started.add(series)

@@ -10,8 +10,9 @@ import type { ClockStart } from "./clock-start.ts"
 import type { Changes, Fold, OpenSeries } from "./fold.ts"
 import { isUnlisted } from "./key-lists.ts"
 import { isObservation, type Item, justBefore, pieces } from "./pieces.ts"
+import { deadlineOf, timersOf } from "./timers.ts"
 
-/** The most keys that expire in one transaction. Each writes two states besides its match. */
+/** The most keys that are due in one transaction. Each writes two rows besides its match. */
 const EXPIRIES = MINT / 2
 
 /** A batch on its way through the gates. */
@@ -23,6 +24,7 @@ export interface Pass {
   readonly blocks: BlockTimes
   /** By monitor. */
   readonly open: ReadonlyMap<string, OpenSeries>
+  readonly repeatOf: (monitor: string) => number | null
   readonly clockStartOf: (monitor: string) => ClockStart
   /** Removes the keys that have left their lists, and returns whether there were any. */
   readonly removeUnlisted: (series: OpenSeries) => Effect.Effect<boolean, NetworkFault, OwnedNetwork>
@@ -37,44 +39,43 @@ export const readStates = Effect.fnUntraced(function* (open: Pass["open"], items
   return keys.length === 0 ? [] : yield* storage.keyStates(network, keys)
 })
 
-const deadlineOf = ({ oldestSince, gate }: OpenSeries): number => oldestSince + gate.windowMs
-
 /**
- * The anchor of the block in which an absence fires, unless the batch has it or the stream cannot fork. Inside a range, it
+ * The anchor of the block in which a timer fires, unless the batch has it or the stream cannot fork. Inside a range, it
  * may be the only stored hash that reveals that this block was orphaned.
  */
 const missingAnchor = ({ resume }: SourceBatch, { primary, hash }: Anchor): ReadonlyArray<Anchor> =>
   resume.length === 0 || resume.some((anchor) => anchor.primary === primary) ? [] : [{ primary, hash }]
 
 /**
- * Folds a batch in cursor order and fires the absences that become due in it. It mints all but the last piece, whose
+ * Folds a batch in cursor order with the absences and reminders that become due in it. It mints all but the last piece, whose
  * changes stay in the fold.
  */
 export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, observations }: MatchReport) {
-  const { network, storage } = yield* OwnedNetwork
+  const owned = yield* OwnedNetwork
   const { batch, fold, blocks, open, mint } = pass
   const endTime = batch.times?.at(-1)?.time ?? -Infinity
-  const absences = [...open.values()].filter(({ gate }) => gate.gate.type === "absence" && endTime > -Infinity)
-  /** The first primary in which an absence can still fire. */
+  const timed = endTime === -Infinity ? [] : [...open.values()]
+  const timers = timed.flatMap((series) => timersOf(owned, fold, series, pass.repeatOf(series.monitor)))
+  /** The first primary in which a timer can still fire. */
   let from = nextOf(pass.before)
 
   /** Fires what is due up to the primary `to`, whose time is at most `time`. All items up to there are folded. */
   const fireDue = Effect.fnUntraced(function* (to: number, time: number) {
-    while (from <= to && absences.length > 0) {
-      const series = absences.reduce((a, b) => (deadlineOf(b) < deadlineOf(a) ? b : a))
-      if (deadlineOf(series) >= time) break
+    while (from <= to && timers.length > 0) {
+      const timer = timers.reduce((a, b) => (deadlineOf(b) < deadlineOf(a) ? b : a))
+      if (deadlineOf(timer) >= time) break
       if (fold.hasChanges) yield* mint(justBefore(endOf(from)), fold.take())
-      const waiting = yield* storage.waitingKeys(network, series.id, EXPIRIES)
-      series.oldestSince = waiting[0]?.since ?? Infinity
-      const deadline = deadlineOf(series)
-      if (deadline >= time || absences.some((other) => deadlineOf(other) < deadline)) continue
+      const { series, startOf } = timer
+      const waiting = yield* timer.next(EXPIRIES)
+      series[timer.oldest] = waiting.length === 0 ? Infinity : startOf(waiting[0]!)
+      const deadline = deadlineOf(timer)
+      if (deadline >= time || timers.some((other) => deadlineOf(other) < deadline)) continue
       const block = yield* firstBlockAfter(blocks.at, deadline, { from, to })
       if (block === null) break
       // A list may have changed during this batch. The hits of a removed key are ignored, so it only seems silent.
       if (waiting.some((state) => isUnlisted(series, state)) && (yield* pass.removeUnlisted(series))) continue
       from = block.primary
-      for (const state of waiting)
-        if (state.since! + series.gate.windowMs < block.time) fold.expire(series, state, block)
+      for (const state of waiting) if (startOf(state) + timer.waitMs < block.time) timer.fire(state, block)
       yield* mint(justBefore(endOf(from)), fold.take(), missingAnchor(batch, block))
     }
     from = Math.max(from, to + 1)

@@ -10,7 +10,7 @@ const backoff = backoffSchedule(250, 10_000).pipe(Schedule.jittered)
 /** The batch that ends in `block` cannot be completed, and must be read again. It is an ordinary reorganisation. */
 export class ForkGone extends Schema.TaggedError<ForkGone>()("ForkGone", { block: Schema.Int }) {
   override get message() {
-    return `block ${this.block} was replaced while an absence gate read the times of the blocks before it`
+    return `block ${this.block} was replaced while a gate read the times of the blocks before it`
   }
 }
 
@@ -80,7 +80,7 @@ export class BlockTimes {
     return read.pipe(
       Effect.tapError(({ reason }) => {
         const isNew = shown === null
-        shown = `an absence gate waits for the time of a block: ${reason}`
+        shown = `a gate waits for the time of a block: ${reason}`
         this.#status.source = shown
         return isNew ? Effect.logWarning(`${shown}; retrying`) : Effect.void
       }),

@@ -4,7 +4,7 @@ import type { BlockTime } from "../../model/block-time.ts"
 import { compareCursors, type Cursor, endOf, formatCursor, isAfter } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import { type Alert, encodePayload, type Match } from "../../model/sink-event.ts"
-import { nameOfKey } from "../../storage/operations/alerts.ts"
+import { nameOfKey, remindedAt, type Reminder } from "../../storage/operations/alerts.ts"
 import type { Firing, KeyState, NewMatch, Series, StateChanges } from "../../storage/storage.ts"
 import type { CompiledGate, Observation } from "../matcher.ts"
 import type { NetworkMonitors } from "../monitors.ts"
@@ -20,6 +20,8 @@ export interface OpenSeries extends Series {
   testedVersion: number
   /** No waiting key has an earlier `since`. It saves asking the database for every block. */
   oldestSince: number
+  /** The same for the `remindedAt` of firing keys. */
+  oldestReminded: number
   /** No firing key waits for the silence of another sink to end; null until that is read. It also saves asking. */
   silenced: Set<string> | null
 }
@@ -47,6 +49,11 @@ const belongsTo = ({ gate: { gate } }: OpenSeries, { opened, firing }: KeyState,
   return member !== undefined && member === departure.show()?.event["key"]
 }
 
+/** A block at whose end something is due. */
+export type DueBlock = BlockTime & { readonly time: number }
+
+const blockOf = ({ primary, hash, time }: DueBlock) => ({ number: primary, hash, timestamp: seconds(time) })
+
 /** The rules of `edge` and `absence`. It turns observations into rows and matches, which the caller stores. */
 export class Fold {
   readonly #network: string
@@ -59,6 +66,7 @@ export class Fold {
   #minted: ReadonlySet<string> = new Set()
   readonly #put = new Map<string, KeyState>()
   readonly #remove: Array<KeyState> = []
+  readonly #reminders: Array<Reminder> = []
   readonly #matches: Array<NewMatch> = []
 
   constructor(network: string, sinks: Sinks, clock: Clock.Clock) {
@@ -83,7 +91,9 @@ export class Fold {
     const put = [...this.#put.values()]
     this.#put.clear()
     const matches = this.#matches.splice(0)
-    return put.length === 0 ? { matches } : { matches, states: { put, remove: this.#remove.splice(0) } }
+    return put.length === 0
+      ? { matches }
+      : { matches, states: { put, remove: this.#remove.splice(0), reminders: this.#reminders.splice(0) } }
   }
 
   /** Adds a match of another kind, so that all stay in order. */
@@ -119,24 +129,43 @@ export class Fold {
   }
 
   /** Fires the absence of a waiting key at the end of a block. */
-  expire(series: OpenSeries, last: KeyState, block: BlockTime & { readonly time: number }): void {
+  expire(series: OpenSeries, last: KeyState, block: DueBlock): void {
     const { key, since, opened } = last
     const cursor = endOf(block.primary)
     // A late hit may resolve it while the block is partly stored, and it is then due again, even with the same `since`.
     // The cursor at which the clock started tells the two apart.
     const id = idOf("absence", this.#network, series.monitor, block.primary, block.hash, key, formatCursor(last.cursor))
-    const event = {
-      kind: "absence",
-      since: seconds(since!),
-      opened,
-      block: { number: block.primary, hash: block.hash, timestamp: seconds(block.time) },
-    }
+    const event = { kind: "absence", since: seconds(since!), opened, block: blockOf(block) }
     const next = {
       ...last,
       cursor,
       firing: this.#fire(series, { key, cursor, time: block.time }, since!, { id, event }),
     }
     this.#write(series, { ...last, until: block.primary })
+    this.#write(series, next)
+    if (this.#current.has(nameOfKey(next))) this.#current.set(nameOfKey(next), next)
+  }
+
+  /**
+   * Adds a reminder of a firing alert at the end of a block. It goes only to sinks that got the firing match, and so get
+   * its resolution or retraction. A sink that was added since then gets the firing match instead, as after a silence.
+   */
+  remind(series: OpenSeries, last: KeyState, block: DueBlock): void {
+    const firing = last.firing!
+    const { alert, sinks: told, silenced: missed = [] } = firing
+    const reminded = { number: (firing.reminded?.number ?? 0) + 1, time: block.time }
+    const { sinks: free, silenced = [] } = this.#divide(series, this.#sinks.sinksOf(series.monitor) ?? [])
+    const waiting = [...new Set([...missed, ...free, ...silenced])].filter((sink) => !told.includes(sink))
+    for (const sink of waiting) series.silenced?.add(sink)
+    this.#emit(series, idOf("reminder", alert.id, reminded.number, block.primary, block.hash), endOf(block.primary), {
+      alert: { ...alert, reminder: reminded.number },
+      event: series.gate.gate.type === "absence" ? { ...firing.event, block: blockOf(block) } : firing.event,
+      time: block.time,
+      sinks: free.filter((sink) => told.includes(sink)),
+      silenced: silenced.length === 0 ? undefined : silenced,
+    })
+    const next = { ...last, firing: { ...firing, reminded, silenced: waiting.length === 0 ? undefined : waiting } }
+    this.#reminders.push({ primary: block.primary, before: last })
     this.#write(series, next)
     if (this.#current.has(nameOfKey(next))) this.#current.set(nameOfKey(next), next)
   }
@@ -250,8 +279,8 @@ export class Fold {
 
   #write(series: OpenSeries, state: KeyState): void {
     this.#put.set(rowName(state), state)
-    if (state.since !== null && state.firing === null && state.until === null) {
-      series.oldestSince = Math.min(series.oldestSince, state.since)
-    }
+    if (state.until !== null) return
+    if (state.firing !== null) series.oldestReminded = Math.min(series.oldestReminded, remindedAt(state.firing))
+    else if (state.since !== null) series.oldestSince = Math.min(series.oldestSince, state.since)
   }
 }

@@ -68,7 +68,7 @@ const readAlerts = (native: Native, { network, monitor, revision }: BackedUpSeri
   const isOver = new Map<string, boolean>()
   for (const [primary, secondary, time, ended, payload] of matches) {
     const { alert, event } = JSON.parse(payload) as Match
-    if (alert === undefined) continue
+    if (alert === undefined || alert.reminder !== undefined) continue
     const { reason, ...opened } = alert
     if (alert.status === "firing") isOver.set(alert.id, ended === 1)
     else if (ended === 1) continue

@@ -10,6 +10,7 @@ export const NETWORK_TABLES = [
   "gate_hits",
   "alert_series",
   "alert_states",
+  "alert_reminders",
   "matches",
   "deliveries",
   "receipts",

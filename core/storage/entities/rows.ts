@@ -98,6 +98,7 @@ export const GateHitEntity = defineEntity({
     windowMs: p.bigint("number").fieldName("window_ms"),
     consumed: p.integer(),
     amount: p.text().nullable(),
+    distinctValue: p.text().fieldName("distinct_value").nullable(),
     keptPrimary: p.bigint("number").fieldName("kept_primary"),
     keptSecondary: p.bigint("number").fieldName("kept_secondary"),
     payload: p.text(),

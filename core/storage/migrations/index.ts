@@ -15,6 +15,7 @@ import { Activity } from "./0013-activity.ts"
 import { Searches } from "./0014-searches.ts"
 import { Audit } from "./0015-audit.ts"
 import { LetterGroups } from "./0016-letter-groups.ts"
+import { Reminders } from "./0017-reminders.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -34,6 +35,7 @@ export const migrations = [
   { name: "0014-searches", class: Searches },
   { name: "0015-audit", class: Audit },
   { name: "0016-letter-groups", class: LetterGroups },
+  { name: "0017-reminders", class: Reminders },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

@@ -1,6 +1,6 @@
 import type { EntityManager } from "@mikro-orm/core"
 import type { NewMatch } from "../../gates/emission.ts"
-import { type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
+import { type Cursor, isAfter, minCursor, nextOf } from "../../model/cursor.ts"
 import type { AddressFormat, JsonObject } from "../../model/fields.ts"
 import { normalValue } from "../../model/lists.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
@@ -46,6 +46,18 @@ export interface Firing {
   readonly sinks: ReadonlyArray<string>
   /** The sinks that get the firing match when their silence ends. Never empty. It has a column, outside the JSON. */
   readonly silenced?: ReadonlyArray<string> | undefined
+  /** Its last reminder. It has columns too. */
+  readonly reminded?: { readonly number: number; readonly time: number } | undefined
+}
+
+/** When an alert was last reported, in ms. */
+export const remindedAt = ({ reminded, time }: Firing): number => reminded?.time ?? time
+
+/** A reminder changes the row of its alert in place. This lets a rollback undo that. */
+export interface Reminder {
+  readonly primary: number
+  /** The row as it was before. */
+  readonly before: KeyState
 }
 
 /** The `since` of an expected key whose rows were all rolled back. Its clock starts again with the next batch. */
@@ -74,6 +86,7 @@ export interface KeyState extends SeriesKey {
 export interface StateChanges {
   readonly put: ReadonlyArray<KeyState>
   readonly remove: ReadonlyArray<KeyState>
+  readonly reminders?: ReadonlyArray<Reminder>
   /** Set to resolve the alerts of an ended series. Otherwise the rows and matches of such a series are dropped. */
   readonly afterEnd?: boolean
 }
@@ -94,6 +107,8 @@ export interface AlertOperations {
   readonly keyStateAt: (network: string, key: SeriesKey, cursor: Cursor) => Read<KeyState | null>
   /** Keys with a running clock and no alert, the oldest clock first. An ended series has none. */
   readonly waitingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
+  /** Keys with a firing alert, by `remindedAt`. An ended series has none. */
+  readonly remindedKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Keys with a running clock or an alert, in their own order, starting at `from`. */
   readonly activeKeys: (network: string, series: number, from: string, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Keys with a firing alert, in cursor order. */
@@ -113,7 +128,18 @@ export interface AlertOperations {
 
 const KEY = ["series", "gate_key"]
 const ROW = [...KEY, "primary_pos", "secondary_pos"]
-const STATE = [...ROW, "seen_primary", "seen_secondary", "since", "opened", "firing", "silenced"]
+const STATE = [
+  ...ROW,
+  "seen_primary",
+  "seen_secondary",
+  "since",
+  "opened",
+  "firing",
+  "silenced",
+  "reminders",
+  "reminded_at",
+]
+const REMINDER = ["primary_pos", ...KEY, "fired_primary", "fired_secondary", "reminder", "previous_at"]
 const ALL = [...STATE, "status", "last_primary", "last_secondary", "expires"]
 const TEXTS = new Set(["gate_key", "opened", "firing", "silenced", "status"])
 
@@ -156,6 +182,9 @@ export const alertSql = {
   withAlert: sql`${states} WHERE ${oneEach("DESC", [...KEY, "firing"], "AND s.firing LIKE u.firing")}`,
   waiting: sql`${states} WHERE network = $1 AND series = $2 AND status = 'waiting' AND ${IS_OPEN}
     ORDER BY since, gate_key LIMIT $3`,
+  reminded: sql`${states} ${indexedBy("alert_states_reminded")}
+    WHERE network = $1 AND series = $2 AND status = 'firing' AND reminded_at IS NOT NULL AND ${IS_OPEN}
+    ORDER BY reminded_at, gate_key LIMIT $3`,
   firing: sql`${states} WHERE network = $1 AND series = $2 AND status = 'firing'
     ORDER BY primary_pos, secondary_pos LIMIT $3`,
   unsent: sql`${states} WHERE network = $1 AND series = $2 AND status = 'firing' AND firing LIKE '{"unsent":%'
@@ -183,6 +212,16 @@ export const alertSql = {
   deleteOldest: sql`DELETE FROM alert_states WHERE ${oneEach("ASC")}`,
   deleteOfSeries: sql`DELETE FROM alert_states WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM alert_states
     WHERE network = $1 AND series = $2 ORDER BY gate_key, primary_pos, secondary_pos LIMIT $3`)}`,
+
+  addReminders: sql`INSERT INTO alert_reminders (network, ${REMINDER.join()}) SELECT $1, u.* FROM ${input(REMINDER)} WHERE true
+    ON CONFLICT DO NOTHING`,
+  takeReminders: sql`DELETE FROM alert_reminders WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM alert_reminders
+    WHERE network = $1 AND primary_pos >= $2 ORDER BY primary_pos DESC LIMIT $3`)} RETURNING ${REMINDER.slice(1).join()}`,
+  undoReminder: sql`UPDATE alert_states SET reminders = CAST($6 AS bigint) - 1, reminded_at = $7
+    WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM alert_states WHERE network = $1 AND series = $2 AND gate_key = $3
+      AND primary_pos = $4 AND secondary_pos BETWEEN $5 AND $5 ORDER BY secondary_pos LIMIT 1`)} AND reminders >= $6`,
+  deleteReminders: sql`DELETE FROM alert_reminders WHERE ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM alert_reminders
+    WHERE network = $1 AND primary_pos < $2 ORDER BY primary_pos LIMIT $3`)}`,
 }
 
 interface StoredSeries extends Series {
@@ -256,7 +295,17 @@ export const endSeries = (
   )
 
 type RowId = readonly [series: number, key: string, primary: number, secondary: number]
-type StateTuple = readonly [...RowId, number, number, number | null, string | null, string | null, string | null]
+type StateTuple = readonly [
+  ...RowId,
+  number,
+  number,
+  number | null,
+  string | null,
+  string | null,
+  string | null,
+  number | null,
+  number | null,
+]
 
 export const nameOfKey = ({ series, key }: SeriesKey): string => `${series} ${key}`
 
@@ -273,6 +322,8 @@ const decode = ([
   opened,
   firing,
   silenced,
+  reminders,
+  time,
 ]: StateTuple): KeyState => ({
   series,
   key,
@@ -281,7 +332,13 @@ const decode = ([
   since,
   opened: opened === null ? null : JSON.parse(opened),
   firing:
-    firing === null ? null : { ...JSON.parse(firing), ...(silenced !== null && { silenced: JSON.parse(silenced) }) },
+    firing === null
+      ? null
+      : {
+          ...JSON.parse(firing),
+          ...(silenced !== null && { silenced: JSON.parse(silenced) }),
+          ...(Boolean(reminders) && { reminded: { number: reminders, time } }),
+        },
   until: null,
 })
 
@@ -295,11 +352,30 @@ const encode = (state: KeyState) => {
   const { cursor, seen, since, opened, firing, until } = state
   const status = statusOf(state)
   const last = isAfter(seen, cursor) ? seen : cursor
-  const json = [opened, firing && { ...firing, silenced: undefined }, firing?.silenced ?? null].map((value) =>
-    value === null ? null : JSON.stringify(value),
-  )
+  const json = [
+    opened,
+    firing && { ...firing, silenced: undefined, reminded: undefined },
+    firing?.silenced ?? null,
+  ].map((value) => (value === null ? null : JSON.stringify(value)))
   const expires = status === "empty" ? last.primary : until
-  return [...idOf(state), seen.primary, seen.secondary, since, ...json, status, last.primary, last.secondary, expires]
+  const reminded = [firing?.reminded?.number ?? null, firing && remindedAt(firing)]
+  return [
+    ...idOf(state),
+    seen.primary,
+    seen.secondary,
+    since,
+    ...json,
+    ...reminded,
+    status,
+    last.primary,
+    last.secondary,
+    expires,
+  ]
+}
+
+const encodeReminder = ({ primary, before }: Reminder) => {
+  const firing = before.firing!
+  return [primary, ...idOf(before), (firing.reminded?.number ?? 0) + 1, remindedAt(firing)]
 }
 
 function* runForRows(statement: Sql, network: string, rows: ReadonlyArray<ReadonlyArray<unknown>>): Queries<void> {
@@ -335,7 +411,7 @@ export function* statesWithAlerts(
 }
 
 export function* statesByStatus(
-  status: "waiting" | "firing" | "unsent" | "silenced" | "active",
+  status: "waiting" | "reminded" | "firing" | "unsent" | "silenced" | "active",
   ...values: ReadonlyArray<string | number>
 ): Queries<ReadonlyArray<KeyState>> {
   return (yield* all<StateTuple>(alertSql[status], ...values)).map(decode)
@@ -364,7 +440,19 @@ export function* storeStates<M extends NewMatch>(
   const isKept = ({ series }: { readonly series?: number }) => series === undefined || open.has(series)
   yield* runForRows(alertSql.deleteRows, network, states.remove.filter(isKept).map(idOf))
   yield* runForRows(alertSql.put, network, states.put.filter(isKept).map(encode))
+  const reminders = states.reminders?.filter(({ before }) => isKept(before)) ?? []
+  yield* runForRows(alertSql.addReminders, network, reminders.map(encodeReminder))
   return matches.filter(isKept)
+}
+
+/**
+ * Takes back up to `limit` reminders after `from`, the newest first, and returns their number. A key that has moved to an
+ * ended series is not found, but gets no further reminder either.
+ */
+export function* rollBackReminders(network: string, from: Cursor, limit: number): Queries<number> {
+  const found = yield* all<readonly [...RowId, number, number]>(alertSql.takeReminders, network, nextOf(from), limit)
+  for (const reminder of found) yield* run(alertSql.undoReminder, network, ...reminder)
+  return found.length
 }
 
 /** Deletes the rows after `from` and lowers `seen` to it. Handles up to `limit` rows and returns their number. */
@@ -399,6 +487,7 @@ export function* pruneStates({ id: network, minted }: NetworkRow, bound: number,
   // An empty row must be the last of its key to go, or an earlier row would hold the state again.
   yield* runForRows(alertSql.deleteOldest, network, withStatus("empty"))
   let left = limit - expired.length
+  left -= yield* run(alertSql.deleteReminders, network, bound, left)
   for (const { id, endReason, endPrimary, isFiring } of allSeries) {
     if (endReason === null || isFiring || left === 0) continue
     if (endPrimary === null) yield* run(alertSql.setEnd, network, id, minted!.primary)
@@ -427,6 +516,7 @@ export const alertOperations = ({ read, write }: Database): AlertOperations => (
       return found === undefined ? null : decode(found)
     }),
   waitingKeys: (network, series, limit) => read("waitingKeys", () => statesByStatus("waiting", network, series, limit)),
+  remindedKeys: (...input) => read("remindedKeys", () => statesByStatus("reminded", ...input)),
   activeKeys: (...input) => read("activeKeys", () => statesByStatus("active", ...input)),
   firingKeys: (network, series, limit) => read("firingKeys", () => statesByStatus("firing", network, series, limit)),
   unsentKeys: (network, series, limit) => read("unsentKeys", () => statesByStatus("unsent", network, series, limit)),

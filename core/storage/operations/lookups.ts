@@ -109,7 +109,7 @@ export const lookupSql = {
         WHERE d.network = u.network AND d.primary_pos = m.p AND d.match_pk = m.pk ORDER BY d.seq OFFSET 0) d`,
   },
   prunedBefore: sql`SELECT swept_primary FROM pipelines WHERE network = $1`,
-  hitsOfKey: sql`SELECT kept_primary, kept_secondary, pk, id, primary_pos, secondary_pos, event_time, amount
+  hitsOfKey: sql`SELECT kept_primary, kept_secondary, pk, id, primary_pos, secondary_pos, event_time, amount, distinct_value
     FROM gate_hits ${indexedBy("gate_hits_session")}
     WHERE monitor = $1 AND revision = $2 AND gate_key = $3 AND consumed = $4 AND event_time BETWEEN $5 AND $6
     ORDER BY event_time DESC LIMIT $7`,

@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import { compareCursors, type Cursor } from "../../model/cursor.ts"
-import { rollBackStates } from "./alerts.ts"
+import { rollBackReminders, rollBackStates } from "./alerts.ts"
 import { StorageError } from "../error.ts"
 import { type EventTerms, goesToOutbox } from "../events.ts"
 import type { NetworkRow, Owner, RolledBack } from "../network-row.ts"
@@ -206,7 +206,7 @@ function* endMatches(
 }
 
 /**
- * Removes the hits and alert rows after a cursor. The remaining hits of retracted emissions are held again if they belong
+ * Removes the hits, reminders and alert rows after a cursor. The remaining hits of retracted emissions are held again if they belong
  * to their monitor's current revision. Changes up to `limit` rows and returns their number.
  */
 function* rollBackGates(network: string, from: Cursor, limit: number): Queries<number> {
@@ -217,7 +217,8 @@ function* rollBackGates(network: string, from: Cursor, limit: number): Queries<n
   const pksOf = (wanted: 0 | 1) => survivors.flatMap(([pk, isCurrent]) => (isCurrent === wanted ? [pk] : []))
   yield* run(pruneSql.deleteHits, pksOf(0))
   yield* run(rollbackSql.holdHits, pksOf(1))
-  const changed = removed + survivors.length
+  let changed = removed + survivors.length
+  changed += yield* rollBackReminders(network, from, limit - changed)
   return changed + (yield* rollBackStates(network, from, limit - changed))
 }
 

@@ -9,15 +9,20 @@ export type Group = Array.NonEmptyReadonlyArray<DeliveryItem>
 /** Whether an item is a retraction or a resolution. */
 export const isCorrection = ({ message }: DeliveryItem): boolean => stateOf(message) !== "active"
 
+/** Whether an item is a reminder of an alert, or the retraction of one. */
+export const isReminder = ({ matches }: DeliveryItem): boolean => matches[0]?.alert?.reminder !== undefined
+
 /** Joins each correction to the item before it with the same key. A digest stays alone, as one retraction undoes only a part. */
 export const groupsOf = (items: ReadonlyArray<DeliveryItem>): ReadonlyArray<Group> => {
   const groups: Array<Array.NonEmptyArray<DeliveryItem>> = []
   const latest = new Map<string, Array<DeliveryItem>>()
   for (const item of items) {
-    const earlier = isCorrection(item) ? latest.get(item.key) : undefined
+    // A resolution corrects the message of the firing match, and not that of a reminder.
+    const key = isReminder(item) ? item.matches[0]!.id : item.key
+    const earlier = isCorrection(item) ? latest.get(key) : undefined
     if (earlier === undefined) groups.push([item])
     else earlier.push(item)
-    if (earlier === undefined && item.matches.length <= 1) latest.set(item.key, groups.at(-1)!)
+    if (earlier === undefined && item.matches.length <= 1) latest.set(key, groups.at(-1)!)
   }
   return groups
 }

@@ -1,6 +1,6 @@
 /* What the services that keep incidents share. */
 import type { DeliveryItem, Message } from "../../../core/plugin/index.ts"
-import { isCorrection } from "./combine.ts"
+import { isCorrection, isReminder } from "./combine.ts"
 
 /** What an item does to the incident of its key. */
 export interface Change {
@@ -8,10 +8,13 @@ export interface Change {
   readonly message: Message
 }
 
-/** Null if its incident stays closed: for an alert that has ended, or a retracted resolution whose alert does not fire again. */
+/**
+ * Null if its incident stays as it is: for an alert that has ended, a retracted reminder, or a retracted resolution whose
+ * alert does not fire again.
+ */
 export const changeOf = (item: DeliveryItem): Change | null => {
   const { message, reopens } = item
-  if (item.hasEnded === true) return null
+  if (item.hasEnded === true || (message.retracted && isReminder(item))) return null
   if (reopens !== undefined) return { isOpen: true, message: reopens }
   return message.retracted && message.status === "resolved" ? null : { isOpen: !isCorrection(item), message }
 }

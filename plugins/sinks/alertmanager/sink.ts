@@ -1,6 +1,7 @@
 import { Clock, Effect, Record } from "effect"
 import type { DeliveryItem, Sink, SinkCheck } from "../../../core/plugin/index.ts"
 import { isHeaderValue, TooLarge } from "../../../core/plugin/index.ts"
+import { isReminder } from "../../shared/destination/combine.ts"
 import { changeOf } from "../../shared/destination/incident.ts"
 import { type Check, httpUrl, resolveSettings } from "../../shared/destination/settings.ts"
 import { itemsOf, TIMEOUT_MS } from "../../shared/destination/sink.ts"
@@ -37,7 +38,10 @@ export const make = Effect.fnUntraced(function* (config: {
     return found
   })
 
-  const send = Effect.fnUntraced(function* (items: ReadonlyArray<DeliveryItem>) {
+  const send = Effect.fnUntraced(function* (all: ReadonlyArray<DeliveryItem>) {
+    // Alertmanager repeats notifications itself. With labels that have changed since, a reminder would be a second alert.
+    const items = all.filter((item) => !isReminder(item))
+    if (items.length === 0) return
     if (items.length > ITEMS_PER_ATTEMPT) {
       return yield* new TooLarge({ reason: `${items.length} alerts take too long for one attempt` })
     }

@@ -38,6 +38,9 @@ const TEXTS = {
     "For SUM: the limit that the total must exceed, in decimal digits or as a constant expression such as `units('500000', 6)`.",
   resolves: "For EDGE: a second predicate that must hold for an alert to resolve.",
   opens: "For ABSENCE: a predicate for the events that start the clock. They are not hits.",
+  distinct: "For THRESHOLD: a CEL expression, such as `args.owner`. Hits with the same value of it count as one.",
+  repeat:
+    "For EDGE and ABSENCE: the event time between reminders of an alert that still fires, from `1m` to a year. Changing it leaves alerts open.",
 }
 
 const KEYS = 'For ABSENCE: `{ list: "feeds" }` expects a hit for each member of that list, and ignores other keys.'

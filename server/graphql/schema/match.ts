@@ -15,13 +15,13 @@ import { MonitorInput } from "./monitor.ts"
 const AlertStatusType = builder.enumType("AlertStatus", {
   description: "Whether a match begins or ends an alert.",
   values: {
-    FIRING: { value: "firing", description: "The alert begins." },
+    FIRING: { value: "firing", description: "The alert begins, or with `reminder` still fires." },
     RESOLVED: { value: "resolved", description: "The alert ends." },
   } as const,
 })
 
 const AlertType = builder.objectRef<Alert>("Alert").implement({
-  description: "An alert of an EDGE or ABSENCE gate. Its two matches have the same `key`, `since` and `id`.",
+  description: "An alert of an EDGE or ABSENCE gate. Its matches have the same `key`, `since` and `id`.",
   fields: (t) => ({
     status: t.expose("status", { type: AlertStatusType, description: "What this match does to it." }),
     key: t.exposeString("key", { description: "The value of the gate's `by`; empty without one." }),
@@ -31,6 +31,10 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
       resolve: ({ since }) => since * 1000,
     }),
     id: t.exposeID("id", { description: "The id of the firing match." }),
+    reminder: t.exposeInt("reminder", {
+      nullable: true,
+      description: "Set if this match only says that the alert still fires. It counts from 1.",
+    }),
     reason: t.exposeString("reason", {
       nullable: true,
       description:

@@ -69,6 +69,7 @@ const Payload = Schema.fromJsonString(
         key: Schema.String,
         since: Schema.Finite,
         id: Schema.String,
+        reminder: Schema.optionalKey(Schema.Int),
       }),
     ),
     sum: Schema.optionalKey(Schema.String.check(Schema.isPattern(/^\d{1,200}$/))),

@@ -4,7 +4,7 @@ import { layer as layerPostgres } from "../../../core/storage/postgres/service.t
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { isLong } from "../../support/seed.ts"
 import { newDatabase } from "../../support/shared-postgres.ts"
-import { GATES, playHistory } from "./histories.ts"
+import { IN_MINUTES, IN_SECONDS, playHistory } from "./histories.ts"
 
 /** `runs` counts each gate of a history. */
 const DATABASES = [
@@ -13,11 +13,14 @@ const DATABASES = [
 ]
 
 describe.each(DATABASES)("gates on $name", ({ runs, storage }) => {
-  it.live(
-    "equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
-    () =>
+  it.live.each([
+    { kinds: "alerts and sums", lineup: IN_SECONDS },
+    { kinds: "reminders, distinct values and other spellings", lineup: IN_MINUTES },
+  ])(
+    "$kinds equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
+    ({ lineup }) =>
       Effect.gen(function* () {
-        for (let history = 0; history * GATES.length < runs; history++) yield* playHistory(history)
+        for (let history = 0; history * lineup.gates.length < runs; history++) yield* playHistory(history, lineup)
       }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
     isLong ? 1_800_000 : 600_000,
   )

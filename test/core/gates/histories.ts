@@ -4,23 +4,51 @@ import type { MatchView } from "../../../core/definitions/views.ts"
 import { nextOf } from "../../../core/model/cursor.ts"
 import { isAlertGate } from "../../../core/model/gate.ts"
 import type { MonitorDefinition } from "../../../core/model/resource.ts"
-import { resolveGate } from "../../../core/predicate/resolve-gate.ts"
 import { choices, seed } from "../../support/seed.ts"
 import type { Reading } from "./chain.ts"
-import { naiveFold } from "./naive-fold.ts"
+import { type FoldGate, naiveFold } from "./naive-fold.ts"
 import { makeStepper } from "./stepper.ts"
 
 /** True from 4 to 8, false below, and an error for 9. */
 const predicate = "5 / (9 - value) >= 1"
 
-export const GATES = [
-  { type: "edge", by: "key" },
-  { type: "edge", by: "key", resolves: "value < 2" },
-  { type: "absence", window: "3s" },
-  { type: "absence", window: "5s", by: "key" },
-  { type: "absence", window: "4s", by: "key", opens: "value % 3 == 0" },
-  { type: "sum", of: "value", above: "11", window: "6s", by: "key" },
-]
+/** Gates that are played together. */
+export interface Lineup {
+  /** Each as it is written, and with what the naive fold needs in addition or instead. */
+  readonly gates: ReadonlyArray<readonly [written: object, workedOut?: object]>
+  /** Blocks are 0 to 4 times this many seconds apart. */
+  readonly unit: number
+  /** Whether readings may share a cursor. A threshold orders those by their ids, which the naive fold does not know. */
+  readonly sharesCursors: boolean
+}
+
+export const IN_SECONDS: Lineup = {
+  gates: [
+    [{ type: "edge", by: "key" }],
+    [{ type: "edge", by: "key", resolves: "value < 2" }],
+    [{ type: "absence", window: "3s" }],
+    [{ type: "absence", window: "5s", by: "key" }],
+    [{ type: "absence", window: "4s", by: "key", opens: "value % 3 == 0" }],
+    [{ type: "sum", of: "value", above: "11", window: "6s", by: "key" }],
+  ],
+  unit: 1,
+  sharesCursors: true,
+}
+
+export const IN_MINUTES: Lineup = {
+  gates: [
+    [{ type: "edge", by: "key", repeat: "1m" }, { repeatMs: 60_000 }],
+    [{ type: "absence", window: "1m", repeat: "90s" }, { repeatMs: 90_000 }],
+    [{ type: "absence", window: "2m", by: "key", opens: "value % 3 == 0", repeat: "1m" }, { repeatMs: 60_000 }],
+    [{ type: "threshold", count: 3, window: "3m", by: "key", distinct: "value % 3" }, { windowMs: 180_000 }],
+    [{ type: "threshold", count: 5, window: "6m", distinct: "value" }, { windowMs: 360_000 }],
+    [{ type: "threshold", count: 3, window: "2m", by: "key" }, { windowMs: 120_000 }],
+    [{ type: "max_once", window: "2m", by: "key" }, { windowMs: 120_000 }],
+    [{ type: "sum", of: "value", above: "units('1.1', 1)", window: "3m", by: "key" }, { above: "11" }],
+  ],
+  unit: 30,
+  sharesCursors: false,
+}
 
 const JOURNAL = 5
 
@@ -31,12 +59,22 @@ const assertPairs = (matches: ReadonlyArray<MatchView>, label: string) =>
     assert.strictEqual(alert!.id, matches[i - (i % 2)]!.id, label)
   })
 
-/** Plays one random history for all `GATES` at once, and compares each with the naive fold. */
-export const playHistory = Effect.fnUntraced(function* (history: number) {
+/** Checks that each reminder of a key follows the firing match or the reminder before it. */
+const assertReminders = (matches: ReadonlyArray<MatchView>, label: string) =>
+  matches.forEach(({ id, alert }, i) => {
+    if (alert?.reminder === undefined) return
+    const before = matches[i - 1]!.alert!
+    assert.deepStrictEqual(alert, { ...before, status: "firing", reminder: (before.reminder ?? 0) + 1 }, label)
+    assert.strictEqual(before.status, "firing", label)
+    assert.notStrictEqual(id, alert.id, label)
+  })
+
+/** Plays one random history for all gates of a lineup at once, and compares each with the naive fold. */
+export const playHistory = Effect.fnUntraced(function* (history: number, { gates, unit, sharesCursors }: Lineup) {
   const { between, chance } = choices(history * 7919)
   const stepper = yield* makeStepper(
     `h${history}`,
-    GATES.map((gate) => ({ predicate, gate })),
+    gates.map(([gate]) => ({ predicate, gate })),
   )
   const { chain, definitions } = stepper
   /** Readings that the source missed for the alert gates with keys, and the keys for which it found one late. */
@@ -54,8 +92,9 @@ export const playHistory = Effect.fnUntraced(function* (history: number) {
       value: between(0, 9),
       at: isLarge ? 1 : between(0, 3),
     })).toSorted((a, b) => a.at - b.at)
+    if (!sharesCursors) readings.forEach((reading, i) => (reading.at = i))
     for (const reading of readings) if (history % 2 === 0 && chance(0.4)) missed.add(reading)
-    chain.add(chain.blocks.at(-1)!.time / 1000 + between(0, 4), readings)
+    chain.add(chain.blocks.at(-1)!.time / 1000 + between(0, 4) * unit, readings)
   }
 
   /** A reading that was seen before, or a missed one that is the newest of its key. */
@@ -63,7 +102,7 @@ export const playHistory = Effect.fnUntraced(function* (history: number) {
     const read = chain.blocks
       .slice(Math.max(pruned, rolledBack) + 1, stepper.minted().primary + 1)
       .flatMap(({ primary, readings }) =>
-        readings.map((reading) => ({ reading, primary, place: primary * 10 + reading.at! })),
+        readings.map((reading) => ({ reading, primary, place: primary * 100 + reading.at! })),
       )
     const known = read.filter(({ reading }) => !missed.has(reading))
     const newest = read.filter(
@@ -73,7 +112,7 @@ export const playHistory = Effect.fnUntraced(function* (history: number) {
     return candidates[between(0, candidates.length - 1)]?.reading
   }
 
-  const compare = ({ id, gate }: MonitorDefinition, all: ReadonlyArray<MatchView>) => {
+  const compare = ({ id, gate }: MonitorDefinition, workedOut: object | undefined, all: ReadonlyArray<MatchView>) => {
     const blocks = chain.blocks.map(({ primary, time, readings }) => ({
       number: primary,
       time,
@@ -89,32 +128,42 @@ export const playHistory = Effect.fnUntraced(function* (history: number) {
             resolves,
             opens,
             amount: BigInt(value),
+            distinct: "distinct" in gate! ? (gate.distinct === "value" ? value : value % 3) : undefined,
+            primary,
           },
         ]
       }),
     }))
     const expected = Map.groupBy(
-      naiveFold(resolveGate(gate!), blocks, new Map(gate!.by === null ? [["", 0]] : [])),
+      naiveFold({ ...gate, ...workedOut } as FoldGate, blocks, new Map(gate!.by === null ? [["", 0]] : [])),
       ({ key }) => key,
     )
     const actual = Map.groupBy(
       all.filter(({ monitor }) => monitor === id),
-      ({ alert, event }) => alert?.key ?? (event["key"] as string),
+      ({ alert, event }) => alert?.key ?? (gate!.by === null ? "" : (event["key"] as string)),
     )
     for (const key of new Set([...expected.keys(), ...actual.keys()])) {
       const [found, wanted] = [actual.get(key) ?? [], expected.get(key) ?? []]
       const label = `seed ${seed}, history ${history}, key ${key} of ${JSON.stringify(gate)}`
-      if (isAlertGate(gate!)) assertPairs(found, label)
+      const changes = found.filter(({ alert }) => alert?.reminder === undefined)
+      if (isAlertGate(gate!)) assertPairs(changes, label)
+      assertReminders(found, label)
       if (missing.has(id) && lateKeys.has(key)) {
-        assert.strictEqual(found.length % 2, wanted.length % 2, label)
-        if (found.length % 2 === 1) assert.strictEqual(found.at(-1)!.alert!.since * 1000, wanted.at(-1)!.since, label)
+        assert.strictEqual(
+          changes.length % 2,
+          wanted.filter(({ reminder }) => reminder === undefined).length % 2,
+          label,
+        )
+        if (changes.length % 2 === 1) assert.strictEqual(found.at(-1)!.alert!.since * 1000, wanted.at(-1)!.since, label)
         continue
       }
       assert.deepStrictEqual(
         found.map(({ cursor, event, alert, sum, count }) =>
-          [cursor.primary, event["place"], alert && alert.since * 1000, sum, count].join(),
+          [cursor.primary, event["place"], alert && alert.since * 1000, alert?.reminder, sum, count].join(),
         ),
-        wanted.map(({ block, event, since, sum, count }) => [block, event?.place, since, sum, count].join()),
+        wanted.map(({ block, event, since, reminder, sum, count }) =>
+          [gate!.type === "threshold" ? event!.primary : block, event?.place, since, reminder, sum, count].join(),
+        ),
         label,
       )
     }
@@ -132,7 +181,7 @@ export const playHistory = Effect.fnUntraced(function* (history: number) {
       while (nextOf(stepper.minted()) <= chain.head)
         yield* stepper.read(between(nextOf(stepper.minted()), chain.head), { isSeen })
       const all = yield* stepper.matches
-      for (const definition of definitions) compare(definition, all)
+      definitions.forEach((definition, i) => compare(definition, gates[i]![1], all))
     } else if (action < 7) {
       const found = findLate()
       if (found === undefined) continue

@@ -5,6 +5,7 @@ import { matchView } from "../../../core/feed/view.ts"
 import { Lists } from "../../../core/lists/lists.ts"
 import { MonitorLists } from "../../../core/lists/monitor-lists.ts"
 import { endOf } from "../../../core/model/cursor.ts"
+import { repeatOf } from "../../../core/model/gate.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"
 import { NetworkMetrics } from "../../../core/ownership/metrics.ts"
 import { type NetworkFault, OwnedNetwork } from "../../../core/ownership/owned-network.ts"
@@ -84,6 +85,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       currentOf: () => undefined,
       sinksOf: () => [],
       ownSinksOf: () => [],
+      repeatOf: (monitor) => repeatOf(definitions.find(({ id }) => id === monitor)!.gate),
       isDestination: () => false,
       silencesAt: () => null,
       hasSink: () => true,

@@ -157,6 +157,14 @@ describe("a digest", () => {
     )
   })
 
+  it("says which field was counted by its different values", () => {
+    const gate = { ...monitor.gate, distinct: "args.from" }
+    assert.match(
+      textOf([one, one], { monitor: { ...monitor, gate } }),
+      /^2 transfers with different from values total 2 USDC/,
+    )
+  })
+
   it("totals all members, and shows the last with their whole addresses", () => {
     const message = messageOf(
       Array.from({ length: 1000 }, () => one),
@@ -177,6 +185,14 @@ describe("an absence", () => {
     assert.strictEqual(message.text, "No matching Transfer for 1 h from 0x7099…79C8")
     assert.deepStrictEqual(fieldsOf(message), { Key: STRANGER, Since: "2023-11-14 21:11:40 UTC" })
     assert.strictEqual(message.time, NOW * 1000)
+  })
+
+  it("says in a reminder how long it has lasted", () => {
+    const match = alertOf({ reminder: 2, since: NOW - 3700 })
+    assert.strictEqual(
+      textOf(event, { monitor: { selector: anyToken, gate }, match }),
+      "Reminder 2, unresolved since 2023-11-14 21:11:40 UTC: No Transfer for 1 h 1 min",
+    )
   })
 
   it("names the event that opened it", () => {

@@ -122,6 +122,7 @@ describe("a source", () => {
           currentOf: () => undefined,
           sinksOf: () => [],
           ownSinksOf: () => [],
+          repeatOf: () => null,
           isDestination: () => false,
           silencesAt: () => null,
           hasSink: () => true,

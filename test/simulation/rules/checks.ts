@@ -7,6 +7,7 @@ import type { World } from "../world.ts"
 import type { Expected } from "./expected.ts"
 import type { History } from "./history.ts"
 import { EDITED, LISTS, type RuleMonitor, RULES_SINK } from "./monitors.ts"
+import { checkMoreGates } from "./more-gates.ts"
 
 /** Waits until all blocks are read again for the changes of lists. Only a new batch closes a mark. */
 export const finishLists = Effect.fnUntraced(function* (world: World, life: Life) {
@@ -33,8 +34,12 @@ function* wrongAlerts(monitor: RuleMonitor, held: ReadonlyArray<Member>, history
   const open = new Map<string, Member>()
   for (const match of held) {
     if (match.alert === undefined) continue
-    const { status, key, since, id, reason } = match.alert
+    const { status, key, since, id, reason, reminder } = match.alert
     const firing = open.get(key)
+    if (reminder !== undefined) {
+      if (firing?.id !== id || id === match.id) yield `reminds of no open alert: ${match.key}`
+      continue
+    }
     if (status === "firing") {
       if (id !== match.id) yield `has the id of another alert: ${match.key}`
       if (firing !== undefined) yield `not resolved: ${firing.key}`
@@ -72,6 +77,7 @@ export const checkRules = Effect.fnUntraced(function* (world: World, life: Life,
     for (const text of [...differences(observed, expected), ...wrongAlerts(monitor, own, history)])
       world.violation(`${monitor.id}: ${text}`)
   }
+  yield* checkMoreGates(world, life)
   const unseen = new Map(held)
   for (const id of feed) if (!unseen.delete(id)) world.violation(`the feed shows ${held.get(id)?.key ?? id} too often`)
   for (const { monitor, key } of unseen.values()) world.violation(`${monitor}: the feed does not show ${key}`)

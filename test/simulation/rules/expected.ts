@@ -1,6 +1,6 @@
-import type { Gate } from "../../../core/model/policy.ts"
+import type { GateDefinition } from "../../../core/model/policy.ts"
 import type { ChainView } from "../../../server/devnet/simulated/view.ts"
-import { type FoldEvent, naiveFold } from "../../core/gates/naive-fold.ts"
+import { type FoldEvent, type FoldGate, naiveFold } from "../../core/gates/naive-fold.ts"
 import { blocksOf, type Event } from "./events.ts"
 import type { Period } from "./history.ts"
 
@@ -14,10 +14,18 @@ export interface Expected {
 
 export const describe = (
   { block, text }: { readonly block: { readonly number: number; readonly hash: string }; readonly text: string },
-  { status, key, since, sum, count }: Partial<Record<"status" | "key" | "since" | "sum" | "count", unknown>> = {},
+  {
+    status,
+    key,
+    since,
+    reminder,
+    sum,
+    count,
+  }: Partial<Record<"status" | "key" | "since" | "reminder" | "sum" | "count", unknown>> = {},
 ): string =>
   `block ${block.number} ${block.hash}: ${text}` +
   (status === undefined ? "" : `, ${status} "${key}" since ${since}`) +
+  (reminder === undefined ? "" : `, reminder ${reminder}`) +
   (sum === undefined ? "" : `, sum ${sum} of ${count}`)
 
 export type Verdict = boolean | "either"
@@ -38,7 +46,7 @@ export type Observation = Event & FoldEvent
  */
 export const folded = (
   chain: ChainView,
-  gate: Gate,
+  gate: FoldGate | GateDefinition,
   observations: ReadonlyArray<Observation>,
   clocks: ReadonlyArray<string> = [],
   first = 1,
@@ -48,7 +56,7 @@ export const folded = (
     .filter(({ number }) => number >= first)
     .map(({ number, timestamp }) => ({ number, time: timestamp * 1000, events: byBlock.get(number) ?? [] }))
   const started = new Map(clocks.map((key) => [key, chain.at(first - 1)!.timestamp * 1000]))
-  return naiveFold(gate, blocks, started).map(({ block, event, since = 0, ...rest }) => ({
+  return naiveFold(gate as FoldGate, blocks, started).map(({ block, event, since = 0, ...rest }) => ({
     text: describe(event ?? { block: chain.at(block)!, text: "absence" }, { ...rest, since: since / 1000 }),
     block,
     isOptional: false,

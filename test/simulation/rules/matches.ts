@@ -3,8 +3,9 @@ import type { Member } from "../receivers.ts"
 import { ROUTED_ALERTS } from "../routing/setup.ts"
 import { describe } from "./expected.ts"
 import { RULE_MONITORS } from "./monitors.ts"
+import { MORE_GATES } from "./more-gates.ts"
 
-const BY_ID = new Map([...RULE_MONITORS, ...ROUTED_ALERTS].map((monitor) => [monitor.id, monitor]))
+const BY_ID = new Map([...RULE_MONITORS, ...MORE_GATES, ...ROUTED_ALERTS].map((monitor) => [monitor.id, monitor]))
 
 export const isRuleMonitor = (id: string): boolean => BY_ID.has(id)
 
@@ -46,6 +47,10 @@ export const readRuleMatch = ({ id, monitor, event, alert, sum, count }: any): M
     logIndex,
     value: "",
     alert,
-    followsChange: alert?.reason !== undefined || BY_ID.get(monitor)!.isReadAgain === true,
+    // The reminder of an edge repeats an old event too.
+    followsChange:
+      alert?.reason !== undefined ||
+      (alert?.reminder !== undefined && event.kind !== "absence") ||
+      BY_ID.get(monitor)!.isReadAgain === true,
   }
 }

@@ -1,4 +1,4 @@
-import type { Gate } from "../../../core/model/policy.ts"
+import type { GateDefinition } from "../../../core/model/policy.ts"
 import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
 import type { ChainView, SimulatedBlock } from "../../../server/devnet/simulated/view.ts"
 import { CHANGING_SINK, NETWORK, type SinkSetup, TOKENS, transfersOf } from "../setup.ts"
@@ -21,7 +21,7 @@ export interface RuleMonitor {
   readonly id: string
   readonly selector: { readonly kind: string; readonly [key: string]: unknown }
   readonly predicate?: string
-  readonly gate?: Gate
+  readonly gate?: GateDefinition
   /** Blocks are read again for it when a list changes, so its matches may be late. */
   readonly isReadAgain?: true
   /** The list whose members are the keys of its gate. */

@@ -127,4 +127,33 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
         Effect.map(listEntries(...args), (all) => all.map((it) => (it.kind === "remove" ? { ...it, lines: "" } : it))),
     }),
   },
+  {
+    name: "an alert forgets how many reminders it had",
+    ...killedAt("mint:after"),
+    needsMoreGates: true,
+    shows: /^still-(large|silent): lost: .* reminder 2/,
+    storage: ({ remindedKeys }) => ({
+      remindedKeys: (...args) =>
+        Effect.map(remindedKeys(...args), (states) =>
+          states.map(({ firing, ...state }) => ({
+            ...state,
+            firing: { ...firing!, reminded: firing!.reminded && { ...firing!.reminded, number: 0 } },
+          })),
+        ),
+    }),
+  },
+  {
+    name: "hits with the same value of distinct count separately",
+    ...killedAt("mint:after"),
+    needsMoreGates: true,
+    shows: /^many-senders: not expected/,
+    storage: ({ mint }) => ({
+      mint: (owner, input) => {
+        const matches = input.matches.map((match) =>
+          match.gate?.value === undefined ? match : { ...match, gate: { ...match.gate, value: match.id } },
+        )
+        return mint(owner, { ...input, matches })
+      },
+    }),
+  },
 ]

@@ -7,6 +7,7 @@ import { NETWORK } from "../setup.ts"
 import type { World } from "../world.ts"
 import { type Edit, History } from "./history.ts"
 import { EDITED, LIMITS, LISTS, RULE_MONITORS, type RuleMonitor } from "./monitors.ts"
+import { MORE_GATES } from "./more-gates.ts"
 
 /** One seed of three has state, native transfers, lists and gates over time. A quarter of those has several nodes. */
 export const hasRules = (seed: number): boolean => [2, 3, 9, 11].includes(seed % 12)
@@ -27,6 +28,9 @@ export class Rules {
   readonly readsRanges: boolean
   /** The monitor and the block hash of each deferral. */
   readonly deferred = new Set<string>()
+  /** The block of each reminder, by its id. That of an edge shows only the block in which its alert fired. */
+  readonly reminders = new Map<string, { readonly block: number; readonly hash: string }>()
+  readonly #hashes = new Map<number, string>()
   /** The edit that the operator has asked for. */
   requested: Edit | null = null
   /** While it is closed, the source reads ahead of what is stored. */
@@ -38,12 +42,12 @@ export class Rules {
   #emitted = 0
   readonly #world: World
 
-  constructor(world: World) {
+  constructor(world: World, hasMoreGates: boolean) {
     this.#world = world
     this.history = new History(world.chain, { ...LISTS, [EDITED.id]: [LIMITS[0]] })
     this.readsRanges = world.seed % 12 === 3
     const hasTimes = world.providers?.lineup.gates ?? true
-    this.monitors = RULE_MONITORS.filter(
+    this.monitors = [...RULE_MONITORS, ...(hasMoreGates ? MORE_GATES : [])].filter(
       ({ selector, gate }) =>
         !(this.readsRanges && "depth" in selector) &&
         !(world.hasLateFinds && selector.kind === "event") &&
@@ -102,7 +106,7 @@ export class Rules {
           // In case the change waits for this mint.
           Effect.timeoutOption("20 seconds"),
           Effect.andThen(life.proceeds),
-          Effect.flatMap(() => storage.mint(owner, input)),
+          Effect.flatMap(() => (this.#noteReminders(input), storage.mint(owner, input))),
           Effect.tap(() => Effect.sync(() => this.#positions?.push(input.upTo))),
         ),
       change: (changes) =>
@@ -113,6 +117,13 @@ export class Rules {
             : this.#commit(storage, this.requested, storage.change(changes))
         }),
     }
+  }
+
+  #noteReminders({ anchors, matches }: Parameters<Storage["Service"]["mint"]>[1]): void {
+    for (const { primary, hash } of anchors) this.#hashes.set(primary, hash)
+    for (const { id, cursor, payload } of matches)
+      if (payload.includes('"reminder":'))
+        this.reminders.set(id, { block: cursor.primary, hash: this.#hashes.get(cursor.primary)! })
   }
 
   /** Records a change, and checks that its marks are where `minted` was at some moment of the commit. */

@@ -9,6 +9,7 @@ import { OwnedNetwork } from "../../../ownership/owned-network.ts"
 import { SourceRefused, SourceUnavailable } from "../../../plugin/error.ts"
 import { Plugins } from "../../../plugin/registry.ts"
 import { type Source, SpareRequests } from "../../../plugin/source.ts"
+import { resolveGate } from "../../../predicate/resolve-gate.ts"
 import type { Backfill } from "../../../storage/storage.ts"
 import { buildSource } from "../../source-runner.ts"
 import { SupervisedNetwork } from "../../supervised-network.ts"
@@ -31,7 +32,9 @@ const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }:
   // Old blocks are matched with the members that lists have now.
   const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, null))
   if (Result.isFailure(active)) return yield* new Conflict({ reason: problemsText(active.failure) })
-  return { network, tested: { definition, active: active.success } }
+  // A reminder of the past tells nothing, and could reach a sink after an earlier backfill has resolved its alert.
+  const withoutReminders = { ...definition, gate: definition.gate && resolveGate(definition.gate) }
+  return { network, tested: { definition: withoutReminders, active: active.success } }
 })
 
 /** Reads from the stored position to `to` with a backtest, and mints what that finds. */

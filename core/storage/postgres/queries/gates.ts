@@ -117,6 +117,7 @@ const addHits = (
     kept.map(({ secondary }) => secondary),
     matches.map(({ payload }) => payload),
     matches.map(({ gate }) => gate.amount?.toString() ?? null),
+    matches.map(({ gate }) => gate.value ?? null),
   ])
 }
 
@@ -163,6 +164,12 @@ export const passGates = Effect.fnUntraced(function* (
   const arrived = new Map<number, RecordedHit>()
   const consumed = new Map<number, Cursor>()
 
+  const markConsumed = (pk: number, kept: Cursor) => {
+    const here = arrived.get(pk)
+    if (here === undefined) consumed.set(pk, kept)
+    else here.kept = kept
+  }
+
   const fold = (match: GatedMatch): ReadonlyArray<GateHit> => {
     const hit = newHit(pks.next().value!, match)
     const end = sessions.get(sessionOf(match))!.add(hit)
@@ -170,15 +177,12 @@ export const passGates = Effect.fnUntraced(function* (
     arrived.set(hit.pk, { pk: hit.pk, match, kept: null })
     if (end === "held") return []
     const kept = newestOf(end)
-    for (const { pk } of end) {
-      const here = arrived.get(pk)
-      if (here === undefined) consumed.set(pk, kept)
-      else here.kept = kept
-    }
+    for (const { pk } of end) markConsumed(pk, kept)
     return end
   }
 
   const emissions = passing.map((match) => ({ match, members: isGated(match) ? fold(match) : null }))
+  for (const { replaced = [] } of sessions.values()) for (const [pk, kept] of replaced) markConsumed(pk, kept)
   const recording = [...arrived.values()].filter(({ match }) => isCurrent(match))
   if (recording.length > 0) yield* addHits(group, recording)
   const payloads = yield* consume(group, consumed)

@@ -66,10 +66,11 @@ export const sql = {
       WHERE h.network = $1 AND (h.primary_pos, h.secondary_pos) = (u.p, u.s)
       ORDER BY h.monitor, h.id OFFSET 0) n
     WHERE n.monitor = u.monitor AND n.id = u.id`,
-  sessionHits: `SELECT u.place, n.pk, n.id, n.primary_pos, n.secondary_pos, n.event_time, n.amount
+  sessionHits: `SELECT u.place, n.pk, n.id, n.primary_pos, n.secondary_pos, n.event_time, n.amount, n.distinct_value
     FROM unnest($2::text[], $3::text[], $4::text[], $5::integer[], $6::bigint[], $7::bigint[], $8::text[])
       WITH ORDINALITY u(monitor, revision, gate_key, consumed, first, last, room, place)
-    CROSS JOIN LATERAL (SELECT h.network, h.pk, h.id, h.primary_pos, h.secondary_pos, h.event_time, h.amount FROM gate_hits h
+    CROSS JOIN LATERAL (SELECT h.network, h.pk, h.id, h.primary_pos, h.secondary_pos, h.event_time, h.amount,
+        h.distinct_value FROM gate_hits h
       WHERE h.monitor = u.monitor AND h.revision = u.revision
       AND h.gate_key = u.gate_key AND h.consumed = u.consumed AND h.event_time >= u.first AND h.event_time <= u.last
       AND (u.room IS NULL OR u.room::numeric < (SELECT sum(t.amount::numeric) FROM gate_hits t
@@ -78,9 +79,9 @@ export const sql = {
       OFFSET 0) n
     WHERE n.network = $1`,
   addHits: `INSERT INTO gate_hits (network, pk, monitor, revision, gate_key, id, primary_pos, secondary_pos, event_time,
-      window_ms, consumed, kept_primary, kept_secondary, payload, amount)
+      window_ms, consumed, kept_primary, kept_secondary, payload, amount, distinct_value)
     SELECT $1, u.* FROM unnest($2::bigint[], $3::text[], $4::text[], $5::text[], $6::text[], $7::bigint[], $8::bigint[],
-      $9::bigint[], $10::bigint[], $11::integer[], $12::bigint[], $13::bigint[], $14::text[], $15::text[]) u`,
+      $9::bigint[], $10::bigint[], $11::integer[], $12::bigint[], $13::bigint[], $14::text[], $15::text[], $16::text[]) u`,
   consumeHits: `UPDATE gate_hits h SET consumed = 1, kept_primary = u.p, kept_secondary = u.s
     FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) u(pk, p, s) WHERE h.pk = u.pk RETURNING h.pk, h.payload`,
 

@@ -119,6 +119,7 @@ export const makeGates = (native: Native) => {
         secondary,
         match.payload,
         hit.amount?.toString() ?? null,
+        hit.value ?? null,
       )
       if (end === "held") return []
       // The hits must be inserted before they are marked as consumed.
@@ -135,6 +136,8 @@ export const makeGates = (native: Native) => {
       return emitted.length === 0 ? [] : [emitted]
     })
     insert.flush()
+    for (const { replaced = [] } of sessions.values())
+      for (const [hit, kept] of replaced) consume.run(kept.primary, kept.secondary, hit)
     return units
   }
 }

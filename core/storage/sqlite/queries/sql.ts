@@ -14,7 +14,7 @@ export const matchColumns =
 export const deliveryColumns =
   "seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot, digest, created_at, settled_at, died, dead_monitor, dead_kind, reason"
 export const hitColumns =
-  "pk, network, monitor, revision, gate_key, id, primary_pos, secondary_pos, event_time, window_ms, consumed, kept_primary, kept_secondary, payload, amount"
+  "pk, network, monitor, revision, gate_key, id, primary_pos, secondary_pos, event_time, window_ms, consumed, kept_primary, kept_secondary, payload, amount, distinct_value"
 export const eventColumns =
   "seq, id, type, version, encoding, traceparent, depth, created_at, match_pk, match_id, life, kind, network, primary_pos, emission"
 export const actionDeliveryColumns = "event_seq, action, match_id, state, attempts, due, created_at"
@@ -47,7 +47,8 @@ export const sql = {
 
   hitsInRange: `SELECT 1 FROM gate_hits WHERE network = ? AND primary_pos >= ? AND primary_pos <= ? LIMIT 1`,
   hit: `SELECT 1 FROM gate_hits WHERE network = ? AND primary_pos = ? AND secondary_pos = ? AND monitor = ? AND id = ?`,
-  sessionHits: `SELECT pk, id, primary_pos, secondary_pos, event_time, amount FROM gate_hits INDEXED BY gate_hits_session
+  sessionHits: `SELECT pk, id, primary_pos, secondary_pos, event_time, amount, distinct_value
+    FROM gate_hits INDEXED BY gate_hits_session
     WHERE monitor = ? AND revision = ? AND gate_key = ? AND consumed = ? AND event_time >= ? AND event_time <= ?`,
   heldTotal: `SELECT total(amount) FROM gate_hits INDEXED BY gate_hits_amount
     WHERE monitor = ? AND revision = ? AND gate_key = ? AND event_time >= ? AND event_time <= ?

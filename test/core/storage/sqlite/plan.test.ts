@@ -31,7 +31,7 @@ describe("hot statements", () => {
   for (const name of Object.keys(statements)) {
     it(`${name} reads no whole table of rows`, () => {
       const scans = planOf(name).filter((step) =>
-        /^SCAN (matches|deliveries|m|d|e|s|r|receipts|alert_states|anchors|gate_hits|source_\w+|blockwatcher_\w+)\b/.test(
+        /^SCAN (matches|deliveries|m|d|e|s|r|receipts|alert_states|alert_reminders|anchors|gate_hits|source_\w+|blockwatcher_\w+)\b/.test(
           step,
         ),
       )
@@ -171,6 +171,7 @@ describe("hot statements", () => {
     ["letterGroups", "_group (<expr>=? AND network=? AND sink=? AND dead_kind=? AND died>?)"],
     ["letterGroupsOf", "(<expr>=? AND network=? AND sink=? AND dead_monitor=? AND dead_kind=? AND died>?)"],
     ["letterNetworks", "PRIMARY KEY (monitor=?)"],
+    ["reminded", "alert_states_reminded (network=? AND series=? AND reminded_at>?)"],
     ["nextSilenced", "alert_states_silenced (network=? AND series=? AND silenced>?)"],
     ["endLetters", "INTEGER PRIMARY KEY (rowid=?)"],
     ["retractionOwed", "deliveries_journal (network=? AND primary_pos=? AND match_pk=?)"],

@@ -5,10 +5,12 @@ import alertmanager from "../../../../plugins/sinks/alertmanager/index.ts"
 import { startAlertmanager } from "../../../support/destinations/alertmanager.ts"
 import { makeTime } from "../../../support/destinations/time.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
-import { startRuntime } from "../../../support/runtime.ts"
+import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { tickUntil } from "../../../support/test-clock.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { TimedChain } from "../../../core/gates/chain.ts"
 import { FIRING, recordLog, refusalOf, RESOLVED, RETRACTED, startDestination } from "./driver.ts"
 import { type Told, TRANSACTION_URL } from "./driver.ts"
 import { pluginServices } from "../sink.ts"
@@ -19,6 +21,33 @@ const start = Effect.gen(function* () {
 })
 
 describe("the alertmanager sink", () => {
+  it.live("makes no second alert of a reminder, also after the monitor's labels have changed", () =>
+    Effect.gen(function* () {
+      const service = yield* startAlertmanager()
+      const chain = new TimedChain()
+      const monitor = { id: "m", network: "n", selector: {}, predicate: "value < 10", sinks: ["am"] }
+      const gate = { type: "edge", by: "key", repeat: "1m" }
+      const runtime = yield* startRuntime({
+        plugins: [chain.plugin, alertmanager],
+        resources: {
+          networks: [{ id: "n", module: "timed", config: {} }],
+          sinks: [{ id: "am", module: "alertmanager", config: service.config }],
+        },
+      })
+      const severities = Effect.map(service.open, (alerts) => alerts.map(({ labels }) => labels["severity"]).join())
+      yield* resourcesOf(runtime).putMonitor({ ...monitor, gate })
+      chain.add(1, [{ key: "a", value: 1 }])
+      yield* waitFor("the alert", severities, (open) => open === "warning")
+      yield* resourcesOf(runtime).putMonitor({ ...monitor, gate, severity: "critical" })
+      chain.add(61)
+      chain.add(62, [
+        { key: "a", value: 50 },
+        { key: "b", value: 1 },
+      ])
+      yield* waitFor("only the other alert", severities, (open) => open === "critical")
+    }),
+  )
+
   it.live("identifies an alert by valid labels that a monitor cannot replace, and has values in annotations", () =>
     Effect.gen(function* () {
       const { service, deliver } = yield* start

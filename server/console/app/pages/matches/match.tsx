@@ -33,6 +33,7 @@ const MATCH = graphql(
           key
           since
           status
+          reminder
         }
         message {
           ...WholeMessage
@@ -68,8 +69,8 @@ const Origin = ({ match: { id, monitor, network, time, cursor, alert, sum, count
         ["Alert since", alert && formatTime(Date.parse(alert.since))],
         ["Alert key", alert?.key ? <code key="key">{visible(alert.key)}</code> : null],
         [
-          "Resolves",
-          alert?.status === "RESOLVED" && (
+          alert?.reminder ? `Reminder ${alert.reminder} of` : "Resolves",
+          alert !== null && alert.id !== id && (
             <Link key="alert" href={paths.match(alert.id)}>
               The match that fired
             </Link>

@@ -12,6 +12,7 @@ export const MatchDeliveries = graphql(`
     network
     alert {
       status
+      reminder
     }
     deliveries {
       sink
@@ -145,7 +146,7 @@ const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit
       const why = (
         <>
           A silence kept it from this destination.{" "}
-          {match.alert?.status === "FIRING"
+          {match.alert?.status === "FIRING" && match.alert.reminder === null
             ? "It is sent only if its alert outlasts the silence."
             : "It is not sent later."}{" "}
           {silence === undefined ? (

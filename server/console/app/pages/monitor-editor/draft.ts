@@ -8,11 +8,11 @@ export type Selector = Readonly<Record<string, unknown>>
 
 /** The keys that each type of gate takes. */
 export const GATE_KEYS = {
-  THRESHOLD: ["count", "window", "by"],
+  THRESHOLD: ["count", "window", "distinct", "by"],
   MAX_ONCE: ["window", "by"],
   SUM: ["of", "above", "window", "by"],
-  EDGE: ["resolves", "by"],
-  ABSENCE: ["window", "opens", "by", "keys"],
+  EDGE: ["resolves", "by", "repeat"],
+  ABSENCE: ["window", "opens", "by", "keys", "repeat"],
 } as const satisfies Record<GateType, ReadonlyArray<string>>
 
 export type GateKey = (typeof GATE_KEYS)[GateType][number]
@@ -99,6 +99,13 @@ const labelsOf = ({ labels, base }: Draft, problems: Array<Problem>): unknown =>
   return Object.fromEntries(read)
 }
 
+/** `15 Min` as `15m`. */
+const durationOf = (text: string): string =>
+  text
+    .toLowerCase()
+    .replace(/^(\d+) +/, "$1")
+    .replace(/min$/, "m")
+
 const gateOf = (
   { gate: { type, ...texts }, base: { gate: base } }: Draft,
   problems: Array<Problem>,
@@ -115,11 +122,10 @@ const gateOf = (
         return { above: digits }
       case "keys":
         return { keys: { list: text } }
+      case "repeat":
+        return { repeat: durationOf(trimmed) }
       case "window": {
-        const window = trimmed
-          .toLowerCase()
-          .replace(/^(\d+) +/, "$1")
-          .replace(/min$/, "m")
+        const window = durationOf(trimmed)
         const windowMs = base?.type === type ? base.windowMs : null
         return windowMs != null && window === windowText(windowMs) ? { windowMs } : { window }
       }
@@ -163,6 +169,10 @@ export const fingerprint = (value: unknown): string =>
 /** Equal for monitors that find the same matches. */
 export const matchingOf = ({ network, selector, predicate, gate }: MonitorInput): string =>
   fingerprint([network, selector, predicate, gate])
+
+/** The same without reminders. While it stays equal, the gate keeps its state and its alerts. */
+export const revisionOf = ({ gate, ...input }: MonitorInput): string =>
+  matchingOf({ ...input, gate: gate && { ...gate, repeat: null } })
 
 /** The first address that a selector names. */
 export const addressOf = ({ address }: Selector): string | undefined => {

@@ -13,7 +13,7 @@ import { toast } from "../../ui/toast.tsx"
 import { BacktestSection } from "./backtest.tsx"
 import { forTrying, isTyped, useCheck } from "./check.ts"
 import { DraftFields, FIELDS } from "./draft-fields.tsx"
-import { type Draft, draftOf, inputOf, matchingOf, type MonitorInput } from "./draft.ts"
+import { type Draft, draftOf, inputOf, matchingOf, type MonitorInput, revisionOf } from "./draft.ts"
 import { useKeptDraft } from "./kept-draft.ts"
 import { PreviewSection } from "./preview.tsx"
 import { useBacktest } from "./run-backtest.ts"
@@ -89,7 +89,7 @@ export const Editor = ({ sources, name, initial }: Props) => {
       },
     )
 
-  const isRematched = isStored && matchingOf(input) !== matchingOf(inputOf(draftOf(draft.base)).input)
+  const isRematched = isStored && revisionOf(input) !== revisionOf(inputOf(draftOf(draft.base)).input)
   const stale = staleNumbers(draft.base, input)
   const isOutdated = backtests.backtest !== undefined && matchingOf(backtests.backtest.input) !== matchingOf(input)
   const discard = (

@@ -39,6 +39,13 @@ export const GateFields = ({ gate, onChange, lists, problems }: Props) => {
     window: text("window", "Window", "Such as 90s, 15m, 25h or 7d, by the time of the blocks."),
     above: text("above", "Limit", "In the smallest unit, or an amount such as units('500000', 6)."),
     of: expression("of", "Sum of", "args.value", "An integer of each hit."),
+    repeat: text("repeat", "Remind every", "Optional, such as 4h or 1d, while an alert fires."),
+    distinct: expression(
+      "distinct",
+      "Count different",
+      "args.owner",
+      "Optional. Hits with the same value count as one.",
+    ),
     by: expression("by", "Separately by", "args.from", "Optional. Each of its values is treated on its own."),
     resolves: expression("resolves", "Resolves when", "reads.gas >= ether('1')", "Optional, for a value that hovers."),
     opens: expression("opens", "Starts when", "name == 'Started'", "Optional. Only such an event starts the clock."),

@@ -25,10 +25,12 @@ const gateFacts = (gate: Gate) =>
   [
     ["Gate", GATES[gate.type](gate)],
     ["Total of", code(gate.of)],
+    ["Each with another", code(gate.distinct)],
     ["For each", code(gate.by)],
     ["Expected keys", code(gate.keys)],
     ["Clock starts at", code(gate.opens)],
     ["Resolves when", code(gate.resolves)],
+    ["Reminds every", gate.repeat],
   ] as const
 
 /** `min_value` as `Min value`. What follows a dot is a name of the user's. */

@@ -28,6 +28,8 @@ export const MONITOR = graphql(
           above
           resolves
           opens
+          distinct
+          repeat
           keys
         }
         sinks {
