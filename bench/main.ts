@@ -53,6 +53,7 @@ const WORKLOADS = [
   "actions",
   "reorganisation",
   "following",
+  "solana",
 ]
 const chosen = process.argv.length > 3 ? process.argv.slice(3) : WORKLOADS
 if (!Number.isInteger(ROUNDS) || ROUNDS < 1 || chosen.some((name) => !WORKLOADS.includes(name))) {
@@ -267,6 +268,11 @@ try {
   }
   if (isChosen("queries")) {
     execFileSync(process.execPath, [join(import.meta.dirname, "queries.ts")], { stdio: "inherit" })
+  }
+  if (isChosen("solana")) {
+    const { execArgv = [], env } = SERVER_MEMORY
+    const args = [...execArgv, join(import.meta.dirname, "solana.ts")]
+    execFileSync(process.execPath, args, { stdio: "inherit", env: { ...process.env, ...env } })
   }
   if (isChosen("actions")) {
     console.error("deliveries to actions")

@@ -45,7 +45,7 @@ const seedFiles = (): Record<string, object> => {
   for (const block of DATA) {
     for (const value of valuesOf(block)) {
       if (!("id" in value && ("module" in value || "selector" in value))) continue
-      const isNetwork = /^(evm-|bitcoin-|http-json|ticker)/.test(String(value["module"]))
+      const isNetwork = /^(evm-|bitcoin-|solana-|http-json|ticker)/.test(String(value["module"]))
       const folder = "selector" in value ? "monitors" : isNetwork ? "networks" : "sinks"
       const name = `${block.place.replaceAll(/\W/g, "-")}-${value["id"]}`
       files[`seeds/${folder}/${name}.json`] = taken.has(`${folder}/${value["id"]}`) ? { ...value, id: name } : value

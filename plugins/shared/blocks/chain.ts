@@ -25,11 +25,14 @@ export interface BlockChain<Selector> {
   /**
    * Reads consecutive blocks, beginning with the first at or after `from`: as many as suit one batch. The last may be
    * after `to`, if only that proves that the range has no more. Empty if no block at or after `from` is known yet.
+   *
+   * @param last the newest block that was read, so that a node whose blocks do not follow it can be passed over
    */
   readonly read: (
     from: number,
     to: number,
     interests: InterestSet<Selector>,
+    last?: Anchor,
   ) => Effect.Effect<ReadonlyArray<ReadBlock>, SourceError>
   /** Answers for a primary without a block with the hash and time of the block before it. */
   readonly blockAt: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>

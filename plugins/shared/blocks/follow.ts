@@ -41,7 +41,8 @@ class Follower<Selector> {
     this.trouble = head.trouble ?? (head.latest < next - 1 ? yield* this.#lowerHead(head, next) : null)
     yield* this.#run.waiting?.(unconfirmed(head, next)) ?? Effect.void
     const interests = yield* this.#run.interests
-    const read = next > head.confirmed ? [] : yield* this.#chain.read(next, head.confirmed, interests)
+    const last = this.#anchors.at(-1)
+    const read = next > head.confirmed ? [] : yield* this.#chain.read(next, head.confirmed, interests, last)
     const blocks = read.filter(({ primary }) => primary <= head.confirmed)
     if (blocks.length === 0) {
       const awaited = yield* this.#run.awaited ?? Effect.succeed([])
@@ -49,7 +50,7 @@ class Follower<Selector> {
         yield* this.#run.emit({ events: [], upTo: this.#cursor, resume: [], interests: interests.version })
       return "idle"
     }
-    yield* checkLinks(blocks, next, this.#anchors.at(-1))
+    yield* checkLinks(blocks, next, last)
     const batch = batchOf(blocks, this.#cursor, interests.version)
     yield* this.#run.emit(batch)
     this.#cursor = batch.upTo

@@ -23,7 +23,7 @@ const readFirst = Effect.fnUntraced(
     { from, to, interests }: Range<Selector>,
     last?: Anchor,
   ): Effect.fn.Return<ReadonlyArray<ReadBlock>, SourceError> {
-    const read = yield* chain.read(from, to, interests)
+    const read = yield* chain.read(from, to, interests, last)
     if (read.length === 0) return yield* new SourceUnavailable({ reason: `no node has a block from ${from} on` })
     yield* checkLinks(read, from, last)
     const blocks = read.filter(({ primary }) => primary <= to)

@@ -29,6 +29,7 @@ const RECOGNISE = graphql(`
 const BUILT_IN = new Map([
   ["evm-rpc", "An EVM chain (evm-rpc)"],
   ["bitcoin-rpc", "Bitcoin, Litecoin or Dogecoin (bitcoin-rpc)"],
+  ["solana-rpc", "Solana, experimental (solana-rpc)"],
   ["evm-mempool", "Pending EVM transactions (evm-mempool)"],
   ["http-json", "A JSON API (http-json)"],
 ])

@@ -1,0 +1,23 @@
+import { base58 } from "@scure/base"
+import type { AddressFormat } from "../../../core/plugin/index.ts"
+
+export const BASE58 = /^[1-9A-HJ-NP-Za-km-z]*$/
+
+/** The length is tested first, because decoding takes quadratic time. */
+const encodes = (bytes: number) => (text: string) =>
+  text.length <= 2 * bytes && BASE58.test(text) && base58.decode(text).length === bytes
+
+/** Block hashes have the same form. */
+export const isAddress: (text: string) => boolean = encodes(32)
+export const isSignature: (text: string) => boolean = encodes(64)
+
+export const NO_ADDRESS = "is not a Solana address, which is 32 bytes in base58"
+
+/** Base58 has one spelling for each address, and no checksum. */
+export const solanaAddress: AddressFormat = {
+  parse: (text) => (isAddress(text) ? text : null),
+  format: (canonical) => canonical,
+  fault: () => NO_ADDRESS,
+}
+
+export const SOL_DECIMALS = 9

@@ -1,0 +1,205 @@
+import { Predicate } from "effect"
+import { MalformedAnswer } from "../../shared/json-rpc/index.ts"
+import { BASE58 } from "./address.ts"
+
+/* Reduces an answer to `getBlock` to the balances that changed. Every reader throws `MalformedAnswer`. */
+
+export interface Header {
+  readonly slot: number
+  readonly hash: string
+  /** −1 for the first block of the chain. */
+  readonly parentSlot: number
+  /** Null if the node lacks the parent. */
+  readonly parentHash: string | null
+  /** How many blocks came before it. */
+  readonly height: number | null
+  /** In seconds since 1970. */
+  readonly timestamp: number | null
+}
+
+export interface Transaction {
+  readonly signature: string
+  /** In the whole block, with votes and failed transactions. */
+  readonly index: number
+  readonly feePayer: string
+  readonly fee: bigint
+  /** In base58. */
+  readonly memos: ReadonlyArray<string>
+}
+
+interface BalanceChange {
+  readonly transaction: Transaction
+  /** Unique among the transaction's changes of one kind. */
+  readonly index: number
+  readonly before: bigint
+  readonly after: bigint
+}
+
+export interface NativeChange extends BalanceChange {
+  readonly kind: "native_balance"
+  readonly address: string
+}
+
+interface Holding {
+  readonly account: string
+  readonly owner: string
+  readonly mint: string
+  readonly decimals: number
+}
+
+export interface TokenChange extends BalanceChange, Holding {
+  readonly kind: "token_balance"
+}
+
+export type Change = NativeChange | TokenChange
+
+export interface Block extends Header {
+  /** In the order of their transactions. */
+  readonly changes: ReadonlyArray<Change>
+  /** Set if the node has not recorded a part of the block, so that `changes` may lack some of that kind. */
+  readonly unknown: { readonly [kind in Change["kind"]]?: string }
+}
+
+const MAX_ACCOUNTS = 256
+/** A transaction has at most 4,096 bytes. */
+const MAX_MEMO_LENGTH = 5600
+const NO_HASH = "1".repeat(32)
+const MEMO_PROGRAMS = new Set<unknown>([
+  "Memo1UhkJRfHyvLMcVucJwxXeuD728EqVDDwQDxFMNo",
+  "MemoSq4gqABAXKb96qnH8TysNcWxMyWCqXgDLGmfcHr",
+  "Memo4c2pN8afCj432Lb7RMVKi9PbQnnW7ewFFaV3oAH",
+])
+
+const malformed = (what: string): never => {
+  throw new MalformedAnswer(`${what} is missing or malformed`)
+}
+
+export const readObject = (value: unknown, what: string): Readonly<Record<string, unknown>> =>
+  Predicate.isObject(value) ? value : malformed(what)
+
+export const readList = (value: unknown, what: string, most = Infinity): ReadonlyArray<unknown> =>
+  Array.isArray(value) && value.length <= most ? value : malformed(what)
+
+export const readCount = (value: unknown, what: string, most = Number.MAX_SAFE_INTEGER): number =>
+  typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= most ? value : malformed(what)
+
+const readBase58 = (value: unknown, what: string, least: number, most: number): string =>
+  typeof value === "string" && value.length >= least && value.length <= most && BASE58.test(value)
+    ? value
+    : malformed(what)
+
+/** Also for a block's hash. Decoding every address of a block would take longer than all the rest. */
+export const readAddress = (value: unknown, what: string): string => readBase58(value, what, 32, 44)
+
+export const readSignature = (value: unknown): string => readBase58(value, "a signature", 64, 88)
+
+/** A number above 2^53 may be rounded, and is refused: `parseExactly` makes it a string. */
+const readAmount = (value: unknown, what: string): bigint => {
+  if (typeof value !== "string") return BigInt(readCount(value, what))
+  return /^\d{1,20}$/.test(value) && BigInt(value) < 2n ** 64n ? BigInt(value) : malformed(what)
+}
+
+export const readHeader = (answer: unknown, slot: number): Header => {
+  const { blockhash, parentSlot, previousBlockhash, blockHeight, blockTime } = readObject(answer, "the block")
+  return {
+    slot,
+    hash: readAddress(blockhash, "blockhash"),
+    parentSlot: slot === 0 ? -1 : readCount(parentSlot, "parentSlot", slot - 1),
+    parentHash: previousBlockhash === NO_HASH ? null : readAddress(previousBlockhash, "previousBlockhash"),
+    height: blockHeight == null ? null : readCount(blockHeight, "blockHeight"),
+    timestamp: blockTime == null ? null : readCount(blockTime, "blockTime", 8e12),
+  }
+}
+
+const readKeys = (own: unknown, loaded: unknown): ReadonlyArray<unknown> => {
+  const keys = readList(own, "accountKeys", MAX_ACCOUNTS)
+  if (loaded == null) return keys
+  const { writable, readonly } = readObject(loaded, "loadedAddresses")
+  return keys.concat(readList(writable, "loadedAddresses"), readList(readonly, "loadedAddresses"))
+}
+
+const readMemos = (instructions: unknown, keys: ReadonlyArray<unknown>): ReadonlyArray<string> =>
+  readList(instructions, "instructions").flatMap((instruction) => {
+    const { programIdIndex, data } = readObject(instruction, "an instruction")
+    const program = keys[readCount(programIdIndex, "programIdIndex", keys.length - 1)]
+    return MEMO_PROGRAMS.has(program) ? [readBase58(data, "a memo", 0, MAX_MEMO_LENGTH)] : []
+  })
+
+/** By the index of the account. Null if the node has not recorded them, or not their owners. */
+const readTokenBalances = (entries: unknown, keys: ReadonlyArray<unknown>) => {
+  if (entries == null) return null
+  const balances = new Map<number, Holding & { readonly amount: bigint }>()
+  for (const entry of readList(entries, "the token balances")) {
+    const { accountIndex, owner, mint, uiTokenAmount } = readObject(entry, "a token balance")
+    if (owner == null) return null
+    const index = readCount(accountIndex, "accountIndex", keys.length - 1)
+    if (balances.has(index)) malformed("accountIndex")
+    const { amount, decimals } = readObject(uiTokenAmount, "uiTokenAmount")
+    balances.set(index, {
+      account: readAddress(keys[index], "an account key"),
+      owner: readAddress(owner, "a token account's owner"),
+      mint: readAddress(mint, "a mint"),
+      decimals: readCount(decimals, "decimals", 255),
+      amount: readAmount(amount, "a token amount"),
+    })
+  }
+  return balances
+}
+
+type TokenBalances = NonNullable<ReturnType<typeof readTokenBalances>>
+
+const addTokenChanges = (changes: Array<Change>, transaction: Transaction, pre: TokenBalances, post: TokenBalances) => {
+  const add = (index: number, { account, owner, mint, decimals }: Holding, before: bigint, after: bigint) => {
+    if (before === after) return
+    changes.push({ kind: "token_balance", transaction, index, account, owner, mint, decimals, before, after })
+  }
+  for (const index of [...new Set([...pre.keys(), ...post.keys()])].toSorted((a, b) => a - b)) {
+    const [was, is] = [pre.get(index), post.get(index)]
+    if (was !== undefined && is !== undefined && (was.owner !== is.owner || was.mint !== is.mint)) {
+      // The account has changed hands, so one owner loses all that it held, and another gains all that it holds.
+      add(MAX_ACCOUNTS + index, was, was.amount, 0n)
+      add(index, is, 0n, is.amount)
+    } else add(index, (is ?? was)!, was?.amount ?? 0n, is?.amount ?? 0n)
+  }
+}
+
+export const readBlock = (answer: unknown, slot: number): Block => {
+  const header = readHeader(answer, slot)
+  const changes: Array<Change> = []
+  const unknown: { [kind in Change["kind"]]?: string } = {}
+  for (const [index, item] of readList(readObject(answer, "the block")["transactions"], "transactions").entries()) {
+    const { meta: recorded, transaction: signed } = readObject(item, "a transaction")
+    if (recorded == null) {
+      unknown.native_balance = unknown.token_balance = `the outcome of transaction ${index}`
+      continue
+    }
+    const meta = readObject(recorded, "meta")
+    if (meta["err"] === undefined) malformed("err")
+    if (meta["err"] !== null) continue
+    const { signatures, message } = readObject(signed, "a transaction")
+    const { accountKeys, instructions } = readObject(message, "a message")
+    const keys = readKeys(accountKeys, meta["loadedAddresses"])
+    const pre = readList(meta["preBalances"], "preBalances", MAX_ACCOUNTS)
+    const post = readList(meta["postBalances"], "postBalances", MAX_ACCOUNTS)
+    if (pre.length !== keys.length || post.length !== keys.length) malformed("an account key or its balance")
+    const transaction: Transaction = {
+      signature: readSignature(readList(signatures, "signatures")[0]),
+      index,
+      feePayer: readAddress(keys[0], "the fee payer"),
+      fee: readAmount(meta["fee"], "fee"),
+      memos: readMemos(instructions, keys),
+    }
+    for (let i = 0; i < keys.length; i++) {
+      if (pre[i] === post[i] && Number.isSafeInteger(pre[i])) continue
+      const [before, after] = [readAmount(pre[i], "a balance"), readAmount(post[i], "a balance")]
+      if (before === after) continue
+      const address = readAddress(keys[i], "an account key")
+      changes.push({ kind: "native_balance", transaction, index: i, address, before, after })
+    }
+    const preTokens = readTokenBalances(meta["preTokenBalances"], keys)
+    const postTokens = readTokenBalances(meta["postTokenBalances"], keys)
+    if (preTokens === null || postTokens === null) unknown.token_balance = `the token balances of transaction ${index}`
+    else addTokenChanges(changes, transaction, preTokens, postTokens)
+  }
+  return { ...header, changes, unknown }
+}

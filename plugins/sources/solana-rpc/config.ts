@@ -1,0 +1,33 @@
+import { Schema } from "effect"
+import { hasNodeUrl, nodeFields, orElse, pollIntervalField, startField } from "../../shared/json-rpc/config.ts"
+import { isAddress } from "./address.ts"
+
+export const GENESIS_HASHES: ReadonlyMap<string, string> = new Map([
+  ["mainnet", "5eykt4UsFv8P8NJdTREpY1vzqKqZKvdpKuc147dw2N9d"],
+  ["devnet", "EtWTRABZaYq6iMfeYKouRu166VU2xqa1wcaWoxPkrZBG"],
+  ["testnet", "4uhcVJyU9pJkvQyS88uRDiswHXSCkY3zQawwpjk2NsNY"],
+])
+
+/** What the key `chain` is for a genesis hash. */
+export const chainOf = (genesisHash: string): string =>
+  [...GENESIS_HASHES].find(([, hash]) => hash === genesisHash)?.[0] ?? genesisHash
+
+const Chain = Schema.String.check(
+  Schema.makeFilter((text) => GENESIS_HASHES.has(text) || isAddress(text), {
+    message: 'expected "mainnet", "devnet", "testnet" or a genesis hash',
+  }),
+)
+
+/** The config of a `solana-rpc` network. */
+export const Config = Schema.Struct({
+  chain: Chain.pipe(orElse("mainnet")).annotateKey({
+    description: "mainnet, devnet, testnet, or the genesis hash of another chain. Every node must serve it.",
+  }),
+  ...nodeFields,
+  start: startField(/^[1-9A-HJ-NP-Za-km-z]{32,44}$/),
+  poll_interval_ms: pollIntervalField(1000),
+  whole_blocks: Schema.optionalKey(Schema.Boolean).annotateKey({
+    description: "Reads every block, even if a node's index of a few addresses could choose them.",
+  }),
+}).check(hasNodeUrl)
+export type Config = typeof Config.Type

@@ -1,0 +1,129 @@
+import { base58 } from "@scure/base"
+import type { Fields, Interest, SourceEvent } from "../../../core/plugin/index.ts"
+import { isListReference } from "../../../core/plugin/index.ts"
+import { AddressIndex, writtenAddresses } from "../../shared/blocks/addresses.ts"
+import { isAssociated } from "./associated.ts"
+import type { Block, Change, Header } from "./block.ts"
+import { type AddressKey, addressKeys, type Selector } from "./selector.ts"
+
+/** Up to this many addresses are read by their signatures. Each costs a request per poll. */
+const FEW_ADDRESSES = 20
+
+export const directionOf = ({ before, after }: Change): "in" | "out" => (after > before ? "in" : "out")
+
+export const valueOf = ({ before, after }: Change): bigint => (after > before ? after - before : before - after)
+
+export const timeOf = ({ timestamp }: Header): number | null => (timestamp === null ? null : timestamp * 1000)
+
+const addressIn = (change: Change, key: AddressKey): string => (change as Change & Record<AddressKey, string>)[key]
+
+const fieldsOf = (change: Change, { slot, hash, timestamp }: Header): Fields => {
+  const { signature, index, feePayer, fee, memos } = change.transaction
+  const common = {
+    kind: change.kind,
+    direction: directionOf(change),
+    value: valueOf(change),
+    balance: change.after,
+    transaction: {
+      hash: signature,
+      index,
+      fee_payer: feePayer,
+      fee,
+      memos: memos.map((memo) => Buffer.from(base58.decode(memo)).toString()),
+    },
+    block: { number: slot, hash, timestamp },
+  }
+  if (change.kind === "native_balance") return { ...common, address: change.address }
+  const { owner, account, mint, decimals } = change
+  let associated: boolean | undefined
+  return {
+    ...common,
+    owner,
+    account,
+    mint,
+    decimals,
+    // This takes about a millisecond, so it waits for a predicate that asks, or for a hit.
+    get associated() {
+      return (associated ??= isAssociated(account, owner, mint))
+    },
+  }
+}
+
+/** One key of a selector, as a test. */
+export interface Condition {
+  readonly key: string
+  readonly holds: (change: Change, slot: number) => boolean
+}
+
+export const conditionsOf = ({ selector, lists }: Interest<Selector>): ReadonlyArray<Condition> => {
+  const { direction } = selector
+  const least = BigInt(selector.min_value ?? 0)
+  return [
+    ...addressKeys(selector).map(([key, written]): Condition => {
+      const members = isListReference(written) ? lists!(written) : new Set(writtenAddresses(written))
+      return { key, holds: (change, slot) => members.has(addressIn(change, key), slot) }
+    }),
+    { key: "direction", holds: (change) => direction === undefined || direction === directionOf(change) },
+    { key: "min_value", holds: (change) => valueOf(change) >= least },
+  ]
+}
+
+interface Route {
+  readonly id: string
+  /** Besides the key by which it is found. */
+  readonly conditions: ReadonlyArray<Condition>
+}
+
+/** Finds the interests that select a change. */
+export class Routing {
+  /**
+   * Addresses of which every selected change needs one among its transaction's keys. Null if there are too many, or no
+   * such addresses: a transfer of tokens need not list their owner or their mint.
+   */
+  readonly fewAddresses: ReadonlyArray<string> | null
+  readonly #indexes = new Map<Change["kind"], Map<AddressKey, AddressIndex<Route>>>()
+
+  constructor(interests: ReadonlyArray<Interest<Selector>>) {
+    const listed = interests.map(({ selector }) =>
+      writtenAddresses(selector.kind === "native_balance" ? selector.address : selector.account),
+    )
+    const distinct = [...new Set(listed.flat())]
+    this.fewAddresses = distinct.length <= FEW_ADDRESSES && listed.every(({ length }) => length > 0) ? distinct : null
+    for (const interest of interests) this.#add(interest)
+  }
+
+  #add(interest: Interest<Selector>): void {
+    const { id, selector } = interest
+    const [key = selector.kind === "native_balance" ? "address" : "account", written] = addressKeys(selector)[0] ?? []
+    const indexes = this.#indexes.get(selector.kind) ?? new Map<AddressKey, AddressIndex<Route>>()
+    const index = indexes.get(key) ?? new AddressIndex<Route>((address) => address)
+    index.add({ id, conditions: conditionsOf(interest).filter((other) => other.key !== key) }, written, interest)
+    this.#indexes.set(selector.kind, indexes.set(key, index))
+  }
+
+  /** What a block lacks that an interest needs; undefined if nothing. */
+  unknownIn({ unknown }: Block): string | undefined {
+    return [...this.#indexes.keys()].map((kind) => unknown[kind]).find((part) => part !== undefined)
+  }
+
+  eventsOf({ changes, ...header }: Block): ReadonlyArray<SourceEvent> {
+    const { slot } = header
+    const events: Array<SourceEvent> = []
+    for (const change of changes) {
+      const interests: Array<string> = []
+      for (const [key, index] of this.#indexes.get(change.kind) ?? [])
+        for (const { id, conditions } of index.find(addressIn(change, key), slot))
+          if (conditions.every(({ holds }) => holds(change, slot))) interests.push(id)
+      if (interests.length === 0) continue
+      let fields: Fields | undefined
+      events.push({
+        cursor: { primary: slot, secondary: 1 + change.transaction.index },
+        index: change.index,
+        interests,
+        time: timeOf(header),
+        fields: () => (fields ??= fieldsOf(change, header)),
+      })
+    }
+    return events
+  }
+}

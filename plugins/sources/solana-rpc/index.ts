@@ -1,0 +1,34 @@
+import { Effect } from "effect"
+import { SourcePlugin } from "../../../core/plugin/index.ts"
+import { NODE_SECRETS } from "../../shared/json-rpc/config.ts"
+import { solanaAddress } from "./address.ts"
+import { Config } from "./config.ts"
+import { describeSelector, Selector } from "./selector.ts"
+import { wording } from "./wording.ts"
+
+/** Watches balances of SOL and tokens in the finalized blocks of Solana. What reads the chain is loaded on first use. */
+export default SourcePlugin.make({
+  name: "solana-rpc",
+  config: Config,
+  selector: Selector,
+  sensitive: NODE_SECRETS,
+  masksSecrets: true,
+  fixed: ["chain"],
+  address: solanaAddress,
+  blockTimes: true,
+  // One or two hours, in which an operator can still rewind or recheck.
+  journalDepth: 20_000,
+  describe: describeSelector,
+  wording,
+  presets: Effect.promise(async () => (await import("./presets.ts")).PRESETS),
+  recognise: (url) =>
+    Effect.flatMap(
+      Effect.promise(() => import("./recognise.ts")),
+      (loaded) => loaded.recogniseSolana(url),
+    ),
+  make: (config) =>
+    Effect.flatMap(
+      Effect.promise(() => import("./source.ts")),
+      (loaded) => loaded.makeSource(config),
+    ),
+})

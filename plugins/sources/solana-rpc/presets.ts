@@ -1,0 +1,128 @@
+import { Schema } from "effect"
+import type { Inspection, JsonObject, MonitorDraft, Preset, PresetValues } from "../../../core/plugin/index.ts"
+import { ListReference } from "../../../core/plugin/index.ts"
+import { Values } from "../../shared/preset-values.ts"
+import { shortAddress } from "../../shared/worded-values.ts"
+import type { Facts } from "./inspect.ts"
+
+type Inspected = Inspection<Facts>
+
+const idPart = ({ address }: Inspected): string => address.slice(0, 8).toLowerCase()
+
+const unlessMint = ({ address, facts }: Inspected): string | null =>
+  facts.kind === "mint" ? null : `${address} was not recognised as the mint of a token`
+
+/** The changes of what an address holds, or of every account of a mint. */
+const balanceOf = ({ address, facts: { kind } }: Inspected): JsonObject => {
+  if (kind === "mint") return { kind: "token_balance", mint: address }
+  return kind === "token-account" ? { kind: "token_balance", account: address } : { kind: "native_balance", address }
+}
+
+const leastOf = (values: Values, { facts }: Inspected) => {
+  const { value, shown } = values.amount("amount", facts.decimals)
+  if (value >= 2n ** 64n) values.refuse("amount", "is larger than any balance can be")
+  return { shown, key: value > 0n ? { min_value: `${value}` } : {} }
+}
+
+const generated = (written: PresetValues, generate: (values: Values) => ReadonlyArray<MonitorDraft>) => {
+  const values = new Values(written)
+  const drafts = generate(values)
+  return values.problems.length > 0 ? { problems: values.problems } : drafts
+}
+
+const largeTransfer: Preset<Facts> = {
+  name: "large-transfer",
+  description: "An account receives at least an amount of a token, or a wallet's balance changes by that much.",
+  parameters: [
+    { name: "amount", description: "the smallest to report, in whole tokens or SOL", type: "amount", required: true },
+  ],
+  misfit: ({ address, facts }) => (facts.kind === "program" ? `${address} is a program, not a mint or a wallet` : null),
+  generate: (subject, written) =>
+    generated(written, (values) => {
+      const { shown, key } = leastOf(values, subject)
+      const isMint = subject.facts.kind === "mint"
+      const draft: MonitorDraft = {
+        id: `${idPart(subject)}-large-transfer`,
+        title: `Large transfer ${isMint ? "of" : "to or from"} ${shortAddress(subject.address)}`,
+        severity: "warning",
+        selector: { ...balanceOf(subject), ...(isMint && { direction: "in" }), ...key },
+        message: `{{ message.text }}. The limit is ${shown}.`,
+        comments: { selector: `min_value is in the smallest unit: there are ${subject.facts.decimals} decimals.` },
+      }
+      return [draft]
+    }),
+}
+
+const deposit = (id: string, title: string, selector: JsonObject, comment: string): MonitorDraft => ({
+  id,
+  title,
+  severity: "info",
+  selector: { ...selector, direction: "in" },
+  ...("owner" in selector && { predicate: "associated" }),
+  message: "Deposit: {{ message.text }}",
+  comments: {
+    selector: comment,
+    predicate: "Only the owner's standard account. Anyone can hand a wallet another one, which it may not find.",
+  },
+})
+
+const SMALLEST_UNIT = "min_value is in the smallest unit."
+
+const deposits: Preset<Facts> = {
+  name: "deposits",
+  description: "A wallet receives SOL or a token.",
+  parameters: [
+    {
+      name: "token",
+      description: "the mint of the only token to watch; without it and amount, SOL and all tokens are watched",
+      type: "address",
+    },
+    {
+      name: "amount",
+      description: "the smallest deposit to report, in SOL, or in whole tokens with token",
+      type: "amount",
+    },
+    { name: "list", description: "the id of a list of wallets; the address is then the mint", type: "text" },
+  ],
+  misfit: (subject, { list }) => {
+    if (list !== undefined) return unlessMint(subject)
+    const { kind } = subject.facts
+    return kind === "mint" || kind === "program" ? `${subject.address} is a ${kind}, not a wallet` : null
+  },
+  generate: (subject, written, { token }) =>
+    generated(written, (values) => {
+      const [id, name, list] = [`${idPart(subject)}-deposits`, shortAddress(subject.address), values.text("list")]
+      const tokens = (variant: string, title: string, mint: Inspected, path: string, owner: string | JsonObject) => {
+        const fault = unlessMint(mint)
+        if (fault !== null) values.problems.push({ path, message: `${fault}; check the address and the network` })
+        const selector = { kind: "token_balance", owner, mint: mint.address, ...leastOf(values, mint).key }
+        return [deposit(`${id}-${variant}`, title, selector, SMALLEST_UNIT)]
+      }
+      if (list !== undefined) {
+        if (!Schema.is(ListReference)({ list })) values.refuse("list", "is not the id of a list")
+        if (token !== undefined) values.refuse("token", "cannot be combined with list; give the mint as the address")
+        return tokens(list, `Deposit of ${name}`, subject, "address", { list })
+      }
+      const isAccount = subject.facts.kind === "token-account"
+      if (token !== undefined) {
+        if (isAccount) values.refuse("token", "cannot be given for a token account, which holds one token")
+        return tokens(
+          idPart(token),
+          `Deposit of ${shortAddress(token.address)} to ${name}`,
+          token,
+          "token",
+          subject.address,
+        )
+      }
+      const selector = { ...balanceOf(subject), ...leastOf(values, subject).key }
+      if (isAccount) return [deposit(id, `Deposit to ${name}`, selector, SMALLEST_UNIT)]
+      const rent = "The rent of a closed account counts too. Set min_value, in lamports, to leave it out."
+      const coin = deposit(`${id}-coin`, `Deposit to ${name}`, selector, rent)
+      if (values.text("amount") !== undefined) return [coin]
+      const anyone = "Anyone can make a token. Before you credit deposits, list your tokens under mint."
+      const any = { kind: "token_balance", owner: subject.address }
+      return [coin, deposit(`${id}-tokens`, `Token deposit to ${name}`, any, anyone)]
+    }),
+}
+
+export const PRESETS: ReadonlyArray<Preset<Facts>> = [largeTransfer, deposits]

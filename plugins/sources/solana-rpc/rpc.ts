@@ -1,0 +1,163 @@
+import { Effect, Predicate } from "effect"
+import type { Anchor } from "../../../core/plugin/index.ts"
+import type { ChainCheck, Dialect, FailureKind, RpcClient } from "../../shared/json-rpc/index.ts"
+import { namesQuota, parseJson, RpcFailure } from "../../shared/json-rpc/index.ts"
+import { type Block, type Header, readAddress, readBlock, readCount, readHeader, readList } from "./block.ts"
+import { chainOf, GENESIS_HASHES } from "./config.ts"
+
+/* What is asked of one node. */
+
+export const FINALIZED = { commitment: "finalized" } as const
+export const NEWEST_VERSION = 1
+export const UNSUPPORTED_VERSION = -32015
+
+/** A node answers with these for a slot that was skipped, and also for a block that it lacks. */
+const NO_BLOCK = [-32004, -32007, -32009, -32014]
+/** Pruned, behind, without history, and behind again. */
+const OUT_OF_REACH = [-32001, -32005, -32011, -32016]
+const ARCHIVE_UNREACHABLE = -32019
+
+const KINDS = new Map<number | null, FailureKind>([
+  ...[...NO_BLOCK, ...OUT_OF_REACH].map((code) => [code, "missing"] as const),
+  [UNSUPPORTED_VERSION, "unsupported"],
+  [ARCHIVE_UNREACHABLE, "overload"],
+])
+
+/** This cannot match inside a string, where the quote would be escaped. */
+const BALANCES = /(?:pre|post)Balances"\s*:\s*\[[\d,\s]*\]/g
+
+const at = (value: unknown, key: string): unknown => (Predicate.isObject(value) ? value[key] : undefined)
+const some = (list: unknown, test: (item: unknown) => boolean) => Array.isArray(list) && list.some(test)
+const isRounded = (balance: unknown) => typeof balance === "number" && balance > Number.MAX_SAFE_INTEGER
+
+const hasRoundedBalance = (transaction: unknown): boolean =>
+  ["preBalances", "postBalances"].some((key) => some(at(at(transaction, "meta"), key), isRounded))
+
+/** Parses a body again, with long balances as strings, if one is above 2^53. A reviver would take six times as long. */
+export const parseExactly = (text: string): unknown => {
+  const body = parseJson(text)
+  if (!some(at(at(body, "result"), "transactions"), hasRoundedBalance)) return body
+  return parseJson(text.replace(BALANCES, (list) => list.replace(/\d{16,}/g, '"$&"')))
+}
+
+export const dialect: Dialect = {
+  trivialCall: { method: "getGenesisHash", params: [] },
+  classify: ({ status, code, message }) => {
+    // Some providers use the code of a lagging node for their rate limit.
+    const kind = status === 429 || (code === -32005 && namesQuota(message)) ? undefined : KINDS.get(code)
+    return kind === undefined ? null : { kind }
+  },
+  parse: (body) => parseExactly(body.toString()),
+  maxBatch: 1,
+}
+
+/** @param read throws `MalformedAnswer` */
+export const ask = <A>(
+  client: RpcClient,
+  method: string,
+  params: ReadonlyArray<unknown>,
+  read: (answer: unknown) => A,
+): Effect.Effect<A, RpcFailure> =>
+  Effect.flatMap(client.call({ method, params }), (answer) => client.read(() => read(answer)))
+
+const readSlot = (answer: unknown) => readCount(answer, "a slot")
+
+export const getGenesisHash = (client: RpcClient): Effect.Effect<string, RpcFailure> =>
+  ask(client, "getGenesisHash", [], (answer) => readAddress(answer, "the genesis hash"))
+
+export const getSlot = (client: RpcClient): Effect.Effect<number, RpcFailure> =>
+  ask(client, "getSlot", [FINALIZED], readSlot)
+
+export const getFirstSlot = (client: RpcClient): Effect.Effect<number, RpcFailure> =>
+  ask(client, "getFirstAvailableBlock", [], readSlot)
+
+/** The slots of a range for which the node has a block, in order. It may leave some out. */
+export const getSlots = (client: RpcClient, from: number, to: number): Effect.Effect<Array<number>, RpcFailure> =>
+  ask(client, "getBlocks", [from, to, FINALIZED], (answer) => {
+    const slots = new Set(readList(answer, "the list of slots").map(readSlot))
+    return [...slots].filter((slot) => slot >= from && slot <= to).toSorted((a, b) => a - b)
+  })
+
+const fetchBlock = <A>(transactionDetails: "full" | "none", read: (answer: unknown, slot: number) => A) => {
+  const options = { encoding: "json", rewards: false, maxSupportedTransactionVersion: NEWEST_VERSION }
+  return Effect.fnUntraced(function* (client: RpcClient, slot: number): Effect.fn.Return<A, RpcFailure> {
+    const answer = yield* client.call({
+      method: "getBlock",
+      params: [slot, { ...FINALIZED, ...options, transactionDetails }],
+    })
+    if (answer !== null) return yield* client.read(() => read(answer, slot))
+    const { kind, reason } = client.failure("missing", `getBlock: no block for slot ${slot}`)
+    return yield* new RpcFailure({ kind, reason, code: NO_BLOCK[0]! })
+  })
+}
+
+export type Fetch<A> = (client: RpcClient, slot: number) => Effect.Effect<A, RpcFailure>
+export const getHeader: Fetch<Header> = fetchBlock("none", readHeader)
+export const getBlock: Fetch<Block> = fetchBlock("full", readBlock)
+
+/** Only the parent link of a later block can tell whether it was. */
+export const mayBeSkipped = ({ code }: RpcFailure): boolean => NO_BLOCK.includes(code!)
+
+export const lacks = (client: RpcClient, { slot, parentSlot }: Header, cause?: RpcFailure): RpcFailure => {
+  const fact = `slot ${parentSlot} was not skipped, because slot ${slot} names it as its parent`
+  if (cause === undefined) return client.failure("missing", `the node lacks a block: ${fact}`)
+  return new RpcFailure({ kind: "missing", reason: `${cause.reason}; ${fact}` })
+}
+
+/**
+ * A failure if a block does not follow the one that was read before it; otherwise null.
+ *
+ * @param last is the block itself if a run resumes inside it, and may be too old to tell anything after a rewind
+ */
+export const brokenLink = (client: RpcClient, block: Header, last: Anchor | undefined): RpcFailure | null => {
+  if (last === undefined || last.primary < block.parentSlot) return null
+  const named = last.primary === block.slot ? block.hash : block.parentHash
+  if (named === null ? last.primary === block.parentSlot : named === last.hash) return null
+  const reason = `the block of slot ${block.slot} does not agree with slot ${last.primary} as it was read (${last.hash}), although both are finalized`
+  return client.failure("malformed", reason)
+}
+
+/** Most gaps are a few slots. The longer range is the most that nodes list at once. */
+const SEARCHED_SLOTS = [100, 500_000]
+
+/** The first block after a slot; null if the node knows none. */
+export const headerAfter = Effect.fnUntraced(function* (client: RpcClient, slot: number) {
+  for (const count of SEARCHED_SLOTS) {
+    const [listed] = yield* getSlots(client, slot + 1, slot + count)
+    if (listed === undefined) continue
+    let header = yield* getHeader(client, listed)
+    while (header.parentSlot > slot) {
+      const child = header
+      header = yield* Effect.catchIf(getHeader(client, child.parentSlot), mayBeSkipped, (cause) =>
+        lacks(client, child, cause),
+      )
+    }
+    return header
+  }
+  return null
+})
+
+/** The block of a slot, or the last one before it if a later block proves that it was skipped. */
+export const headerUpTo: Fetch<Header> = (client, slot) =>
+  Effect.catchIf(
+    getHeader(client, slot),
+    mayBeSkipped,
+    Effect.fnUntraced(function* (cause) {
+      const child = yield* headerAfter(client, slot)
+      if (child === null) return yield* cause
+      if (child.parentSlot === slot) return yield* lacks(client, child, cause)
+      const parent = yield* getHeader(client, child.parentSlot)
+      return yield* brokenLink(client, child, { primary: parent.slot, hash: parent.hash }) ?? Effect.succeed(parent)
+    }),
+  )
+
+/** Nodes that are further apart than this do not just differ in their timing. */
+export const LAG_SLOTS = 32
+
+export const chainCheck = (chain: string): ChainCheck<string> => ({
+  id: GENESIS_HASHES.get(chain) ?? chain,
+  identify: getGenesisHash,
+  mismatch: (served) => `the node serves ${chainOf(served)}, but chain is ${chain}; correct chain or the URL`,
+  head: getSlot,
+  caughtUpBlocks: LAG_SLOTS,
+})

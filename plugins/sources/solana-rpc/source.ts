@@ -1,0 +1,51 @@
+import { Effect, Stream } from "effect"
+import type { Source } from "../../../core/plugin/index.ts"
+import { followBlocks } from "../../shared/blocks/follow.ts"
+import { recheckBlocks, scanBlocks } from "../../shared/blocks/scan.ts"
+import { configuredStart, connectNodes, findStart, RpcFailure, spareRequestsOf } from "../../shared/json-rpc/index.ts"
+import { makeChain } from "./chain.ts"
+import type { Config } from "./config.ts"
+import { inspect } from "./inspect.ts"
+import { locate } from "./locate.ts"
+import { chainCheck, dialect, getFirstSlot, getSlot, headerUpTo } from "./rpc.ts"
+import type { Selector } from "./selector.ts"
+
+const EXPERIMENTAL =
+  "solana-rpc is experimental: it was tested against LiteSVM behind a mock node and against one recorded mainnet block, but not against a Solana node"
+
+export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config) {
+  const nodes = yield* connectNodes(config, dialect, chainCheck(config.chain))
+  const chain = makeChain(nodes, config.whole_blocks !== true)
+
+  /** The start is stored permanently, so every node must say how far back it reaches. */
+  const earliest = Effect.forEach(nodes.list, (node) => nodes.on(node, ({ client }) => getFirstSlot(client))).pipe(
+    Effect.map((slots) => Math.min(...slots)),
+    Effect.mapError((cause) => {
+      const remedy = "start: earliest needs every node, so wait for it, remove its URL, or set start to a slot"
+      return new RpcFailure({ ...cause, reason: `${cause.reason}; ${remedy}` })
+    }),
+  )
+
+  /** A false head would skip every slot up to it. */
+  const latest = nodes.use(({ client }) => Effect.tap(getSlot(client), (slot) => headerUpTo(client, slot)))
+
+  const source: Source<Selector> = {
+    start: findStart(nodes, config.start, {
+      earliest,
+      latest,
+      hashAt: (slot) => nodes.use(({ client }) => Effect.map(headerUpTo(client, slot), ({ hash }) => hash)),
+    }),
+    configuredStart: configuredStart(config),
+    run: (run) =>
+      Effect.andThen(Effect.logWarning(EXPERIMENTAL), followBlocks(nodes, chain, config.poll_interval_ms, run)),
+    scan: (range) => scanBlocks(chain, range),
+    // A new chain has kept no blocks, and a recheck should find what an index has left out.
+    recheck: (request) => Stream.suspend(() => recheckBlocks(makeChain(nodes, false), request)),
+    head: chain.head,
+    blockAt: chain.blockAt,
+    spareRequests: spareRequestsOf(nodes),
+    locate: (subject, interest) => locate(nodes, subject, interest),
+    inspect: (address) => inspect(nodes, address),
+  }
+  return source
+})

@@ -1,0 +1,99 @@
+import type { WordedAmount, WordedField, Wording, WordingContext } from "../../../core/plugin/index.ts"
+import { formatAmount, harmless } from "../../../core/plugin/index.ts"
+import { type Addresses, writtenAddresses } from "../../shared/blocks/addresses.ts"
+import { addressValue, shortAddress } from "../../shared/worded-values.ts"
+import { SOL_DECIMALS } from "./address.ts"
+import type { Config } from "./config.ts"
+import { addressKeys, type Selector } from "./selector.ts"
+
+type Context = WordingContext<Config, Selector>
+
+/** The JSON of an event. */
+type Event = {
+  readonly direction: "in" | "out"
+  readonly value: string
+  readonly balance: string
+  readonly transaction: { readonly hash: string; readonly fee_payer: string; readonly memos: ReadonlyArray<string> }
+  readonly block: { readonly number: number; readonly timestamp: number | null }
+} & (
+  | { readonly kind: "native_balance"; readonly address: string }
+  | {
+      readonly kind: "token_balance"
+      readonly owner: string
+      readonly account: string
+      readonly associated: boolean
+      readonly mint: string
+      readonly decimals: number
+    }
+)
+
+const only = (written: Addresses | undefined): string | undefined => {
+  const addresses = writtenAddresses(written)
+  return addresses.length === 1 ? addresses[0] : undefined
+}
+
+/** Blocks hold no symbols, so a token is called what the network's `names` call its mint. */
+const amountOf = (event: Event, { nameOf, selector }: Context): WordedAmount => {
+  const amount = { value: BigInt(event.value), path: "value" }
+  if (event.kind === "native_balance") return { ...amount, decimals: SOL_DECIMALS, unit: "SOL" }
+  const name = nameOf(event.mint)
+  return {
+    ...amount,
+    decimals: event.decimals,
+    unit: name ?? "tokens",
+    note: name === undefined ? `(mint ${shortAddress(event.mint)})` : undefined,
+    unitPath: selector?.kind === "token_balance" && only(selector.mint) === event.mint ? undefined : "mint",
+  }
+}
+
+const wordEvent = (event: Event, context: Context) => {
+  const { transaction, block } = event
+  const amount = amountOf(event, context)
+  const inUnit = (value: string) => `${formatAmount(BigInt(value), amount.decimals)} ${amount.unit}`
+  const page = (path: string) => context.explorer && `${context.explorer}/${path}`
+  const isToken = event.kind === "token_balance"
+  const holder = isToken ? addressValue("Owner", event.owner, context) : addressValue("Account", event.address, context)
+  const signature = { name: "Transaction", value: transaction.hash, url: page(`tx/${transaction.hash}`) }
+  const moved = [inUnit(event.value), amount.note].filter(Boolean).join(" ")
+  const aside = isToken && !event.associated ? ", not in its standard token account" : ""
+  const fields: ReadonlyArray<WordedField> = [
+    holder,
+    { name: "Amount", value: inUnit(event.value) },
+    { name: "Balance", value: inUnit(event.balance) },
+    ...(isToken
+      ? [addressValue("Mint", event.mint, context), addressValue("Token account", event.account, context)]
+      : []),
+    { ...signature, identifies: true },
+    { name: "Slot", value: `${block.number}`, url: page(`block/${block.number}`) },
+    addressValue("Fee payer", transaction.fee_payer, context),
+    ...transaction.memos.slice(0, 3).map((memo) => ({ name: "Memo", value: `"${harmless(memo, 200)}"` })),
+  ]
+  return {
+    text: `${holder.short} ${event.direction === "in" ? "received" : "sent"} ${moved}${aside}`,
+    fields,
+    links: [signature, holder].flatMap(({ name, url }) => (url ? [{ name, url }] : [])),
+    time: block.timestamp === null ? null : block.timestamp * 1000,
+    amount,
+  }
+}
+
+const PLACES = {
+  address: ["Account", "of"],
+  account: ["Token account", "in"],
+  owner: ["Owner", "of"],
+  mint: ["Mint", "for"],
+} as const
+
+export const wording: Wording<Config, Selector> = {
+  event: (event, context) => wordEvent(event as unknown as Event, context),
+  selector: (selector, context) => {
+    const noun = { in: "inflow", out: "outflow", any: "balance change" }[selector.direction ?? "any"]
+    const one = `${selector.kind === "native_balance" ? "SOL" : "token"} ${noun}`
+    const places = addressKeys(selector).flatMap(([key, written]) => {
+      const [address, [name, preposition]] = [only(written), PLACES[key]]
+      return address === undefined ? [] : [{ preposition, field: addressValue(name, address, context) }]
+    })
+    const place = places.map(({ preposition, field }) => `${preposition} ${field.short}`).join(" ")
+    return { one, many: `${one}s`, place, fields: places.map(({ field }) => field) }
+  },
+}
