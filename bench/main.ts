@@ -46,6 +46,7 @@ const WORKLOADS = [
   "statements-postgres",
   "dead-letters",
   "queries",
+  "bitcoin",
   "latency",
   "few-monitors",
   "many-monitors",
@@ -269,9 +270,9 @@ try {
   if (isChosen("queries")) {
     execFileSync(process.execPath, [join(import.meta.dirname, "queries.ts")], { stdio: "inherit" })
   }
-  if (isChosen("solana")) {
+  for (const source of ["bitcoin", "solana"].filter((name) => isChosen(name))) {
     const { execArgv = [], env } = SERVER_MEMORY
-    const args = [...execArgv, join(import.meta.dirname, "solana.ts")]
+    const args = [...execArgv, join(import.meta.dirname, `${source}.ts`)]
     execFileSync(process.execPath, args, { stdio: "inherit", env: { ...process.env, ...env } })
   }
   if (isChosen("actions")) {

@@ -1,0 +1,94 @@
+import { hash } from "node:crypto"
+import { bech32, bech32m, createBase58check } from "@scure/base"
+import type { AddressFormat } from "../../../core/plugin/index.ts"
+import { type Chain, CHAINS } from "./chains.ts"
+
+const base58check = createBase58check((bytes: Uint8Array) => hash("sha256", bytes, "buffer"))
+
+const BASE58 = /^[1-9A-HJ-NP-Za-km-z]{26,35}$/
+
+const [OP_0, OP_1, OP_16] = [0x00, 0x51, 0x60]
+
+/** Litecoin holds the coins of MWEB, and those on their way into it, in outputs of these versions. */
+const MWEB_VERSIONS: ReadonlySet<number> = new Set([8, 9])
+
+const isProgram = (chain: Chain, version: number, length: number): boolean => {
+  if (version === 0) return length === 20 || length === 32
+  const isMweb = chain.extension === "mweb" && MWEB_VERSIONS.has(version) && length === 32
+  return version <= 16 && length >= 2 && length <= 40 && !isMweb
+}
+
+const coderOf = (version: number | undefined) => (version === 0 ? bech32 : bech32m)
+
+const base58Of = (prefix: number, payload: Uint8Array): string => base58check.encode(Uint8Array.of(prefix, ...payload))
+
+/** The address that a script pays; null if it has none, like a bare public key, bare multisig or data. */
+export const addressOfScript = (chain: Chain, script: Buffer): string | null => {
+  const { length } = script
+  if (length === 25 && script.readUIntBE(0, 3) === 0x76_a9_14 && script.readUInt16BE(23) === 0x88_ac)
+    return base58Of(chain.keyPrefix, script.subarray(3, 23))
+  if (length === 23 && script.readUInt16BE(0) === 0xa9_14 && script[22] === 0x87)
+    return base58Of(chain.scriptPrefix, script.subarray(2, 22))
+  if (chain.bech32 === undefined || script[1] !== length - 2) return null
+  const opcode = script[0]!
+  const version = opcode === OP_0 ? 0 : opcode >= OP_1 && opcode <= OP_16 ? opcode - OP_1 + 1 : null
+  if (version === null || !isProgram(chain, version, length - 2)) return null
+  return coderOf(version).encode(chain.bech32, [version, ...bech32.toWords(script.subarray(2))])
+}
+
+/** The prefix and the hash; null unless the checksum is right. */
+const readBase58 = (text: string): Uint8Array | null => {
+  if (!BASE58.test(text)) return null
+  try {
+    const bytes = base58check.decode(text)
+    return bytes.length === 21 ? bytes : null
+  } catch {
+    return null
+  }
+}
+
+const isBase58Of = ({ keyPrefix, scriptPrefix }: Chain, bytes: Uint8Array | null): boolean =>
+  bytes?.[0] === keyPrefix || bytes?.[0] === scriptPrefix
+
+const isBech32Of = (chain: Chain, text: string): boolean => {
+  if (chain.bech32 === undefined || !text.toLowerCase().startsWith(`${chain.bech32}1`)) return false
+  const decoded = coderOf(text[chain.bech32.length + 1]?.toLowerCase() === "q" ? 0 : 1).decodeUnsafe(text)
+  if (!decoded || decoded.prefix !== chain.bech32) return false
+  const program = bech32.fromWordsUnsafe(decoded.words.slice(1))
+  return Boolean(program) && isProgram(chain, decoded.words[0]!, program!.length)
+}
+
+/** The canonical form of an address of one of the chains. Base58 is never folded. */
+const parseFor = (chains: ReadonlyArray<Chain>, text: string): string | null => {
+  if (chains.some((chain) => isBech32Of(chain, text))) return text.toLowerCase()
+  const bytes = readBase58(text)
+  return chains.some((chain) => isBase58Of(chain, bytes)) ? text : null
+}
+
+const ALL = Object.values(CHAINS)
+
+const faultFor = (chain: Chain, text: string): string => {
+  if (/^[a-z]{1,3}mweb1/i.test(text)) return "is an MWEB address, whose payments are hidden from everyone but its owner"
+  const bytes = readBase58(text)
+  if (bytes !== null && bytes[0] === chain.oldScriptPrefix)
+    return `has the old prefix of script addresses; if it is of ${chain.title}, write it as ${base58Of(chain.scriptPrefix, bytes.subarray(1))}`
+  const other = ALL.find((one) => isBech32Of(one, text) || isBase58Of(one, bytes))
+  return other === undefined
+    ? `is not an address of ${chain.title}; look for a typing error`
+    : `is an address of ${other.title}, not of ${chain.title}`
+}
+
+const format = (canonical: string): string => canonical
+
+/** For what is not about one network. */
+export const anyAddress: AddressFormat = { parse: (text) => parseFor(ALL, text), format }
+
+const formats = new Map(
+  ALL.map((chain): [Chain, AddressFormat] => [
+    chain,
+    { parse: (text) => parseFor([chain], text), format, fault: (text) => faultFor(chain, text) },
+  ]),
+)
+
+/** Always the same object for a chain, so that a list is checked once. */
+export const addressFormatOf = (chain: Chain): AddressFormat => formats.get(chain)!

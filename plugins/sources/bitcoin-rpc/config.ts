@@ -1,0 +1,15 @@
+import { Schema } from "effect"
+import { between, hasNodeUrl, nodeFields, pollIntervalField, startField } from "../../shared/json-rpc/config.ts"
+import { CHAIN_NAMES } from "./chains.ts"
+
+export const Config = Schema.Struct({
+  chain: Schema.Literals(CHAIN_NAMES).annotateKey({ description: "The chain that every node must serve." }),
+  ...nodeFields,
+  confirmations: Schema.optionalKey(between(0, 100_000)).annotateKey({
+    description:
+      "How many blocks must follow a block before it is read; 0 is what wallets call one confirmation. By default an hour's worth, such as 5 on Bitcoin.",
+  }),
+  start: startField(/^[0-9a-fA-F]{64}$/),
+  poll_interval_ms: pollIntervalField(5000),
+}).check(hasNodeUrl)
+export type Config = typeof Config.Type

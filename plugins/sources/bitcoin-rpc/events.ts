@@ -1,0 +1,71 @@
+import type { InterestSet, SourceEvent } from "../../../core/plugin/index.ts"
+import { AddressIndex } from "../../shared/blocks/addresses.ts"
+import { addressFormatOf, addressOfScript } from "./address.ts"
+import type { Chain } from "./chains.ts"
+import type { Header } from "./node.ts"
+import { hashText, outputsOf, type RawBlock } from "./raw-block.ts"
+import type { Selector } from "./selector.ts"
+
+interface OutputInterest {
+  readonly id: string
+  readonly least: bigint
+  readonly coinbase: boolean
+}
+
+/** Finds the events of some interests in blocks. */
+export class Matcher {
+  readonly #chain: Chain
+  readonly #blocks: Array<string> = []
+  readonly #outputs: AddressIndex<OutputInterest>
+  readonly #wantsOutputs: boolean
+
+  constructor(chain: Chain, { interests }: Pick<InterestSet<Selector>, "interests">) {
+    this.#chain = chain
+    this.#outputs = new AddressIndex(addressFormatOf(chain).parse)
+    for (const interest of interests) {
+      const { id, selector } = interest
+      if (selector.kind === "block") this.#blocks.push(id)
+      else {
+        const entry = { id, least: BigInt(selector.min_value ?? 0), coinbase: selector.coinbase === true }
+        this.#outputs.add(entry, selector.to, interest)
+      }
+    }
+    this.#wantsOutputs = this.#blocks.length < interests.length
+  }
+
+  /** Their time is the median time past, because the times that miners write can go backwards. */
+  eventsOf({ height, hash, mediantime }: Header, raw: RawBlock): ReadonlyArray<SourceEvent> {
+    const { timestamp, parentHash, transactions } = raw
+    const block = { number: height, hash, timestamp }
+    const time = mediantime * 1000
+    const events: Array<SourceEvent> = []
+    if (this.#blocks.length > 0) {
+      const fields = { kind: "block", block: { ...block, parent_hash: parentHash, transactions: transactions.length } }
+      const cursor = { primary: height, secondary: 0 }
+      events.push({ cursor, index: 0, interests: this.#blocks, time, fields: () => fields })
+    }
+    if (!this.#wantsOutputs) return events
+    for (const [position, transaction] of transactions.entries()) {
+      const coinbase = position === 0
+      for (const [index, { value, script }] of outputsOf(transaction).entries()) {
+        const to = this.#outputs.isSelective ? addressOfScript(this.#chain, script) : undefined
+        const interests = this.#outputs
+          .find(to ?? null, height)
+          .filter((one) => value >= one.least && (one.coinbase || !coinbase))
+          .map(({ id }) => id)
+        if (interests.length === 0) continue
+        const fields = () => ({
+          kind: "output",
+          to: to ?? addressOfScript(this.#chain, script),
+          value,
+          coinbase,
+          output: { index, script: `0x${script.toString("hex")}` },
+          transaction: { hash: hashText(transaction.id), index: position },
+          block,
+        })
+        events.push({ cursor: { primary: height, secondary: 1 + position }, index, interests, time, fields })
+      }
+    }
+    return events
+  }
+}

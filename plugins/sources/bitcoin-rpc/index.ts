@@ -1,0 +1,39 @@
+import { Effect } from "effect"
+import { SourcePlugin } from "../../../core/plugin/index.ts"
+import { NODE_SECRETS } from "../../shared/json-rpc/config.ts"
+import { addressFormatOf, anyAddress } from "./address.ts"
+import { CHAINS } from "./chains.ts"
+import { Config } from "./config.ts"
+import { describeWith, Selector } from "./selector.ts"
+import { wording } from "./wording.ts"
+
+/** Watches payments and blocks of Bitcoin, Litecoin or Dogecoin. What reads them is loaded when a network uses it. */
+export default SourcePlugin.make({
+  name: "bitcoin-rpc",
+  config: Config,
+  selector: Selector,
+  sensitive: NODE_SECRETS,
+  masksSecrets: true,
+  fixed: ["chain"],
+  address: anyAddress,
+  describe: describeWith(anyAddress),
+  forNetwork: ({ chain }) => {
+    const address = addressFormatOf(CHAINS[chain])
+    return { address, describe: describeWith(address) }
+  },
+  blockTimes: true,
+  // The median time past trails by about five blocks.
+  sinceMargin: 12,
+  wording,
+  presets: Effect.promise(async () => (await import("./presets.ts")).PRESETS),
+  recognise: (url) =>
+    Effect.flatMap(
+      Effect.promise(() => import("./recognise.ts")),
+      ({ recogniseBitcoin }) => recogniseBitcoin(url),
+    ),
+  make: (config) =>
+    Effect.flatMap(
+      Effect.promise(() => import("./source.ts")),
+      ({ makeSource }) => makeSource(config),
+    ),
+})

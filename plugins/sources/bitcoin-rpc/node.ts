@@ -1,0 +1,98 @@
+import { Effect, Predicate, Schema } from "effect"
+import type { Call, ChainCheck, Dialect, RpcClient, RpcFailure } from "../../shared/json-rpc/index.ts"
+import { type ChainName, chainOfGenesis, CHAINS } from "./chains.ts"
+
+/* The calls that one node is asked, and what its errors mean. Verbosity is a boolean, which old nodes need. */
+
+const CODES = { unknownHash: -5, heightOutOfRange: -8, starting: -28 }
+
+const LACKS_BODY = /pruned data|block not available|not found on disk|read block from disk/i
+
+export const dialect: Dialect = {
+  trivialCall: { method: "getblockcount", params: [] },
+  classify: ({ code, message }) => {
+    if (code === CODES.starting) return { kind: "overload" }
+    const isMissing = code === CODES.unknownHash || code === CODES.heightOutOfRange
+    return isMissing || LACKS_BODY.test(message) ? { kind: "missing" } : null
+  },
+}
+
+export const isStarting = ({ code }: RpcFailure): boolean => code === CODES.starting
+
+export const Hash = Schema.String.check(Schema.isPattern(/^[0-9a-f]{64}$/))
+
+const Count = Schema.Int.check(Schema.isGreaterThanOrEqualTo(0))
+
+export const ChainInfo = Schema.Struct({
+  blocks: Count,
+  /** How far it knows the chain to go. */
+  headers: Schema.optionalKey(Schema.Int),
+  bestblockhash: Hash,
+  chainwork: Schema.String.check(Schema.isPattern(/^[0-9a-f]{1,64}$/)),
+  initialblockdownload: Schema.optionalKey(Schema.Boolean),
+  /** The lowest block that a pruned node has. */
+  pruneheight: Schema.optionalKey(Count),
+})
+export type ChainInfo = typeof ChainInfo.Type
+
+export const Header = Schema.Struct({
+  hash: Hash,
+  height: Count,
+  /** −1 for an orphaned block. */
+  confirmations: Schema.Int,
+  /** The median of its timestamp and the ten before, in seconds. It never decreases. */
+  mediantime: Count,
+  previousblockhash: Schema.optionalKey(Hash),
+})
+export type Header = typeof Header.Type
+
+/** Makes the result null if the node does not know the hash or the height. */
+export const orNull = (call: Call): Call => ({
+  ...call,
+  resultOfError: (error) =>
+    Predicate.isObject(error) && (error["code"] === CODES.unknownHash || error["code"] === CODES.heightOutOfRange)
+      ? null
+      : undefined,
+})
+
+export const CHAIN_INFO: Call = { method: "getblockchaininfo", params: [] }
+export const hashAt = (height: number): Call => ({ method: "getblockhash", params: [height] })
+export const headerOf = (hash: string): Call => ({ method: "getblockheader", params: [hash, true] })
+export const rawBlockOf = (hash: string): Call => ({ method: "getblock", params: [hash, false] })
+
+/** Sends calls of one method together, and decodes their results. */
+export const getAll = <A>(
+  client: RpcClient,
+  schema: Schema.Decoder<A>,
+  calls: ReadonlyArray<Call>,
+): Effect.Effect<ReadonlyArray<A>, RpcFailure> =>
+  Effect.flatMap(client.batch(calls), (answers) =>
+    Effect.forEach(answers, (answer) =>
+      Effect.flatMap(Effect.fromResult(answer), (result) =>
+        Effect.mapError(Schema.decodeUnknownEffect(schema)(result), ({ message }) =>
+          client.failure("malformed", `${calls[0]!.method}: the answer has the wrong shape: ${message}`),
+        ),
+      ),
+    ),
+  )
+
+/** Bitcoin Cash and its offshoots have Bitcoin's first block. This is their first own. */
+const CASH = { height: 478_559, hash: "000000000000000000651ef99cb9fcbe0dadde1d424bd9f15ff20136191a5eec" }
+
+/** The name of the node's chain, or words for one that has none here. */
+export const identify = Effect.fnUntraced(function* (client: RpcClient): Effect.fn.Return<string, RpcFailure> {
+  const genesis = yield* client.get(Hash, hashAt(0))
+  const name = chainOfGenesis(genesis)
+  if (name === "bitcoin" && (yield* client.call(orNull(hashAt(CASH.height)))) === CASH.hash)
+    return "Bitcoin Cash or an offshoot of it"
+  return name ?? `an unknown chain that begins with the block ${genesis}`
+})
+
+export const isChainName = (served: string): served is ChainName => Object.hasOwn(CHAINS, served)
+
+export const chainCheck = (name: ChainName): ChainCheck<string> => ({
+  id: name,
+  identify,
+  mismatch: (served) => `the node serves ${served}, but chain is ${name}; correct chain or the URL`,
+  head: (client) => Effect.map(client.get(ChainInfo, CHAIN_INFO), ({ blocks }) => blocks),
+})

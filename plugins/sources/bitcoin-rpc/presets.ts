@@ -1,0 +1,80 @@
+import { Schema } from "effect"
+import type { Inspection, MonitorDraft, Preset, PresetParameter } from "../../../core/plugin/index.ts"
+import { ListReference } from "../../../core/plugin/index.ts"
+import { type Amount, Values } from "../../shared/preset-values.ts"
+import { shortAddress } from "../../shared/worded-values.ts"
+import { type Chain, DECIMALS } from "./chains.ts"
+
+/** An address has no code and no account, so there is nothing to ask a node. */
+export const inspect = (chain: Chain, address: string): Inspection<Chain> => ({
+  address,
+  summary: `${address} is an address of ${chain.title}.`,
+  kinds: ["address"],
+  proxies: [],
+  abi: null,
+  notes: [],
+  facts: chain,
+})
+
+const LIST: PresetParameter = {
+  name: "list",
+  description: "the id of a list of addresses, to watch in place of the address",
+  type: "text",
+}
+
+const CHANGE =
+  "Change that returns to a watched address looks like any other payment, so do not watch change addresses."
+
+/** A preset for payments of at least an amount. */
+const payments = (
+  {
+    name,
+    description,
+    amount,
+  }: Pick<Preset, "name" | "description"> & { readonly amount: Omit<PresetParameter, "name" | "type"> },
+  word: (to: string, least: Amount, unit: string) => Pick<MonitorDraft, "title" | "severity" | "message">,
+): Preset<Chain> => ({
+  name,
+  description,
+  parameters: [{ name: "amount", type: "amount", ...amount }, LIST],
+  misfit: () => null,
+  generate: ({ address, facts }, written) => {
+    const values = new Values(written)
+    const least = values.amount("amount", DECIMALS)
+    if (least.value >= 2n ** 63n) values.refuse("amount", "is larger than any amount can be")
+    const list = values.text("list")
+    if (list !== undefined && !Schema.is(ListReference)({ list })) values.refuse("list", "is not the id of a list")
+    if (values.problems.length > 0) return { problems: values.problems }
+    return [
+      {
+        id: `${list ?? address.slice(-8)}-${name}`,
+        ...word(list === undefined ? shortAddress(address) : `the list ${list}`, least, facts.unit),
+        selector: { kind: "output", to: list === undefined ? address : { list }, min_value: `${least.value || 1n}` },
+        comments: { selector: `min_value is in the smallest unit. ${CHANGE}` },
+      },
+    ]
+  },
+})
+
+export const PRESETS: ReadonlyArray<Preset<Chain>> = [
+  payments(
+    {
+      name: "deposits",
+      description: "An address is paid.",
+      amount: { description: "the smallest deposit to report, in whole coins" },
+    },
+    (to) => ({ title: `Deposit to ${to}`, severity: "info", message: "Deposit: {{ message.text }}" }),
+  ),
+  payments(
+    {
+      name: "large-transfer",
+      description: "An address is paid at least an amount in one output.",
+      amount: { description: "the smallest amount to report, in whole coins", required: true },
+    },
+    (to, { shown }, unit) => ({
+      title: `Large transfer to ${to}`,
+      severity: "warning",
+      message: `{{ message.text }}. The limit is ${shown} ${unit}.`,
+    }),
+  ),
+]

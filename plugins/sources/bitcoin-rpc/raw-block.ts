@@ -1,0 +1,177 @@
+import { hash } from "node:crypto"
+import { MalformedAnswer } from "../../shared/json-rpc/index.ts"
+import type { Chain } from "./chains.ts"
+
+/*
+ * Parses a block as nodes store it. Its hash covers the header, whose Merkle root covers every txid, and a txid covers
+ * the inputs and outputs. Witnesses, the proof of merged mining and MWEB data are outside of that, so nothing is taken
+ * from them: they are only skipped.
+ */
+
+export interface Output {
+  /** In the smallest unit. */
+  readonly value: bigint
+  readonly script: Buffer
+}
+
+export interface Transaction {
+  /** In the byte order in which it is hashed. */
+  readonly id: Buffer
+  /** The outputs with their count. They are decoded on demand, so that no false block is. */
+  readonly outputs: Buffer
+}
+
+export interface RawBlock {
+  readonly parentHash: string
+  /** What the miner wrote, in seconds. It can be before the parent's. */
+  readonly timestamp: number
+  /** In bytes. */
+  readonly size: number
+  readonly transactions: ReadonlyArray<Transaction>
+}
+
+/** Several times the largest block of any of the chains. */
+const MAX_BLOCK_BYTES = 32 * 2 ** 20
+
+const HEADER_BYTES = 80
+const HASH_BYTES = 32
+const OUTPOINT_BYTES = 36
+const AUXPOW_VERSION = 1 << 8
+const [WITNESS_FLAG, MWEB_FLAG] = [1, 8]
+
+/** What the inputs of a coinbase transaction begin with: their count, and an outpoint that names nothing. */
+const COINBASE_INPUTS = Buffer.concat([Buffer.of(1), Buffer.alloc(HASH_BYTES), Buffer.alloc(4, 0xff)])
+
+const malformed = (what: string) => new MalformedAnswer(what)
+
+const doubleHash = (bytes: Uint8Array): Buffer => hash("sha256", hash("sha256", bytes, "buffer"), "buffer")
+
+/** A hash as nodes and explorers show it. */
+export const hashText = (bytes: Buffer): string => Buffer.from(bytes.toReversed()).toString("hex")
+
+/** Every read consumes at least a byte or throws, so no count can cause more work than the block's size. */
+class Reader {
+  readonly bytes: Buffer
+  at = 0
+
+  constructor(bytes: Buffer) {
+    this.bytes = bytes
+  }
+
+  /** Returns where the skipped bytes begin. */
+  skip(length: number): number {
+    if (length > this.bytes.length - this.at) throw malformed("it ends too early")
+    return (this.at += length) - length
+  }
+
+  byte(): number {
+    return this.bytes[this.skip(1)]!
+  }
+
+  count(): number {
+    const first = this.byte()
+    if (first === 0xff) throw malformed("it has a count that no block can hold")
+    if (first < 0xfd) return first
+    const length = first === 0xfd ? 2 : 4
+    return this.bytes.readUIntLE(this.skip(length), length)
+  }
+
+  skipScript(): number {
+    return this.skip(this.count())
+  }
+}
+
+const readTransaction = (reader: Reader, allowedFlags: number) => {
+  const { bytes } = reader
+  const start = reader.skip(4)
+  const isExtended = bytes[reader.at] === 0
+  const flags = isExtended ? bytes[reader.skip(2) + 1]! : 0
+  if (isExtended && (flags === 0 || (flags & ~allowedFlags) !== 0))
+    throw malformed(`a transaction has the unknown flags ${flags}`)
+  const inputsAt = reader.at
+  const inputs = reader.count()
+  if (inputs === 0) throw malformed("a transaction has no input")
+  for (let i = 0; i < inputs; i++) {
+    reader.skip(OUTPOINT_BYTES)
+    reader.skipScript()
+    reader.skip(4)
+  }
+  const outputsAt = reader.at
+  for (let left = reader.count(); left > 0; left--) {
+    reader.skip(8)
+    reader.skipScript()
+  }
+  const outputsEnd = reader.at
+  if (flags & WITNESS_FLAG)
+    for (let i = 0; i < inputs; i++) for (let left = reader.count(); left > 0; left--) reader.skipScript()
+  const isMweb = (flags & MWEB_FLAG) !== 0
+  if (isMweb && reader.byte() !== 0) throw malformed("a transaction has MWEB data of its own")
+  const lockTime = bytes.subarray(reader.skip(4), reader.at)
+  const hashed = isExtended
+    ? Buffer.concat([bytes.subarray(start, start + 4), bytes.subarray(inputsAt, outputsEnd), lockTime])
+    : bytes.subarray(start, reader.at)
+  return { id: doubleHash(hashed), outputs: bytes.subarray(outputsAt, outputsEnd), inputsAt, isMweb }
+}
+
+/** The other chain's coinbase transaction and block hash, two Merkle branches with an index each, and its header. */
+const skipAuxpow = (reader: Reader): void => {
+  readTransaction(reader, WITNESS_FLAG)
+  reader.skip(HASH_BYTES)
+  for (let i = 0; i < 2; i++) reader.skip(reader.count() * HASH_BYTES + 4)
+  reader.skip(HEADER_BYTES)
+}
+
+/** An odd hash is paired with itself, so repeating the last transactions keeps the root, and would pay twice. */
+const merkleRoot = (ids: ReadonlyArray<Buffer>): Buffer => {
+  const pair = Buffer.alloc(2 * HASH_BYTES)
+  let level = ids
+  while (level.length > 1) {
+    const above: Array<Buffer> = []
+    for (let i = 0; i < level.length; i += 2) {
+      const [left, right] = [level[i]!, level[i + 1]]
+      if (right?.equals(left)) throw malformed("it repeats transactions")
+      pair.set(left)
+      pair.set(right ?? left, HASH_BYTES)
+      above.push(doubleHash(pair))
+    }
+    level = above
+  }
+  return level[0]!
+}
+
+/** Throws `MalformedAnswer` unless the text is the whole block with this hash. */
+export const parseBlock = ({ extension }: Chain, hex: unknown, blockHash: string): RawBlock => {
+  if (typeof hex !== "string") throw malformed("it is not hex text")
+  if (hex.length > 2 * MAX_BLOCK_BYTES) throw malformed(`it has more than ${MAX_BLOCK_BYTES} bytes`)
+  const bytes = Buffer.from(hex, "hex")
+  if (bytes.length * 2 !== hex.length) throw malformed("it is not hex text")
+  const reader = new Reader(bytes)
+  const header = bytes.subarray(reader.skip(HEADER_BYTES), reader.at)
+  if (hashText(doubleHash(header)) !== blockHash) throw malformed("its header has another hash")
+  if (extension === "auxpow" && header.readUInt32LE(0) & AUXPOW_VERSION) skipAuxpow(reader)
+  const flags = extension === "mweb" ? WITNESS_FLAG | MWEB_FLAG : WITNESS_FLAG
+  const count = reader.count()
+  const first = count === 0 ? null : readTransaction(reader, flags)
+  // Otherwise inner nodes of the Merkle tree could pass for transactions of 64 bytes.
+  if (first === null || !COINBASE_INPUTS.equals(bytes.subarray(first.inputsAt).subarray(0, COINBASE_INPUTS.length)))
+    throw malformed("it does not begin with a coinbase transaction")
+  const transactions = [first]
+  while (transactions.length < count) transactions.push(readTransaction(reader, flags))
+  if (reader.at < bytes.length && !transactions.at(-1)!.isMweb) throw malformed("it has bytes after its end")
+  if (!merkleRoot(transactions.map(({ id }) => id)).equals(header.subarray(36, 68)))
+    throw malformed("its transactions do not have the Merkle root of its header")
+  return {
+    parentHash: hashText(header.subarray(4, 36)),
+    timestamp: header.readUInt32LE(68),
+    size: bytes.length,
+    transactions,
+  }
+}
+
+export const outputsOf = ({ outputs }: Transaction): ReadonlyArray<Output> => {
+  const reader = new Reader(outputs)
+  return Array.from({ length: reader.count() }, () => ({
+    value: outputs.readBigUInt64LE(reader.skip(8)),
+    script: outputs.subarray(reader.skipScript(), reader.at),
+  }))
+}

@@ -1,0 +1,182 @@
+import { Clock, Effect, Result, Schema } from "effect"
+import type { Anchor, BlockTime, InterestSet } from "../../../core/plugin/index.ts"
+import type { BlockChain, ChainHead, ReadBlock } from "../../shared/blocks/chain.ts"
+import { MalformedAnswer, type Nodes, RpcFailure, type RpcNode, unavailable } from "../../shared/json-rpc/index.ts"
+import type { Chain } from "./chains.ts"
+import { Matcher } from "./events.ts"
+import { getAll, Hash, hashAt, Header, headerOf, orNull, rawBlockOf } from "./node.ts"
+import { parseBlock, type RawBlock } from "./raw-block.ts"
+import type { Selector } from "./selector.ts"
+import { type BestTip, type Reading, Tips } from "./tips.ts"
+
+/** A batch has about this many bytes of blocks, and at most this many blocks. */
+const BATCH = { bytes: 8 * 2 ** 20, blocks: 32 }
+
+/** As many as a node has threads for requests by default. */
+const CONCURRENCY = 4
+
+export const orUnavailable = <A>(read: Reading<A>) => Effect.catchTag(read, "RpcFailure", unavailable)
+
+export const heightsOf = (from: number, to: number): ReadonlyArray<number> =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i)
+
+const anchorOfTip = ({ blocks, bestblockhash }: BestTip): Anchor => ({ primary: blocks, hash: bestblockhash })
+
+const timeOf = ({ height, hash, mediantime }: Header): BlockTime => ({ primary: height, hash, time: mediantime * 1000 })
+
+/** The hashes at some heights, if the node's chain contains `end`. */
+export const hashesOn = Effect.fnUntraced(function* ({ client }: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
+  const hashes = yield* getAll(client, Hash, [...heights, end.primary].map(hashAt))
+  if (hashes.at(-1) !== end.hash) return yield* client.failure("missing", `it has another block ${end.primary}`)
+  return hashes.slice(0, -1)
+})
+
+const headersOn = Effect.fnUntraced(function* (node: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
+  const { client } = node
+  const hashes = yield* hashesOn(node, heights, end)
+  const headers = yield* getAll(client, Header, hashes.map(headerOf))
+  for (const [i, { hash, height, confirmations }] of headers.entries()) {
+    if (hash !== hashes[i] || height !== heights[i])
+      return yield* client.failure("malformed", `it gave block ${height} (${hash}) for block ${heights[i]}`)
+    if (confirmations < 0) return yield* client.failure("missing", `its block ${height} is orphaned`)
+  }
+  return headers
+})
+
+const bodyOn = Effect.fnUntraced(function* (node: RpcNode, chain: Chain, header: Header) {
+  const { client } = node
+  const { hash, height, previousblockhash } = header
+  const hex = yield* Effect.mapError(client.call(rawBlockOf(hash)), (failure) => {
+    if (failure.kind !== "missing") return failure
+    const pruned = `, and is pruned below its pruneheight ${node.lowest}; add a node that has the block to urls`
+    const reason = `${failure.reason}; it lacks block ${height}${node.lowest > height ? pruned : ""}`
+    return new RpcFailure({ kind: "missing", reason })
+  })
+  return yield* client.read(() => {
+    try {
+      const raw = parseBlock(chain, hex, hash)
+      if (height > 0 && raw.parentHash !== previousblockhash) throw new MalformedAnswer("it has another parent")
+      return raw
+    } catch (cause) {
+      if (!(cause instanceof MalformedAnswer)) throw cause
+      throw new MalformedAnswer(`what it gave is not block ${height} (${hash}): ${cause.message}`)
+    }
+  })
+})
+
+/** Reads the chain with the most work. Hashes come from nodes on that chain, and blocks from any, as they are verified. */
+export class ChainReader implements BlockChain<Selector> {
+  readonly nodes: Nodes
+  readonly chain: Chain
+  readonly tips: Tips
+  readonly #confirmations: number
+  readonly #matchers = new WeakMap<InterestSet<Selector>, Matcher>()
+  #batchBlocks = CONCURRENCY
+
+  constructor(nodes: Nodes, chain: Chain, confirmations: number) {
+    this.nodes = nodes
+    this.chain = chain
+    this.tips = new Tips(nodes, chain)
+    this.#confirmations = confirmations
+  }
+
+  readonly head: BlockChain<Selector>["head"] = Effect.gen({ self: this }, function* () {
+    const tip = yield* orUnavailable(this.tips.poll)
+    const trouble = this.tips.syncing(tip) ?? this.tips.stalled(tip, yield* Clock.currentTimeMillis)
+    const confirmed = Math.max(-1, tip.blocks - this.#confirmations)
+    return { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble } satisfies ChainHead
+  })
+
+  /** Asks the nodes whose chain has the tip. */
+  on<A>(tip: BestTip, ask: (node: RpcNode, end: Anchor) => Effect.Effect<A, RpcFailure>): Reading<A> {
+    return this.nodes.use((node) => ask(node, anchorOfTip(tip)), { prefer: (node) => node === tip.node })
+  }
+
+  header(height: number): Reading<Header> {
+    return this.tips.with(height, (tip) =>
+      Effect.map(
+        this.on(tip, (node, end) => headersOn(node, [height], end)),
+        ([header]) => header!,
+      ),
+    )
+  }
+
+  body(header: Header): Reading<RawBlock> {
+    return this.nodes.use((node) => bodyOn(node, this.chain, header), { from: header.height })
+  }
+
+  readonly read: BlockChain<Selector>["read"] = (from, to, interests) =>
+    orUnavailable(
+      this.tips.with(from, (tip) =>
+        from > tip.blocks
+          ? Effect.succeed([])
+          : Effect.tapError(this.#read(tip, from, to, interests), ({ reason }) => this.#doubt(tip, reason)),
+      ),
+    )
+
+  readonly blockAt: BlockChain<Selector>["blockAt"] = (height, end) =>
+    orUnavailable(
+      end === undefined
+        ? Effect.map(this.header(height), timeOf)
+        : this.nodes.use((node) => Effect.map(headersOn(node, [height], end), ([header]) => timeOf(header!))),
+    )
+
+  /** A fork that is no longer than what was emitted counts only at a node that has seen the emitted blocks, and left them. */
+  readonly isOrphaned: NonNullable<BlockChain<Selector>["isOrphaned"]> = (anchor, newest) =>
+    orUnavailable(
+      this.tips.with(anchor.primary, (tip) => {
+        const ask = Effect.fnUntraced(function* (node: RpcNode, end: Anchor) {
+          const [theirs] = yield* headersOn(node, [anchor.primary], end)
+          if (theirs!.hash === anchor.hash) return false
+          if (tip.blocks > newest.primary) return true
+          const ours = yield* node.client.get(Schema.NullOr(Header), orNull(headerOf(newest.hash)))
+          if (ours !== null && ours.confirmations < 0 && (tip.headers ?? 0) <= tip.blocks) return true
+          const reason = `it is on another fork, which ends at block ${tip.blocks}; that is followed once it is beyond block ${newest.primary}`
+          return yield* node.client.failure("missing", reason)
+        })
+        return anchor.hash === tip.bestblockhash
+          ? Effect.succeed(false)
+          : Effect.tapError(this.on(tip, ask), ({ reason }) => this.#doubt(tip, reason))
+      }),
+    )
+
+  /** A node must not stop the network by announcing blocks that it does not serve. */
+  #doubt({ node, isContested }: BestTip, reason: string): Effect.Effect<void> {
+    return isContested && !node.health.benched ? this.nodes.bench(node, reason) : Effect.void
+  }
+
+  /** The blocks before the first that cannot be read. */
+  readonly #read = Effect.fnUntraced(function* (
+    this: ChainReader,
+    tip: BestTip,
+    from: number,
+    to: number,
+    interests: InterestSet<Selector>,
+  ) {
+    const heights = heightsOf(from, Math.min(to, tip.blocks, from + this.#batchBlocks - 1))
+    const headers = yield* this.on(tip, (node, end) => headersOn(node, heights, end))
+    if (!this.#matchers.has(interests)) this.#matchers.set(interests, new Matcher(this.chain, interests))
+    const matcher = this.#matchers.get(interests)!
+    let largest = 1
+    const readOne = Effect.fnUntraced(function* (this: ChainReader, header: Header) {
+      const raw = interests.interests.length === 0 ? null : yield* this.body(header)
+      largest = Math.max(largest, raw?.size ?? 0)
+      const { height, previousblockhash: hash } = header
+      const parent = hash === undefined ? null : { primary: height - 1, hash }
+      return { ...timeOf(header), parent, events: raw === null ? [] : matcher.eventsOf(header, raw) }
+    })
+    const results = yield* Effect.forEach(headers, (header) => Effect.result(readOne.call(this, header)), {
+      concurrency: CONCURRENCY,
+    })
+    const blocks: Array<ReadBlock> = []
+    for (const result of results) {
+      if (Result.isSuccess(result)) blocks.push(result.success)
+      else {
+        this.#batchBlocks = 1
+        return blocks.length > 0 ? blocks : yield* result.failure
+      }
+    }
+    this.#batchBlocks = Math.min(BATCH.blocks, Math.ceil(BATCH.bytes / largest))
+    return blocks
+  })
+}

@@ -1,0 +1,43 @@
+import { Effect } from "effect"
+import { PluginRefused, type RecognisedNode } from "../../../core/plugin/index.ts"
+import { askNode, type NodeKind } from "../../shared/json-rpc/recognise.ts"
+import { CHAINS, usualConfirmations } from "./chains.ts"
+import { CHAIN_INFO, ChainInfo, dialect, identify, isChainName, isStarting } from "./node.ts"
+
+const KIND: NodeKind = {
+  words: "a node of Bitcoin, Litecoin or Dogecoin",
+  usualPort: 8332,
+  dialect,
+  advice: (failure) => (isStarting(failure) ? "It is still starting; try again in a moment" : undefined),
+}
+
+/** Asks the node at a URL, or at a reference to one, which chain it serves, and chooses the settings for it. */
+export const recogniseBitcoin = Effect.fnUntraced(function* (written: string) {
+  const { url, answer } = yield* askNode(written, KIND, (client) =>
+    Effect.all({ name: identify(client), info: client.get(ChainInfo, CHAIN_INFO) }),
+  )
+  const { name, info } = answer
+  if (!isChainName(name))
+    return yield* new PluginRefused({ reason: `the node serves ${name}, which bitcoin-rpc cannot read` })
+  const chain = CHAINS[name]
+  const isLocal = chain.network === "local"
+  const confirmations = usualConfirmations(chain)
+  const { blocks, headers = blocks, pruneheight = 0 } = info
+  const sentences = [
+    `${chain.title}, at block ${blocks}${headers > blocks + 1 ? ` of ${headers}, still syncing` : ""}.`,
+    ...(pruneheight > 0 ? [`It has pruned the blocks before ${pruneheight}.`] : []),
+    isLocal
+      ? "It is local, so blocks are read at once."
+      : `A block is read when ${confirmations} more follow it, after about an hour.`,
+  ]
+  return {
+    id: name,
+    summary: sentences.join(" "),
+    config: { chain: name, urls: [url], confirmations, start: "latest", poll_interval_ms: isLocal ? 250 : 5000 },
+    comments: {
+      urls: "Add more nodes, and the network outlasts the failure of one.",
+      confirmations:
+        "How many blocks must follow a block; wallets count one more. With fewer, messages come sooner and are retracted more often.",
+    },
+  } satisfies RecognisedNode
+})

@@ -1,0 +1,68 @@
+import { Schema } from "effect"
+import type { AddressFormat, RecordType, SelectorDescription, SourcePlugin } from "../../../core/plugin/index.ts"
+import { addressListFormat, isListReference } from "../../../core/plugin/index.ts"
+import { Addresses, addressProblems } from "../../shared/blocks/addresses.ts"
+
+const expectedAmount = { message: "expected a whole number of the smallest unit, such as 100000000 for one coin" }
+
+const OutputSelector = Schema.Struct({
+  kind: Schema.Literal("output").annotateKey({ description: "Selects payments: the outputs of transactions." }),
+  to: Schema.optionalKey(Addresses).annotateKey({
+    description: "The addresses that are paid. By default, any output.",
+  }),
+  min_value: Schema.optionalKey(
+    Schema.Union([
+      Schema.String.check(Schema.isPattern(/^\d{1,20}$/, expectedAmount)),
+      Schema.Int.check(Schema.isGreaterThanOrEqualTo(0, expectedAmount)),
+    ]),
+  ).annotateKey({ description: "The least amount, in the smallest unit. One coin is 100000000." }),
+  coinbase: Schema.optionalKey(Schema.Boolean).annotateKey({
+    description: "Also selects newly mined coins, which cannot be spent at first and vanish in a fork.",
+  }),
+})
+export type OutputSelector = typeof OutputSelector.Type
+
+export const Selector = Schema.Union([
+  OutputSelector,
+  Schema.Struct({ kind: Schema.Literal("block").annotateKey({ description: "Selects every block." }) }),
+])
+export type Selector = typeof Selector.Type
+
+const record = (fields: RecordType["fields"]): RecordType => ({ kind: "record", fields })
+
+const [STRING, NUMBER] = [{ kind: "string" }, { kind: "number" }] as const
+
+const BLOCK_FIELDS = { number: NUMBER, hash: STRING, timestamp: NUMBER }
+
+const BLOCK: SelectorDescription = {
+  fields: record({ kind: STRING, block: record({ ...BLOCK_FIELDS, parent_hash: STRING, transactions: NUMBER }) }),
+  identity: ["block.hash"],
+}
+
+const OUTPUT: SelectorDescription = {
+  fields: record({
+    kind: STRING,
+    to: { kind: "address", optional: true },
+    value: { kind: "int" },
+    coinbase: { kind: "bool" },
+    output: record({ index: NUMBER, script: { kind: "bytes" } }),
+    transaction: record({ hash: STRING, index: NUMBER }),
+    block: record(BLOCK_FIELDS),
+  }),
+  // Two txids of 2010 are in two blocks each.
+  identity: ["block.hash", "transaction.hash", "output.index"],
+  hints: { from: "an output has no sender, and the inputs of its transaction name none" },
+}
+
+export const describeWith =
+  (address: AddressFormat): SourcePlugin<unknown, Selector>["describe"] =>
+  (selector) => {
+    if (selector.kind === "block") return BLOCK
+    const { to } = selector
+    if (isListReference(to))
+      return { ...OUTPUT, lists: [{ list: to.list, path: "to", field: ["to"], ...addressListFormat(address) }] }
+    const problems = addressProblems("to", to, (text) =>
+      address.parse(text) === null ? (address.fault?.(text) ?? "is not an address") : null,
+    )
+    return problems.length > 0 ? { problems } : OUTPUT
+  }

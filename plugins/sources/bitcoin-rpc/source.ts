@@ -1,0 +1,63 @@
+import { Effect, type Scope } from "effect"
+import type { Egress, PluginRefused, Secrets, Source } from "../../../core/plugin/index.ts"
+import { followBlocks } from "../../shared/blocks/follow.ts"
+import { recheckBlocks, scanBlocks } from "../../shared/blocks/scan.ts"
+import { configuredStart, connectNodes, findStart, RpcFailure, spareRequestsOf } from "../../shared/json-rpc/index.ts"
+import { CHAINS, usualConfirmations } from "./chains.ts"
+import type { Config } from "./config.ts"
+import { locate } from "./locate.ts"
+import { CHAIN_INFO, chainCheck, ChainInfo, dialect } from "./node.ts"
+import { inspect } from "./presets.ts"
+import { ChainReader } from "./reader.ts"
+import type { Selector } from "./selector.ts"
+
+/** The start is stored permanently, so the head of a node that is syncing must not become it. */
+const findLatest = Effect.fnUntraced(function* ({ tips }: ChainReader) {
+  const tip = yield* tips.poll
+  const syncing = tips.syncing(tip)
+  if (syncing === null) return tip.blocks
+  return yield* new RpcFailure({ kind: "missing", reason: `${syncing}; the network starts when it has caught up` })
+})
+
+/** The lowest block that any node has. Fails while a node that does not answer may have earlier ones. */
+const findEarliest = Effect.fnUntraced(function* ({ nodes }: ChainReader) {
+  const [infos, failures] = yield* Effect.partition(
+    nodes.list,
+    (node) => nodes.on(node, ({ client }) => client.get(ChainInfo, CHAIN_INFO)),
+    { concurrency: "unbounded" },
+  )
+  const lowest = Math.min(...infos.map(({ pruneheight = 0 }) => pruneheight))
+  if (lowest === 0) return 0
+  const failure = failures.find(({ kind }) => kind !== "wrong-chain" || infos.length === 0)
+  if (failure !== undefined) {
+    const reason = `${failure.reason}; it may have the earliest blocks, so wait for it, remove its URL, or set start to a number`
+    return yield* new RpcFailure({ kind: "unreachable", reason })
+  }
+  yield* Effect.logWarning(`the network starts at block ${lowest}, because its nodes have pruned the earlier ones`)
+  return lowest
+})
+
+export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
+  config: Config,
+): Effect.fn.Return<Source<Selector>, PluginRefused, Egress | Secrets | Scope.Scope> {
+  const chain = CHAINS[config.chain]
+  const nodes = yield* connectNodes(config, dialect, chainCheck(config.chain))
+  const reader = new ChainReader(nodes, chain, config.confirmations ?? usualConfirmations(chain))
+  return {
+    start: findStart(nodes, config.start, {
+      earliest: findEarliest(reader),
+      latest: findLatest(reader),
+      hashAt: (height) => Effect.map(reader.header(height), ({ hash }) => hash),
+    }),
+    configuredStart: configuredStart(config),
+    reusable: true,
+    run: (run) => followBlocks(nodes, reader, config.poll_interval_ms, run),
+    scan: (range) => scanBlocks(reader, range),
+    recheck: (request) => recheckBlocks(reader, request),
+    head: Effect.map(reader.head, ({ latest, confirmed }) => ({ latest, confirmed })),
+    blockAt: reader.blockAt,
+    locate: (subject, interest) => locate(reader, subject, interest),
+    inspect: (address) => Effect.succeed(inspect(chain, address)),
+    spareRequests: spareRequestsOf(nodes),
+  }
+})

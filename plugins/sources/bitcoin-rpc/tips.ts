@@ -1,0 +1,100 @@
+import { Clock, Effect } from "effect"
+import { formatDuration, type SourceRefused } from "../../../core/plugin/index.ts"
+import { type Nodes, noteHead, type RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
+import type { Chain } from "./chains.ts"
+import { CHAIN_INFO, ChainInfo, identify } from "./node.ts"
+
+export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
+
+/** The newest block of a node. */
+export interface Tip extends ChainInfo {
+  readonly node: RpcNode
+}
+
+/** The tip with the most work. */
+export interface BestTip extends Tip {
+  /** Whether other nodes answered, and none of them with this tip. */
+  readonly isContested: boolean
+}
+
+/** The wait for further nodes, after one has answered. */
+const OTHERS_MS = 3000
+
+/** By chance, 18 block times pass without a block less than once in a thousand years. */
+const STALLED_BLOCKS = 18
+
+const workOf = ({ chainwork }: Tip): bigint => BigInt(`0x${chainwork}`)
+
+/** Finds the chain with the most work among the nodes. */
+export class Tips {
+  readonly #nodes: Nodes
+  readonly #chain: Chain
+  readonly #lastHashes = new Map<RpcNode, string>()
+  #best: BestTip | null = null
+  #changedAt = 0
+  #isCurrent = false
+
+  constructor(nodes: Nodes, chain: Chain) {
+    this.#nodes = nodes
+    this.#chain = chain
+  }
+
+  readonly #askTip = Effect.fnUntraced(function* (this: Tips, node: RpcNode) {
+    const info = yield* node.client.get(ChainInfo, CHAIN_INFO)
+    // A URL that comes to serve another chain would look like a reorganisation.
+    if (info.bestblockhash !== this.#lastHashes.get(node) && (yield* identify(node.client)) !== node.chainId) {
+      node.chainId = null
+      return yield* node.client.failure("missing", "it has changed its chain")
+    }
+    this.#lastHashes.set(node, info.bestblockhash)
+    node.lowest = info.pruneheight ?? 0
+    yield* noteHead(node, info.blocks)
+    return { ...info, node }
+  })
+
+  /** Asks all nodes that are not benched, or else one that is. */
+  readonly poll: Reading<BestTip> = Effect.gen({ self: this }, function* () {
+    const nodes = this.#nodes
+    const askTip = (node: RpcNode) => this.#askTip(node)
+    const first = yield* nodes.use(askTip)
+    const [others] = yield* Effect.partition(
+      nodes.list.filter((node) => node !== first.node && !node.health.benched),
+      (node) =>
+        Effect.timeoutOrElse(nodes.on(node, askTip), { duration: OTHERS_MS, orElse: () => nodes.timedOut(node) }),
+      { concurrency: "unbounded" },
+    )
+    const tips = [first, ...others]
+    // Between forks of equal work, changing sides would retract in vain.
+    const isKept = (tip: Tip) => Number(tip.bestblockhash === this.#best?.bestblockhash)
+    const best = tips.toSorted((a, b) => Number(workOf(b) - workOf(a)) || isKept(b) - isKept(a))[0]!
+    for (const { node, blocks } of tips) node.trouble.lags(blocks < best.blocks - 1)
+    if (!isKept(best)) this.#changedAt = yield* Clock.currentTimeMillis
+    const agreeing = tips.filter(({ bestblockhash }) => bestblockhash === best.bestblockhash)
+    this.#isCurrent = true
+    return (this.#best = { ...best, isContested: others.length > 0 && agreeing.length === 1 })
+  })
+
+  /** Reads with the last polled tip, if that reaches `height`. After a failure, the next read polls again. */
+  with<A>(height: number, read: (tip: BestTip) => Reading<A>): Reading<A> {
+    return Effect.suspend(() =>
+      this.#isCurrent && this.#best!.blocks >= height ? Effect.succeed(this.#best!) : this.poll,
+    ).pipe(
+      Effect.flatMap(read),
+      Effect.tapError(() => Effect.sync(() => (this.#isCurrent = false))),
+    )
+  }
+
+  /** Says that the node knows of more blocks than it has; otherwise null. A local chain is always called old. */
+  syncing({ node, blocks, headers = blocks, initialblockdownload }: Tip): string | null {
+    if (headers <= blocks + 1 && !(initialblockdownload && this.#chain.network !== "local")) return null
+    return `${node.client.label} is syncing: it is at block ${blocks}${headers > blocks ? ` of ${headers}` : ""}`
+  }
+
+  /** Says that no block came for too long, as at a node without peers; otherwise null. */
+  stalled({ blocks }: Tip, now: number): string | null {
+    const { network, blockMs } = this.#chain
+    const limit = Math.max(STALLED_BLOCKS * blockMs, 3_600_000)
+    if (network !== "main" || now - this.#changedAt < limit) return null
+    return `no node has had a block after ${blocks} for ${formatDuration(limit)}; check that they have peers`
+  }
+}

@@ -1,0 +1,147 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer, Stream } from "effect"
+import { Secrets, sourceConformance } from "../../../../core/plugin/index.ts"
+import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
+import { makeTransaction, SCRIPTS } from "../../../support/bitcoin-blocks.ts"
+import { extended, startBitcoinNode } from "../../../support/bitcoin-node.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { outside, secretsFrom } from "../evm-rpc/driver.ts"
+import { addressOf, heldAt, paying, watch, WATCHED } from "./support.ts"
+
+const CHAIN = extended(undefined, paying(1), paying(2), paying(3), paying(4))
+
+const LITECOIN = "LVuDpNCSSj6pQ7t9Pv6d6sUkLKoqDEVUnJ"
+
+const conformance = (node?: Effect.Success<ReturnType<typeof startBitcoinNode>>) => {
+  const config = { chain: "bitcoin", urls: [node?.url], confirmations: 0, poll_interval_ms: 10 }
+  return sourceConformance({
+    plugin: bitcoinRpc,
+    environment: Layer.merge(outside, Layer.succeed(Secrets, secretsFrom({}))),
+    config,
+    refusedConfigs: [{}, { chain: "bitcoin" }, { ...config, chain: "ethereum" }, { ...config, confirmations: "safe" }],
+    selectors: [{ kind: "block" }, { kind: "output", coinbase: true }, { kind: "output", to: [WATCHED], min_value: 2 }],
+    refusedSelectors: [
+      {},
+      ...[{ to: [] }, { to: "bc1q" }, { min_value: "0.5" }, { from: WATCHED }].map((keys) => ({
+        kind: "output",
+        ...keys,
+      })),
+    ],
+    range: { from: 1, to: 4 },
+    grow: Effect.sync(() => {
+      const { state } = node!
+      const from = state.chain.length
+      state.chain = extended(state.chain, paying(5), paying(6), paying(7))
+      const longer = extended(state.chain.slice(0, from + 1), paying(8), [], paying(9))
+      return { from, to: from + 2, fork: Effect.sync(() => void (state.chain = longer)) }
+    }),
+  })
+}
+
+describe("bitcoin-rpc", () => {
+  for (const [i, { name }] of conformance().entries())
+    it.live(name, () => Effect.flatMap(startBitcoinNode(CHAIN), (node) => conformance(node)[i]!.effect))
+
+  it.live("gives an output its fields, waits for confirmations, and leaves mined coins out", () =>
+    Effect.gen(function* () {
+      const transaction = makeTransaction("three", [
+        [SCRIPTS.segwit(2), 99n],
+        ["6a0100", 100n],
+        [SCRIPTS.segwit(1), 150_000n],
+      ])
+      const chain = extended(undefined, [transaction], paying(200))
+      const monitor = { selector: { kind: "output", min_value: "100" } }
+      const { holds, hook, network } = yield* watch([yield* startBitcoinNode(chain)], {
+        monitor,
+        config: { confirmations: 1 },
+      })
+      yield* holds(100, 150_000)
+      assert.isNull(heldAt(hook)[0]!.event.to)
+      assert.deepStrictEqual(heldAt(hook)[1]!.event, {
+        kind: "output",
+        to: WATCHED,
+        value: "150000",
+        coinbase: false,
+        output: { index: 2, script: `0x${SCRIPTS.segwit(1)}` },
+        transaction: { hash: transaction.txid, index: 1 },
+        block: { number: 1, hash: chain[1]!.hash, timestamp: chain[1]!.timestamp },
+      })
+      yield* waitFor(
+        "it says why",
+        network,
+        ({ waitingFor }) => waitingFor === "block 2 is read when the chain reaches block 3",
+      )
+    }),
+  )
+
+  it.live("refuses the addresses of a sibling chain, wherever they are written", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(CHAIN)
+      const selector = { kind: "output", to: { list: "wallets" } }
+      const { resources } = yield* watch([node], {
+        monitor: { selector },
+        lists: [{ id: "wallets", values: [WATCHED] }],
+      })
+      const monitor = { id: "other", network: "btc", sinks: ["hook"], selector: { kind: "output" } }
+      const attempts: ReadonlyArray<Effect.Effect<unknown, { readonly message: string }>> = [
+        resources.putMonitor({ ...monitor, selector: { kind: "output", to: LITECOIN } }),
+        resources.putMonitor({ ...monitor, predicate: `to == '${LITECOIN}'` }),
+        resources.changeList("wallets", { add: [LITECOIN] }),
+        resources.inspectAddress("btc", LITECOIN),
+      ]
+      for (const attempt of attempts)
+        assert.include((yield* Effect.flip(attempt)).message, "is an address of Litecoin, not of Bitcoin")
+      const upper = yield* Effect.flip(resources.changeList("wallets", { add: [addressOf(2).toUpperCase()] }))
+      assert.include(upper.message, `written as ${addressOf(2)}`)
+    }),
+  )
+
+  it.live("follows the changes of a list", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(extended(undefined, paying(1), paying(2, 2)))
+      const monitor = { selector: { kind: "output", to: { list: "wallets" } } }
+      const { resources, holds, reaches } = yield* watch([node], {
+        monitor,
+        lists: [{ id: "wallets", values: [WATCHED] }],
+      })
+      yield* reaches(2)
+      yield* resources.changeList("wallets", { add: [addressOf(2)], remove: [WATCHED] })
+      node.state.chain = extended(node.state.chain, paying(3, 2))
+      yield* holds(1, 3)
+      node.state.chain = extended(node.state.chain, paying(4), paying(5, 2))
+      yield* holds(1, 3, 5)
+    }),
+  )
+
+  it.live("times an absence by the median time past", () =>
+    Effect.gen(function* () {
+      const chain = extended(undefined, paying(1), ...Array.from({ length: 20 }, () => []))
+      const { hook } = yield* watch([yield* startBitcoinNode(chain)], {
+        monitor: { gate: { type: "absence", window: "1h" } },
+      })
+      yield* hook.waitUntil((requests) => requests.length > 0)
+      const { event } = heldAt(hook)[0]!
+      // By the miners' times, it would be block 8.
+      assert.deepStrictEqual(event.block, { number: 13, hash: chain[13]!.hash, timestamp: chain[8]!.timestamp })
+    }),
+  )
+
+  it.live("makes monitors from presets, and words and backtests their matches", () =>
+    Effect.gen(function* () {
+      const { resources } = yield* watch([yield* startBitcoinNode(extended(CHAIN, paying(250_000_000)))])
+      const inspection = yield* resources.inspectAddress("btc", WATCHED.toUpperCase())
+      assert.deepStrictEqual(
+        inspection.suggestions.map(({ preset }) => preset.name),
+        ["deposits", "large-transfer"],
+      )
+      const [large] = yield* resources.generateMonitors(inspection, "large-transfer", { amount: "1.5" })
+      assert.deepStrictEqual(large!.definition.selector, { kind: "output", to: WATCHED, min_value: "150000000" })
+      const items = yield* Stream.runCollect(resources.backtest(large!.definition, { from: 1, to: 5 }))
+      const matches = items.flatMap((item) => (item._tag === "BacktestMatch" ? [JSON.parse(item.payload)] : []))
+      assert.lengthOf(matches, 1)
+      const found = JSON.stringify(yield* resources.previewMessage(large!.definition, matches))
+      assert.include(found, `2.5 BTC to ${WATCHED.slice(0, 8)}…${WATCHED.slice(-6)}. The limit is 1.5 BTC.`)
+      assert.include(found, `https://mempool.space/tx/${paying(250_000_000)[0]!.txid}`)
+    }),
+  )
+})
