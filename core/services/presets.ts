@@ -7,6 +7,7 @@ import { addressFault } from "../model/fields.ts"
 import { firstProblems, type Problem } from "../model/problem.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { type SourceError, SourceUnavailable } from "../plugin/error.ts"
+import { RESERVED_NAMES } from "../plugin/loader/builtin.ts"
 import type { Inspection, MonitorDraft, Preset, PresetParameter, PresetValues } from "../plugin/preset.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Backtests } from "./backtests.ts"
@@ -60,7 +61,9 @@ const viewOf = (module: string, { name, description, parameters }: Preset): Pres
 export const listPresets: Effect.Effect<ReadonlyArray<PresetView>, never, Plugins> = Effect.gen(function* () {
   const { reports } = yield* Plugins
   const views: Array<PresetView> = []
-  for (const module of new Set(reports.filter(({ kind }) => kind === "source").map(({ name }) => name)))
+  const sources = reports.filter(({ kind }) => kind === "source").map(({ name }) => name)
+  // Clients that look a preset up by its name alone keep getting that of the oldest source.
+  for (const module of new Set([...RESERVED_NAMES, ...sources]))
     for (const preset of yield* presetsOf(module)) views.push(viewOf(module, preset))
   return views
 })

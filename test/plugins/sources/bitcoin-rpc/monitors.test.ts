@@ -3,7 +3,7 @@ import { Effect, Layer, Stream } from "effect"
 import { Secrets, sourceConformance } from "../../../../core/plugin/index.ts"
 import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import { makeTransaction, SCRIPTS } from "../../../support/bitcoin-blocks.ts"
-import { extended, startBitcoinNode } from "../../../support/bitcoin-node.ts"
+import { extended, rpcError, startBitcoinNode } from "../../../support/bitcoin-node.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { outside, secretsFrom } from "../evm-rpc/driver.ts"
 import { addressOf, heldAt, paying, watch, WATCHED } from "./support.ts"
@@ -93,6 +93,17 @@ describe("bitcoin-rpc", () => {
         assert.include((yield* Effect.flip(attempt)).message, "is an address of Litecoin, not of Bitcoin")
       const upper = yield* Effect.flip(resources.changeList("wallets", { add: [addressOf(2).toUpperCase()] }))
       assert.include(upper.message, `written as ${addressOf(2)}`)
+    }),
+  )
+
+  it.live("refuses another chain for a network whose monitors do not fit it", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(CHAIN)
+      node.state.fault = () => rpcError(-28, "Loading block index...")
+      const { resources } = yield* watch([node])
+      const network = { id: "btc", module: "bitcoin-rpc", config: { chain: "litecoin", urls: [node.url] } }
+      const { message } = yield* Effect.flip(resources.putNetwork(network))
+      assert.match(message, /config: monitor "deposits" does not fit it: .*is an address of Bitcoin, not of Litecoin/)
     }),
   )
 
