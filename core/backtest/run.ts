@@ -162,7 +162,7 @@ const run = Effect.fnUntraced(function* (
   const begun = minCursor(row?.start ?? source.configuredStart?.cursor ?? start, startOf(backtest.since ?? from))
   yield* scanAll(
     source,
-    { from, to, interests, start: begun, answers: combine(stored, scratch.answers) },
+    { from, to, interests, start: begun, answers: combine(stored, scratch.answers), waiting: report },
     {
       onBatch,
       onRetry: report,

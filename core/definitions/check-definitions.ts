@@ -16,6 +16,7 @@ import type { Stored, StoredMonitor } from "../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { checkConfig } from "./check-config.ts"
 import { checkLists, type Locate } from "./check-lists.ts"
+import { moduleProblems, peerProblems, readersOf } from "./check-peers.ts"
 import { checkRoute, checkSilence, type FutureSinks, namedSinkProblems } from "./check-rules.ts"
 import { checkMessages, nameProblems } from "./check-wording.ts"
 import { compileMonitor, matchRevisionOf, type MonitorParts, monitorProblems } from "./compile-monitor.ts"
@@ -138,7 +139,7 @@ const partsOf = (input: unknown, { selector, predicate = null }: Partial<Monitor
 /** Checks a monitor against the networks and sinks as they will be. */
 const checkMonitor = (
   { catalog, plugins, isStrict }: CheckContext,
-  networkOf: (id: string) => NetworkSource | null | undefined,
+  networks: ReadonlyMap<string, NetworkSource | null>,
   sinks: FutureSinks,
   input: unknown,
   messageProblems: ReadonlyArray<Problem> = [],
@@ -146,7 +147,7 @@ const checkMonitor = (
   const { definition, fields, problems: wrong } = decodeDefinition(MonitorDefinition, input)
   const problems: Array<Problem> = [...wrong, ...messageProblems, ...namedSinkProblems(input, sinks)]
   const { network } = fields
-  const source = network === undefined ? null : networkOf(network)
+  const source = network === undefined ? null : networks.get(network)
   const plugin = source ? pluginOfNetwork(plugins, source) : undefined
   if (source === undefined) {
     const state = catalog.deleting.has(network!) ? "is being deleted" : "does not exist"
@@ -166,6 +167,7 @@ const checkMonitor = (
   else if (isStrict && before?.stored.matchRevision !== matchRevision) {
     problems.push(...(active.success.compiled.tolerated ?? []))
   }
+  problems.push(...peerProblems({ active }, definition.network, networks))
   if (problems.length > 0) return Result.fail(problems)
   // Editing only the sinks keeps the monitor running. A disabled one has missed events, so it starts afresh.
   const continues =
@@ -220,10 +222,11 @@ export const checkDefinitions = Effect.fnUntraced(function* (
       refused.push({ kind: "sink", index, problems: checked.failure })
     }
   }
-  const putNetworks = new Map(networks.map(({ definition }) => [definition.id, definition]))
+  const futureNetworks = new Map<string, NetworkSource | null>()
+  for (const [id, { definition }] of catalog.networks) if (!catalog.deleting.has(id)) futureNetworks.set(id, definition)
+  for (const [id, source] of brokenNetworks) if (typeof id === "string") futureNetworks.set(id, source)
+  for (const { definition } of networks) futureNetworks.set(definition.id, definition)
   const sinkModules = new Map(sinks.map(({ definition }) => [definition.id, definition.module]))
-  const networkOf = (id: string) =>
-    putNetworks.get(id) ?? (brokenNetworks.has(id) ? brokenNetworks.get(id) : storedNetworkOf(context, id))
   const futureSinks: FutureSinks = {
     has: (id) => sinkModules.has(id) || registry.get(id) !== undefined || brokenSinks.has(id),
     isDestination: (id) => {
@@ -244,7 +247,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const now = yield* Clock.currentTimeMillis
   const messageProblems = yield* checkMessages(catalog, set.monitors)
   const monitors = yield* checkEach("monitor", (input) =>
-    checkMonitor(context, networkOf, futureSinks, input, messageProblems.get(fieldOf(input, "message"))),
+    checkMonitor(context, futureNetworks, futureSinks, input, messageProblems.get(fieldOf(input, "message"))),
   )
   const routes = yield* checkEach("route", (input) => checkRoute(input, futureSinks))
   const silences = yield* checkEach("silence", (input) => checkSilence(input, futureSinks, { now, isStrict }))
@@ -256,7 +259,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     const source = sourceOf(context, input)
     const id = fieldOf(input, "id")
     if (source === null || typeof id !== "string") continue
-    const { fitting, problems } = recompileMonitors(context, id, putNetworks.get(id) ?? source, ids)
+    const { fitting, problems } = recompileMonitors(context, id, futureNetworks.get(id) ?? source, ids)
     monitors.push(...fitting)
     if (problems.length === 0) continue
     const known = refused.findIndex((one) => one.kind === "network" && one.index === index)
@@ -266,9 +269,6 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   if (refused.length > 0) return Result.fail(refused.map((one) => ({ ...one, problems: firstProblems(one.problems) })))
   return Result.succeed({ networks, monitors, sinks, lists: lists.changes, routes, silences })
 })
-
-const storedNetworkOf = ({ catalog }: CheckContext, id: string): NetworkSource | undefined =>
-  catalog.deleting.has(id) ? undefined : catalog.networks.get(id)?.definition
 
 /** A network's module, if that plugin exists and can therefore validate the network's monitors. */
 const sourceOf = ({ plugins }: CheckContext, input: unknown): NetworkSource | null => {
@@ -307,5 +307,7 @@ const recompileMonitors = (
       })
     }
   }
+  const readers = isSameModule ? [] : readersOf(catalog.monitors.values(), id)
+  problems.push(...moduleProblems(readers.filter((one) => !put.has(one) && !deletedMonitors.has(one))))
   return { fitting, problems }
 }

@@ -64,6 +64,13 @@ export const readSelector = (
   })
 }
 
+const LATE_ABSENCE: Problem = {
+  path: "gate.type",
+  message:
+    "absence needs its events on time, but these wait for another network; use the gate edge with a predicate for the " +
+    "bad state, or move the monitor to that network",
+}
+
 /** Compiles as much as possible. Without a valid selector, expressions get only a syntax check. */
 const compileParts = (
   plugin: SourcePlugin | null,
@@ -83,9 +90,10 @@ const compileParts = (
   const { shape } = read.success
   const test = predicate === null ? null : compilePredicate(predicate, shape)
   const expressions = compileGate(gate ?? {}, shape)
-  const gateProblems = [...noTime, ...(Result.isFailure(expressions) ? expressions.failure : [])]
+  const unfit = [...noTime, ...(gate?.type === "absence" && shape.peers?.length ? [LATE_ABSENCE] : [])]
+  const gateProblems = [...unfit, ...(Result.isFailure(expressions) ? expressions.failure : [])]
   if (test !== null && "problems" in test) return Result.fail([...under("predicate", test.problems), ...gateProblems])
-  if (Result.isFailure(expressions) || noTime.length > 0) return Result.fail(gateProblems)
+  if (Result.isFailure(expressions) || unfit.length > 0) return Result.fail(gateProblems)
   return Result.succeed({ ...read.success, predicate: test, gate: expressions.success })
 }
 
@@ -108,6 +116,7 @@ export const compileMonitor = (
     selector: decoded,
     // Lists are unknown to the source, because they may change between the read of an event and its match.
     mayMatch: mayMatch({ ...shape, listScope: undefined }),
+    peers: shape.peers?.map((use) => ({ ...use, path: `selector.${use.path}` })),
     compiled: {
       id,
       matchRevision: matchRevisionOf(definition),

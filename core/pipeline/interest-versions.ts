@@ -1,5 +1,5 @@
 import { type Effect, Semaphore } from "effect"
-import type { Interest, InterestSet } from "../plugin/source.ts"
+import type { Interest, InterestSet, PeerUse } from "../plugin/source.ts"
 import type { CompiledMonitor } from "./matcher.ts"
 
 /** A compiled monitor with the selector that its source works with. */
@@ -8,6 +8,8 @@ export interface ActiveMonitor {
   readonly selector: unknown
   /** Undefined if the monitor needs every event. */
   readonly mayMatch?: Interest<unknown>["mayMatch"]
+  /** The other networks that it reads. */
+  readonly peers?: ReadonlyArray<PeerUse> | undefined
 }
 
 /** Only the id, the selector and the lists are enumerable, so that plugins can still compare and clone interests as data. */

@@ -105,6 +105,7 @@ const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
   }),
   ...(source.configuredStart && { configuredStart: source.configuredStart }),
   ...(source.fingerprint && { fingerprint: source.fingerprint }),
+  ...(source.peer !== undefined && { peer: source.peer }),
   ...(source.reusable && { reusable: true }),
 })
 

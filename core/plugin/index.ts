@@ -58,6 +58,7 @@ export {
   type RecheckedPiece,
   type RecheckRequest,
   type RecordId,
+  type PeerUse,
   type Resume,
   type SelectorDescription,
   type Skipped,
@@ -70,6 +71,7 @@ export {
   type SourceRecord,
   type SourceRun,
   SpareRequests,
+  UsePeer,
 } from "./source.ts"
 export type { Located, Subject } from "./locate.ts"
 export { compileTemplate, type Template } from "./template.ts"

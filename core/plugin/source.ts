@@ -1,4 +1,4 @@
-import { Context, type Effect, type Schema, type Scope, Stream } from "effect"
+import { Context, Effect, type Schema, type Scope, Stream } from "effect"
 import type { BlockTime } from "../model/block-time.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { AddressFormat, FieldHints, Fields, JsonObject, RecordType } from "../model/fields.ts"
@@ -6,7 +6,7 @@ import type { Problem } from "../model/problem.ts"
 import type { Answers } from "./answers.ts"
 import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
-import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
+import { type PluginRefused, type SourceError, SourceRefused, SourceUnavailable } from "./error.ts"
 import type { ListUse, ListViews } from "./lists.ts"
 import type { Inspection, Preset } from "./preset.ts"
 import type { Located, Subject } from "./locate.ts"
@@ -269,6 +269,27 @@ export const SpareRequests = Context.Reference<SpareRequests | null>("blockwatch
   defaultValue: () => null,
 })
 
+/**
+ * Calls `use` with the `peer` of another network, as that network is defined now. The peer belongs to a source that is built
+ * like that of a backtest, so it works wherever the network runs, and also while it is paused.
+ */
+export type UsePeer = <A, E>(
+  network: string,
+  use: (peer: unknown) => Effect.Effect<A, E>,
+) => Effect.Effect<A, E | SourceUnavailable>
+
+/** Get it while the source is built. */
+export const UsePeer = Context.Reference<UsePeer>("blockwatcher/UsePeer", {
+  defaultValue: (): UsePeer => () => Effect.fail(new SourceUnavailable({ reason: "it does not exist" })),
+})
+
+/** Another network that a selector reads. It must have the same plugin. */
+export interface PeerUse {
+  readonly network: string
+  /** Where the selector names it. */
+  readonly path: string
+}
+
 export interface Source<Selector> {
   /**
    * Checks that the chain or stream is the configured one, and returns where a network without a checkpoint starts: the
@@ -300,6 +321,8 @@ export interface Source<Selector> {
     readonly answers?: Answers
     /** Set by a monitor test: a selector that takes samples takes one at `to`, whatever its interval. */
     readonly sampleEnd?: boolean
+    /** Set if the caller can wait as long as it takes. Reports what the scan waits for, or null when that is over. */
+    readonly waiting?: (reason: string | null) => Effect.Effect<void>
     /**
      * The stored records, if emitted primaries are read again after a change of a list. The events are then delivered
      * late, so `resume` must hold the hash of each one's primary.
@@ -310,6 +333,8 @@ export interface Source<Selector> {
   readonly head?: Effect.Effect<SourceHead, SourceError>
   /** Set this if the source limits its rate: it then shares the limit with backtests. It need not be running. */
   readonly spareRequests?: SpareRequests
+  /** What the sources of other networks get from `UsePeer`. It must mask the secrets in its errors itself. */
+  readonly peer?: unknown
   /** For `explain`: finds a transaction or block, and says what it holds. Without it, only blocks are explained. */
   readonly locate?: (subject: Subject, interest: Interest<Selector>) => Effect.Effect<Located, SourceError>
   /** Recognises the events that `scan` reads again. */
@@ -338,6 +363,8 @@ export interface SelectorDescription {
   readonly samples?: boolean
   /** The lists that the selector uses. */
   readonly lists?: ReadonlyArray<ListUse>
+  /** The other networks that the selector reads. Its events may wait for them, so it cannot have the gate `absence`. */
+  readonly peers?: ReadonlyArray<PeerUse>
   /** Problems with which the selector still runs. They are treated like a problem that is marked `tolerated`. */
   readonly tolerated?: ReadonlyArray<Problem>
 }

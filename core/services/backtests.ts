@@ -1,4 +1,4 @@
-import { Context, Effect, Metric, Predicate, RcMap, Result, Stream } from "effect"
+import { Context, Effect, Predicate, Result, Stream } from "effect"
 import type { BacktestItem } from "../backtest/items.ts"
 import { type BacktestRange, checkRange } from "../backtest/range.ts"
 import { type BacktestError, runBacktest } from "../backtest/run.ts"
@@ -7,33 +7,16 @@ import { compileMonitor } from "../definitions/compile-monitor.ts"
 import { pluginOfNetwork } from "../definitions/network-plugin.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
-import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
-import { buildSource } from "../network/source-runner.ts"
+import type { MonitorDefinition } from "../model/resource.ts"
 import { Egress } from "../plugin/egress.ts"
 import { SourceRefused } from "../plugin/error.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
-import { SpareRequests } from "../plugin/source.ts"
 import { Storage } from "../storage/storage.ts"
 import { Engine } from "./engine.ts"
 
 /** The most requested backtests that one process runs at once. */
 const MAX_RUNNING = 4
-
-/** Like `SpareRequests`, of a network's running source. Null if there is none. */
-export type OwnerSpares = (network: string, node: number, wanted: number) => Effect.Effect<number | null>
-
-/** How a server of a cluster asks the one that runs a network. */
-export const OwnerSpares = Context.Reference<OwnerSpares>("blockwatcher/OwnerSpares", {
-  defaultValue: () => () => Effect.succeed(null),
-})
-
-/** The answer of this process. */
-export const spareHere = (engine: Engine["Service"], ...[network, node, wanted]: Parameters<OwnerSpares>) =>
-  Effect.matchEffect(engine.supervisor(network), {
-    onFailure: () => Effect.succeed(null),
-    onSuccess: (supervisor) => supervisor.source()?.source.spareRequests?.(node, wanted) ?? Effect.succeed(null),
-  })
 
 export const makeBacktests = Effect.fnUntraced(function* () {
   const engine = yield* Engine
@@ -42,32 +25,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
     // A backtest has a registry and a scope of its own, which these services must not replace.
     Context.pick(Storage, Plugins, Egress, Secrets),
   )
-  const build = (network: NetworkDefinition, spare: SpareRequests | null) =>
-    buildSource(network).pipe(
-      Effect.mapError((cause) => new SourceRefused({ reason: cause.reason, cause })),
-      Effect.provideService(SpareRequests, spare),
-      Effect.provideContext(context),
-    )
-  /** While a network's source is not running, one that never reads keeps the limit for all that read beside it. */
-  const standIns = yield* RcMap.make({
-    lookup: (network: NetworkDefinition) =>
-      Effect.provideService(build(network, null), Metric.MetricRegistry, new Map()),
-  })
-
-  const sourceBeside = Effect.fnUntraced(function* (network: NetworkDefinition) {
-    const ownerSpares = yield* OwnerSpares
-    const standIn = yield* RcMap.get(standIns, network)
-    return yield* build(
-      network,
-      Effect.fnUntraced(function* (node, wanted) {
-        return (
-          (yield* spareHere(engine, network.id, node, wanted)) ??
-          (yield* ownerSpares(network.id, node, wanted)) ??
-          (yield* standIn.spareRequests?.(node, wanted) ?? Effect.succeed(wanted))
-        )
-      }),
-    )
-  })
+  const sourceBeside = engine.sourcesBeside.build
 
   /** Compiles valid definitions of one network, for a source that reads beside the network's own. */
   const prepare = Effect.fnUntraced(function* (definitions: ReadonlyArray<MonitorDefinition>, verb: string) {

@@ -1,6 +1,7 @@
 import { Clock, Effect } from "effect"
 import { isBuiltInSink, undeletable } from "../actions/sink.ts"
 import { firstFew } from "../base/text.ts"
+import { readersOf } from "../definitions/check-peers.ts"
 import { Conflict, NotFound } from "../definitions/error.ts"
 import type { NetworkDefinition, ResourceKind } from "../model/resource.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
@@ -66,8 +67,12 @@ export const makeDeleteCommands = Effect.fnUntraced(function* (
     deleteNetwork: Effect.fn("Resources.deleteNetwork")(function* (id, { discard = false } = {}) {
       const unused = Effect.gen(function* () {
         const monitors = catalog.monitorsOf(id).map(({ stored }) => stored.definition.id)
-        if (monitors.length === 0) return
-        const reason = `network "${id}" is used by the monitors ${monitors.join(", ")}; delete them first`
+        const readers = readersOf(catalog.monitors.values(), id)
+        if (monitors.length + readers.length === 0) return
+        const reason =
+          monitors.length > 0
+            ? `network "${id}" is used by the monitors ${monitors.join(", ")}; delete them first`
+            : `network "${id}" is read by the monitors ${firstFew(readers, MAX_NAMES)}; change or delete them first`
         return yield* new Conflict({ reason })
       })
       yield* engine.deleteNetwork(id, { exists: Effect.suspend(() => known(id)), unused }, discard)

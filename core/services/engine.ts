@@ -7,6 +7,7 @@ import { endOf } from "../model/routing.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
+import { UsePeer } from "../plugin/source.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
 import { type NewInvalidation, type Reread, Storage } from "../storage/storage.ts"
 import { type ResourceChanges, type SeedRecord, type Stored } from "../storage/stored.ts"
@@ -28,8 +29,9 @@ import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
 import { type Deleted, NOTHING_DELETED } from "../definitions/seeds/prune.ts"
 import { makeSinkPauses } from "../definitions/sink-pauses.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../definitions/sink-registry.ts"
+import { makeSourcesBeside, type SourcesBeside } from "../network/sources-beside.ts"
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
-import { makeSupervisors } from "../network/supervisors.ts"
+import { makeSupervisors, type Supervisors } from "../network/supervisors.ts"
 import { loadSkipped } from "../pipeline/skipped.ts"
 import { makePuts } from "./puts.ts"
 import { AUDIT_RETENTION_MS, type EngineSettings } from "./settings.ts"
@@ -46,6 +48,7 @@ export class Engine extends Context.Service<
     readonly plugins: Plugins["Service"]
     readonly messages: Messages
     readonly monitorProblems: MonitorProblems
+    readonly sourcesBeside: SourcesBeside
     /** Closes after the networks have drained. */
     readonly scope: Scope.Scope
     readonly activity: (network: string) => NetworkActivity | undefined
@@ -198,7 +201,13 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     }
   })
 
-  const supervisors = makeSupervisors(catalog, scope, (network, own) =>
+  const sourcesBeside = yield* makeSourcesBeside(catalog, (network, node, wanted) =>
+    Effect.suspend(
+      () => supervisors.get(network)?.source()?.source.spareRequests?.(node, wanted) ?? Effect.succeed(null),
+    ),
+  ).pipe(Scope.provide(scope))
+
+  const supervisors: Supervisors = makeSupervisors(catalog, scope, (network, own) =>
     makeSupervisor({
       network,
       holder,
@@ -216,7 +225,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
         feedRetention: settings.feedRetention,
         actionRetention: settings.actionRetentionMs,
       }),
-    }).pipe(Scope.provide(own), Effect.provideContext(context)),
+    }).pipe(Scope.provide(own), Effect.provideService(UsePeer, sourcesBeside.usePeer), Effect.provideContext(context)),
   )
   const { refresh, withoutPipeline, isHeldByOther } = supervisors
   yield* Effect.addFinalizer(() => supervisors.stopAll)
@@ -396,6 +405,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     plugins,
     messages,
     monitorProblems: new MonitorProblems({ catalog, sinks, plugins }),
+    sourcesBeside,
     scope,
     activity: (network) => supervisors.get(network)?.activity(),
     journalDepth: journalDepthOf,

@@ -15,6 +15,7 @@ import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/error.ts"
 import { type PluginReport, Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
+import { UsePeer } from "../plugin/source.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { Stored } from "../storage/stored.ts"
@@ -245,6 +246,7 @@ const makeResources = Effect.fnUntraced(function* () {
       }
       const start = (yield* storage.pipeline(stored.definition.network))?.start ?? null
       const matches = yield* testMonitor(network.definition, stored.definition, active.success, primary, start).pipe(
+        Effect.provideService(UsePeer, engine.sourcesBeside.usePeer),
         Effect.provideContext(context),
       )
       for (const match of matches) tested.set(match, stored.definition)

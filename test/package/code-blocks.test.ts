@@ -55,6 +55,9 @@ const seedFiles = (): Record<string, object> => {
   for (const [, id] of JSON.stringify(files).matchAll(/(?:"list":"|list\(\\?["'])([\w-]+)/g)) {
     files[`seeds/lists/${id}.json`] = { id, values: [] }
   }
+  // The network that the example of a read on another network names.
+  const config = { url: "env:BASE_RPC_URL", chain_id: 8453 }
+  if (!taken.has("networks/base")) files["seeds/networks/base.json"] = { id: "base", module: "evm-rpc", config }
   return files
 }
 

@@ -4,6 +4,7 @@ import { RESOURCE_KINDS, type ResourceKind } from "../../model/resource.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check-definitions.ts"
 import { usersAmong } from "../check-lists.ts"
+import { peersOf } from "../check-peers.ts"
 import { isHostDefinition } from "../host-sink.ts"
 import type { Rule } from "../routing.ts"
 import { storedIds } from "../stored-definitions.ts"
@@ -81,8 +82,9 @@ export const usesOfDeleted = (
   const note = (user: string, kind: ResourceKind, ids: ReadonlyArray<string> = []) => {
     for (const id of ids) if (deleted[kind].has(id)) uses.push({ used: `${kind} "${id}"`, user })
   }
-  for (const { id, network, sinks } of monitors.map(({ stored }) => stored.definition)) {
-    note(`monitor ${id}`, "network", [network])
+  for (const entry of monitors) {
+    const { id, network, sinks } = entry.stored.definition
+    note(`monitor ${id}`, "network", [...new Set([network, ...peersOf(entry)])])
     note(`monitor ${id}`, "sink", sinks)
   }
   const rules = {

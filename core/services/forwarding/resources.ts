@@ -1,5 +1,4 @@
 import { Context, Effect, Stream } from "effect"
-import { OwnerSpares, spareHere } from "../backtests.ts"
 import { makeWatchChanges } from "../changes.ts"
 import { Engine } from "../engine.ts"
 import { makeMonitorQueries } from "../monitor-queries.ts"
@@ -57,10 +56,11 @@ export const forwardResources = Effect.gen(function* () {
   const discardMonitor = owners.serve(operations.discardMonitor, (_, id) => local.deleteMonitor(id, { discard: true }))
 
   const askToSpare = forwarder.serve(operations.spareRequests, ({ network, node, wanted }) =>
-    spareHere(engine, network, node, wanted),
+    engine.sourcesBeside.spareHere(network, node, wanted),
   )
-  const ownerSpares: OwnerSpares = (network, node, wanted) =>
-    askToSpare({ ownerOf: network }, { network, node, wanted }).pipe(Effect.orElseSucceed(() => null))
+  engine.sourcesBeside.askOwnersWith((network, node, wanted) =>
+    askToSpare({ ownerOf: network }, { network, node, wanted }).pipe(Effect.orElseSucceed(() => null)),
+  )
 
   const completeSink = Effect.flatMap(completeOne(status.sinks))
 
@@ -86,20 +86,12 @@ export const forwardResources = Effect.gen(function* () {
     // It reads with a source of its own, so it needs no owner.
     testMonitor: local.testMonitor,
     presets: local.presets,
-    inspectAddress: (network, address) =>
-      Effect.provideService(local.inspectAddress(network, address), OwnerSpares, ownerSpares),
-    generateMonitors: (inspection, preset, values) =>
-      Effect.provideService(local.generateMonitors(inspection, preset, values), OwnerSpares, ownerSpares),
+    inspectAddress: local.inspectAddress,
+    generateMonitors: local.generateMonitors,
     message: local.message,
     // It runs here, and only asks the owner before each request. So it outlasts a move, and costs the owner no CPU.
-    backtest: (monitor, range) =>
-      Stream.unwrap(Effect.as(engine.sync, local.backtest(monitor, range))).pipe(
-        Stream.provideService(OwnerSpares, ownerSpares),
-      ),
-    explain: (monitor, request) =>
-      Effect.andThen(engine.sync, local.explain(monitor, request)).pipe(
-        Effect.provideService(OwnerSpares, ownerSpares),
-      ),
+    backtest: (monitor, range) => Stream.unwrap(Effect.as(engine.sync, local.backtest(monitor, range))),
+    explain: (monitor, request) => Effect.andThen(engine.sync, local.explain(monitor, request)),
     // They are rows of the database, which the owner finds like any change.
     backfills: local.backfills,
     backfillMonitor: (id, options) => change(local.backfillMonitor(id, options)),

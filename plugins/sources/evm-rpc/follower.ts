@@ -238,9 +238,10 @@ export class Follower {
   }
 
   /** The reads never end if their block is orphaned. */
-  get #waitingForReads(): Reading<Step> {
-    return Effect.map(this.#forks.check, (invalidated) => invalidated ?? { _tag: "Idle", error: this.deferrals.error })
-  }
+  readonly #waitingForReads: Reading<Step> = Effect.gen({ self: this }, function* () {
+    if (yield* this.deferrals.awaitAll) return advanced
+    return (yield* this.#forks.check) ?? { _tag: "Idle", error: this.deferrals.errorOf(yield* this.#routing) }
+  })
 
   /** Stores a fact about the chain. Its cursor is the network's start, so that no reorganisation removes it. */
   #record(id: RecordId): Effect.Effect<void> {
@@ -379,7 +380,7 @@ export class Follower {
     this.#factories.forgetAfter(this.#cursor)
     for (let i = 0; i < ROUND_RANGES && this.#next <= Math.min(deepEnd, this.deferrals.limit); i++) {
       if (this.audit !== null) yield* this.audit.room
-      const invalidated = yield* this.#emitNextRange(this.#limit(deepEnd))
+      const invalidated = yield* this.#emitNextRange(this.#limit(deepEnd, yield* this.#routing))
       if (invalidated !== null) return invalidated
     }
     return advanced
@@ -391,7 +392,7 @@ export class Follower {
     prove: Effect.Effect<void, RpcFailure>,
   ) {
     const from = this.#next
-    const to = this.#limit(Math.min(poll.last, from + NEAR_BATCH - 1))
+    const to = this.#limit(Math.min(poll.last, from + NEAR_BATCH - 1), yield* this.#routing)
     const confirmed = yield* this.#poller.headers(poll, from, to)
     if (!this.#continuesEmitted(confirmed[0]!)) {
       if (++this.#unlinkedPolls > UNLINKED_POLLS) return yield* this.#checkUnlinked(poll.by)
@@ -414,8 +415,8 @@ export class Follower {
   })
 
   /** The last block of the next batch, at most `to`. */
-  #limit(to: number): number {
-    return this.#sampler.limit(this.#next, Math.min(to, this.deferrals.limit))
+  #limit(to: number, routing: Routing): number {
+    return this.#sampler.limit(this.#next, Math.min(to, this.deferrals.limitFor(this.#next, routing)))
   }
 
   /** False if the block's parent was emitted with another hash, or the part of the block that an earlier run stored. */

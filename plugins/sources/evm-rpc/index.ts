@@ -8,6 +8,7 @@ import {
   type SourceRun,
   SpareRequests,
   type Subject,
+  UsePeer,
 } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
 import { configuredStart, spareRequestsOf } from "../../shared/json-rpc/index.ts"
@@ -17,6 +18,7 @@ import { Rereads } from "./deferred/deferrals.ts"
 import { HeadAnnouncements, headListener } from "./head/announcements.ts"
 import { readConfirmedHead } from "./head/confirmations.ts"
 import { warnOfReplacedChain } from "./head/standstill.ts"
+import { ChainPeer } from "./peer/peer.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import { makeChain } from "./reading/chain.ts"
 import { CodeCheck } from "./reading/code-check.ts"
@@ -57,12 +59,12 @@ export default SourcePlugin.make({
     const { nodes: endpoints, socket } = yield* resolveEndpoints(config)
     const clients = makeClients(egress, endpoints, config.requests_per_second, yield* SpareRequests)
     const nodes = yield* makeNodes(clients, config.chain_id, config.max_block_range)
-    const chain = makeChain(nodes, config.requests_per_second)
+    const chain = makeChain(nodes, config.requests_per_second, yield* UsePeer)
     const chainWith = (answers: Answers = chain.answers) => ({ ...chain, answers })
     const announcements = new HeadAnnouncements()
     const rereads = new Rereads()
     const code = new CodeCheck(chain, config.chain_id)
-    const readCheck = new ReadCheck(nodes)
+    const readCheck = new ReadCheck(nodes, chain.peers)
     const subscription =
       socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
     // The socket opens with the first run and stays open between runs.
@@ -95,6 +97,7 @@ export default SourcePlugin.make({
         return yield* locate(chain, (range) => scanChain(chain, config, range), subject, interest)
       }),
       spareRequests: spareRequestsOf(nodes),
+      peer: new ChainPeer(chain, config),
       fingerprint,
       inspect,
       recheck: (request) => rereads.afterDeferrals(request, recheckChain(chainWith(request.answers), request)),

@@ -8,6 +8,7 @@ import { deepBatch, nearBatch } from "./reading/batches.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
 import { checkLink } from "./reading/range-reads.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
+import { PeerWait } from "./reading/state/peers.ts"
 import { Factories } from "./routing/factories.ts"
 import { routingOf } from "./routing/routing.ts"
 import { type RpcFailure, unavailable } from "./rpc/errors.ts"
@@ -27,6 +28,8 @@ interface Range {
   /** Set if the range was emitted before. Its late events need the hashes of their blocks. */
   readonly records?: ReadonlyArray<SourceRecord>
   readonly sampleEnd?: boolean
+  /** Set if the scan may wait for other networks. */
+  readonly waiting?: (reason: string | null) => Effect.Effect<void>
 }
 
 /**
@@ -118,6 +121,12 @@ const scanOnce = (
     return Stream.flattenEffect(Stream.fromIterableEffect(near(latest.number)))
   })
 
+  const awaitPeer = Effect.fnUntraced(function* (wait: PeerWait, show: NonNullable<Range["waiting"]>) {
+    let shown = ""
+    yield* chain.peers.waitOut(wait, ({ reason }) => (reason === shown ? Effect.void : show((shown = reason))))
+    yield* show(null)
+  })
+
   /** Streams batches, and resumes after the last one when a read fails. */
   const pull = (failures: number): Stream.Stream<SourceBatch, SourceError> =>
     Stream.suspend(() => {
@@ -131,6 +140,8 @@ const scanOnce = (
           }),
         ),
         Stream.catchTag("RpcFailure", (failure: RpcFailure) => {
+          if (failure instanceof PeerWait && range.waiting !== undefined)
+            return Stream.unwrap(Effect.as(awaitPeer(failure, range.waiting), pull(0)))
           const count = at > begin ? 1 : failures + 1
           if (count >= ATTEMPTS) return Stream.fromEffect(unavailable(failure))
           return Stream.unwrap(Effect.as(Effect.sleep(waitAfter(count, failure.retryAfterMs)), pull(count)))

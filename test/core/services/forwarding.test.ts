@@ -55,6 +55,7 @@ const setUp = Effect.gen(function* () {
       sinks: { all: () => [] } as unknown as SinkRegistry,
       plugins: {} as Engine["Service"]["plugins"],
       messages: {} as Engine["Service"]["messages"],
+      sourcesBeside: {} as Engine["Service"]["sourcesBeside"],
       scope: yield* Effect.scope,
       journalDepth: () => 0,
       sync: Effect.void,

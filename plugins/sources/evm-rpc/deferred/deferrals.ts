@@ -1,4 +1,4 @@
-import { Clock, Deferred, Effect, Latch, type Scope, Stream } from "effect"
+import { Clock, Deferred, Effect, Latch, Option, type Scope, Stream } from "effect"
 import type {
   InterestSet,
   RecordId,
@@ -22,6 +22,7 @@ import type { Routing } from "../routing/routing.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { sampleCursor } from "../state/due-sample.ts"
 import type { Sampler } from "../state/sampler.ts"
+import { PeerWaits } from "./peer-waits.ts"
 import { decodeEvents, type Deferral, deferralOf, DEFERRED, encodeEvents, eventsKey, recordOf } from "./stored.ts"
 
 /** With this many deferred events and samples, the network waits. */
@@ -70,6 +71,7 @@ export class Deferrals {
   readonly #routing: Effect.Effect<Routing>
   readonly #sampler: Sampler
   readonly #background: BackgroundReads
+  readonly #peerWaits: PeerWaits
   /** By interest, oldest first. None is empty. */
   readonly #queues = new Map<string, Array<Entry>>()
   readonly #forget: Array<RecordId> = []
@@ -91,6 +93,7 @@ export class Deferrals {
     this.#routing = routing
     this.#sampler = sampler
     this.#background = background
+    this.#peerWaits = new PeerWaits(chain.peers, run.report)
   }
 
   /** Continues with what earlier runs deferred. */
@@ -108,14 +111,24 @@ export class Deferrals {
     return (this.#oldest?.cursor.primary ?? Number.POSITIVE_INFINITY) + this.#run.resume.depth
   }
 
+  /** The last block of a batch that begins with `from`. Reads on other networks are always deferred, so it must fit the journal. */
+  limitFor(from: number, { readingPeers }: Routing): number {
+    return Math.min(this.limit, readingPeers.size === 0 ? Number.POSITIVE_INFINITY : from + this.#run.resume.depth)
+  }
+
+  /** Waits briefly for all that is deferred, and returns whether it is emitted. */
+  get awaitAll(): Effect.Effect<boolean> {
+    return Effect.map(Effect.timeoutOption(this.passed(Number.POSITIVE_INFINITY), DEFER_AFTER_MS), Option.isSome)
+  }
+
   /** Why the network waits at its `limit`. */
-  get error(): string | null {
+  errorOf({ readingPeers }: Routing): string | null {
     const oldest = this.#oldest
     if (oldest === undefined) return null
-    return (
-      `waits for the reads of monitor "${oldest.interest}" in block ${oldest.cursor.primary}; ` +
-      "add a node that answers them to urls, or disable the monitor"
-    )
+    const advice = readingPeers.has(oldest.interest)
+      ? "check the other networks that it reads, raise journal_depth to cover their confirmations"
+      : "add a node that answers them to urls"
+    return `waits for the reads of monitor "${oldest.interest}" in block ${oldest.cursor.primary}; ${advice}, or disable the monitor`
   }
 
   /** Whether `takeFinished` has anything. */
@@ -145,8 +158,9 @@ export class Deferrals {
    * deferred, and so never return to shared requests.
    */
   readonly awaitCatchUp: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    const { readingPeers } = yield* this.#routing
     const newest = [...this.#advanced].flatMap((id) =>
-      this.#background.isSlow(id) ? [] : (this.#queues.get(id)?.at(-1) ?? []),
+      this.#background.isSlow(id) || readingPeers.has(id) ? [] : (this.#queues.get(id)?.at(-1) ?? []),
     )
     this.#advanced.clear()
     const now = yield* Clock.currentTimeMillis
@@ -155,13 +169,16 @@ export class Deferrals {
     yield* Effect.timeoutOption(untilDone(newest), DEFER_AFTER_MS)
   })
 
-  /** Decides which monitors may be deferred in these blocks. A network that catches up defers only those that already are. */
+  /**
+   * Decides which monitors may be deferred in these blocks. A network that catches up defers only those that already are,
+   * and those that read another network.
+   */
   forBatch({ from, to }: Range, routing: Routing, isNear: boolean): BatchDeferrals {
     const fits = this.#run.answers !== undefined && to <= from + this.#run.resume.depth
     const mayBeLate = (id: string) => fits && routing.interests.get(id)?.mustBeOnTime !== true
     return new BatchDeferrals(
       (id) => mayBeLate(id) && (this.#queues.has(id) || this.#background.has(id)),
-      (id) => isNear && mayBeLate(id),
+      (id) => (isNear || routing.readingPeers.has(id)) && mayBeLate(id),
     )
   }
 
@@ -220,7 +237,8 @@ export class Deferrals {
   /** Reads at once, because nodes drop old state, but emits only after the monitor's earlier blocks. */
   readonly #deliver = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, before: Effect.Effect<void>) {
     const read = Effect.flatMap(this.#routing, (routing) => this.#read(entry, routing))
-    const complete = yield* untilRead(this.#background.read(entry.interest, read))
+    const interest = { id: entry.interest, ...(entry.revision !== null && { revision: entry.revision }) }
+    const complete = yield* untilRead(this.#peerWaits.until(interest, this.#background.read(entry.interest, read)))
     // The follower may not have seen a reorganisation yet.
     yield* untilRead(servedHeader(this.#chain.nodes, blockOf(entry)))
     yield* before

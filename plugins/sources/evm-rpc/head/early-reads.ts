@@ -39,9 +39,12 @@ export const earlyReads = (
   const collectingUnread = (events: Set<SourceEvent>): Chain => ({
     ...chain,
     retrying: (_field, drafts, attempt) =>
-      Effect.map(attempt(drafts), (failed) => {
-        for (const [{ event }, { isGone }] of failed) if (!isGone) events.add(event)
-      }),
+      attempt(drafts).pipe(
+        Effect.map((failed) => {
+          for (const [{ event }, { isGone }] of failed) if (!isGone) events.add(event)
+        }),
+        Effect.tapError(() => Effect.sync(() => drafts.forEach(({ event }) => events.add(event)))),
+      ),
   })
 
   /** Confirmed blocks must not wait: what fails or hangs is read in the background, and added to `events` if it fails there. */

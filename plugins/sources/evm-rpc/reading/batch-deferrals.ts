@@ -1,5 +1,5 @@
 import { Effect, Option } from "effect"
-import type { Unread } from "../selectors/reads/request.ts"
+import { isOwn, type StateRequest, type Unread } from "../selectors/reads/request.ts"
 import { DEFER_AFTER_MS } from "./background-reads.ts"
 import type { Chain } from "./chain.ts"
 import type { Draft } from "./details/draft.ts"
@@ -31,6 +31,11 @@ export class BatchDeferrals {
     this.#deferred.add(interest)
   }
 
+  /** Defers a monitor that has something to read on another network, for which the batch must not wait. */
+  deferIfElsewhere(interest: string, reads: ReadonlyArray<Pick<StateRequest, "network">> | null): void {
+    if (reads?.every(isOwn) === false && this.mayDefer(interest)) this.defer(interest)
+  }
+
   /** Stays true for the rest of the batch. */
   isDeferred(interest: string): boolean {
     if (this.#defersAtOnce(interest)) this.defer(interest)
@@ -43,6 +48,7 @@ export class BatchDeferrals {
       ...chain,
       retrying: this.#once(chain.retrying),
       defers: (draft) => {
+        this.deferIfElsewhere(draft.interest.id, draft.interest.reads)
         const isDeferred = this.isDeferred(draft.interest.id)
         if (isDeferred) this.drafts.push(draft)
         return isDeferred

@@ -1,5 +1,5 @@
 import { Effect, Semaphore } from "effect"
-import { type Answers, noAnswers, type SourceRefused } from "../../../../core/plugin/index.ts"
+import { type Answers, noAnswers, type SourceRefused, UsePeer } from "../../../../core/plugin/index.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
@@ -16,6 +16,7 @@ import { type AnsweredLogs, type BlockLogs, logsOfHeaders } from "./logs/near-he
 import { logsOfRange, type RangeOfLogs } from "./logs/log-reads.ts"
 import { headersInRange, type Range, type RangeContents, readRange } from "./range-reads.ts"
 import { type Receipts, receiptsOf, type TransactionsOfBlock } from "./receipts.ts"
+import { Peers } from "./state/peers.ts"
 import { ReadCheck } from "./state/read-check.ts"
 import { Tracer } from "./traces/tracer.ts"
 
@@ -26,6 +27,7 @@ export interface Chain {
   /** What was read earlier and stored, because nodes drop it. */
   readonly answers: Answers
   readonly nodes: Nodes
+  readonly peers: Peers
   /** Is told the answers of reads. Only that of a run reports anything. */
   readonly readCheck: ReadCheck
   readonly retrying: Retrying
@@ -89,12 +91,18 @@ const headersOn: Chain["headersOn"] = Effect.fnUntraced(function* (node, numbers
 })
 
 /** @param perSecond the rate limit per node */
-export const makeChain = (nodes: Nodes, perSecond = Number.POSITIVE_INFINITY): Chain => {
+export const makeChain = (
+  nodes: Nodes,
+  perSecond = Number.POSITIVE_INFINITY,
+  usePeer = UsePeer.defaultValue(),
+): Chain => {
+  const peers = new Peers(usePeer)
   const spareRate = (most: number) => Math.min(most, perSecond / 4)
   return {
     answers: noAnswers,
     nodes,
-    readCheck: new ReadCheck(nodes),
+    peers,
+    readCheck: new ReadCheck(nodes, peers),
     retrying: makeRetrying(nodes),
     defers: () => false,
     storing: Semaphore.makeUnsafe(1),

@@ -3,6 +3,7 @@ import type { Fields, Interest, InterestSet } from "../../../../core/plugin/inde
 import { type DetailedSelector, logsOf, readsOf, wantsDetails, wantsReads } from "../selectors/details.ts"
 import type { WatchedContracts, WatchedFactory } from "../selectors/factory.ts"
 import type { Read } from "../selectors/reads/read.ts"
+import { isOwn } from "../selectors/reads/request.ts"
 import { describeSelector, readSelector, type Selector, type Watched } from "../selectors/selector.ts"
 import { Factories } from "./factories.ts"
 import { type ListedFactories, ListedFactory } from "./listed-factory.ts"
@@ -69,6 +70,8 @@ export class Routing {
   readonly transfers: TransferRouting | null
   readonly traces: TraceRouting | null
   readonly details: Details
+  /** The interests with a read on another network. */
+  readonly readingPeers: ReadonlySet<string>
   readonly states: ReadonlyArray<StateRoute>
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
@@ -144,6 +147,8 @@ export class Routing {
         )
       })
     this.blocks = ofKind("block").map(({ id }) => id)
+    const reading = [...this.details.values(), ...states.map(({ id, watched: { reads } }) => ({ id, reads }))]
+    this.readingPeers = new Set(reading.filter(({ reads }) => reads?.every(isOwn) === false).map(({ id }) => id))
   }
 
   /** Compiles the interests of a version. */

@@ -7,6 +7,7 @@ import { describeEvents, EventSelector, readEvents, type WatchedEvents } from ".
 import { describeFactory } from "./factory.ts"
 import { describeLists } from "./addresses-and-lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
+import { peersOf } from "./reads/read.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
 import type { WatchedTransactions } from "./transaction.ts"
 import { describeTransactions, readTransactionSelector, TransactionSelector } from "./transaction.ts"
@@ -73,5 +74,7 @@ export const describeSelector = (
   const watched = readSelector(selector)
   if ("problems" in watched) return describeDetails(selector, watched)
   const factory = "factory" in watched ? watched.factory : null
-  return describeDetails(selector, describeFactory(factory, { ...describe(watched), ...describeLists(watched) }))
+  const peers = peersOf("reads" in selector ? selector.reads : undefined)
+  const described = { ...describe(watched), ...describeLists(watched), ...(peers.length > 0 && { peers }) }
+  return describeDetails(selector, describeFactory(factory, described))
 }

@@ -3,9 +3,10 @@ import type { Answers } from "../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../shared/json-rpc/index.ts"
 import { DEFER_AFTER_MS } from "../reading/background-reads.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
-import type { Chain } from "../reading/chain.ts"
+import type { Chain, Reading } from "../reading/chain.ts"
 import type { ReadCheck } from "../reading/state/read-check.ts"
 import { readState } from "../reading/state/reader.ts"
+import { readAnywhere } from "../reading/state/stored-reads.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { Row } from "../selectors/each.ts"
@@ -47,13 +48,16 @@ const readStateWithTimeout = (): typeof readState => {
 
 /** Takes samples from the stored answers, and asks the nodes for the rest: once per block for all interests. */
 export class SampleReader {
+  readonly #chain: Chain
   readonly #nodes: Nodes
   readonly #answers: Answers
   readonly #check: ReadCheck
   /** Why the last sample of an interest was unknown. Its next ones get one attempt, so that it keeps up. */
   readonly #failing = new WeakMap<StateRoute, string>()
 
-  constructor({ nodes, answers, readCheck }: Chain) {
+  constructor(chain: Chain) {
+    const { nodes, answers, readCheck } = chain
+    this.#chain = chain
     this.#check = readCheck
     this.#nodes = nodes
     this.#answers = answers
@@ -61,7 +65,7 @@ export class SampleReader {
 
   /**
    * Returns the samples in the given order, except those of deferred monitors. Fails only if the blocks
-   * themselves cannot be read.
+   * themselves cannot be read, or with a `PeerWait`.
    */
   readonly read = Effect.fnUntraced(function* (
     this: SampleReader,
@@ -71,7 +75,9 @@ export class SampleReader {
   ) {
     const due = yield* deferred === undefined ? this.#load(wanted) : this.#attemptOnce(fork, wanted, deferred)
     for (let failures = 0; due.some(({ isOpen }) => isOpen);) {
-      failures = (yield* this.#attempt(due, readState)) ? 1 : failures + 1
+      failures = (yield* this.#attempt(due, (_, block, requests) => readAnywhere(this.#chain, block, requests)))
+        ? 1
+        : failures + 1
       if (due.every(({ isComplete }) => isComplete)) break
       // An outage or a reorganisation must not cause a sample to be skipped: the caller reads these blocks again.
       yield* fork.verify
@@ -112,6 +118,7 @@ export class SampleReader {
     wanted: ReadonlyArray<Wanted>,
     deferred: BatchDeferrals,
   ) {
+    for (const { route } of wanted) deferred.deferIfElsewhere(route.id, route.watched.reads)
     const due = yield* this.#load(wanted.filter(({ route }) => !deferred.isDeferred(route.id)))
     const deferrable = due.filter(({ route }) => deferred.mayDefer(route.id))
     yield* this.#attempt(deferrable, readStateWithTimeout())
@@ -137,7 +144,7 @@ export class SampleReader {
   readonly #attempt = Effect.fnUntraced(function* (
     this: SampleReader,
     due: ReadonlyArray<DueSample>,
-    read: typeof readState,
+    read: (...args: Parameters<typeof readState>) => Reading<StateAnswers>,
   ) {
     const open = due.filter(({ isOpen }) => isOpen).toSorted((a, b) => b.sample.block.number - a.sample.block.number)
     const [nodes, answers] = [this.#nodes, this.#answers]
@@ -158,11 +165,13 @@ export class SampleReader {
       const unlisted = asked.filter(({ awaitsMembers }) => awaitsMembers)
       yield* ask(asked)
       const listed = unlisted.filter(({ awaitsMembers, isComplete }) => !awaitsMembers && !isComplete)
-      if (listed.length > 0) yield* ask(listed)
+      const store = Effect.suspend(() => answers.put(Array.from(changed, ({ sample }) => encodeSample(sample))))
+      // The members must outlast a wait for another network.
+      if (listed.length > 0) yield* Effect.tapError(ask(listed), () => store)
       for (const one of asked)
         failed.set(one.route, changed.has(one) ? [] : [...(failed.get(one.route) ?? []), one.unread!])
       hasRead ||= changed.size > 0
-      yield* answers.put(Array.from(changed, ({ sample }) => encodeSample(sample)))
+      yield* store
     })
     const blocks = Map.groupBy(open, ({ sample }) => sample.block.hash).values()
     yield* Effect.forEach(blocks, readBlock, { concurrency: CONCURRENCY, discard: true })

@@ -8,6 +8,7 @@ import { isBlock } from "../reading/gaps.ts"
 import { listingVerdict } from "../reading/state/read-problems.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
+import { isOwn, type Unread } from "../selectors/reads/request.ts"
 import { usualDistance } from "../selectors/state.ts"
 import type { Header } from "../wire/header.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
@@ -33,13 +34,12 @@ const UNTIMED = "the nodes give no timestamp for the block or its parent; set ev
 const skippedFor = ({ route, sample: { block } }: DueSample, reason: string | null): ReadonlyArray<Skipped> =>
   reason === null ? [] : [{ interest: route.id, from: block.number, to: block.number, count: 1, reason }]
 
-const skippedOf = (one: DueSample): ReadonlyArray<Skipped> => {
-  const { unread, problem } = one
-  return skippedFor(
-    one,
-    unread === null ? problem : unread.isGone ? GONE : `no node answered the reads (${unread.reason})`,
-  )
-}
+const reasonOf = ({ isGone, reason, network }: Unread): string =>
+  (network === undefined ? "" : `on network "${network}", `) +
+  (isGone ? GONE : `no node answered the reads (${reason})`)
+
+const skippedOf = (one: DueSample): ReadonlyArray<Skipped> =>
+  skippedFor(one, one.unread === null ? one.problem : reasonOf(one.unread))
 
 const unlistedOf = (one: DueSample): ReadonlyArray<Skipped> =>
   one.listed === undefined ? [] : skippedFor(one, listingVerdict(one.route.watched.call!, one.listed).problem)
@@ -256,7 +256,7 @@ export class Sampler {
     const isGone = to - from >= LONG_RANGE && (yield* this.reader.isGone(fork, from, states))
     for (const route of states) {
       const { id: interest, watched } = route
-      if (isGone) {
+      if (isGone && watched.reads.some(isOwn)) {
         const count = yield* countSampled(fork, from, watched.every)
         if (count > 0) skipped.push({ interest, from, to, count, reason: GONE })
         continue

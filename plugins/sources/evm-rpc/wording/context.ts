@@ -59,6 +59,16 @@ const selectedBy = (selector: Selector): Selected => {
   return parsed.get(selector)!
 }
 
+/** The decimals of another chain's coin are not known, and this is exact whatever they are. */
+const UNKNOWN_COIN = "× 10^18 wei"
+
+export const contextOfUnknownChain = ({ selected }: Context): Context => ({
+  selected,
+  nameOf: () => undefined,
+  explorer: undefined,
+  coin: UNKNOWN_COIN,
+})
+
 export const contextOf = ({
   selector,
   config,
@@ -69,8 +79,7 @@ export const contextOf = ({
   return {
     nameOf,
     explorer: explorer ?? chain?.explorer,
-    // The decimals of another chain's coin are not known, and this is exact whatever they are.
-    coin: chain?.coin ?? "× 10^18 wei",
+    coin: chain?.coin ?? UNKNOWN_COIN,
     selected: selector === undefined ? NOTHING : selectedBy(selector),
   }
 }

@@ -9,15 +9,20 @@ import {
   valuesOf,
 } from "../../../shared/worded-values.ts"
 import type { Read } from "../selectors/reads/read.ts"
-import { ACCOUNT_KINDS } from "../selectors/reads/request.ts"
-import { amountValue, coinValue, type Context, onlyAddress } from "./context.ts"
+import { ACCOUNT_KINDS, isOwn } from "../selectors/reads/request.ts"
+import { amountValue, coinValue, type Context, contextOfUnknownChain, onlyAddress } from "./context.ts"
 import type { Sample } from "./event.ts"
 import { withRoleName } from "./known.ts"
 
 /* Words what was read from contracts. */
 
-const valuesOfRead = (name: string, json: JsonObject[string], context: Context): ReadonlyArray<Value> => {
-  const read = context.selected.reads.get(name)
+/** This network's names, explorer and coin do not apply to another one. */
+const contextFor = (read: Read | undefined, context: Context): Context =>
+  read === undefined || isOwn(read) ? context : contextOfUnknownChain(context)
+
+const valuesOfRead = (name: string, json: JsonObject[string], own: Context): ReadonlyArray<Value> => {
+  const read = own.selected.reads.get(name)
+  const context = contextFor(read, own)
   if (typeof json === "string" && /^\d+$/.test(json)) {
     if (read?.kind === "balance") return [coinValue(name, json, context)]
     if (read?.kind === "code")
@@ -33,7 +38,10 @@ export const readValues = (reads: JsonObject, context: Context): ReadonlyArray<V
 const placeOf = (read: Read | undefined, key: string | undefined, context: Context): Value | undefined => {
   const address = onlyAddress(read?.address === "$key" ? key : read?.address)
   const name = ACCOUNT_KINDS.some((kind) => kind === read?.kind) ? "Account" : "Contract"
-  return address === undefined ? undefined : addressValue(name, evmAddress.format(address), context)
+  if (read === undefined || address === undefined) return undefined
+  const place = addressValue(name, evmAddress.format(address), contextFor(read, context))
+  const where = isOwn(read) ? "" : ` (${read.network})`
+  return { ...place, short: place.short + where, value: place.value + where }
 }
 
 const at = (place: Value | undefined) =>

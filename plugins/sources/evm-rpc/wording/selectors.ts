@@ -1,6 +1,7 @@
 import { firstFew, type WordedSelector } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { addressValue, type Value } from "../../../shared/worded-values.ts"
+import { isOwn } from "../selectors/reads/request.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { type Context, onlyAddress } from "./context.ts"
 
@@ -57,7 +58,7 @@ export const wordSelector = (selector: Selector, context: Context): WordedSelect
         reads.map((read) => read.name),
         3,
       )}`
-      const addresses = [...new Set(reads.map(({ address }) => address))]
+      const addresses = [...new Set(reads.map((read) => (isOwn(read) ? read.address : null)))]
       return worded(`sample${of}`, `samples${of}`, at("on", "Contract", addresses))
     }
   }

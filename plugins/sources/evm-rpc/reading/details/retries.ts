@@ -24,10 +24,15 @@ export type Retrying = (
   attempt: (drafts: ReadonlyArray<Draft>) => Effect.Effect<ReadonlyMap<Draft, Unread>, RpcFailure | SourceRefused>,
 ) => Effect.Effect<void, RpcFailure | SourceRefused>
 
-const explain = ({ number }: BlockId, { isGone, reason }: Unread): string =>
-  isGone
-    ? `no node has the state of block ${number} any more (${reason}); add an archive node to urls`
-    : `no node answered for block ${number} (${reason}); add a node that serves these calls to urls`
+const explain = ({ number }: BlockId, { isGone, reason, network }: Unread): string => {
+  const [node, block, urls] =
+    network === undefined
+      ? ["node", `block ${number}`, "urls"]
+      : [`node of network "${network}"`, `the time of block ${number}`, "its urls"]
+  return isGone
+    ? `no ${node} has the state of ${block} any more (${reason}); add an archive node to ${urls}`
+    : `no ${node} answered for ${block} (${reason}); add a node that serves these calls to ${urls}`
+}
 
 /** Fails if the nodes are down or have another block of that number. */
 export const servedHeader = (nodes: Nodes, { number, hash }: BlockId) =>

@@ -13,9 +13,10 @@ import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { MAX_MEMBERS, type Row } from "../../selectors/each.ts"
 import type { Read } from "../../selectors/reads/read.ts"
-import { type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
+import { isOwn, type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
 import { lackingHashes } from "../../wire/code.ts"
 import { codeAt, fetchLatestHeader } from "../block-reads.ts"
+import type { Peers } from "./peers.ts"
 import { EventRead, type Fault, faultOf, FINE, listingVerdict, type Verdict, verdictOf } from "./read-problems.ts"
 import { readState } from "./reader.ts"
 
@@ -70,12 +71,14 @@ interface Trial {
  */
 export class ReadCheck {
   readonly #nodes: Nodes
+  readonly #peers: Peers
   readonly #statuses = new Map<string, Status>()
   #report: ((finding: Finding) => Effect.Effect<void>) | undefined
   #routing: Routing | null = null
 
-  constructor(nodes: Nodes) {
+  constructor(nodes: Nodes, peers: Peers) {
     this.#nodes = nodes
+    this.#peers = peers
   }
 
   /** Reports to a run from now on. Without one, nothing is checked. */
@@ -147,7 +150,7 @@ export class ReadCheck {
     return status.newest === newest ? Effect.void : this.#tellOfEvents(status, status.dueAt > 0)
   }
 
-  /** Runs the trials that are due. They share requests, except those that got no answers before. */
+  /** Runs the trials that are due. They share requests, except those that got no answers before or read another network. */
   readonly tryDue: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     const now = yield* Clock.currentTimeMillis
     const due = [...this.#statuses.values()].filter(({ dueAt }) => dueAt <= now)
@@ -161,7 +164,9 @@ export class ReadCheck {
       status.dueAt = trial.requests.length === 0 && route !== undefined ? now + SOONEST_CHECK_MS : Infinity
       return trial.requests.length === 0 ? [] : [trial]
     })
-    const groups = Map.groupBy(trials, ({ status }) => (status.failures === 0 ? null : status))
+    const groups = Map.groupBy(trials, ({ status, requests }) =>
+      status.failures === 0 && requests.every(isOwn) ? null : status,
+    )
     const retry = (some: ReadonlyArray<Trial>) =>
       Effect.sync(() => {
         for (const { status } of some) status.dueAt = now + SOONEST_CHECK_MS
@@ -174,11 +179,13 @@ export class ReadCheck {
 
   readonly #run = Effect.fnUntraced(function* (this: ReadCheck, trials: ReadonlyArray<Trial>) {
     const latest = yield* this.#nodes.use(fetchLatestHeader)
-    const { answers, unread } = yield* readState(
-      this.#nodes,
-      latest,
-      trials.flatMap(({ requests }) => requests),
-    )
+    const all = trials.flatMap(({ requests }) => requests)
+    const parts = [
+      yield* readState(this.#nodes, latest, all.filter(isOwn)),
+      ...(yield* this.#peers.readLatest(all.filter((request) => !isOwn(request)))),
+    ]
+    const answers = new Map(parts.flatMap((part) => [...part.answers]))
+    const unread = new Map(parts.flatMap((part) => [...part.unread]))
     for (const { status, requests, judge } of trials) {
       const why = unread.get(requests.find(({ key }) => unread.has(key))?.key ?? "")
       if (why === undefined) yield* judge(latest.number, ({ key }) => answers.get(key) ?? null)
@@ -233,7 +240,7 @@ export class ReadCheck {
         if (selector4 === null || one.worksAt(address)) return []
         const request = hasFixedData
           ? one.read.request(() => address)
-          : stateRequest("view", address, selector4 + MADE_UP)
+          : stateRequest("view", address, selector4 + MADE_UP, 0, one.read.network)
         return "problem" in request ? [] : [{ one, request }]
       }),
     )
@@ -250,7 +257,8 @@ export class ReadCheck {
   }
 
   /** Whether the contract's code shows that it does not have the function. */
-  readonly #lacks = Effect.fnUntraced(function* (this: ReadCheck, { address, data }: StateRequest) {
+  readonly #lacks = Effect.fnUntraced(function* (this: ReadCheck, { address, data, network }: StateRequest) {
+    if (network !== null) return false
     const { client } = yield* this.#nodes.preferred
     const code = yield* Effect.orElseSucceed(client.call(codeAt(address)), () => null)
     return typeof code === "string" && lackingHashes(code, new Set([data.slice(0, 10)])).size > 0

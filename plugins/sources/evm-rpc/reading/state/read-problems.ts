@@ -48,13 +48,14 @@ export const verdictOf = (read: Read, faults: ReadonlyMap<string, Fault>, member
   if (shown.length === 0) return FINE
   const groups = [...Map.groupBy(shown, ([, fault]) => fault)]
   const state = nulls.length > 0 ? "has no value" : "may have a wrong value"
+  const where = read.network === null ? "" : ` on network "${read.network}"`
   const count = members === null ? "" : ` for ${shown.length} of ${members} members`
   const reasons = groups.map(
     ([fault, some]) => `${WORDS[fault][0]} ${members === null ? "at" : "for"} ${listed(some.map(([name]) => name))}`,
   )
   return {
     level: nulls.length > 0 ? "error" : "warning",
-    problem: `reads.${read.name} ${state}${count}: ${reasons.join("; ")}; check ${WORDS[groups[0]![0]][1]}`,
+    problem: `reads.${read.name} ${state}${where}${count}: ${reasons.join("; ")}; check ${WORDS[groups[0]![0]][1]}`,
   }
 }
 

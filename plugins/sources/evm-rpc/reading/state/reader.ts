@@ -2,7 +2,7 @@ import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../../core/plugin/index.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
-import type { StateAnswers, StateRequest, Unread } from "../../selectors/reads/request.ts"
+import { allUnread, isOwn, type StateAnswers, type StateRequest, type Unread } from "../../selectors/reads/request.ts"
 import type { Header } from "../../wire/header.ts"
 import { blockByHash, blockByNumber, headerAt, headerOrNull, lacks } from "../block-reads.ts"
 import { heightReader, isBlock } from "../gaps.ts"
@@ -12,17 +12,14 @@ import { exceedsLimit, hasDropped, lacksState } from "./refusals.ts"
 
 const BLOCKS_AT_ONCE = 4
 
-const allUnread = (requests: ReadonlyArray<StateRequest>, { reason }: RpcFailure): StateAnswers => ({
-  answers: new Map(),
-  unread: new Map(requests.map(({ key }) => [key, { isGone: false, isTemporary: true, exceedsLimits: false, reason }])),
-})
-
 /** Reads the state after a block, or after an earlier one of its fork. There is no value before the first block. */
 export const readState = Effect.fnUntraced(function* (
   nodes: Nodes,
   block: ReadBlock,
   requests: ReadonlyArray<StateRequest>,
 ): Effect.fn.Return<StateAnswers, SourceRefused> {
+  // These nodes would answer it, and for the wrong chain.
+  if (!requests.every(isOwn)) return yield* Effect.die(new Error("a read of another network was sent to this one"))
   if (requests.every(({ blocksAgo }) => blocksAgo === 0)) return yield* readAfter(nodes, block, requests)
   const byDistance = Map.groupBy(requests, ({ blocksAgo }) => blocksAgo)
   const distances = [...byDistance.keys()].filter((back) => back > 0 && back <= block.number)
@@ -36,7 +33,8 @@ export const readState = Effect.fnUntraced(function* (
     if (back === 0) return yield* readAfter(nodes, block, group)
     if (back > block.number) return { answers: new Map(group.map(({ key }) => [key, null])), unread: new Map() }
     const blocks = yield* earlier
-    return blocks instanceof Map ? yield* readAfter(nodes, blocks.get(back)!, group) : allUnread(group, blocks)
+    if (blocks instanceof Map) return yield* readAfter(nodes, blocks.get(back)!, group)
+    return allUnread(group, { isGone: false, isTemporary: true, exceedsLimits: false, reason: blocks.reason })
   })
   const parts: ReadonlyArray<StateAnswers> = yield* Effect.forEach(byDistance, readGroup, {
     concurrency: BLOCKS_AT_ONCE,

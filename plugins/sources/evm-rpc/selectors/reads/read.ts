@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import type { AbiParameter } from "viem"
 import { encodeAbiParameters, toFunctionSelector } from "viem/utils"
-import type { FieldType, Problem, RecordType } from "../../../../../core/plugin/index.ts"
+import type { FieldType, PeerUse, Problem, RecordType } from "../../../../../core/plugin/index.ts"
 import { isWord, type NamedParameter, nameParameters, parameterProblems, recordOf } from "../../wire/abi.ts"
 import { abiParameter } from "../../wire/decode.ts"
 import { readItems, Signature } from "../items.ts"
@@ -89,6 +89,9 @@ const WrittenRead = Schema.Struct({
     description: "The type of the slot's value; bytes32 by default.",
   }),
   blocks_ago: Schema.optionalKey(Schema.Finite).annotateKey({ description: "Reads this many blocks earlier." }),
+  network: Schema.optionalKey(Schema.String).annotateKey({
+    description: "Reads another network, at its last block at or before this block's time.",
+  }),
 })
 type WrittenRead = typeof WrittenRead.Type
 
@@ -103,6 +106,8 @@ export interface Read {
   readonly type: FieldType
   /** In lower case, or a placeholder with its `$`. */
   readonly address: string
+  /** Null for the monitor's own. */
+  readonly network: string | null
   /** Null unless it calls a function. */
   readonly selector4: string | null
   /** Whether its arguments or slot have no placeholder. */
@@ -116,6 +121,9 @@ export interface Read {
 
 /** Full nodes keep the state of about 128 blocks. */
 const MAX_BLOCKS_AGO = 100
+
+/** An event waits for each of them. */
+const MAX_NETWORKS = 16
 
 const KEYS = {
   function: ["address", "function", "args"],
@@ -212,7 +220,7 @@ const parseRead = (
     })
     return null
   }
-  const { blocks_ago: blocksAgo = 0, ...ofKind } = read
+  const { blocks_ago: blocksAgo = 0, network = null, ...ofKind } = read
   if (!Number.isInteger(blocksAgo) || blocksAgo < 0 || blocksAgo > MAX_BLOCKS_AGO) {
     const message = `expected a whole number from 0 to ${MAX_BLOCKS_AGO}, but found ${blocksAgo}`
     problems.push({ path: `${path}.blocks_ago`, message })
@@ -231,6 +239,7 @@ const parseRead = (
     name,
     kind: form.kind,
     address: written.startsWith("$") ? written : written.toLowerCase(),
+    network,
     selector4,
     hasFixedData: !hasPlaceholder([read.args, read.slot]),
     fitsExactly: selector4 === null ? () => true : exactFit(form.outputs),
@@ -243,6 +252,7 @@ const parseRead = (
         address(valueOf, misfits) as string,
         form.data(valueOf, misfits),
         blocksAgo,
+        network,
       )
       return misfits.length === 0 ? request : { problem: `${misfits[0]!.path}: ${misfits[0]!.message}` }
     },
@@ -250,8 +260,24 @@ const parseRead = (
 }
 
 /** Parses the `reads` of a selector, and adds errors to `problems`. */
-export const parseReads = (written: Reads, placeholders: Placeholders, problems: Array<Problem>): ReadonlyArray<Read> =>
-  Object.entries(written).flatMap(([name, read]) => parseRead(name, read, placeholders, problems) ?? [])
+export const parseReads = (
+  written: Reads,
+  placeholders: Placeholders,
+  problems: Array<Problem>,
+): ReadonlyArray<Read> => {
+  const { size } = new Set(peersOf(written).map(({ network }) => network))
+  if (size > MAX_NETWORKS) {
+    const message = `name ${size} other networks, and the limit is ${MAX_NETWORKS}; split the monitor`
+    problems.push({ path: "reads", message })
+  }
+  return Object.entries(written).flatMap(([name, read]) => parseRead(name, read, placeholders, problems) ?? [])
+}
+
+/** The other networks that reads name. */
+export const peersOf = (written: Reads = {}): ReadonlyArray<PeerUse> =>
+  Object.entries(written).flatMap(([name, { network }]) =>
+    network === undefined ? [] : [{ network, path: `reads.${name}.network` }],
+  )
 
 /** The type of the field `reads`. */
 export const readsType = (reads: ReadonlyArray<Read>): RecordType => ({

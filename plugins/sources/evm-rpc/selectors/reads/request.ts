@@ -11,6 +11,8 @@ export interface StateRequest {
   readonly data: string
   /** How many blocks before that block the state is read. */
   readonly blocksAgo: number
+  /** The other network that is asked, at the time of that block; null for the monitor's own. */
+  readonly network: string | null
   /** Equal for equal requests. */
   readonly key: string
 }
@@ -20,13 +22,18 @@ export const stateRequest = (
   address: string,
   data: string,
   blocksAgo = 0,
+  network: string | null = null,
 ): StateRequest => ({
   kind,
   address,
   data,
   blocksAgo,
-  key: `${kind} ${address} ${data}${blocksAgo === 0 ? "" : ` -${blocksAgo}`}`,
+  network,
+  key: `${kind} ${address} ${data}${blocksAgo === 0 ? "" : ` -${blocksAgo}`}${network === null ? "" : ` @${network}`}`,
 })
+
+/** Whether a read or request is for the monitor's own network. */
+export const isOwn = ({ network }: Pick<StateRequest, "network">): boolean => network === null
 
 export const isCall = ({ kind }: Pick<StateRequest, "kind">): boolean => kind === "view" || kind === "call"
 
@@ -39,6 +46,8 @@ export interface Unread {
   /** It exceeds a limit on gas or size at every node that has the state, so waiting cannot help. */
   readonly exceedsLimits: boolean
   readonly reason: string
+  /** Set if the nodes are those of another network. */
+  readonly network?: string
 }
 
 /** Whether a wait may help. A call that exceeds limits is retried without one, because a URL may lead to several machines. */
@@ -50,3 +59,8 @@ export interface StateAnswers {
   readonly answers: ReadonlyMap<string, string | null>
   readonly unread: ReadonlyMap<string, Unread>
 }
+
+export const allUnread = (requests: ReadonlyArray<StateRequest>, why: Unread): StateAnswers => ({
+  answers: new Map(),
+  unread: new Map(requests.map(({ key }) => [key, why])),
+})
