@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Page } from "playwright-core"
+import type { Locator, Page } from "playwright-core"
 import type { Address } from "viem"
 import { assert, describe, it } from "vitest"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
@@ -140,6 +140,75 @@ describe("the monitor editor", () => {
     const { auditLog } = await app.api(`{ auditLog(resource: "whales") { edges { cursor } } }`)
     assert.lengthOf(auditLog.edges, 1, "checks while typing are not audited")
   })
+
+  const group = (within: Page | Locator, name: string) => within.getByRole("group", { name, exact: true }).first()
+  /** Not by a key, which would close a fold that a problem has just opened. */
+  const unfold = (within: Locator) =>
+    within.locator("details").evaluateAll((folds: Array<any>) => folds.forEach((fold) => (fold.open = true)))
+  /** Adds a named row to a group, and returns the fields of its value. */
+  const addRow = async (page: Page, label: string, name: string) => {
+    await page.getByRole("button", { name: `Add to ${label}` }).press("Enter")
+    await page.getByLabel(`${label}: name 1`).fill(name)
+    return group(page, `${label}: value 1`)
+  }
+  const addRead = async (page: Page, kind: string, address: string) => {
+    const read = await addRow(page, "Reads", "x")
+    await unfold(read)
+    await read.getByLabel(kind, { exact: true }).fill(address)
+  }
+  const OWNERS = "function getOwners() view returns (address[])"
+  for (const { kind, selector, write } of [
+    {
+      kind: "Event",
+      selector: { event: TRANSFER, reads: { x: { code: "$args.to" } }, logs: { paid: { event: TRANSFER } } },
+      write: async (page: Page) => {
+        await page.getByLabel("Events", { exact: true }).fill(TRANSFER)
+        await addRead(page, "Code", "$args.to")
+        await (await addRow(page, "Logs", "paid")).getByRole("textbox", { name: "Event" }).fill(TRANSFER)
+      },
+    },
+    {
+      kind: "Transaction",
+      selector: { depth: "any", involves: ACCOUNT, reads: { x: { nonce: "$to" } } },
+      write: async (page: Page) => {
+        await page.getByLabel("Depth").selectOption({ label: "any" })
+        await page.getByRole("textbox", { name: "Involves" }).fill(ACCOUNT)
+        await addRead(page, "Nonce", "$to")
+      },
+    },
+    {
+      kind: "State",
+      selector: { ago: "1h", each: { address: ACCOUNT, function: OWNERS }, reads: { x: { balance: "$key" } } },
+      write: async (page: Page) => {
+        await page.getByLabel("Ago", { exact: true }).fill("1h")
+        await page.getByLabel("Each: form").selectOption({ label: "List, factory or function" })
+        const each = group(page, "Each")
+        await unfold(each)
+        await each.getByRole("textbox", { name: "Address" }).last().fill(ACCOUNT)
+        await each.getByRole("textbox", { name: "Function" }).fill(OWNERS)
+        await addRead(page, "Balance", "$key")
+      },
+    },
+  ])
+    it(`creates the nested keys of the kind ${kind}, and saves them as they are`, async () => {
+      const id = kind.toLowerCase()
+      const page = await app.open("/new-monitor?way=write")
+      await page.getByLabel("Network").selectOption("local")
+      await page.getByLabel("Kind").selectOption({ label: kind })
+      await unfold(page.getByRole("region", { name: "What to watch" }))
+      await write(page)
+      await page.getByLabel("Title").fill(kind)
+      await page.getByRole("button", { name: "Create monitor" }).click()
+      await page.waitForURL(new RegExp(`#/monitors/${id}$`))
+      const read = async () => (await app.api(`{ monitor(id: "${id}") { input revision } }`)).monitor
+      const created = await read()
+      assert.deepEqual(created.input.selector, { kind: id, ...selector })
+
+      await page.evaluate(`location.hash = "/monitors/${id}/edit"`)
+      await page.getByRole("button", { name: "Save" }).click()
+      await page.waitForURL(new RegExp(`#/monitors/${id}$`))
+      assert.deepEqual(await read(), created)
+    })
 
   it("overwrites neither a taken id nor someone else's edit, and loses no key", async () => {
     const input = {
