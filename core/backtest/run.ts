@@ -71,6 +71,7 @@ const run = Effect.fnUntraced(function* (
   )
   const counts = { ruledOut: 0, scanned: 0, matches: 0, ungated: 0, failures: 0 }
   const failed = new Map<string, string>()
+  const caveats = new Map<string, string>()
   const unread: Array<Omit<BacktestSkipped, "_tag" | "scanned">> = []
 
   const onFailure: NetworkMonitors["Service"]["onPredicateFailure"] = (monitor, text, failure) => {
@@ -98,6 +99,7 @@ const run = Effect.fnUntraced(function* (
           ...(tolerated.length === 0 ? [] : [problemsText(tolerated)]),
         ].map((text) => about(id, text)),
       ),
+      ...Array.from(caveats, ([id, text]) => about(id, text)),
       ...failed.values(),
     ].slice(0, MAX_PROBLEMS)
   }
@@ -133,6 +135,7 @@ const run = Effect.fnUntraced(function* (
   const onBatch = Effect.fnUntraced(function* (batch: SourceBatch) {
     yield* awaitSlice
     hashes.add(batch)
+    for (const [id, text] of batch.caveats ?? []) caveats.set(id, text)
     counts.ruledOut += batch.ruledOut?.length ?? 0
     yield* scratch.process(batch)
     const scanned = nextOf(batch.upTo) - from

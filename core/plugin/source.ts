@@ -100,6 +100,8 @@ export interface SourceBatch {
   readonly undecodable?: number
   /** What the batch leaves out for good. Report each primary once, with the batch that passes it. */
   readonly skipped?: ReadonlyArray<Skipped>
+  /** For a scan: by interest, why its events up to here may lack matches. A backtest shows the last one among its problems. */
+  readonly caveats?: ReadonlyMap<string, string>
 }
 
 /** Primaries whose events an interest misses, because they cannot be read. Counted, and shown as the monitor's `error`. */

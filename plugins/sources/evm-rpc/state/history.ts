@@ -41,6 +41,8 @@ export interface Linked {
   readonly events: ReadonlyArray<SourceEvent>
   /** The samples that must be stored again. */
   readonly changed: ReadonlyArray<Sample>
+  /** The last block whose sample found none that is `ago` older. */
+  readonly tooEarly?: number | undefined
 }
 
 /** The samples of one interest that later ones need: the last, and with `ago` all since the newest that is old enough. */
@@ -92,6 +94,7 @@ export class History {
       sample.keptUntil = 2 * block - sample.block.number
       changed.add(sample)
     }
+    let tooEarly: number | undefined
     const events = due.flatMap((one) => {
       const { sample } = one
       if (sample.members.size === 0 && sample.listing === undefined) return []
@@ -100,10 +103,11 @@ export class History {
       if (last !== null && one.carryOver(last)) changed.add(sample)
       this.#last = sample
       const previous = this.ago === null ? last : this.#advance(one, (old) => keepFor(sample.block.number, old))
+      if (this.ago !== null && previous === null && one.problem === null) tooEarly = sample.block.number
       return [...one.events(previous), ...one.departures(last)]
     })
     for (const sample of [...this.#kept, this.#last]) keepFor(to, sample)
-    return { events, changed: [...changed] }
+    return { events, changed: [...changed], tooEarly }
   }
 
   /**

@@ -44,6 +44,9 @@ const skippedOf = (one: DueSample): ReadonlyArray<Skipped> =>
 const unlistedOf = (one: DueSample): ReadonlyArray<Skipped> =>
   one.listed === undefined ? [] : skippedFor(one, listingVerdict(one.route.watched.call!, one.listed).problem)
 
+const tooEarlyText = (block: number): string =>
+  `the samples up to block ${block} have no previous, because none is old enough for ago; start the backtest earlier by that time`
+
 const NOTHING: Linked = { events: [], changed: [] }
 
 interface Progress {
@@ -223,7 +226,10 @@ export class Sampler {
       const { isPending, addedAt } = this.#progress.get(interest)!
       return to >= from && !(reason === GONE && isPending && to <= addedAt)
     })
+    const caveats = new Map<string, string>()
     for (const [i, route] of routing.states.entries()) {
+      const { tooEarly } = byInterest[i]!
+      if (tooEarly !== undefined) caveats.set(route.id, tooEarlyText(tooEarly))
       const own = byRoute.get(route) ?? []
       const observed = byInterest[i]!.events[0]?.cursor.primary
       const first = own.find(({ isComplete, sample }) => isComplete || sample.block.number === observed)
@@ -240,6 +246,7 @@ export class Sampler {
       events: [...batch.events, ...samples].toSorted((a, b) => compareCursors(a.cursor, b.cursor)),
       skipped: [...(batch.skipped ?? []), ...skipped],
       begins,
+      caveats,
     } satisfies SourceBatch
   })
 

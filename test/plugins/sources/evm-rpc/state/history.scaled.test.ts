@@ -180,6 +180,24 @@ describe("ago", () => {
     }),
   )
 
+  it.live("names the samples of a backtest that have no previous", () =>
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(countingChain({ timestampOf: (number) => 1_700_000_000 + number }).mine(60))
+      const monitor = monitorOf("m", stateOf({ ago: "20s" }), { predicate: "has(previous)" })
+      const { reached, resources } = yield* watch(new Receiver(), { url: node.url }, [monitor])
+      yield* reached(60)
+      const unsaved = yield* backtest(resources, { ...monitor, id: "unsaved" }, { from: 30, to: 60 })
+      assert.lengthOf(unsaved.matches, 11)
+      assert.match(
+        unsaved.last.problems.join(),
+        /^the samples up to block 49 have no previous.*start the backtest earlier/,
+      )
+      const saved = yield* backtest(resources, monitor, { from: 30, to: 60 })
+      assert.lengthOf(saved.matches, 31)
+      assert.isEmpty(saved.last.problems)
+    }),
+  )
+
   it.live("says so when blocks come so fast that it reaches its limit", () =>
     Effect.gen(function* () {
       const node = yield* simulatedNode(countingChain({ timestampOf: (number) => 1_700_000_000 + number }).mine(110))
