@@ -1,7 +1,7 @@
 import { Metric } from "effect"
 import type { Fields, SourceRecord } from "../../../../core/plugin/index.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
-import { recordedKey } from "../selectors/keys.ts"
+import { recordedKey, textOfKey } from "../selectors/keys.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import { type Child, type Children, type Factories, nameOf, NO_ANNOUNCEMENT, recordOf } from "./factories.ts"
@@ -102,7 +102,7 @@ export const announcedBy = (
     const args = fields["args"] as Fields
     const value = args[param]
     if (value == null || (paramType.kind === "address" && value === ZERO_ADDRESS)) return null
-    const address = recordedKey(paramType, String(value))
+    const address = recordedKey(paramType, textOfKey(paramType, value))
     if (lists.length === 0) return { address, announcement: NO_ANNOUNCEMENT }
     const values = [fields["address"], ...event.lists.map(({ field }) => args[field![1]!])]
     return { address, announcement: values.map(String) }

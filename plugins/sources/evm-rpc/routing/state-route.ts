@@ -1,7 +1,7 @@
 import type { Fields, FieldValue, Interest } from "../../../../core/plugin/index.ts"
 import { MAX_MEMBERS, type Row } from "../selectors/each.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
-import { keyOfRecorded, MAX_KEY, recordedKey, valueOfText } from "../selectors/keys.ts"
+import { keyOfRecorded, MAX_KEY, recordedKey, valueOfText, valuesOfKey } from "../selectors/keys.ts"
 import type { StateRequest } from "../selectors/reads/request.ts"
 import { requestsOf, type WatchedState } from "../selectors/state.ts"
 import type { Children, Factories } from "./factories.ts"
@@ -74,10 +74,11 @@ export class StateRoute {
   /** The member's request for each read, or why one of its values does not fit. */
   requestsOf(member: Row): ReadonlyArray<StateRequest> | string {
     const { reads, factory, call } = this.watched
-    if ((factory ?? call) !== null && Buffer.byteLength(member.key) > MAX_KEY)
+    const type = factory?.paramType ?? call?.keyType
+    if (type !== undefined && Buffer.byteLength(member.key) > MAX_KEY)
       return `the limit of ${MAX_KEY} bytes for the text of a key`
     if (this.#requests.size > 2 * MAX_MEMBERS) this.#requests.clear()
-    const requests = this.#requests.get(member.key) ?? requestsOf(reads, { ...member, key: this.fieldOf(member.key) })
+    const requests = this.#requests.get(member.key) ?? requestsOf(reads, type ? valuesOfKey(type, member.key) : member)
     this.#requests.set(member.key, requests)
     return requests
   }

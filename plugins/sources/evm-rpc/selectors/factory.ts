@@ -6,7 +6,6 @@ import { recordOf } from "../wire/abi.ts"
 import { ArgumentFilter } from "./argument-filter.ts"
 import { readItems, Signature } from "./items.ts"
 import { Addresses, addressList, readAddresses } from "./addresses-and-lists.ts"
-import { isKeyType, KEY_TYPES } from "./keys.ts"
 import { readEvent, type WatchedEvent } from "./log-event.ts"
 
 const expectedStart = { message: "expected the number of a block" }
@@ -19,7 +18,7 @@ export const Factory = Schema.Struct({
   address: Addresses.annotateKey({ description: "The factory's address, several or a list." }),
   event: Signature.annotateKey({ description: "The event that announces a contract." }),
   param: Schema.String.annotateKey({
-    description: "The argument that holds the new address. In each, it may also hold an id of another type.",
+    description: "The argument that holds the new address. In each, it may also hold a value of any other type.",
   }),
   args: Schema.optionalKey(ArgumentFilter).annotateKey({
     description: "Required values of the announcement's indexed arguments.",
@@ -71,15 +70,13 @@ const keyOf = ({ addresses, lists, event, param, start }: Omit<WatchedFactory, "
 }
 
 const paramProblem = ({ name, parameters }: WatchedEvent, param: string, needs: Announced): string | null => {
-  const { fields } = recordOf(parameters)
-  const fitting = parameters.filter((one) => (needs === "keys" ? isKeyType(fields[one.name]!) : one.type === "address"))
-  if (fitting.some((one) => one.name === param)) return null
+  const fitting = parameters.filter((one) => needs === "keys" || one.type === "address").map((one) => one.name)
+  if (fitting.includes(param)) return null
   const type = parameters.find((one) => one.name === param)?.type
-  const [needed, such] = needs === "keys" ? [KEY_TYPES, "that can be a key"] : ["address", "of type address"]
-  const those = `its arguments ${such} are ${fitting.map((one) => one.name).join(", ") || "none"}`
+  const those = `its arguments ${needs === "keys" ? "" : "of type address "}are ${fitting.join(", ") || "none"}`
   return type === undefined
     ? `${name} has no argument '${param}'; ${those}`
-    : `'${param}' is of type ${type}, not ${needed}; ${those}`
+    : `'${param}' is of type ${type}, not address; ${those}`
 }
 
 /** Parses a factory, or adds all its errors to `problems`. */

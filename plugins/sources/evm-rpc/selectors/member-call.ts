@@ -1,5 +1,5 @@
 import type { FieldType, Fields, FieldValue, Problem } from "../../../../core/plugin/index.ts"
-import { isKeyType, KEY_TYPES } from "./keys.ts"
+import { textOfKey } from "./keys.ts"
 import { parseReads, type Read, type Reads } from "./reads/read.ts"
 import type { StateRequest } from "./reads/request.ts"
 
@@ -23,9 +23,8 @@ export const readMemberCall = (written: Reads[string], problems: Array<Problem>)
   const outputs: ReadonlyArray<readonly [string | null, FieldType]> =
     read.type.kind === "record" ? Object.entries(read.type.fields) : [[null, read.type]]
   const lists = outputs.flatMap(([name, type]) => (type.kind === "list" ? [{ name, keyType: type.items }] : []))
-  if (lists.length !== 1 || !isKeyType(lists[0]!.keyType)) {
-    const expected = lists.length === 1 ? `an array in which each element is ${KEY_TYPES}` : "exactly one array"
-    problems.push({ path: "each.function", message: `must return ${expected}, as in ${MEMBER_FUNCTION}` })
+  if (lists.length !== 1) {
+    problems.push({ path: "each.function", message: `must return exactly one array, as in ${MEMBER_FUNCTION}` })
     return null
   }
   const { name, keyType } = lists[0]!
@@ -38,7 +37,7 @@ export const readMemberCall = (written: Reads[string], problems: Array<Problem>)
       const value = read.decode(answer)
       if (value === null) return null
       const values = (name === null ? value : (value as Fields)[name]) as ReadonlyArray<FieldValue>
-      return [...new Set(values.map(String))]
+      return [...new Set(values.map((one) => textOfKey(keyType, one)))]
     },
   }
 }

@@ -9,6 +9,7 @@ import {
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { columnsOf, Each, readEach, type WatchedMembers } from "./each.ts"
 import { blockFields } from "./fields.ts"
+import { keyFieldOf, keyPlaceholders } from "./keys.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 import type { StateRequest } from "./reads/request.ts"
 
@@ -113,7 +114,8 @@ export const readStateSelector = (
   const values = Math.max(1, members.rows.length) * Object.keys(selector.reads).length
   const ago = selector.ago === undefined ? null : readAgo(selector.ago, every, values, problems)
   const ofReads: Array<Problem> = []
-  const reads = parseReads(selector.reads, new Map(columns.map((name) => [name, type])), ofReads)
+  const placeholders = type === null ? columns.map((name) => ({ name, type })) : keyPlaceholders(type)
+  const reads = parseReads(selector.reads, new Map(placeholders.map((one) => [one.name, one.type])), ofReads)
   if (ofReads.length > 0) return { problems: [...problems, ...ofReads] }
   if (reads.length === 0) problems.push({ path: "reads", message: "expected at least one read" })
   for (const [i, row] of members.rows.entries()) {
@@ -127,7 +129,7 @@ export const readStateSelector = (
     ago,
     reads,
     ...members,
-    keyType: selector.each === undefined ? null : (type ?? { kind: keyKindOf(members, reads) }),
+    keyType: selector.each === undefined ? null : keyFieldOf(type ?? { kind: keyKindOf(members, reads) }),
   }
 }
 

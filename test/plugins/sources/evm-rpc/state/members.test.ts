@@ -10,7 +10,7 @@ import { backtest, feedOf } from "../../../../core/backtest/support.ts"
 import { FACTORY } from "../../../../support/factory.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { countStateRequests, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
+import { assetsOf, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 const REGISTRY = addressOf(0x5afe)
 const OWNERS = { address: REGISTRY, function: "function getOwners() view returns (address[])" }
@@ -46,10 +46,10 @@ describe("members from the chain", () => {
       [{ ...OWNERS, args: [1] }, /^each.args: expected one value for each parameter/],
       [returning("address"), /^each.function: must return exactly one array, as in function getOwners/],
       [returning("address[], uint256[]"), /^each.function: must return exactly one array/],
-      [returning("(address a, bool b)[]"), /^each.function: must return an array in which each element is an address/],
+      [returning("(address a, bool b)[]"), /^reads.x.address: '\$key' has the type record, but address is needed$/],
       [returning("uint256[]"), /^reads.x.address: '\$key' has the type int, but address is needed$/],
       [{ factory: { ...factory, param: "id" } }, /^reads.x.address: '\$key' has the type int/],
-      [{ factory: { ...factory, param: "targets" } }, /^each.factory.param: .* that can be a key are id/],
+      [{ factory: { ...factory, param: "target" } }, /^each.factory.param: .* its arguments are id, targets$/],
     ] as const)
       assert.match(problemsOf({ each }), expected)
   })
@@ -202,6 +202,15 @@ describe("members from the chain", () => {
     ["bytes32", [`0x${"00".repeat(32)}`, `0x${"ab".repeat(32)}`]],
     ["string", ["followed", "a b\0é"]],
     ["bool", [false, true]],
+    ["uint256[]", [[], [1n, 2n]], ["[]", '["1","2"]']],
+    [
+      "(address,(string,bool))",
+      [
+        [A, ["a b", true]],
+        [B, ["", false]],
+      ],
+      [`["${A.toLowerCase()}",["a b",true]]`, `["${B.toLowerCase()}",["",false]]`],
+    ],
   ] as const)
     it.live(`may have the type ${type}, from a function or a factory, also after a restart`, () =>
       Effect.gen(function* () {
@@ -242,6 +251,30 @@ describe("members from the chain", () => {
           )
       }),
     )
+
+  it.live("may be tuples, whose components are placeholders, and leave with their alerts", () =>
+    Effect.gen(function* () {
+      const type = "(string symbol, address token)[]"
+      const tokens = [A, B].map((token, i) => ({ symbol: `T${i}`, token }))
+      const chain = new SimulatedChain({
+        state: ({ address }, { number }) =>
+          address === REGISTRY ? encoded(type, tokens.slice(0, 2 - number)) : BigInt(address),
+      }).mine(1)
+      const node = yield* simulatedNode(chain)
+      const each = { address: REGISTRY, function: `function all() view returns (${type})` }
+      const { runtime, reached } = yield* watch(new Receiver(), { url: node.url }, [
+        monitorOf("m", stateOf({ each, reads: { x: assetsOf("$key.token") } }), {
+          predicate: `reads.x == ${BigInt(B)}`,
+          gate: { type: "edge", by: "key" },
+        }),
+      ])
+      yield* reached(1)
+      assert.deepStrictEqual(
+        (yield* feedOf(runtime, "m")).map(({ alert }) => `${alert!.key} ${alert!.reason ?? alert!.status}`),
+        ["firing", "key_removed"].map((status) => `["T1","${B.toLowerCase()}"] ${status}`),
+      )
+    }),
+  )
 
   it.live("report a key that is too long", () =>
     Effect.gen(function* () {
