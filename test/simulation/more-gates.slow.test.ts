@@ -1,8 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { runSeed } from "./run-seed.ts"
 
-describe("reminders, distinct values and other spellings over a simulated chain", { timeout: 300_000 }, () => {
-  it("equal the oracle and a backtest", async () => {
-    assert.deepStrictEqual([...(await runSeed(3, { moreGates: true }))], [])
-  })
+describe("reminders, distinct values, other logs and inner calls over a simulated chain", { timeout: 300_000 }, () => {
+  // Seed 2 reads whole blocks and traces, and seed 3 ranges of logs.
+  for (const seed of [2, 3])
+    it(`equal the oracle and a backtest (seed ${seed})`, async () => {
+      assert.deepStrictEqual([...(await runSeed(seed, { moreGates: true }))], [])
+    })
 })

@@ -22,6 +22,7 @@ export const payments = (chain: ChainView) =>
   canonicalTransfers(chain, 1).map(({ block, transaction, from, to, value, path }) => ({
     block: chain.at(block)!,
     text: `${from} pays ${value} to ${to} in ${transaction}`,
+    from,
     to,
     value,
     isInner: path.length > 0,
@@ -30,10 +31,11 @@ export const payments = (chain: ChainView) =>
 export const withdrawCalls = (chain: ChainView) =>
   canonicalCalls(chain, 1)
     .filter(({ type, input }) => type === "CALL" && input.startsWith(WITHDRAW))
-    .map(({ block, transaction, from, to, input }) => ({
+    .map(({ block, transaction, index, from, to, input }) => ({
       block: chain.at(block)!,
       text: `${from} withdraws ${BigInt(`0x${input.slice(WITHDRAW.length)}`)} from ${to} in ${transaction}`,
       to,
+      index,
     }))
 
 export const blocksOf = (chain: ChainView) => chain.fromGenesis.slice(1).filter(({ isSkipped }) => !isSkipped)

@@ -14,6 +14,8 @@ const textOf = (event: any): string => {
   switch (kind) {
     case "native_transfer":
       return `${from} pays ${event.value} to ${to} in ${transaction?.hash ?? null}${reads === undefined ? "" : ` reads ${reads.code} ${reads.nonce}`}`
+    case "transaction":
+      return `${from} pays ${event.value} to ${to ?? event.creates} in ${transaction.hash}`
     case "call":
       return `${from} withdraws ${args.amount} from ${to} in ${transaction.hash}`
     case "state":

@@ -7,6 +7,7 @@ import { NETWORK, TOKENS, transfersOf } from "../setup.ts"
 import type { World } from "../world.ts"
 import { tokenTransfers } from "./events.ts"
 import { folded, type Observation } from "./expected.ts"
+import { INSIDE_TRANSACTIONS } from "./inside-transactions.ts"
 import { ruleDefinition, type RuleMonitor } from "./monitors.ts"
 
 type Transfer = ReturnType<typeof tokenTransfers>[number]
@@ -56,6 +57,7 @@ export const MORE_GATES: ReadonlyArray<RuleMonitor> = [
     { type: "absence", window: "30s", by: null, repeatMs: 70_000 },
     ({ to }) => ({ key: to }),
   ),
+  ...INSIDE_TRANSACTIONS,
 ]
 
 const placed = ({ id, cursor, event, alert, sum }: MatchView) => JSON.stringify([id, cursor, event, alert, sum])
