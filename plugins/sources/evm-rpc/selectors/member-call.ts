@@ -1,6 +1,6 @@
 import type { FieldType, Fields, FieldValue, Problem } from "../../../../core/plugin/index.ts"
 import { textOfKey } from "./keys.ts"
-import { parseReads, type Read, type Reads } from "./reads/read.ts"
+import { parseReads, type Read, READ_FUNCTION, type Reads } from "./reads/read.ts"
 import type { StateRequest } from "./reads/request.ts"
 
 /** The function whose result lists the members of `each`. */
@@ -18,7 +18,8 @@ export const MEMBER_FUNCTION = "function getOwners() view returns (address[])"
 export const readMemberCall = (written: Reads[string], problems: Array<Problem>): MemberCall | null => {
   const found: Array<Problem> = []
   const [read] = parseReads({ each: written }, new Map(), found)
-  problems.push(...found.map((problem) => ({ ...problem, path: problem.path.replace(/^reads\./, "") })))
+  for (const { path, message } of found)
+    problems.push({ path: path.replace(/^reads\./, ""), message: message.replace(READ_FUNCTION, MEMBER_FUNCTION) })
   if (read === undefined || found.length > 0) return null
   const outputs: ReadonlyArray<readonly [string | null, FieldType]> =
     read.type.kind === "record" ? Object.entries(read.type.fields) : [[null, read.type]]

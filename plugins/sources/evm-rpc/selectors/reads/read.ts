@@ -27,7 +27,9 @@ interface Returns {
   readonly isView: boolean
 }
 
-const EXPECTED = "expected a signature such as function totalSupply() view returns (uint256)"
+export const READ_FUNCTION = "function totalSupply() view returns (uint256)"
+
+const EXPECTED = `expected a signature such as ${READ_FUNCTION}`
 
 const VIEW: ReadonlySet<unknown> = new Set(["view", "pure", "constant"])
 

@@ -44,6 +44,7 @@ describe("members from the chain", () => {
       [{ ...OWNERS, list: "owners" }, /^each: expected a table, or either list, or factory, or address and function$/],
       [{ ...OWNERS, address: "$key" }, /^each.address: '\$key' is not a placeholder/],
       [{ ...OWNERS, args: [1] }, /^each.args: expected one value for each parameter/],
+      [{ ...OWNERS, function: "getOwners()" }, /^each.function: .* such as function getOwners\(\) view/],
       [returning("address"), /^each.function: must return exactly one array, as in function getOwners/],
       [returning("address[], uint256[]"), /^each.function: must return exactly one array/],
       [returning("(address a, bool b)[]"), /^reads.x.address: '\$key' has the type record, but address is needed$/],
