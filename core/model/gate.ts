@@ -11,6 +11,26 @@ export const windowOf = (gate: Gate): number => {
 export const repeatOf = (gate: GateDefinition | null | undefined): number | null =>
   gate != null && "repeat" in gate ? durationMs(gate.repeat) : null
 
+/**
+ * A gate with the keys that earlier releases stored, so that all spellings have one revision and share their state.
+ * It has no `repeat`, so that alerts stay open when that changes.
+ */
+export const normalGate = (gate: GateDefinition): Gate => {
+  switch (gate.type) {
+    case "threshold":
+    case "max_once": {
+      const { window, ...rest } = gate
+      return { ...rest, windowMs: gate.windowMs ?? durationMs(window!) }
+    }
+    case "sum":
+      return gate
+    default: {
+      const { repeat: _, ...rest } = gate
+      return rest
+    }
+  }
+}
+
 /** Whether its matches are alerts, which fire and resolve. */
 export const isAlertGate = ({ type }: Pick<Gate, "type">): boolean => type === "edge" || type === "absence"
 

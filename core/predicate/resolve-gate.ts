@@ -1,5 +1,5 @@
-import { durationMs } from "../model/duration.ts"
 import type { EventShape } from "../model/fields.ts"
+import { normalGate } from "../model/gate.ts"
 import type { Gate, GateDefinition } from "../model/policy.ts"
 import type { Problem } from "../model/problem.ts"
 import { failureOf, compileProgram } from "./program.ts"
@@ -47,24 +47,9 @@ export const limitOf = (
   }
 }
 
-/**
- * A gate in the spelling that earlier releases stored, so that all spellings have one revision and share their state.
- * It has no `repeat`, so that alerts stay open when that changes. An invalid limit stays as it is, since `compileGate` refuses it.
- */
+/** A normal gate with the value of its limit. An invalid limit stays as it is, since `compileGate` refuses it. */
 export const resolveGate = (gate: GateDefinition): Gate => {
-  switch (gate.type) {
-    case "threshold":
-    case "max_once": {
-      const { window, ...rest } = gate
-      return { ...rest, windowMs: gate.windowMs ?? durationMs(window!) }
-    }
-    case "sum": {
-      const limit = limitOf(`${gate.above}`)
-      return typeof gate.above === "string" && "digits" in limit ? { ...gate, above: limit.digits } : gate
-    }
-    default: {
-      const { repeat: _, ...rest } = gate
-      return rest
-    }
-  }
+  if (gate.type !== "sum" || typeof gate.above !== "string") return normalGate(gate)
+  const limit = limitOf(gate.above)
+  return "digits" in limit ? { ...gate, above: limit.digits } : gate
 }

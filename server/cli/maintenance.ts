@@ -78,6 +78,13 @@ export const downgrade = Command.make(
       `Downgraded ${database.name} to migration ${migration}. Start the previous release now: this version would upgrade it again.\n` +
         `What that release cannot store is now only in the backup ${file}. That includes the title, severity, labels and message of monitors, the names and explorer of networks, and the format of log sinks.`,
     )
+    const { unsupportedAt } = yield* Effect.promise(() => import("../../core/storage/backup/unsupported.ts"))
+    const unsupported = yield* unsupportedAt(migration, file)
+    if (unsupported.length > 0) {
+      const warning =
+        "Warning: that release does not know the following. Each keeps its whole network FAILED until you remove it there:"
+      yield* Console.log([warning, ...unsupported].join("\n  "))
+    }
   }),
 ).pipe(
   Command.withDescription(

@@ -1,5 +1,7 @@
 import { Migration } from "@mikro-orm/migrations"
 import { revisionOf } from "../../model/canonical.ts"
+import { normalGate } from "../../model/gate.ts"
+import type { MonitorDefinition } from "../../model/resource.ts"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
@@ -30,6 +32,12 @@ const FIRING_TIME = {
   postgres: "cast(cast(replace(firing, chr(92) || 'u', chr(92) || 'n') as json) ->> 'time' as bigint)",
 }
 
+/** What a downgrade cannot rewrite. */
+const problemsOf = ({ id, gate }: MonitorDefinition): ReadonlyArray<string> => {
+  if (gate?.type === "threshold" && gate.distinct !== undefined) return [`remove gate.distinct from "${id}"`]
+  return gate?.type === "sum" && !/^\d+$/.test(`${gate.above}`) ? [`write gate.above of "${id}" in digits`] : []
+}
+
 /** Adds the values of `distinct`, and the reminders of alerts. */
 export class Reminders extends Migration {
   override up(): void {
@@ -38,13 +46,18 @@ export class Reminders extends Migration {
     this.addSql(`update alert_states set reminded_at = ${FIRING_TIME[dialect.database]} where firing is not null`)
   }
 
-  /** Earlier releases refuse `repeat`. It is no part of the match revision, so alerts stay open without it. */
+  /** Earlier releases do not start with a gate that they cannot read. The match revisions stay, and so do alerts and hits. */
   override async down(): Promise<void> {
-    for (const row of await this.execute("select id, definition from monitors")) {
-      const definition = JSON.parse(row["definition"])
-      if (definition.gate?.repeat === undefined) continue
-      delete definition.gate.repeat
-      const values = [JSON.stringify(definition), revisionOf(definition), row["id"]]
+    const rows = await this.execute("select definition from monitors order by id")
+    const monitors = rows.map((row): MonitorDefinition => JSON.parse(row["definition"]))
+    const problems = monitors.flatMap(problemsOf)
+    if (problems.length > 0)
+      throw new Error(`the previous release would not start. Change these monitors first: ${problems.join("; ")}`)
+    for (const monitor of monitors) {
+      if (monitor.gate == null) continue
+      const definition = { ...monitor, gate: normalGate(monitor.gate) }
+      if (revisionOf(definition) === revisionOf(monitor)) continue
+      const values = [JSON.stringify(definition), revisionOf(definition), monitor.id]
       await this.execute("update monitors set definition = ?, revision = ? where id = ?", values)
     }
     for (const statement of undo(statements(dialectOf(this.driver)))) this.addSql(statement)

@@ -1,0 +1,99 @@
+/* What the release with migration 0007-rules can store, but not run. */
+import { Effect, Predicate } from "effect"
+import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
+import { attempt } from "./error.ts"
+import { column, useFile } from "./sqlite-file.ts"
+
+const entriesOf = (value: unknown) => (Predicate.isObject(value) ? Object.entries(value) : [])
+
+/** None if `known` is undefined. */
+const unknownKeys = (path: string, value: unknown, known: ReadonlyArray<string> | undefined): ReadonlyArray<string> =>
+  entriesOf(value).flatMap(([key]) => (Array.isArray(known) && !known.includes(key) ? [`${path}.${key}`] : []))
+
+const SELECTOR_KEYS: Readonly<Record<string, ReadonlyArray<string>>> = {
+  event: ["kind", "address", "event", "abi", "args", "include", "reads"],
+  call: ["kind", "address", "function", "abi", "depth", "delegate", "include", "reads"],
+  transaction: ["kind", "from", "to", "creation", "min_value", "include"],
+  native_transfer: ["kind", "from", "to", "min_value", "depth", "include"],
+  state: ["kind", "every", "each", "reads"],
+}
+const READ_KEYS = ["address", "function", "args", "balance", "storage", "slot", "type"]
+const CONFIG_KEYS: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "evm-rpc":
+    "chain_id url urls ws_url confirmations start poll_interval_ms max_block_range requests_per_second audit".split(
+      " ",
+    ),
+  "http-json": ["url", "headers", "every", "items", "id", "next"],
+}
+const LATER_SOURCES = new Set(["bitcoin-rpc", "solana-rpc"])
+
+/** Whether the members of a factory are of another type than address. Its event is a signature or an ABI item. */
+const hasOtherMembers = (each: unknown): boolean => {
+  if (!Predicate.hasProperty(each, "factory") || !Predicate.isObject(each.factory)) return false
+  const { event, param } = each.factory
+  const inputs = Predicate.hasProperty(event, "inputs")
+    ? (event.inputs as ReadonlyArray<{ type: string; name?: string }>).map(({ type, name }) => [type, name])
+    : String(event)
+        .split(/[(),]/)
+        .slice(1)
+        .map((input) => input.trim().split(/\s+/))
+  const input = inputs.find((words) => words.at(-1) === param) ?? inputs[Number(param)]
+  return input !== undefined && input[0] !== "address"
+}
+
+const inEvmSelector = (selector: MonitorDefinition["selector"]): ReadonlyArray<string> => [
+  ...unknownKeys("selector", selector, SELECTOR_KEYS[String(selector["kind"])]),
+  ...([selector["include"]].flat().includes("gas") ? ["gas in selector.include"] : []),
+  ...unknownKeys("selector.each", selector["each"], ["list", "factory"]),
+  ...(hasOtherMembers(selector["each"]) ? ["selector.each.factory.param"] : []),
+  ...entriesOf(selector["reads"]).flatMap(([name, read]) => unknownKeys(`selector.reads.${name}`, read, READ_KEYS)),
+]
+
+const inHttpJsonSelector = (selector: MonitorDefinition["selector"]): ReadonlyArray<string> =>
+  entriesOf(selector["fields"]).flatMap(([name, field]) => {
+    const { type, path, fields } = Predicate.isObject(field) ? field : { type: field, path: name, fields: undefined }
+    return type === "time" || path === undefined || fields !== undefined ? [`selector.fields.${name}`] : []
+  })
+
+const STRING_OR_COMMENT = /'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\/\/.*/g
+const LATER_FUNCTION = /\b(?:abs|min|max|sum|keccak256)(?=\s*\()/g
+
+/** The texts of a gate that are no expressions have no brackets. */
+const inExpressions = ({ predicate, gate }: MonitorDefinition): ReadonlyArray<string> =>
+  [predicate, ...Object.values(gate ?? {})]
+    .filter(Predicate.isString)
+    .flatMap((source) => source.replace(STRING_OR_COMMENT, " ").match(LATER_FUNCTION) ?? [])
+    .map((name) => `${name}()`)
+
+const inMonitor = (monitor: MonitorDefinition, module: string | undefined): ReadonlyArray<string> => [
+  ...(module === "evm-rpc" ? inEvmSelector(monitor.selector) : []),
+  ...(module === "http-json" ? inHttpJsonSelector(monitor.selector) : []),
+  ...inExpressions(monitor),
+]
+
+const inNetwork = ({ module, config }: NetworkDefinition): ReadonlyArray<string> => {
+  if (LATER_SOURCES.has(module)) return [`the built-in source ${module}`]
+  return unknownKeys("config", config, CONFIG_KEYS[module])
+}
+
+const lineOf = (name: string, found: ReadonlyArray<string>) =>
+  found.length === 0 ? [] : [`${name}: ${[...new Set(found)].join(", ")}`]
+
+/** A line for each network and monitor of a backup that does not run after a downgrade to this migration. */
+export const unsupportedAt = Effect.fnUntraced(function* (migration: string, file: string) {
+  if (migration !== "0007-rules") return []
+  const { native } = yield* useFile(file)
+  const read = <D>(table: string) =>
+    attempt(`read ${file}`, () =>
+      column<string>(native, `SELECT definition FROM ${table} ORDER BY id`).map((text): D => JSON.parse(text)),
+    )
+  const networks = yield* read<NetworkDefinition>("networks")
+  const monitors = yield* read<MonitorDefinition>("monitors")
+  const modules = new Map(networks.map(({ id, module }) => [id, module]))
+  return [
+    ...networks.flatMap((network) => lineOf(`network "${network.id}"`, inNetwork(network))),
+    ...monitors.flatMap((monitor) =>
+      lineOf(`monitor "${monitor.id}"`, inMonitor(monitor, modules.get(monitor.network))),
+    ),
+  ]
+}, Effect.scoped)

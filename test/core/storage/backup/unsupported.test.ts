@@ -1,0 +1,55 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { unsupportedAt } from "../../../../core/storage/backup/unsupported.ts"
+import { newPath, released, sql } from "./databases.ts"
+
+const quoted = (text: string) => `'${text.replaceAll("'", "''")}'`
+
+const table = (name: string, definitions: ReadonlyArray<{ readonly id: string }>) => [
+  `CREATE TABLE ${name} (id, definition)`,
+  ...definitions.map((one) => `INSERT INTO ${name} VALUES (${quoted(one.id)}, ${quoted(JSON.stringify(one))})`),
+]
+
+const monitor = (id: string, selector: object, more: object = {}) => ({ id, network: "evm", selector, ...more })
+
+const factory = (id: string, event: unknown, param: string) =>
+  monitor(id, { kind: "state", each: { factory: { event, param } } })
+
+it.live("a downgrade names what the last release cannot run, and nothing else", () =>
+  Effect.gen(function* () {
+    assert.isEmpty(yield* unsupportedAt("0007-rules", yield* released))
+    const networks = [
+      { id: "evm", module: "evm-rpc", config: { url: "" } },
+      { id: "own", module: "own", config: { body: {} } },
+      { id: "sol", module: "solana-rpc", config: {} },
+      { id: "web", module: "http-json", config: { url: "", body: {} } },
+    ]
+    const fields = { a: "int", b: { type: "int", path: "x" }, c: "time", d: { type: "list", path: "x", fields: {} } }
+    const monitors = [
+      monitor("a", { kind: "event", logs: {}, reads: { x: { code: "$to" }, y: { balance: "$to", network: "base" } } }),
+      monitor("b", { kind: "state", ago: "1h", each: { function: "" }, reads: { x: { nonce: "$key" } } }),
+      monitor("c", { kind: "transaction", depth: "any", reads: {}, include: ["gas"] }),
+      monitor("d", { fields }, { network: "web" }),
+      monitor("e", { kind: "block" }, { predicate: "abs (a) > abs(b)", gate: { type: "sum", of: "args.all.sum()" } }),
+      factory("f", "event New(address indexed pool, uint256 indexed id)", "id"),
+      factory("g", { inputs: [{ type: "address" }, { type: "bytes32" }] }, "1"),
+      factory("pools", "event New(uint256 id, address indexed pool)", "pool"),
+      monitor("old", { kind: "state", each: [{ key: "a" }] }, { predicate: "args.max == 'min(' // abs(" }),
+      monitor("own", { kind: "event", logs: {} }, { network: "own" }),
+    ]
+    const file = yield* newPath
+    sql(file, ...table("networks", networks), ...table("monitors", monitors))
+    assert.deepStrictEqual(yield* unsupportedAt("0007-rules", file), [
+      'network "sol": the built-in source solana-rpc',
+      'network "web": config.body',
+      'monitor "a": selector.logs, selector.reads.x.code, selector.reads.y.network',
+      'monitor "b": selector.ago, selector.each.function, selector.reads.x.nonce',
+      'monitor "c": selector.depth, selector.reads, gas in selector.include',
+      'monitor "d": selector.fields.c, selector.fields.d',
+      'monitor "e": abs(), sum()',
+      'monitor "f": selector.each.factory.param',
+      'monitor "g": selector.each.factory.param',
+    ])
+    assert.isEmpty(yield* unsupportedAt("0006-events", file))
+  }),
+)
