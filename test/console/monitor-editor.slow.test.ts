@@ -252,4 +252,31 @@ describe("the monitor editor", () => {
     await page.waitForURL(/#\/monitors\/vault$/)
     assert.deepEqual(await stored("vault"), { ...theirs, title: "Mine" })
   })
+
+  it("sets reminders without a warning that alerts end, and counts different values", async () => {
+    const selector = { kind: "event", address: token, event: "event Paused(address account)" }
+    await app.api(PUT, {
+      input: { id: "paused", network: "local", sinks: [], selector, gate: { type: "ABSENCE", window: "1h" } },
+    })
+    const page = await app.open("/monitors/paused/edit")
+    await fill(page, "Remind every", "30s")
+    await shows(page, "from a minute to a year")
+    await fill(page, "Remind every", "30 Min")
+    assert.equal(await page.getByText("This edit changes what the monitor matches").count(), 0)
+    await assertAccessible(page)
+    await press(page, "button", "Save")
+    await page.waitForURL(/#\/monitors\/paused$/)
+    await shows(page, "Reminds every")
+    await page.getByText("30m", { exact: true }).waitFor()
+
+    await page.evaluate(`location.hash = "/monitors/paused/edit"`)
+    await choose(page, "Gate", "Threshold: a burst of hits")
+    await fill(page, "Count", "3")
+    await fill(page, "Count different", "args.account")
+    await press(page, "button", "Save")
+    await page.waitForURL(/#\/monitors\/paused$/)
+    await shows(page, "Each with another")
+    const { monitor } = await app.api(`{ monitor(id: "paused") { gate { count distinct repeat } } }`)
+    assert.deepEqual(monitor.gate, { count: 3, distinct: "args.account", repeat: null })
+  })
 })

@@ -19,8 +19,10 @@ const makeWorld = Effect.gen(function* () {
   const deliver: HostSink["deliver"] = (event) =>
     Effect.suspend(() => {
       if (receiver.isDown) return Effect.fail(new Error("down"))
-      const { key, reason, status, since } = event.type === "match" ? event.alert! : assert.fail(event.type)
-      return Effect.succeed(sent.push(`${key} ${reason ?? status} ${since}`))
+      const { key, reason, status, since, reminder } = event.type === "match" ? event.alert! : assert.fail(event.type)
+      return Effect.succeed(
+        sent.push(`${key} ${reason ?? (reminder === undefined ? status : `reminder-${reminder}`)} ${since}`),
+      )
     })
   /** Holds the owner back from writing resolving matches while it is closed. */
   const resolving = new Gate("open")
@@ -84,6 +86,33 @@ describe("a key that leaves its list and returns between two batches", () => {
       yield* receives("a key_removed 0")
       yield* mine(22)
       yield* receives("a firing 11", "b firing 11")
+    }),
+  )
+})
+
+describe("a key that leaves its list while its reminder is due", () => {
+  it.live("gets no reminder, and counts them anew after it returns, also across a restart", () =>
+    Effect.gen(function* () {
+      const { start, receives } = yield* makeWorld
+      const first = yield* start
+      yield* first.putList({ id: "feeds", values: ["a", "b"] })
+      const gate = { type: "absence", window: "10s", by: "key", keys: { list: "feeds" }, repeat: "1m" }
+      yield* first.putMonitor({ ...base, gate })
+      yield* first.mine(11)
+      yield* first.mine(71)
+      yield* receives("a firing 0", "b firing 0", "a reminder-1 0", "b reminder-1 0")
+      yield* first.pause
+      yield* first.changeList("feeds", { remove: ["a"] })
+      yield* first.resumeNetwork("net")
+      yield* first.mine(131)
+      yield* receives("a key_removed 0", "b reminder-2 0")
+      yield* first.changeList("feeds", { add: ["a"], remove: ["b"] })
+      yield* first.mine(132)
+      yield* first.mine(143)
+      yield* receives("b key_removed 0", "a firing 131")
+      yield* first.stop
+      yield* (yield* start).mine(203)
+      yield* receives("a reminder-1 131")
     }),
   )
 })

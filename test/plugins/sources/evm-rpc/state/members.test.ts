@@ -110,6 +110,31 @@ describe("members from the chain", () => {
     }),
   )
 
+  it.live("get no reminder once they leave, also in the block where it is due, and count anew when they return", () =>
+    Effect.gen(function* () {
+      const chain = chainWith((block) => (block === 5 ? [B] : block > 5 ? [A] : [A, B]))
+      const node = yield* simulatedNode(chain)
+      const gate = { type: "edge", by: "key", repeat: "1m" } as const
+      const { runtime, reached } = yield* watch(new Receiver(), { url: node.url }, [
+        monitorOf("edge", stateOf({ each: OWNERS }), { gate }),
+      ])
+      yield* reached(chain.mine(12).head.number)
+      const found = yield* feedOf(runtime, "edge")
+      assert.deepStrictEqual(
+        found.map(({ cursor, alert }) => [cursor.primary, alert!.key, alert!.reason ?? alert!.reminder ?? 0]),
+        [
+          [0, A, 0],
+          [0, B, 0],
+          [5, A, "key_removed"],
+          [5, B, 1],
+          [6, A, 0],
+          [6, B, "key_removed"],
+          [11, A, 1],
+        ],
+      )
+    }),
+  )
+
   it.live("cost one more request for all monitors, unless the predicate rules out the block; ago costs none", () =>
     Effect.gen(function* () {
       const chain = chainWith(() => [A]).mine(2)
