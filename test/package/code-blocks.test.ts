@@ -96,6 +96,8 @@ describe("in the docs,", () => {
       const seeds = JSON.stringify(seedFiles())
         .replaceAll(/(?<=")https:\/\/[\w.-]+/g, origin)
         .replaceAll(/"token":"env:\w*BOT_TOKEN"/g, `$&,"api_url":"${origin}"`)
+        // Only an embedding program has this sink.
+        .replaceAll('"sinks":["actions"]', '"sinks":[]')
       const plugins = codeBlocks("ts").filter(({ code }) => /^export default \w+Plugin/m.test(code))
       yield* writeFiles(folder, JSON.parse(seeds))
       yield* writeFiles(folder, Object.fromEntries(plugins.map(({ code }, i) => [`plugins/${i}.ts`, code])))
