@@ -1,4 +1,6 @@
-import { durationMs, formatAmount, oneLine, type PresetValues, type Problem } from "../../core/plugin/index.ts"
+import { Schema } from "effect"
+import type { MonitorDraft, PresetValues, Problem } from "../../core/plugin/index.ts"
+import { durationMs, formatAmount, ListReference, oneLine } from "../../core/plugin/index.ts"
 
 const NUMBER = /^(\d*|[1-9]\d{0,2}(?:,\d{3})+|\d+(?:_\d+)+)(?:\.(\d+))?(?:e([+-]?\d{1,3}))?$/i
 
@@ -54,6 +56,13 @@ export class Values {
     return { value, shown, expression: `units('${shown.replaceAll(",", "")}', ${decimals})` }
   }
 
+  /** The id of a list, if it is given. */
+  list(name: string): string | undefined {
+    const list = this.#values[name]
+    if (list !== undefined && !Schema.is(ListReference)({ list })) this.refuse(name, "is not the id of a list")
+    return list
+  }
+
   count(name: string, most: number): number {
     const count = scaled(this.#values[name]!, 0)
     if (typeof count === "bigint" && count >= 1 && count <= most) return Number(count)
@@ -69,4 +78,14 @@ export class Values {
     this.refuse(name, `is not a time such as 90s, 15m, 25h or 7d, of at most ${mostDays} days`)
     return { text: "1s", ms: 1000 }
   }
+}
+
+/** The result of a preset's `generate`: the drafts, or every problem that reading the values found. */
+export const draftsFrom = (
+  written: PresetValues,
+  generate: (values: Values) => ReadonlyArray<MonitorDraft>,
+): ReadonlyArray<MonitorDraft> | { readonly problems: ReadonlyArray<Problem> } => {
+  const values = new Values(written)
+  const drafts = generate(values)
+  return values.problems.length > 0 ? { problems: values.problems } : drafts
 }

@@ -1,7 +1,8 @@
 import { Effect } from "effect"
 import type { Anchor, BlockTime, Cursor, InterestSet, Skipped } from "../../../core/plugin/index.ts"
-import type { SourceBatch, SourceError, SourceEvent, SourceHead } from "../../../core/plugin/index.ts"
+import type { SourceBatch, SourceError, SourceEvent, SourceHead, SourceRefused } from "../../../core/plugin/index.ts"
 import { endOf, isAfter, SourceUnavailable } from "../../../core/plugin/index.ts"
+import { RpcFailure } from "../json-rpc/index.ts"
 
 /** A block that was read for some interests. */
 export interface ReadBlock extends BlockTime {
@@ -43,6 +44,12 @@ export interface BlockChain<Selector> {
    * @param newest the last block that was emitted
    */
   readonly isOrphaned?: (anchor: Anchor, newest: Anchor) => Effect.Effect<boolean, SourceError>
+}
+
+/** Takes the failed call out of an error, so that a retry waits as long as its node asks. */
+export const failureOf = (error: SourceError): RpcFailure | SourceRefused => {
+  if (error._tag === "SourceRefused") return error
+  return error.cause instanceof RpcFailure ? error.cause : new RpcFailure({ kind: "missing", reason: error.reason })
 }
 
 const unlinked = (block: ReadBlock, what: string) =>

@@ -8,8 +8,8 @@ import type {
   SourceRun,
 } from "../../../core/plugin/index.ts"
 import { endOf, nextOf } from "../../../core/plugin/index.ts"
-import { type Nodes, pollNodes, RpcFailure, type Step } from "../json-rpc/index.ts"
-import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks } from "./chain.ts"
+import { type Nodes, pollNodes, type Step } from "../json-rpc/index.ts"
+import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks, failureOf } from "./chain.ts"
 
 class Follower<Selector> {
   readonly #chain: BlockChain<Selector>
@@ -94,11 +94,6 @@ const unconfirmed = ({ latest, confirmed }: ChainHead, next: number): string | n
   next > confirmed && next <= latest
     ? `block ${next} is read when the chain reaches block ${next + latest - confirmed}`
     : null
-
-const failureOf = (error: SourceError): RpcFailure | SourceRefused => {
-  if (error._tag === "SourceRefused") return error
-  return error.cause instanceof RpcFailure ? error.cause : new RpcFailure({ kind: "missing", reason: error.reason })
-}
 
 /** A source's `run`: emits blocks until a reorganisation replaces some. Reports and retries what is unavailable. */
 export const followBlocks = <Selector>(

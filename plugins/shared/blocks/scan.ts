@@ -1,19 +1,14 @@
 import { Effect, Option, Result, Stream } from "effect"
 import type { Anchor, InterestSet, RecheckedPiece, RecheckRequest } from "../../../core/plugin/index.ts"
 import type { SourceBatch, SourceError } from "../../../core/plugin/index.ts"
-import { backoffSchedule, SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
-import { anchorOf, batchOf, type BlockChain, checkLinks, type ReadBlock } from "./chain.ts"
+import { SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
+import { retryBriefly } from "../json-rpc/index.ts"
+import { anchorOf, batchOf, type BlockChain, checkLinks, failureOf, type ReadBlock } from "./chain.ts"
 
 interface Range<Selector> {
   readonly from: number
   readonly to: number
   readonly interests: InterestSet<Selector>
-}
-
-const RETRIES = {
-  times: 3,
-  schedule: backoffSchedule(100, 1000),
-  while: ({ _tag }: SourceError) => _tag === "SourceUnavailable",
 }
 
 /** The first blocks of a range. If the range ends in primaries without a block, a stand-in for the last one ends it. */
@@ -30,7 +25,7 @@ const readFirst = Effect.fnUntraced(
     if (blocks.length === read.length || blocks.at(-1)?.primary === to) return blocks
     return [...blocks, { ...(yield* chain.blockAt(to)), parent: null, events: [] }]
   },
-  (read) => Effect.retry(read, RETRIES),
+  (read) => retryBriefly(Effect.mapError(read, failureOf)),
 )
 
 /** A source's `scan`. */

@@ -4,7 +4,6 @@ export { parseJson } from "./body.ts"
 export type { RpcClient } from "./client.ts"
 export {
   type Checkpoint,
-  confirmationsField,
   hasNodeUrl,
   NODE_SECRETS,
   nodeFields,
@@ -24,5 +23,5 @@ export {
 } from "./errors.ts"
 export { type ChainCheck, type Choice, type Nodes, noteHead, type RpcNode } from "./nodes.ts"
 export { connectNodes, pollNodes, retryBriefly, spareRequestsOf, type Step } from "./source.ts"
-export { configuredStart, findStart, type StartReads } from "./start.ts"
+export { configuredStart, findEarliest, findStart, type StartReads } from "./start.ts"
 export type { Answer, Call, Dialect } from "./transport.ts"

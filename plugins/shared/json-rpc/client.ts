@@ -26,6 +26,13 @@ export interface RpcClient {
   readonly read: <A>(read: () => A) => Effect.Effect<A, RpcFailure>
   /** Sends a call and decodes its result. Another shape fails as `malformed`. */
   readonly get: <A>(schema: Schema.Decoder<A>, call: Call) => Effect.Effect<A, RpcFailure>
+  /** Like `get`, for a batch. Fails if one call does. */
+  readonly getAll: <A>(
+    schema: Schema.Decoder<A>,
+    calls: ReadonlyArray<Call>,
+  ) => Effect.Effect<ReadonlyArray<A>, RpcFailure>
+  /** Like `get`, with a function that throws `MalformedAnswer` in place of a schema. */
+  readonly getWith: <A>(call: Call, read: (result: unknown) => A) => Effect.Effect<A, RpcFailure>
 }
 
 /** Makes the clients of a network's nodes. Each sends at most `perSecond` calls a second, or only what `spare` grants. */
@@ -54,10 +61,14 @@ export const makeClients = (
     const call: RpcClient["call"] = (one) =>
       Effect.flatMap(batcher.batch([one]), ([answer]) => Effect.fromResult(answer!))
 
-    const get: RpcClient["get"] = (schema, one) =>
-      Effect.flatMap(call(one), (result) =>
-        Effect.mapError(Schema.decodeUnknownEffect(schema)(result), ({ message }) =>
-          failure("malformed", `${one.method}: the answer has the wrong shape: ${message}`),
+    const getAll: RpcClient["getAll"] = (schema, calls) =>
+      Effect.flatMap(batcher.batch(calls), (answers) =>
+        Effect.forEach(answers, (answer, i) =>
+          Effect.flatMap(Effect.fromResult(answer), (result) =>
+            Effect.mapError(Schema.decodeUnknownEffect(schema)(result), ({ message }) =>
+              failure("malformed", `${calls[i]!.method}: the answer has the wrong shape: ${message}`),
+            ),
+          ),
         ),
       )
 
@@ -72,6 +83,8 @@ export const makeClients = (
       ask: (calls) => batcher.ask(calls),
       failure,
       read,
-      get,
+      get: (schema, one) => Effect.map(getAll(schema, [one]), (results) => results[0]!),
+      getAll,
+      getWith: (one, reader) => Effect.flatMap(call(one), (result) => read(() => reader(result))),
     }
   })

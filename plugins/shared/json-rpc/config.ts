@@ -45,11 +45,6 @@ export const hasNodeUrl = Schema.makeFilter((config: { readonly url?: unknown; r
     : undefined,
 )
 
-export const confirmationsField = (byDefault: number) =>
-  between(0, 100_000)
-    .pipe(orElse(byDefault))
-    .annotateKey({ description: "How many blocks must follow a block before it is read." })
-
 export const pollIntervalField = (byDefault: number) =>
   between(10, 3_600_000).pipe(orElse(byDefault)).annotateKey({ description: "The time between polls, in ms." })
 

@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { SourceUnavailable } from "../../../core/plugin/index.ts"
+import { type SourceError, SourceUnavailable } from "../../../core/plugin/index.ts"
 
 /**
  * Why a call failed.
@@ -76,6 +76,9 @@ export class MalformedAnswer extends Error {
 /** Reports a failed call to the runtime. */
 export const unavailable = (cause: RpcFailure): Effect.Effect<never, SourceUnavailable> =>
   Effect.fail(new SourceUnavailable({ reason: cause.reason, cause }))
+
+export const orUnavailable = <A>(read: Effect.Effect<A, RpcFailure | SourceError>): Effect.Effect<A, SourceError> =>
+  Effect.catchTag(read, "RpcFailure", unavailable)
 
 /** An error as a node returned it. `code` is null for a plain HTTP error. */
 export interface NodeError {

@@ -22,6 +22,7 @@ export {
   mayBeOutage,
   mayBeUnsupported,
   namesQuota,
+  orUnavailable,
   type RangeHint,
   withRemedy,
   wordsOf,

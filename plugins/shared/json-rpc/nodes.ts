@@ -50,8 +50,8 @@ export interface ChainCheck<Id = string | number> {
   /** What `identify` must return, such as a chain id or the hash of the first block. */
   readonly id: Id
   readonly identify: (client: RpcClient) => Effect.Effect<Id, RpcFailure>
-  /** Says that a node serves another chain, and what to correct. */
-  mismatch(served: Id): string
+  /** Says that a node serves another chain, and what to correct. By default that is the config key `chain`. */
+  mismatch?(served: Id): string
   /** The node's newest block. It is asked of a node that was benched for lagging. */
   readonly head: (client: RpcClient) => Effect.Effect<number, RpcFailure>
   /** A node that lags by at most this many blocks has caught up; 1 by default. */
@@ -150,7 +150,12 @@ export const makeNodes = Effect.fnUntraced(function* <Id extends string | number
   /** Whether any node has served the right chain. */
   let isServed = false
 
-  const wrongChain = (node: Node): RpcFailure => node.client.failure("wrong-chain", chain.mismatch(node.chainId!))
+  const wrongChain = (node: Node): RpcFailure =>
+    node.client.failure(
+      "wrong-chain",
+      chain.mismatch?.(node.chainId!) ??
+        `the node serves ${node.chainId}, but chain is ${chainId}; correct chain or the URL`,
+    )
 
   const askChain = Effect.fnUntraced(function* (node: Node) {
     const before = node.chainId

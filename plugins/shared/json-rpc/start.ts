@@ -1,8 +1,8 @@
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import type { ConfiguredStart, Cursor, SourceError } from "../../../core/plugin/index.ts"
 import { formatCursor, nextOf, SourceRefused, startOf } from "../../../core/plugin/index.ts"
 import type { Checkpoint, Start } from "./config.ts"
-import { type RpcFailure, unavailable } from "./errors.ts"
+import { RpcFailure, unavailable } from "./errors.ts"
 import type { Nodes } from "./nodes.ts"
 
 /** A parsed `start`: a block number, or a number of blocks before the head. */
@@ -24,6 +24,41 @@ export interface StartReads {
   readonly latest: Effect.Effect<number, RpcFailure | SourceRefused>
   readonly hashAt: (block: number) => Effect.Effect<string, RpcFailure | SourceRefused>
 }
+
+/** The oldest block of a node. */
+export interface Oldest {
+  readonly number: number
+  /** Whether the chain has nothing before it, although it is not block 0. */
+  readonly beginsChain?: boolean
+}
+
+/** The lowest block that any node has. The start is permanent, so this fails while a silent node may have earlier ones. */
+export const findEarliest = Effect.fnUntraced(function* <Node>(
+  nodes: Pick<Nodes<Node>, "list" | "use" | "on">,
+  oldestAt: (node: Node) => Effect.Effect<Oldest, RpcFailure>,
+): Effect.fn.Return<number, RpcFailure | SourceRefused> {
+  const asked = yield* nodes.use((node) => Effect.map(oldestAt(node), (oldest) => ({ node, oldest })))
+  let first = asked.oldest
+  const unanswered: Array<string> = []
+  for (const node of nodes.list) {
+    if (first.number === 0 || node === asked.node) continue
+    const oldest = yield* Effect.result(nodes.on(node, oldestAt))
+    if (Result.isSuccess(oldest)) first = oldest.success.number < first.number ? oldest.success : first
+    else if (oldest.failure.kind !== "wrong-chain") unanswered.push(oldest.failure.reason)
+  }
+  const { number } = first
+  if (number === 0) return 0
+  const starts = `the network starts at block ${number}`
+  if (first.beginsChain) return yield* Effect.as(Effect.logInfo(`${starts}, the first one of the chain`), number)
+  if (unanswered.length > 0) {
+    const reason = `the earliest block found is ${number}, but a node that does not answer may have earlier ones (${unanswered.join("; ")}); wait for it, remove its URL, or set start to ${number}`
+    return yield* new RpcFailure({ kind: "unreachable", reason })
+  }
+  yield* Effect.logWarning(
+    `${starts}, the earliest that any of its nodes has; if the chain is older, its history needs an archive node`,
+  )
+  return number
+})
 
 const cursorOf = ({ primary, secondary }: Checkpoint): Cursor => ({ primary, secondary })
 

@@ -122,3 +122,7 @@ export const chainOfGenesis = (hash: string): ChainName | undefined =>
 /** An hour of blocks, counting the block itself: Bitcoin's customary six. */
 export const usualConfirmations = ({ network, blockMs }: Chain): number =>
   network === "local" ? 0 : 3_600_000 / blockMs - 1
+
+/** A longer time without a block is a fault. By chance, 18 block times pass so less than once in a thousand years. */
+export const standstillMs = ({ network, blockMs }: Chain): number =>
+  network === "main" ? Math.max(18 * blockMs, 3_600_000) : Infinity

@@ -60,22 +60,6 @@ export const hashAt = (height: number): Call => ({ method: "getblockhash", param
 export const headerOf = (hash: string): Call => ({ method: "getblockheader", params: [hash, true] })
 export const rawBlockOf = (hash: string): Call => ({ method: "getblock", params: [hash, false] })
 
-/** Sends calls of one method together, and decodes their results. */
-export const getAll = <A>(
-  client: RpcClient,
-  schema: Schema.Decoder<A>,
-  calls: ReadonlyArray<Call>,
-): Effect.Effect<ReadonlyArray<A>, RpcFailure> =>
-  Effect.flatMap(client.batch(calls), (answers) =>
-    Effect.forEach(answers, (answer) =>
-      Effect.flatMap(Effect.fromResult(answer), (result) =>
-        Effect.mapError(Schema.decodeUnknownEffect(schema)(result), ({ message }) =>
-          client.failure("malformed", `${calls[0]!.method}: the answer has the wrong shape: ${message}`),
-        ),
-      ),
-    ),
-  )
-
 /** Bitcoin Cash and its offshoots have Bitcoin's first block. This is their first own. */
 const CASH = { height: 478_559, hash: "000000000000000000651ef99cb9fcbe0dadde1d424bd9f15ff20136191a5eec" }
 
@@ -93,6 +77,5 @@ export const isChainName = (served: string): served is ChainName => Object.hasOw
 export const chainCheck = (name: ChainName): ChainCheck<string> => ({
   id: name,
   identify,
-  mismatch: (served) => `the node serves ${served}, but chain is ${name}; correct chain or the URL`,
   head: (client) => Effect.map(client.get(ChainInfo, CHAIN_INFO), ({ blocks }) => blocks),
 })

@@ -1,7 +1,5 @@
-import { Schema } from "effect"
 import type { Inspection, MonitorDraft, Preset, PresetParameter } from "../../../core/plugin/index.ts"
-import { ListReference } from "../../../core/plugin/index.ts"
-import { type Amount, Values } from "../../shared/preset-values.ts"
+import { type Amount, draftsFrom } from "../../shared/preset-values.ts"
 import { shortAddress } from "../../shared/worded-values.ts"
 import { type Chain, DECIMALS } from "./chains.ts"
 
@@ -38,22 +36,20 @@ const payments = (
   description,
   parameters: [{ name: "amount", type: "amount", ...amount }, LIST],
   misfit: () => null,
-  generate: ({ address, facts }, written) => {
-    const values = new Values(written)
-    const least = values.amount("amount", DECIMALS)
-    if (least.value >= 2n ** 63n) values.refuse("amount", "is larger than any amount can be")
-    const list = values.text("list")
-    if (list !== undefined && !Schema.is(ListReference)({ list })) values.refuse("list", "is not the id of a list")
-    if (values.problems.length > 0) return { problems: values.problems }
-    return [
-      {
-        id: `${list ?? address.slice(-8)}-${name}`,
-        ...word(list === undefined ? shortAddress(address) : `the list ${list}`, least, facts.unit),
-        selector: { kind: "output", to: list === undefined ? address : { list }, min_value: `${least.value || 1n}` },
-        comments: { selector: `min_value is in the smallest unit. ${CHANGE}` },
-      },
-    ]
-  },
+  generate: ({ address, facts }, written) =>
+    draftsFrom(written, (values) => {
+      const least = values.amount("amount", DECIMALS)
+      if (least.value >= 2n ** 63n) values.refuse("amount", "is larger than any amount can be")
+      const list = values.list("list")
+      return [
+        {
+          id: `${list ?? address.slice(-8)}-${name}`,
+          ...word(list === undefined ? shortAddress(address) : `the list ${list}`, least, facts.unit),
+          selector: { kind: "output", to: list === undefined ? address : { list }, min_value: `${least.value || 1n}` },
+          comments: { selector: `min_value is in the smallest unit. ${CHANGE}` },
+        },
+      ]
+    }),
 })
 
 export const PRESETS: ReadonlyArray<Preset<Chain>> = [

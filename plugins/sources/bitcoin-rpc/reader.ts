@@ -1,10 +1,11 @@
-import { Clock, Effect, Result, Schema } from "effect"
+import { Effect, Result, Schema } from "effect"
 import type { Anchor, BlockTime, InterestSet } from "../../../core/plugin/index.ts"
 import type { BlockChain, ChainHead, ReadBlock } from "../../shared/blocks/chain.ts"
-import { MalformedAnswer, type Nodes, RpcFailure, type RpcNode, unavailable } from "../../shared/json-rpc/index.ts"
-import type { Chain } from "./chains.ts"
+import { watchStandstill } from "../../shared/blocks/heads.ts"
+import { MalformedAnswer, type Nodes, orUnavailable, RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
+import { type Chain, standstillMs } from "./chains.ts"
 import { Matcher } from "./events.ts"
-import { getAll, Hash, hashAt, Header, headerOf, orNull, rawBlockOf } from "./node.ts"
+import { Hash, hashAt, Header, headerOf, orNull, rawBlockOf } from "./node.ts"
 import { parseBlock, type RawBlock } from "./raw-block.ts"
 import type { Selector } from "./selector.ts"
 import { type BestTip, type Reading, Tips } from "./tips.ts"
@@ -15,8 +16,6 @@ const BATCH = { bytes: 8 * 2 ** 20, blocks: 32 }
 /** As many as a node has threads for requests by default. */
 const CONCURRENCY = 4
 
-export const orUnavailable = <A>(read: Reading<A>) => Effect.catchTag(read, "RpcFailure", unavailable)
-
 export const heightsOf = (from: number, to: number): ReadonlyArray<number> =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -26,7 +25,7 @@ const timeOf = ({ height, hash, mediantime }: Header): BlockTime => ({ primary: 
 
 /** The hashes at some heights, if the node's chain contains `end`. */
 export const hashesOn = Effect.fnUntraced(function* ({ client }: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
-  const hashes = yield* getAll(client, Hash, [...heights, end.primary].map(hashAt))
+  const hashes = yield* client.getAll(Hash, [...heights, end.primary].map(hashAt))
   if (hashes.at(-1) !== end.hash) return yield* client.failure("missing", `it has another block ${end.primary}`)
   return hashes.slice(0, -1)
 })
@@ -34,7 +33,7 @@ export const hashesOn = Effect.fnUntraced(function* ({ client }: RpcNode, height
 const headersOn = Effect.fnUntraced(function* (node: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
   const { client } = node
   const hashes = yield* hashesOn(node, heights, end)
-  const headers = yield* getAll(client, Header, hashes.map(headerOf))
+  const headers = yield* client.getAll(Header, hashes.map(headerOf))
   for (const [i, { hash, height, confirmations }] of headers.entries()) {
     if (hash !== hashes[i] || height !== heights[i])
       return yield* client.failure("malformed", `it gave block ${height} (${hash}) for block ${heights[i]}`)
@@ -70,6 +69,7 @@ export class ChainReader implements BlockChain<Selector> {
   readonly chain: Chain
   readonly tips: Tips
   readonly #confirmations: number
+  readonly #standstill: ReturnType<typeof watchStandstill>
   readonly #matchers = new WeakMap<InterestSet<Selector>, Matcher>()
   #batchBlocks = CONCURRENCY
 
@@ -78,11 +78,13 @@ export class ChainReader implements BlockChain<Selector> {
     this.chain = chain
     this.tips = new Tips(nodes, chain)
     this.#confirmations = confirmations
+    this.#standstill = watchStandstill("block", standstillMs(chain))
   }
 
   readonly head: BlockChain<Selector>["head"] = Effect.gen({ self: this }, function* () {
     const tip = yield* orUnavailable(this.tips.poll)
-    const trouble = this.tips.syncing(tip) ?? this.tips.stalled(tip, yield* Clock.currentTimeMillis)
+    const standstill = yield* this.#standstill(tip.blocks)
+    const trouble = this.tips.syncing(tip) ?? standstill
     const confirmed = Math.max(-1, tip.blocks - this.#confirmations)
     return { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble } satisfies ChainHead
   })

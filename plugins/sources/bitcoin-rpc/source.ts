@@ -2,7 +2,8 @@ import { Effect, type Scope } from "effect"
 import type { Egress, PluginRefused, Secrets, Source } from "../../../core/plugin/index.ts"
 import { followBlocks } from "../../shared/blocks/follow.ts"
 import { recheckBlocks, scanBlocks } from "../../shared/blocks/scan.ts"
-import { configuredStart, connectNodes, findStart, RpcFailure, spareRequestsOf } from "../../shared/json-rpc/index.ts"
+import { configuredStart, connectNodes, findEarliest, findStart, spareRequestsOf } from "../../shared/json-rpc/index.ts"
+import { RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
 import { CHAINS, usualConfirmations } from "./chains.ts"
 import type { Config } from "./config.ts"
 import { locate } from "./locate.ts"
@@ -19,23 +20,8 @@ const findLatest = Effect.fnUntraced(function* ({ tips }: ChainReader) {
   return yield* new RpcFailure({ kind: "missing", reason: `${syncing}; the network starts when it has caught up` })
 })
 
-/** The lowest block that any node has. Fails while a node that does not answer may have earlier ones. */
-const findEarliest = Effect.fnUntraced(function* ({ nodes }: ChainReader) {
-  const [infos, failures] = yield* Effect.partition(
-    nodes.list,
-    (node) => nodes.on(node, ({ client }) => client.get(ChainInfo, CHAIN_INFO)),
-    { concurrency: "unbounded" },
-  )
-  const lowest = Math.min(...infos.map(({ pruneheight = 0 }) => pruneheight))
-  if (lowest === 0) return 0
-  const failure = failures.find(({ kind }) => kind !== "wrong-chain" || infos.length === 0)
-  if (failure !== undefined) {
-    const reason = `${failure.reason}; it may have the earliest blocks, so wait for it, remove its URL, or set start to a number`
-    return yield* new RpcFailure({ kind: "unreachable", reason })
-  }
-  yield* Effect.logWarning(`the network starts at block ${lowest}, because its nodes have pruned the earlier ones`)
-  return lowest
-})
+const oldestAt = ({ client }: RpcNode) =>
+  Effect.map(client.get(ChainInfo, CHAIN_INFO), ({ pruneheight = 0 }) => ({ number: pruneheight }))
 
 export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
   config: Config,
@@ -45,7 +31,7 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
   const reader = new ChainReader(nodes, chain, config.confirmations ?? usualConfirmations(chain))
   return {
     start: findStart(nodes, config.start, {
-      earliest: findEarliest(reader),
+      earliest: findEarliest(nodes, oldestAt),
       latest: findLatest(reader),
       hashAt: (height) => Effect.map(reader.header(height), ({ hash }) => hash),
     }),

@@ -1,5 +1,6 @@
-import { Clock, Effect } from "effect"
-import { formatDuration, type SourceRefused } from "../../../core/plugin/index.ts"
+import { Effect } from "effect"
+import type { SourceRefused } from "../../../core/plugin/index.ts"
+import { askOthers } from "../../shared/blocks/heads.ts"
 import { type Nodes, noteHead, type RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
 import type { Chain } from "./chains.ts"
 import { CHAIN_INFO, ChainInfo, identify } from "./node.ts"
@@ -17,12 +18,6 @@ export interface BestTip extends Tip {
   readonly isContested: boolean
 }
 
-/** The wait for further nodes, after one has answered. */
-const OTHERS_MS = 3000
-
-/** By chance, 18 block times pass without a block less than once in a thousand years. */
-const STALLED_BLOCKS = 18
-
 const workOf = ({ chainwork }: Tip): bigint => BigInt(`0x${chainwork}`)
 
 /** Finds the chain with the most work among the nodes. */
@@ -31,7 +26,6 @@ export class Tips {
   readonly #chain: Chain
   readonly #lastHashes = new Map<RpcNode, string>()
   #best: BestTip | null = null
-  #changedAt = 0
   #isCurrent = false
 
   constructor(nodes: Nodes, chain: Chain) {
@@ -57,18 +51,12 @@ export class Tips {
     const nodes = this.#nodes
     const askTip = (node: RpcNode) => this.#askTip(node)
     const first = yield* nodes.use(askTip)
-    const [others] = yield* Effect.partition(
-      nodes.list.filter((node) => node !== first.node && !node.health.benched),
-      (node) =>
-        Effect.timeoutOrElse(nodes.on(node, askTip), { duration: OTHERS_MS, orElse: () => nodes.timedOut(node) }),
-      { concurrency: "unbounded" },
-    )
+    const others = yield* askOthers(nodes, first.node, askTip)
     const tips = [first, ...others]
     // Between forks of equal work, changing sides would retract in vain.
     const isKept = (tip: Tip) => Number(tip.bestblockhash === this.#best?.bestblockhash)
     const best = tips.toSorted((a, b) => Number(workOf(b) - workOf(a)) || isKept(b) - isKept(a))[0]!
     for (const { node, blocks } of tips) node.trouble.lags(blocks < best.blocks - 1)
-    if (!isKept(best)) this.#changedAt = yield* Clock.currentTimeMillis
     const agreeing = tips.filter(({ bestblockhash }) => bestblockhash === best.bestblockhash)
     this.#isCurrent = true
     return (this.#best = { ...best, isContested: others.length > 0 && agreeing.length === 1 })
@@ -88,13 +76,5 @@ export class Tips {
   syncing({ node, blocks, headers = blocks, initialblockdownload }: Tip): string | null {
     if (headers <= blocks + 1 && !(initialblockdownload && this.#chain.network !== "local")) return null
     return `${node.client.label} is syncing: it is at block ${blocks}${headers > blocks ? ` of ${headers}` : ""}`
-  }
-
-  /** Says that no block came for too long, as at a node without peers; otherwise null. */
-  stalled({ blocks }: Tip, now: number): string | null {
-    const { network, blockMs } = this.#chain
-    const limit = Math.max(STALLED_BLOCKS * blockMs, 3_600_000)
-    if (network !== "main" || now - this.#changedAt < limit) return null
-    return `no node has had a block after ${blocks} for ${formatDuration(limit)}; check that they have peers`
   }
 }

@@ -1,12 +1,12 @@
-import { Effect, Result } from "effect"
+import { Effect } from "effect"
 import type { Cursor, SourceError, SourceRefused } from "../../../core/plugin/index.ts"
-import { findStart } from "../../shared/json-rpc/index.ts"
+import { findEarliest, findStart } from "../../shared/json-rpc/index.ts"
 import type { Config } from "./config.ts"
 import { proveHead } from "./head/proven-head.ts"
 import { blockByHash, blockByNumber, fetchLatestHeader, headerOrNull, lacks } from "./reading/block-reads.ts"
 import type { Chain } from "./reading/chain.ts"
-import { RpcFailure } from "./rpc/errors.ts"
-import type { Nodes, RpcNode } from "./rpc/nodes.ts"
+import type { RpcFailure } from "./rpc/errors.ts"
+import type { RpcNode } from "./rpc/nodes.ts"
 import type { Header } from "./wire/header.ts"
 
 /** The start is stored permanently, so a block counts as absent only after this many retries. */
@@ -59,40 +59,15 @@ const oldestAt = Effect.fnUntraced(function* (node: RpcNode): Effect.fn.Return<H
 /** Whether no transaction can be in an earlier block. */
 const beginsChain = ({ number, parentHash }: Header): boolean => number <= 1 || /^0x0+$/.test(parentHash)
 
-/** The lowest block that any node has. Fails while a node that does not answer may have earlier history. */
-const findFirstBlock = Effect.fnUntraced(function* (
-  nodes: Nodes,
-): Effect.fn.Return<number, RpcFailure | SourceRefused> {
-  const asked = yield* nodes.use((node) => Effect.map(oldestAt(node), (oldest) => ({ node, oldest })))
-  let first = asked.oldest
-  const unanswered: Array<string> = []
-  for (const node of nodes.list) {
-    if (first.number === 0 || node === asked.node) continue
-    const oldest = yield* Effect.result(nodes.on(node, oldestAt))
-    if (Result.isSuccess(oldest)) first = oldest.success.number < first.number ? oldest.success : first
-    else if (oldest.failure.kind !== "wrong-chain") unanswered.push(oldest.failure.reason)
-  }
-  const { number } = first
-  if (number === 0) return 0
-  const starts = `the network starts at block ${number}`
-  if (beginsChain(first)) return yield* Effect.as(Effect.logInfo(`${starts}, the first one of the chain`), number)
-  if (unanswered.length > 0) {
-    const reason = `the earliest block found is ${number}, but a node that does not answer may have earlier ones (${unanswered.join("; ")}); wait for it, remove its URL, or set start to ${number}`
-    return yield* new RpcFailure({ kind: "unreachable", reason })
-  }
-  yield* Effect.logWarning(
-    `${starts}, the earliest that any of its nodes has; if the chain is older, its history needs an archive node`,
-  )
-  return number
-})
-
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"
 
 /** Checks the chain id, and resolves `start` to the cursor before the first block that is watched. */
 export const resolveStart = (chain: Chain, config: Config): Effect.Effect<Cursor, SourceError> =>
   findStart(chain.nodes, config.start, {
-    earliest: findFirstBlock(chain.nodes),
+    earliest: findEarliest(chain.nodes, (node) =>
+      Effect.map(oldestAt(node), (oldest) => ({ number: oldest.number, beginsChain: beginsChain(oldest) })),
+    ),
     // The start is stored permanently, and a false head would skip every block up to it.
     latest: Effect.suspend(() => chain.tagged([])).pipe(
       Effect.tap(({ latest, by }) => proveHead(chain, by, latest)),

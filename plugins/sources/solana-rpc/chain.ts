@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Anchor, BlockTime, InterestSet, SourceError } from "../../../core/plugin/index.ts"
 import { SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
-import { isTransient, type Nodes, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
+import { isTransient, type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
 import type { Block, Header } from "./block.ts"
 import { Routing, timeOf } from "./events.ts"
 import { makeHead } from "./head.ts"
@@ -21,7 +21,7 @@ const blockAt = (nodes: Nodes, primary: number, end?: Anchor): Effect.Effect<Blo
         return { primary, hash: header.hash, time: timeOf(header) }
       }),
     )
-    .pipe(Effect.catchTag("RpcFailure", unavailable))
+    .pipe(orUnavailable)
 
 /** @param mayUseSignatures whether the nodes' index of addresses may choose the blocks */
 export const makeChain = (nodes: Nodes, mayUseSignatures: boolean): BlockChain<Selector> => {

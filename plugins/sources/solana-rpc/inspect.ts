@@ -1,10 +1,10 @@
 import { Effect, Predicate } from "effect"
 import type { Inspection, SourceError } from "../../../core/plugin/index.ts"
-import { type Nodes, unavailable } from "../../shared/json-rpc/index.ts"
+import { type Nodes, orUnavailable } from "../../shared/json-rpc/index.ts"
 import { SOL_DECIMALS } from "./address.ts"
 import { TOKEN_PROGRAMS } from "./associated.ts"
 import { readAddress, readCount, readObject } from "./block.ts"
-import { ask, FINALIZED } from "./rpc.ts"
+import { FINALIZED } from "./rpc.ts"
 
 /** What an address is. `decimals` are those of its token, or of SOL. */
 export interface Facts {
@@ -32,12 +32,15 @@ const readAccount = (answer: unknown): Facts & { readonly what: string } => {
 export const inspect = (nodes: Nodes, address: string): Effect.Effect<Inspection<Facts>, SourceError> =>
   nodes
     .use(({ client }) =>
-      ask(client, "getAccountInfo", [address, { ...FINALIZED, encoding: "jsonParsed" }], readAccount),
+      client.getWith(
+        { method: "getAccountInfo", params: [address, { ...FINALIZED, encoding: "jsonParsed" }] },
+        readAccount,
+      ),
     )
     .pipe(
       Effect.map(({ what, ...facts }) => {
         const summary = `${address} ${what}.`
         return { address, summary, kinds: [facts.kind], proxies: [], abi: null, notes: [], facts }
       }),
-      Effect.catchTag("RpcFailure", unavailable),
+      orUnavailable,
     )

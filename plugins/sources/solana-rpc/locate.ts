@@ -1,22 +1,25 @@
 import { Effect, Result } from "effect"
 import type { Interest, JsonObject, Located, SourceError, Subject } from "../../../core/plugin/index.ts"
 import { firstFew, formatCount } from "../../../core/plugin/index.ts"
-import { type Nodes, type RpcClient, unavailable } from "../../shared/json-rpc/index.ts"
+import { type Nodes, orUnavailable, type RpcClient } from "../../shared/json-rpc/index.ts"
 import { isSignature } from "./address.ts"
 import { type Change, readCount, readList, readObject } from "./block.ts"
 import { conditionsOf, directionOf, valueOf } from "./events.ts"
-import { ask, getBlock, headerUpTo } from "./rpc.ts"
+import { getBlock, headerUpTo } from "./rpc.ts"
 import type { Selector } from "./selector.ts"
 
 const DESCRIBED_CHANGES = 5
 
 const getStatus = (client: RpcClient, signature: string) =>
-  ask(client, "getSignatureStatuses", [[signature], { searchTransactionHistory: true }], (answer) => {
-    const [status] = readList(readObject(answer, "the answer")["value"], "the list of statuses")
-    if (status == null) return null
-    const { slot, err, confirmationStatus } = readObject(status, "a status")
-    return { slot: readCount(slot, "a slot"), hasFailed: err != null, isFinal: confirmationStatus === "finalized" }
-  })
+  client.getWith(
+    { method: "getSignatureStatuses", params: [[signature], { searchTransactionHistory: true }] },
+    (answer) => {
+      const [status] = readList(readObject(answer, "the answer")["value"], "the list of statuses")
+      if (status == null) return null
+      const { slot, err, confirmationStatus } = readObject(status, "a status")
+      return { slot: readCount(slot, "a slot"), hasFailed: err != null, isFinal: confirmationStatus === "finalized" }
+    },
+  )
 
 /** Asks every node, because one may lag or have a short history. */
 const findStatus = Effect.fnUntraced(function* (nodes: Nodes, signature: string) {
@@ -83,10 +86,10 @@ export const locate = Effect.fnUntraced(
         Effect.map((block) =>
           block.changes.filter(({ transaction }) => signature === null || transaction.signature === signature),
         ),
-        Effect.catchTag("RpcFailure", unavailable),
+        orUnavailable,
       )
     const contents = hasFailed ? Effect.succeed([FAILED]) : Effect.map(changes, (own) => describe(own, slot, interest))
     return { _tag: "Found", primary: slot, hash: header.hash, includes, contents } satisfies Located
   },
-  (located): Effect.Effect<Located, SourceError> => Effect.catchTag(located, "RpcFailure", unavailable),
+  (located): Effect.Effect<Located, SourceError> => orUnavailable(located),
 )

@@ -1,7 +1,5 @@
-import { Schema } from "effect"
-import type { Inspection, JsonObject, MonitorDraft, Preset, PresetValues } from "../../../core/plugin/index.ts"
-import { ListReference } from "../../../core/plugin/index.ts"
-import { Values } from "../../shared/preset-values.ts"
+import type { Inspection, JsonObject, MonitorDraft, Preset } from "../../../core/plugin/index.ts"
+import { draftsFrom, type Values } from "../../shared/preset-values.ts"
 import { shortAddress } from "../../shared/worded-values.ts"
 import type { Facts } from "./inspect.ts"
 
@@ -24,12 +22,6 @@ const leastOf = (values: Values, { facts }: Inspected) => {
   return { shown, key: value > 0n ? { min_value: `${value}` } : {} }
 }
 
-const generated = (written: PresetValues, generate: (values: Values) => ReadonlyArray<MonitorDraft>) => {
-  const values = new Values(written)
-  const drafts = generate(values)
-  return values.problems.length > 0 ? { problems: values.problems } : drafts
-}
-
 const largeTransfer: Preset<Facts> = {
   name: "large-transfer",
   description: "An account receives at least an amount of a token, or a wallet's balance changes by that much.",
@@ -38,7 +30,7 @@ const largeTransfer: Preset<Facts> = {
   ],
   misfit: ({ address, facts }) => (facts.kind === "program" ? `${address} is a program, not a mint or a wallet` : null),
   generate: (subject, written) =>
-    generated(written, (values) => {
+    draftsFrom(written, (values) => {
       const { shown, key } = leastOf(values, subject)
       const isMint = subject.facts.kind === "mint"
       const draft: MonitorDraft = {
@@ -90,8 +82,8 @@ const deposits: Preset<Facts> = {
     return kind === "mint" || kind === "program" ? `${subject.address} is a ${kind}, not a wallet` : null
   },
   generate: (subject, written, { token }) =>
-    generated(written, (values) => {
-      const [id, name, list] = [`${idPart(subject)}-deposits`, shortAddress(subject.address), values.text("list")]
+    draftsFrom(written, (values) => {
+      const [id, name, list] = [`${idPart(subject)}-deposits`, shortAddress(subject.address), values.list("list")]
       const tokens = (variant: string, title: string, mint: Inspected, path: string, owner: string | JsonObject) => {
         const fault = unlessMint(mint)
         if (fault !== null) values.problems.push({ path, message: `${fault}; check the address and the network` })
@@ -99,7 +91,6 @@ const deposits: Preset<Facts> = {
         return [deposit(`${id}-${variant}`, title, selector, SMALLEST_UNIT)]
       }
       if (list !== undefined) {
-        if (!Schema.is(ListReference)({ list })) values.refuse("list", "is not the id of a list")
         if (token !== undefined) values.refuse("token", "cannot be combined with list; give the mint as the address")
         return tokens(list, `Deposit of ${name}`, subject, "address", { list })
       }

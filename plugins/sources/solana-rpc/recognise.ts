@@ -1,17 +1,15 @@
 import { Effect } from "effect"
 import type { RecognisedNode } from "../../../core/plugin/index.ts"
 import { askNode, type NodeKind } from "../../shared/json-rpc/recognise.ts"
-import { chainOf, GENESIS_HASHES } from "./config.ts"
-import { dialect, getGenesisHash, getSlot } from "./rpc.ts"
+import { GENESIS_HASHES } from "./config.ts"
+import { dialect, getChain, getSlot } from "./rpc.ts"
 
 const KIND: NodeKind = { words: "a Solana node", usualPort: 8899, dialect }
 
 /** Asks the node at a URL, or at a reference to one, which chain it serves. */
 export const recogniseSolana = Effect.fnUntraced(function* (written: string) {
-  const { url, answer } = yield* askNode(written, KIND, (client) =>
-    Effect.all([getGenesisHash(client), getSlot(client)]),
-  )
-  const [chain, slot] = [chainOf(answer[0]), answer[1]]
+  const { url, answer } = yield* askNode(written, KIND, (client) => Effect.all([getChain(client), getSlot(client)]))
+  const [chain, slot] = answer
   const isPublic = GENESIS_HASHES.has(chain)
   return {
     id: chain === "mainnet" ? "solana" : `solana-${isPublic ? chain : "local"}`,

@@ -3,7 +3,7 @@ import type { Anchor } from "../../../core/plugin/index.ts"
 import type { ChainCheck, Dialect, FailureKind, RpcClient } from "../../shared/json-rpc/index.ts"
 import { namesQuota, parseJson, RpcFailure } from "../../shared/json-rpc/index.ts"
 import { type Block, type Header, readAddress, readBlock, readCount, readHeader, readList } from "./block.ts"
-import { chainOf, GENESIS_HASHES } from "./config.ts"
+import { chainOf } from "./config.ts"
 
 /* What is asked of one node. */
 
@@ -40,8 +40,10 @@ export const parseExactly = (text: string): unknown => {
   return parseJson(text.replace(BALANCES, (list) => list.replace(/\d{16,}/g, '"$&"')))
 }
 
+const GENESIS = { method: "getGenesisHash", params: [] }
+
 export const dialect: Dialect = {
-  trivialCall: { method: "getGenesisHash", params: [] },
+  trivialCall: GENESIS,
   classify: ({ status, code, message }) => {
     // Some providers use the code of a lagging node for their rate limit.
     const kind = status === 429 || (code === -32005 && namesQuota(message)) ? undefined : KINDS.get(code)
@@ -51,29 +53,21 @@ export const dialect: Dialect = {
   maxBatch: 1,
 }
 
-/** @param read throws `MalformedAnswer` */
-export const ask = <A>(
-  client: RpcClient,
-  method: string,
-  params: ReadonlyArray<unknown>,
-  read: (answer: unknown) => A,
-): Effect.Effect<A, RpcFailure> =>
-  Effect.flatMap(client.call({ method, params }), (answer) => client.read(() => read(answer)))
-
 const readSlot = (answer: unknown) => readCount(answer, "a slot")
 
-export const getGenesisHash = (client: RpcClient): Effect.Effect<string, RpcFailure> =>
-  ask(client, "getGenesisHash", [], (answer) => readAddress(answer, "the genesis hash"))
+/** What the key `chain` is for the node. */
+export const getChain = (client: RpcClient): Effect.Effect<string, RpcFailure> =>
+  client.getWith(GENESIS, (answer) => chainOf(readAddress(answer, "the genesis hash")))
 
 export const getSlot = (client: RpcClient): Effect.Effect<number, RpcFailure> =>
-  ask(client, "getSlot", [FINALIZED], readSlot)
+  client.getWith({ method: "getSlot", params: [FINALIZED] }, readSlot)
 
 export const getFirstSlot = (client: RpcClient): Effect.Effect<number, RpcFailure> =>
-  ask(client, "getFirstAvailableBlock", [], readSlot)
+  client.getWith({ method: "getFirstAvailableBlock", params: [] }, readSlot)
 
 /** The slots of a range for which the node has a block, in order. It may leave some out. */
 export const getSlots = (client: RpcClient, from: number, to: number): Effect.Effect<Array<number>, RpcFailure> =>
-  ask(client, "getBlocks", [from, to, FINALIZED], (answer) => {
+  client.getWith({ method: "getBlocks", params: [from, to, FINALIZED] }, (answer) => {
     const slots = new Set(readList(answer, "the list of slots").map(readSlot))
     return [...slots].filter((slot) => slot >= from && slot <= to).toSorted((a, b) => a - b)
   })
@@ -155,9 +149,8 @@ export const headerUpTo: Fetch<Header> = (client, slot) =>
 export const LAG_SLOTS = 32
 
 export const chainCheck = (chain: string): ChainCheck<string> => ({
-  id: GENESIS_HASHES.get(chain) ?? chain,
-  identify: getGenesisHash,
-  mismatch: (served) => `the node serves ${chainOf(served)}, but chain is ${chain}; correct chain or the URL`,
+  id: chainOf(chain),
+  identify: getChain,
   head: getSlot,
   caughtUpBlocks: LAG_SLOTS,
 })

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { RpcClient, RpcFailure } from "../../shared/json-rpc/index.ts"
 import { type Block, type Header, readCount, readList, readObject, readSignature } from "./block.ts"
-import { ask, brokenLink, type Fetch, FINALIZED, getHeader, getSlots, headerUpTo, lacks } from "./rpc.ts"
+import { brokenLink, type Fetch, FINALIZED, getHeader, getSlots, headerUpTo, lacks } from "./rpc.ts"
 import { anchorOf, BATCH_BLOCKS, BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /** The most slots of one batch. */
@@ -12,7 +12,7 @@ const PAGE = 1000
 const MAX_PAGES = 10
 
 const getPage = (client: RpcClient, address: string, options: object) =>
-  ask(client, "getSignaturesForAddress", [address, { ...FINALIZED, ...options }], (answer) =>
+  client.getWith({ method: "getSignaturesForAddress", params: [address, { ...FINALIZED, ...options }] }, (answer) =>
     readList(answer, "the list of signatures").map((item) => {
       const { signature, slot, err } = readObject(item, "an entry of the signatures")
       return { signature: readSignature(signature), slot: readCount(slot, "a slot"), hasFailed: err != null }

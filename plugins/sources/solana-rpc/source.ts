@@ -2,7 +2,7 @@ import { Effect, Stream } from "effect"
 import type { Source } from "../../../core/plugin/index.ts"
 import { followBlocks } from "../../shared/blocks/follow.ts"
 import { recheckBlocks, scanBlocks } from "../../shared/blocks/scan.ts"
-import { configuredStart, connectNodes, findStart, RpcFailure, spareRequestsOf } from "../../shared/json-rpc/index.ts"
+import { configuredStart, connectNodes, findEarliest, findStart, spareRequestsOf } from "../../shared/json-rpc/index.ts"
 import { makeChain } from "./chain.ts"
 import type { Config } from "./config.ts"
 import { inspect } from "./inspect.ts"
@@ -17,21 +17,12 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
   const nodes = yield* connectNodes(config, dialect, chainCheck(config.chain))
   const chain = makeChain(nodes, config.whole_blocks !== true)
 
-  /** The start is stored permanently, so every node must say how far back it reaches. */
-  const earliest = Effect.forEach(nodes.list, (node) => nodes.on(node, ({ client }) => getFirstSlot(client))).pipe(
-    Effect.map((slots) => Math.min(...slots)),
-    Effect.mapError((cause) => {
-      const remedy = "start: earliest needs every node, so wait for it, remove its URL, or set start to a slot"
-      return new RpcFailure({ ...cause, reason: `${cause.reason}; ${remedy}` })
-    }),
-  )
-
   /** A false head would skip every slot up to it. */
   const latest = nodes.use(({ client }) => Effect.tap(getSlot(client), (slot) => headerUpTo(client, slot)))
 
   const source: Source<Selector> = {
     start: findStart(nodes, config.start, {
-      earliest,
+      earliest: findEarliest(nodes, ({ client }) => Effect.map(getFirstSlot(client), (number) => ({ number }))),
       latest,
       hashAt: (slot) => nodes.use(({ client }) => Effect.map(headerUpTo(client, slot), ({ hash }) => hash)),
     }),

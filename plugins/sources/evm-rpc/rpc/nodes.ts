@@ -63,7 +63,7 @@ export const forgetFork = (node: RpcNode, block: number): void => {
 }
 
 const askQuantity = (method: string, what: string) => (client: JsonRpc.RpcClient) =>
-  Effect.flatMap(client.call({ method, params: [] }), (answer) => client.read(() => readQuantity(answer, what)))
+  client.getWith({ method, params: [] }, (answer) => readQuantity(answer, what))
 
 /** Makes the nodes of an EVM chain. */
 export const makeNodes = (
