@@ -23,6 +23,8 @@ export interface ChainHead extends SourceHead {
 /** A chain that is read block by block. Primaries without a block, such as skipped slots, may lie between blocks. */
 export interface BlockChain<Selector> {
   readonly head: Effect.Effect<ChainHead, SourceError>
+  /** A head that does not move for this long is the network's error. */
+  readonly standstillMs: number
   /**
    * Reads consecutive blocks, beginning with the first at or after `from`: as many as suit one batch. The last may be
    * after `to`, if only that proves that the range has no more. Empty if no block at or after `from` is known yet.

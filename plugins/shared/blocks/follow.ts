@@ -1,28 +1,33 @@
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import type {
   Anchor,
   Cursor,
+  SetTrouble,
   SourceError,
   SourceOutcome,
   SourceRefused,
   SourceRun,
 } from "../../../core/plugin/index.ts"
-import { endOf, nextOf } from "../../../core/plugin/index.ts"
+import { endOf, formatTime, makeTrouble, nextOf } from "../../../core/plugin/index.ts"
 import { type Nodes, pollNodes, type Step } from "../json-rpc/index.ts"
 import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks, failureOf } from "./chain.ts"
 
 class Follower<Selector> {
   readonly #chain: BlockChain<Selector>
   readonly #run: SourceRun<Selector>
+  readonly #setTrouble: SetTrouble
   #cursor: Cursor
   /** The emitted blocks that can still be rolled back, oldest first. */
   #anchors: ReadonlyArray<Anchor>
   /** The hash of the head with which the anchors were last compared. */
   #checkedHead: string | undefined
+  /** The head, and the time at which it was first seen. */
+  #newest = { latest: -1, since: 0 }
   /** Why the last poll that succeeded does not show the whole chain. */
   trouble: string | null = null
 
-  constructor(chain: BlockChain<Selector>, run: SourceRun<Selector>) {
+  constructor(chain: BlockChain<Selector>, run: SourceRun<Selector>, setTrouble: SetTrouble) {
+    this.#setTrouble = setTrouble
     this.#chain = chain
     this.#run = run
     this.#cursor = run.resume.cursor
@@ -38,7 +43,8 @@ class Follower<Selector> {
       this.#checkedHead = head.hash
     }
     const next = nextOf(this.#cursor)
-    this.trouble = head.trouble ?? (head.latest < next - 1 ? yield* this.#lowerHead(head, next) : null)
+    const standstill = this.#standstill(head, yield* Clock.currentTimeMillis)
+    this.trouble = head.trouble ?? (head.latest < next - 1 ? yield* this.#lowerHead(head, next) : standstill)
     yield* this.#run.waiting?.(unconfirmed(head, next)) ?? Effect.void
     const interests = yield* this.#run.interests
     const last = this.#anchors.at(-1)
@@ -57,6 +63,15 @@ class Follower<Selector> {
     this.#anchors = [...this.#anchors, ...blocks.map(anchorOf)].slice(-this.#run.resume.depth - 1)
     return batch.upTo.primary < head.confirmed ? "more" : "idle"
   }).pipe(Effect.tapError(() => Effect.sync(() => (this.#checkedHead = undefined))))
+
+  #standstill({ latest }: ChainHead, now: number): string | null {
+    if (latest !== this.#newest.latest) this.#newest = { latest, since: now }
+    const { since } = this.#newest
+    const isSilent = now - since >= this.#chain.standstillMs
+    this.#setTrouble(isSilent ? "chain_silent" : null)
+    if (!isSilent) return null
+    return `no node has had a block after ${latest} since ${formatTime(since)}; check that the nodes have peers, or add one to urls`
+  }
 
   /** Only another block in place of an emitted one is a reorganisation. A lower head alone is not. */
   readonly #findFork = Effect.fnUntraced(function* (this: Follower<Selector>, head: ChainHead) {
@@ -102,7 +117,7 @@ export const followBlocks = <Selector>(
   pollIntervalMs: number,
   run: SourceRun<Selector>,
 ): Effect.Effect<SourceOutcome, SourceRefused> =>
-  Effect.suspend(() => {
-    const follower = new Follower(chain, run)
+  Effect.flatMap(makeTrouble(), (setTrouble) => {
+    const follower = new Follower(chain, run, setTrouble)
     return pollNodes(nodes, run, pollIntervalMs, Effect.mapError(follower.step, failureOf), () => follower.trouble)
-  })
+  }).pipe(Effect.scoped)

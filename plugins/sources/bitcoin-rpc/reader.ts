@@ -1,7 +1,6 @@
 import { Effect, Result, Schema } from "effect"
 import type { Anchor, BlockTime, InterestSet } from "../../../core/plugin/index.ts"
 import type { BlockChain, ChainHead, ReadBlock } from "../../shared/blocks/chain.ts"
-import { watchStandstill } from "../../shared/blocks/heads.ts"
 import { MalformedAnswer, type Nodes, orUnavailable, RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
 import { type Chain, standstillMs } from "./chains.ts"
 import { Matcher } from "./events.ts"
@@ -68,8 +67,8 @@ export class ChainReader implements BlockChain<Selector> {
   readonly nodes: Nodes
   readonly chain: Chain
   readonly tips: Tips
+  readonly standstillMs: number
   readonly #confirmations: number
-  readonly #standstill: ReturnType<typeof watchStandstill>
   readonly #matchers = new WeakMap<InterestSet<Selector>, Matcher>()
   #batchBlocks = CONCURRENCY
 
@@ -78,13 +77,12 @@ export class ChainReader implements BlockChain<Selector> {
     this.chain = chain
     this.tips = new Tips(nodes, chain)
     this.#confirmations = confirmations
-    this.#standstill = watchStandstill("block", standstillMs(chain))
+    this.standstillMs = standstillMs(chain)
   }
 
   readonly head: BlockChain<Selector>["head"] = Effect.gen({ self: this }, function* () {
     const tip = yield* orUnavailable(this.tips.poll)
-    const standstill = yield* this.#standstill(tip.blocks)
-    const trouble = this.tips.syncing(tip) ?? standstill
+    const trouble = this.tips.syncing(tip)
     const confirmed = Math.max(-1, tip.blocks - this.#confirmations)
     return { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble } satisfies ChainHead
   })

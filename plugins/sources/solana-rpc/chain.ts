@@ -80,6 +80,7 @@ export const makeChain = (nodes: Nodes, mayUseSignatures: boolean): BlockChain<S
 
   return {
     head: makeHead(nodes),
+    standstillMs: 60_000,
     blockAt: (primary, end) => blockAt(nodes, primary, end),
     read: Effect.fnUntraced(function* (from, to, interests, last) {
       const routing = routingOf(interests)

@@ -1,13 +1,12 @@
 import { Effect } from "effect"
 import type { SourceError } from "../../../core/plugin/index.ts"
 import type { ChainHead } from "../../shared/blocks/chain.ts"
-import { askOthers, watchStandstill } from "../../shared/blocks/heads.ts"
+import { askOthers } from "../../shared/blocks/heads.ts"
 import { type Nodes, noteHead, orUnavailable, type RpcNode } from "../../shared/json-rpc/index.ts"
 import { getHeader, getSlot, LAG_SLOTS } from "./rpc.ts"
 
 /** While the preferred node advances, the others are asked only once in so many polls. */
 const COMPARED_EVERY = 30
-const STANDSTILL_MS = 60_000
 
 /** A head after `believed` counts only if the node has its block. */
 const headOf = Effect.fnUntraced(function* (node: RpcNode, believed: number) {
@@ -21,7 +20,6 @@ const headOf = Effect.fnUntraced(function* (node: RpcNode, believed: number) {
 export const makeHead = (nodes: Nodes): Effect.Effect<ChainHead, SourceError> => {
   let polls = 0
   let newest = -1
-  const standstill = watchStandstill("slot", STANDSTILL_MS)
 
   return Effect.gen(function* () {
     const believed = nodes.list.length === 1 ? Infinity : newest + LAG_SLOTS
@@ -31,6 +29,6 @@ export const makeHead = (nodes: Nodes): Effect.Effect<ChainHead, SourceError> =>
     const latest = Math.max(slot, ...others.map((other) => other.slot))
     if (latest - slot > LAG_SLOTS) yield* nodes.bench(node, `it is ${latest - slot} slots behind another node`, true)
     newest = latest
-    return { latest, confirmed: latest, trouble: yield* standstill(latest) }
+    return { latest, confirmed: latest }
   }).pipe(orUnavailable)
 }
