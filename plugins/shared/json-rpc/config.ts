@@ -24,10 +24,10 @@ export const nodeFields = {
     description: "The URLs of several nodes, in order of preference.",
   }),
   login: Schema.optionalKey(Login).annotateKey({
-    description: "user:password for URLs without a login, or a secret reference such as a node's cookie file.",
+    description: "user:password for every URL without a login, or a secret reference such as a node's cookie file.",
   }),
   headers: Schema.optionalKey(headersSchema(["content-type", "accept", "accept-encoding"])).annotateKey({
-    description: "HTTP headers for every node. A value may be a secret reference.",
+    description: "HTTP headers that every node gets, whoever runs it. A value may be a secret reference.",
   }),
   timeout_ms: Schema.optionalKey(between(100, 600_000)).annotateKey({
     description: "The longest wait for a node's answer, in ms; 30000 by default.",

@@ -41,8 +41,6 @@ export interface Endpoint {
   /** Names in lower case. A login in the URL replaces `authorization`. */
   readonly headers?: Redacted.Redacted<Readonly<Record<string, string>>>
   readonly timeoutMs?: number
-  /** The endpoint with its secrets as they are now; null if they cannot be read. */
-  readonly readAgain?: Effect.Effect<Endpoint | null>
 }
 
 export const resolveEndpoint = Effect.fnUntraced(function* (
@@ -100,30 +98,35 @@ const resolveHeaders = Effect.fnUntraced(function* ({ login, headers = {} }: Nod
   return { problems: fieldProblems(fields), values, secrets: secretsOf({ values, secrets }) }
 })
 
+const lacksLogin = ({ url }: Endpoint): boolean =>
+  !("authorization" in separateCredentials(Redacted.value(url)).headers)
+
+/** Only the operator knows whether the hosts belong to one provider. */
+const warnOfSharing = (key: string, receivers: ReadonlyArray<Endpoint>): Effect.Effect<void> => {
+  if (new Set(receivers.map(({ url }) => Redacted.value(url).hostname)).size < 2) return Effect.void
+  const labels = receivers.map(({ label }) => label).join(", ")
+  return Effect.logWarning(
+    `several hosts get the network's ${key}: ${labels}. If one of them must not see a key or password, put that in the URL of its own node`,
+  )
+}
+
 /** Resolves the nodes of a config, in order of preference. Fails with all problems at once. */
 export const resolveNodes = Effect.fnUntraced(function* (
   config: NodeConfig,
 ): Effect.fn.Return<ReadonlyArray<Endpoint>, PluginRefused, Secrets> {
-  const secrets = yield* Secrets
-  const resolve = Effect.fnUntraced(function* (urls: ReturnType<typeof listUrls>) {
-    const [endpoints, wrong] = yield* Effect.partition(urls, ([path, text]) => resolveEndpoint(path, text, HTTP))
-    const headers = yield* resolveHeaders(config)
-    const problems = [...wrong, ...headers.problems]
-    if (problems.length > 0) return yield* PluginRefused.of(problems)
-    return endpoints.map((endpoint): Endpoint => ({
-      ...endpoint,
-      secrets: [...endpoint.secrets, ...headers.secrets],
-      headers: Redacted.make(headers.values),
-      ...(config.timeout_ms === undefined ? {} : { timeoutMs: config.timeout_ms }),
-    }))
-  })
-  const urls = listUrls(config)
-  return (yield* resolve(urls)).map((endpoint, i) => ({
+  const [endpoints, wrong] = yield* Effect.partition(listUrls(config), ([path, text]) =>
+    resolveEndpoint(path, text, HTTP),
+  )
+  const headers = yield* resolveHeaders(config)
+  const problems = [...wrong, ...headers.problems]
+  if (problems.length > 0) return yield* PluginRefused.of(problems)
+  if (Object.keys(config.headers ?? {}).length > 0) yield* warnOfSharing("headers", endpoints)
+  if (config.login !== undefined) yield* warnOfSharing("login", endpoints.filter(lacksLogin))
+  return endpoints.map((endpoint): Endpoint => ({
     ...endpoint,
-    readAgain: resolve([urls[i]!]).pipe(
-      Effect.match({ onSuccess: ([current]) => current!, onFailure: () => null }),
-      Effect.provideService(Secrets, secrets),
-    ),
+    secrets: [...endpoint.secrets, ...headers.secrets],
+    headers: Redacted.make(headers.values),
+    ...(config.timeout_ms === undefined ? {} : { timeoutMs: config.timeout_ms }),
   }))
 })
 

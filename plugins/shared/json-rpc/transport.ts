@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util"
 import { Clock, Effect, Predicate, Redacted, Result } from "effect"
 import {
   type Egress,
@@ -71,9 +70,8 @@ const targetOf = (endpoint: Endpoint) => {
 }
 
 export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dialect: Dialect): Transport => {
-  const { label, timeoutMs = TIMEOUT_MS, readAgain } = endpoint
-  let target = targetOf(endpoint)
-  let { secrets } = endpoint
+  const { label, secrets, timeoutMs = TIMEOUT_MS } = endpoint
+  const target = targetOf(endpoint)
   let nextId = 1
 
   const classify = (error: NodeError): Classified => dialect.classify(error) ?? { kind: standardKind(error) }
@@ -113,21 +111,6 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
       )
     if (allowance !== null) allowance.received += response.body.length
     return response
-  })
-
-  /** After HTTP 401, reads the secrets again, and repeats the request if they have changed. */
-  const postWithLogin = Effect.fnUntraced(function* (body: unknown) {
-    const used = target
-    const response = yield* post(body)
-    if (response.status !== 401 || readAgain === undefined) return response
-    const current = yield* readAgain
-    if (current === null) return response
-    const next = targetOf(current)
-    // Another URL may lead to another chain, and nobody would check that.
-    if (next.url.href !== used.url.href || isDeepStrictEqual(next.headers, used.headers)) return response
-    target = next
-    secrets = [...new Set([...secrets, ...current.secrets])]
-    return yield* post(body)
   })
 
   const answerError = (response: HttpResponse, error: unknown, method: string, now: number): RpcFailure => {
@@ -228,7 +211,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
     const first = nextId
     nextId += calls.length
     const items = calls.map(({ method, params }, i) => ({ jsonrpc: "2.0", id: first + i, method, params }))
-    const sent = yield* Effect.result(postWithLogin(items.length === 1 ? items[0] : items))
+    const sent = yield* Effect.result(post(items.length === 1 ? items[0] : items))
     return Effect.flatMap(Clock.currentTimeMillis, (now) =>
       Effect.fromResult(Result.flatMap(sent, (response) => readBatch(calls, first, response, now))),
     )

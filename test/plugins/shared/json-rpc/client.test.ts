@@ -1,5 +1,5 @@
 import { assert, describe } from "@effect/vitest"
-import { Effect, Fiber, Result, Schema } from "effect"
+import { Effect, Fiber, Logger, Result, Schema } from "effect"
 import { Secrets } from "../../../../core/plugin/index.ts"
 import * as Rpc from "../../../../plugins/shared/json-rpc/api.ts"
 import { respond } from "../../../support/receiver.ts"
@@ -147,44 +147,16 @@ describe("credentials", () => {
     }),
   )
 
-  for (const key of ["login", "url"])
-    live(
-      `in the secret of ${key} are read again after HTTP 401`,
-      Effect.gen(function* () {
-        const node = yield* ledgerNode()
-        const secrets: Record<string, string> = {}
-        const restart = (login: string) => {
-          node.login = login
-          secrets["file:cookie"] = key === "login" ? login : node.url.replace("//", `//${login}@`)
-        }
-        restart("__cookie__:first-password")
-        const nodes = yield* connect({ url: node.url, [key]: "file:cookie" }, {}, secrets)
-        yield* hashAt(nodes, 1)
-        restart("__cookie__:second-password")
-        assert.strictEqual(yield* hashAt(nodes, 2), "main2")
-        node.fault = () => ({ code: -8, message: "second-password may not" })
-        assert.notInclude((yield* Effect.flip(hashAt(nodes, 2))).reason, "second-password")
-
-        node.login = "someone:else"
-        const before = node.requests.length
-        assert.include((yield* Effect.flip(hashAt(nodes, 3))).reason, "HTTP 401")
-        assert.strictEqual(node.requests.length, before + 1)
-        delete secrets["file:cookie"]
-        assert.include((yield* Effect.flip(hashAt(nodes, 3))).reason, "HTTP 401")
-      }),
-    )
-
   live(
-    "that are read again never lead to a node whose chain was not checked",
+    "that go to several hosts cause a warning",
     Effect.gen(function* () {
-      const [node, astray] = [yield* ledgerNode(), yield* ledgerNode({ chain: "test" })]
-      const secrets = { "file:url": node.url }
-      const nodes = yield* connect({ url: "file:url" }, {}, secrets)
-      yield* nodes.verify
-      node.login = "new:login"
-      secrets["file:url"] = astray.url.replace("//", "//new:login@")
-      assert.include((yield* Effect.flip(hashAt(nodes, 1))).reason, "HTTP 401")
-      assert.isEmpty(astray.requests)
+      const warnings: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))])
+      const urls = ["http://own.invalid", "http://me:own@other.invalid"]
+      yield* Effect.provide(connect({ urls, login: "me:secret" }), logger)
+      assert.isEmpty(warnings)
+      yield* Effect.provide(connect({ urls, headers: { "x-key": "secret" } }), logger)
+      assert.match(warnings.join("\n"), /^several hosts get the network's headers: own.invalid, other.invalid\. .*$/)
     }),
   )
 
