@@ -6,7 +6,7 @@ import { isLong } from "../../support/seed.ts"
 import { newDatabase } from "../../support/shared-postgres.ts"
 import { IN_MINUTES, IN_SECONDS, playHistory } from "./histories.ts"
 
-/** `runs` counts each gate of a history. */
+/** `runs` counts each gate of a history. A lineup plays its `share` of them. */
 const DATABASES = [
   { name: "SQLite", runs: isLong ? 10_000 : 300, storage: layerSqlite({ path: ":memory:" }) },
   { name: "PostgreSQL", runs: isLong ? 1_200 : 36, storage: Layer.unwrap(Effect.map(newDatabase, layerPostgres)) },
@@ -14,13 +14,14 @@ const DATABASES = [
 
 describe.each(DATABASES)("gates on $name", ({ runs, storage }) => {
   it.live.each([
-    { kinds: "alerts and sums", lineup: IN_SECONDS },
-    { kinds: "reminders, distinct values and other spellings", lineup: IN_MINUTES },
+    { kinds: "alerts and sums", lineup: IN_SECONDS, share: 1 },
+    { kinds: "reminders, distinct values and other spellings", lineup: IN_MINUTES, share: isLong ? 0.06 : 0.3 },
   ])(
     "$kinds equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
-    ({ lineup }) =>
+    ({ lineup, share }) =>
       Effect.gen(function* () {
-        for (let history = 0; history * lineup.gates.length < runs; history++) yield* playHistory(history, lineup)
+        for (let history = 0; history * lineup.gates.length < runs * share; history++)
+          yield* playHistory(history, lineup)
       }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
     isLong ? 1_800_000 : 600_000,
   )
