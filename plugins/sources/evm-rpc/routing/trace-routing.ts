@@ -29,8 +29,7 @@ export class TransferRouting {
   /** The interests that want a transfer; none if it moves nothing. */
   interests({ from, to, value }: Transfer, block: number): ReadonlyArray<string> {
     if (value === null || value === 0n || to === null || from === to) return []
-    const transaction = { from, to, value, input: "0x", hash: "", index: 0, position: 0, call: 0 }
-    return this.#index.routes(transaction, block)?.interests ?? []
+    return this.#index.interestsIn({ from, to, value }, block)
   }
 
   /** Whether a transaction's receipt is needed. Only that names the receiver of a creation. */

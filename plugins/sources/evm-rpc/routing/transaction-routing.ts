@@ -178,6 +178,11 @@ export class TransactionRouting {
     return isWanted ? { interests, calls } : null
   }
 
+  /** The interests that want a transaction of which nothing else is known. */
+  interestsIn({ from, to, value }: Pick<Transaction, "from" | "to" | "value">, block: number): ReadonlyArray<string> {
+    return this.#interests({ from, to, value, input: "0x", hash: "", index: 0, position: 0, call: 0 }, block)
+  }
+
   /** Whether only its receipt can tell which interests want a transaction. */
   needsCreated({ to }: Transaction): boolean {
     return this.#looksAtCreated && to === null

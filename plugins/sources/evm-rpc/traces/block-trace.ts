@@ -20,31 +20,34 @@ const TracedTransaction = Schema.Struct({
 export type TracedTransaction = typeof TracedTransaction.Type
 
 /**
- * What is kept of a block's trace: all inner transfers, and the inner calls of `functions` or `ALL_CALLS`. It does not depend on
- * addresses, so it stays valid when lists, factories or filters change.
+ * What is kept of a block's trace: all inner transfers, and the inner calls of `functions` or `ALL_CALLS`. Only
+ * `omitted` depends on addresses, so the rest stays valid when lists, factories or filters change.
  */
 export const BlockTrace = Schema.Struct({
   functions: Schema.Array(Schema.String),
   transactions: Schema.Array(TracedTransaction),
   /** By hash: why a transaction has no trace. */
   untraced: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
+  /** By caller: the receivers of the calls that `ALL_CALLS` asked for, but no interest wanted. */
+  omitted: Schema.optionalKey(Schema.Record(Schema.String, Schema.Array(Schema.String))),
 })
 export type BlockTrace = typeof BlockTrace.Type
 
 export const isComplete = ({ untraced = {} }: BlockTrace): boolean => Object.keys(untraced).length === 0
 
-const hasDoubts = ({ frames }: TracedTransaction): boolean => frames.some(({ isDoubtful }) => isDoubtful === true)
+export const hasDoubts = ({ frames }: TracedTransaction): boolean =>
+  frames.some(({ isDoubtful }) => isDoubtful === true)
 
 /** Takes from `other` the transactions that only it has traced, or without doubts. Both keep the same functions. */
 export const merged = (known: BlockTrace | null, other: BlockTrace): BlockTrace => {
   if (known === null) return other
-  const { functions, transactions, untraced = {} } = known
+  const { transactions, untraced = {} } = known
   const lacking = other.untraced ?? {}
   const unsure = new Set(other.transactions.filter(hasDoubts).map(({ hash }) => hash))
   const cleared = transactions.filter((one) => hasDoubts(one) && !unsure.has(one.hash) && !(one.hash in lacking))
   const taken = new Set([...Object.keys(untraced), ...cleared.map(({ hash }) => hash)])
   return {
-    functions,
+    ...known,
     transactions: [
       ...transactions.filter(({ hash }) => !taken.has(hash)),
       ...other.transactions.filter(({ hash }) => taken.has(hash)),

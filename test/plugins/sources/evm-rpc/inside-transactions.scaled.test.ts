@@ -152,24 +152,43 @@ describe("inner calls of transactions", () => {
     }),
   )
 
+  /** Passes a block with a call to `SANCTIONED`, which is not in the list yet, and one without. */
+  const beforeJoining = Effect.gen(function* () {
+    const growing = new SimulatedChain().mine(1)
+    const node = yield* simulatedNode(growing)
+    const { resources, reach, events } = yield* watch({ url: node.url }, [])
+    yield* resources.putList({ id: "sanctioned", values: [] })
+    yield* resources.putMonitor(MONITORS[1])
+    yield* reach(1)
+    growing.mine(1, [], chain.head.transactions).mine(1, [], [{ to: ACCOUNTS[1]!, calls: [{ to: ACCOUNTS[2]! }] }])
+    yield* reach(3)
+    const join = resources.changeList("sanctioned", { add: [SANCTIONED], since: new Date(0) })
+    return { node, resources, events, join }
+  })
+
   live(
-    "are found late for an address that joins the list, in the stored traces",
+    "are not stored unless wanted, so an address that joins the list has only its blocks traced again",
     Effect.gen(function* () {
-      const growing = new SimulatedChain().mine(1)
-      const node = yield* simulatedNode(growing)
-      const { resources, reach, events } = yield* watch({ url: node.url }, [])
-      yield* resources.putList({ id: "sanctioned", values: [] })
-      yield* resources.putMonitor(MONITORS[1])
-      yield* reach(1)
-      growing.mine(1, [], chain.head.transactions)
-      yield* reach(2)
-      node.misbehave(noTraces())
-      yield* resources.changeList("sanctioned", { add: [SANCTIONED], since: new Date(0) })
+      const { node, events, join } = yield* beforeJoining
+      const before = node.count("debug_traceBlockByHash")
+      yield* join
       yield* waitUntil("both calls are found", () => events("party").length === 2)
       assert.deepStrictEqual(
         events("party").map(({ via }) => via),
         ["transaction", "call"],
       )
+      assert.strictEqual(node.count("debug_traceBlockByHash") - before, 1)
+    }),
+  )
+
+  live(
+    "are reported as missing for an address that joins the list, if no node traces its block again",
+    Effect.gen(function* () {
+      const { node, resources, join } = yield* beforeJoining
+      node.misbehave(noTraces())
+      yield* join
+      const error = Effect.map(resources.monitors, ([one]) => one!.error?.includes("are missing") === true)
+      yield* waitUntil("the monitor has an error", Effect.orDie(error))
     }),
   )
 

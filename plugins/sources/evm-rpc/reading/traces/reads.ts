@@ -2,9 +2,10 @@ import { Clock, Effect, Option, Result, Schema } from "effect"
 import type { Skipped } from "../../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../../shared/json-rpc/index.ts"
 import type { Routing } from "../../routing/routing.ts"
-import type { TraceRouting } from "../../routing/trace-routing.ts"
+import { ALL_CALLS, type TraceRouting } from "../../routing/trace-routing.ts"
 import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
 import { BlockTrace, checkedLater, isComplete, merged } from "../../traces/block-trace.ts"
+import { wantingOmitted, withoutUnwantedCalls } from "../../traces/omitted-calls.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
@@ -82,18 +83,21 @@ const ask = Effect.fnUntraced(function* (
     // After one late trace, later blocks are still traced. An outage stops all of them.
     if (failures.size >= AT_ONCE || failures.values().some(isTransient)) return
     const stored = traces.checked.get(header.hash)
-    const known = covers(stored, needed) ? stored! : null
+    const omitsWanted = wantingOmitted(routing, header.number, stored).size > 0
+    const known = covers(stored, needed) && !omitsWanted ? stored! : null
     if (known !== null && isComplete(known)) return
     const functions = new Set([...needed, ...((stored ?? traces.unchecked.get(header.hash))?.functions ?? [])])
     const result = yield* Effect.result(chain.tracer.trace({ header, functions, routing, isEnough: isComplete }))
     if (Result.isFailure(result)) {
-      if (hasTrace(traces, header, needed)) lost.set(header, "unclear")
+      if (hasTrace(traces, header, needed) && !omitsWanted) lost.set(header, "unclear")
       else failures.set(header, result.failure)
     } else if (typeof result.success === "string") lost.set(header, result.success)
     else {
       const trace = merged(known, result.success)
       traces.checked.set(header.hash, trace)
-      yield* store(chain, header, trace)
+      // A later read may be for some interests only, and must not drop what was stored for the others.
+      const isFirst = !covers(stored, [ALL_CALLS])
+      yield* store(chain, header, isFirst ? withoutUnwantedCalls(routing, header.number, trace) : trace)
     }
   })
   yield* Effect.forEach(headers, read, { concurrency: AT_ONCE, discard: true })
@@ -189,9 +193,10 @@ export const readTraces = Effect.fnUntraced(function* (
   }
   if (open.has(headers.at(-1)!)) losing.add(kind)
   else losing.delete(kind)
+  const wanting = new Map(lost.keys().map((one) => [one, wantingOmitted(routing, one.number, traces.get(one.hash))]))
   const skipped = [...routing.needs].flatMap(([interest, functions]) =>
     headers
-      .filter(({ hash }) => !covers(traces.get(hash), functions))
+      .filter((header) => !covers(traces.get(header.hash), functions) || wanting.get(header)?.has(interest))
       .map((header): Skipped => {
         const { number } = header
         return { interest, from: number, to: number, count: 1, reason: REASONS[lost.get(header)!] }
