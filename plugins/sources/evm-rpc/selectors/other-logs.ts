@@ -5,6 +5,7 @@ import { eventsOf } from "./event.ts"
 import { Signatures } from "./items.ts"
 import type { WatchedEvent } from "./log-event.ts"
 import { parseArgument, type Placeholders, type ValueOf } from "./reads/arguments.ts"
+import { nameProblems, parameter } from "./reads/read.ts"
 
 const Emitters = Schema.Union([Schema.String, Schema.Array(Schema.String)]).annotate({
   message:
@@ -34,7 +35,7 @@ export interface LogList {
 const MAX_LISTS = 16
 const MAX_ADDRESSES = 500
 
-const ADDRESS = { name: "address", type: "address", indexed: false, components: [] }
+const ADDRESS = parameter("address")
 
 const parseAddresses = (
   path: string,
@@ -79,11 +80,7 @@ export const parseLogs = (
         message: 'is missing: only the address of its contract distinguishes the logs of "*" or of an anonymous event',
       })
     const addresses = address === undefined ? null : parseAddresses("address", address, placeholders, own)
-    if (!/^[A-Za-z]\w*$/.test(name))
-      problems.push({
-        path: `logs.${name}`,
-        message: "a name must begin with a letter, followed by letters, digits or _",
-      })
+    problems.push(...nameProblems(`logs.${name}`, name))
     for (const { path, message } of own) problems.push({ path: `logs.${name}.${path}`, message })
     return { name, events, addresses }
   })

@@ -33,6 +33,10 @@ export const contractOf = ({ fields }: Draft) => (fields["address"] ?? fields["t
 export const fieldAt = ({ fields }: Draft, path: string): FieldValue =>
   path.split(".").reduce<FieldValue>((record, name) => (record as Fields | null)?.[name] ?? null, fields)
 
+/** What `$path` stands for in the event's `reads` and `logs`. */
+export const placeholderOf = (draft: Draft, path: string): FieldValue =>
+  path === "address" ? contractOf(draft) : fieldAt(draft, path)
+
 export const byBlock = (drafts: ReadonlyArray<Draft>): ReadonlyArray<ReadonlyArray<Draft>> => [
   ...Map.groupBy(drafts, ({ block }) => block.hash).values(),
 ]

@@ -6,7 +6,7 @@ import type { LogListMatcher, Selection } from "../../routing/log-lists.ts"
 import type { Unread } from "../../selectors/reads/request.ts"
 import { encodedOf, type Log } from "../../wire/logs.ts"
 import type { Chain } from "../chain.ts"
-import { byBlock, contractOf, type Draft, fieldAt } from "./draft.ts"
+import { byBlock, contractOf, type Draft, fieldAt, placeholderOf } from "./draft.ts"
 import { contentOf, transactionLogs, type WantedLogs } from "./transaction-logs.ts"
 
 const BLOCKS_AT_ONCE = 8
@@ -39,7 +39,7 @@ const bind = (draft: Draft): ReadonlyArray<Bound> => {
   draft.fields["logs"] = values
   const lists = draft.interest.logs!.flatMap((matcher) => {
     const { name, addresses: resolve } = matcher.list
-    const addresses = resolve?.((path) => (path === "address" ? contractOf(draft) : fieldAt(draft, path))) ?? null
+    const addresses = resolve?.((path) => placeholderOf(draft, path)) ?? null
     if (hash !== null && (resolve === null || addresses !== null))
       return [{ matcher, addresses, key: [draft.interest.id, name, ...(addresses ?? [])].join(" ") }]
     values[name] = null

@@ -5,14 +5,14 @@ import type { Chain } from "../chain.ts"
 import type { EventAnswer } from "../state/read-check.ts"
 import { readState } from "../state/reader.ts"
 import { type BlockReads, loadReads, storeReads } from "../state/stored-reads.ts"
-import { byBlock, contractOf, type Draft, fieldAt } from "./draft.ts"
+import { byBlock, type Draft, placeholderOf } from "./draft.ts"
 
 const BLOCKS_AT_ONCE = 4
 
 /** A read whose placeholder is absent in the event, or does not fit, has no request. Its value is null. */
 const bind = (draft: Draft) =>
   draft.interest.reads!.map((read) => {
-    const request = read.request((path) => (path === "address" ? contractOf(draft) : fieldAt(draft, path)))
+    const request = read.request((path) => placeholderOf(draft, path))
     return { read, request: "problem" in request ? null : request }
   })
 

@@ -146,7 +146,7 @@ interface Form {
 
 type ParseForm = (path: string, read: WrittenRead, placeholders: Placeholders, problems: Array<Problem>) => Form | null
 
-const parameter = (type: string, components: ReadonlyArray<NamedParameter> = []): NamedParameter => ({
+export const parameter = (type: string, components: ReadonlyArray<NamedParameter> = []): NamedParameter => ({
   name: "value",
   type,
   indexed: false,
@@ -205,6 +205,12 @@ const FORMS: Record<keyof typeof KEYS, ParseForm> = {
   },
 }
 
+/** The names in `reads` and `logs` become fields. */
+export const nameProblems = (path: string, name: string): ReadonlyArray<Problem> =>
+  /^[A-Za-z]\w*$/.test(name)
+    ? []
+    : [{ path, message: "a name must begin with a letter, followed by letters, digits or _" }]
+
 const parseRead = (
   name: string,
   read: WrittenRead,
@@ -212,8 +218,7 @@ const parseRead = (
   problems: Array<Problem>,
 ): Read | null => {
   const path = `reads.${name}`
-  if (!/^[A-Za-z]\w*$/.test(name))
-    problems.push({ path, message: "a name must begin with a letter, followed by letters, digits or _" })
+  problems.push(...nameProblems(path, name))
   const kind = (["function", ...ACCOUNT_KINDS, "storage"] as const).find((key) => read[key] !== undefined)
   if (kind === undefined) {
     problems.push({
