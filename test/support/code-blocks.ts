@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { parse } from "yaml"
 
 const root = join(import.meta.dirname, "../..")
 
@@ -27,9 +28,16 @@ const CODE_BLOCKS = globSync(["README.md", "{docs,examples}/**/*.md"], { cwd: ro
 export const codeBlocks = (...languages: ReadonlyArray<string>): Array<CodeBlock> =>
   CODE_BLOCKS.filter(({ language }) => languages.includes(language))
 
-/** The only network or monitor with this id in the JSON blocks. */
+const MAX_EXAMPLE_LINES = 15
+
+/** The only network or monitor with this id in the JSON and YAML blocks. It must be short. */
 export const documentedResource = (id: string): Record<string, any> => {
-  const found = codeBlocks("json").filter(({ code }) => code.startsWith(`{ "id": "${id}",`))
+  const found = codeBlocks("json", "yaml").filter(
+    ({ code }) => code.startsWith(`{ "id": "${id}",`) || code.startsWith(`id: ${id}\n`),
+  )
   if (found.length !== 1) throw new Error(`the docs have ${found.length} resources with the id ${id}`)
-  return JSON.parse(found[0]!.code)
+  const { code, place } = found[0]!
+  if (code.trimEnd().split("\n").length > MAX_EXAMPLE_LINES)
+    throw new Error(`${place} has over ${MAX_EXAMPLE_LINES} lines`)
+  return parse(code)
 }

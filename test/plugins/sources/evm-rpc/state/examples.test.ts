@@ -2,22 +2,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, getAddress, type Hex, parseEther } from "viem"
-import { parse } from "yaml"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { backtest, feedOf } from "../../../../core/backtest/support.ts"
 import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
-import { codeBlocks } from "../../../../support/code-blocks.ts"
+import { documentedResource } from "../../../../support/code-blocks.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
 import { callData, StandardContracts } from "../../../../support/standard-contracts.ts"
 import { Receiver, watch } from "./watch.ts"
 
 const [FEED, SAFE] = ["44", "13"].map((digits) => `0x${digits.repeat(20)}`) as [Address, Address]
 
-const documented = (id: string) => {
-  const { code } = codeBlocks("yaml").find((block) => block.code.startsWith(`id: ${id}\n`))!
-  assert.isAtMost(code.trim().split("\n").length, 15)
-  return { ...parse(code), network: "net", sinks: ["mine"] }
-}
+const documented = (id: string): any => ({ ...documentedResource(id), network: "net", sinks: ["mine"] })
 
 const start = Effect.fnUntraced(function* () {
   const node = yield* anvil()

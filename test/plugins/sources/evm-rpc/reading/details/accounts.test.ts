@@ -18,12 +18,13 @@ import { addressOf } from "../../../../../../server/devnet/simulated/transfer.ts
 import { sortItems } from "../../../../../core/backtest/support.ts"
 import { messageOf } from "../../../../../core/message/rendering.ts"
 import { ACCOUNT, Anvil, type SentTransaction } from "../../../../../support/anvil.ts"
+import { documentedResource } from "../../../../../support/code-blocks.ts"
 import standard from "../../../../../support/contracts/Standard.json" with { type: "json" }
 import { temporaryFolder } from "../../../../../support/process.ts"
 import { waitFor, waitUntil } from "../../../../../support/wait.ts"
 import { inRealTime, live } from "../../live.ts"
 import { countingChain } from "../../state/watch.ts"
-import { documented, monitor, watch } from "./watch.ts"
+import { monitor, watch } from "./watch.ts"
 
 /** The addresses in docs/reference/selectors.md. */
 const [WALLET, OWNED] = ["33", "12"].map((digits) => `0x${digits.repeat(20)}`) as [Address, Address]
@@ -70,7 +71,7 @@ describe("code and nonces on a real node", { concurrent: false }, () => {
         const authorization = await delegating.signAuthorization({ address: OWNED, chainId: 31337, nonce: 0 })
         return node.client.sendTransaction({ account: ACCOUNT, to: STRANGER, authorizationList: [authorization] })
       })
-      const definition = documented("owner-is-plain-account")
+      const definition = documentedResource("owner-is-plain-account")
       const blocks = yield* Effect.forEach([OWNED, undefined, STRANGER, delegating.address], (to) => handOver(to))
       const { reach, matches, events, resources } = yield* watchFrom(from, [definition])
       yield* waitUntil("both match", () => matches(definition.id).length === 2)
@@ -100,7 +101,7 @@ describe("code and nonces on a real node", { concurrent: false }, () => {
       const start = yield* pay(ACCOUNT, ETHER)
       yield* pay(STRANGER, ETHER - 1n)
       yield* pay(STRANGER, ETHER)
-      const { events } = yield* watchFrom(start, [documented("paid-unused-account")])
+      const { events } = yield* watchFrom(start, [documentedResource("paid-unused-account")])
       yield* waitUntil("it matches", () => events("paid-unused-account").length > 0)
       assert.deepStrictEqual(
         events("paid-unused-account").map(({ to, value, reads }) => [to, value, reads]),

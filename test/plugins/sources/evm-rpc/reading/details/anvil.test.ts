@@ -2,9 +2,10 @@ import { afterAll, assert, beforeAll, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, encodeFunctionData, getAddress, type Hex, parseAbi } from "viem"
 import { ACCOUNT, Anvil, type SentTransaction } from "../../../../../support/anvil.ts"
+import { documentedResource } from "../../../../../support/code-blocks.ts"
 import { waitUntil } from "../../../../../support/wait.ts"
 import contracts from "../../../../../support/contracts/State.json" with { type: "json" }
-import { documented, monitor, watch } from "./watch.ts"
+import { monitor, watch } from "./watch.ts"
 import { inRealTime } from "../../live.ts"
 
 /** The addresses in docs/reference/selectors.md. */
@@ -197,7 +198,10 @@ describe("contracts on a real node", { concurrent: false }, () => {
     "match the examples of include and reads, and a fork with other state retracts only its own match",
     Effect.gen(function* () {
       const start = yield* send(call(VAULT, "setAssets", 1e12), call(VAULT, "withdraw", 1000.5e6))
-      const { reach, events, retracted } = yield* watchFrom(start, ["direct-withdrawal", "large-total"].map(documented))
+      const { reach, events, retracted } = yield* watchFrom(
+        start,
+        ["direct-withdrawal", "large-total"].map(documentedResource),
+      )
       yield* send(call(VAULT, "withdraw", 3999e6))
       const id = yield* Effect.promise(() => node.client.snapshot())
       yield* reach(yield* send(call(VAULT, "withdraw", 1e6)))
@@ -228,7 +232,7 @@ describe("contracts on a real node", { concurrent: false }, () => {
     "tell that a pool lost half its assets, whatever else the block holds",
     Effect.gen(function* () {
       const start = yield* send(call(VAULT, "setAssets", 1000))
-      const { reach, events } = yield* watchFrom(start + 1, [documented("pool-lost-half")])
+      const { reach, events } = yield* watchFrom(start + 1, [documentedResource("pool-lost-half")])
       yield* reach(yield* send(call(VAULT, "withdraw", 600), call(VAULT, "setAssets", 1000)))
       yield* reach(yield* send(call(VAULT, "withdraw", 350), call(VAULT, "withdraw", 350)))
       yield* reach(yield* send(call(VAULT, "withdraw", 150)))
@@ -253,7 +257,7 @@ describe("contracts on a real node", { concurrent: false }, () => {
       yield* fund(10n ** 18n)
       const start = yield* nextMinute(call(VAULT, "setAssets", 1000), call(FEED, "set", 2000e8, 0, 0), price(2000))
       const ids = ["share-price-fell", "pool-lost-half", "proxy-upgraded", "wallet-low-on-gas", "oracle-differs"]
-      const { reach, matches } = yield* watchFrom(start, ids.map(documented))
+      const { reach, matches } = yield* watchFrom(start, ids.map(documentedResource))
       yield* reach(yield* nextMinute(call(VAULT, "withdraw", 499), call(VAULT, "setAssets", 1000), price(2039)))
       yield* fund(10n ** 17n)
       // While anvil mines, it may answer for its newest block with the state of the next.

@@ -1,9 +1,6 @@
-import { assert } from "@effect/vitest"
 import { Context, Effect } from "effect"
-import { parse } from "yaml"
 import { DeadLetters, type HostSink } from "../../../../../../core/index.ts"
 import evmRpc from "../../../../../../plugins/sources/evm-rpc/index.ts"
-import { codeBlocks } from "../../../../../support/code-blocks.ts"
 import { waitForCheckpoint } from "../../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../../support/runtime.ts"
 import { waitUntil } from "../../../../../support/wait.ts"
@@ -16,15 +13,6 @@ export const monitor = (id: string, selector: object, predicate?: string) => ({
   selector,
   ...(predicate === undefined ? {} : { predicate }),
 })
-
-/** An example monitor of the manual. */
-export const documented = (id: string) => {
-  const { code } = codeBlocks("json", "yaml").find(
-    (block) => block.place.startsWith("docs/reference/selectors.md") && block.code.includes(id),
-  )!
-  assert.isAtMost(code.trimEnd().split("\n").length, 15)
-  return parse(code)
-}
 
 /** A runtime with the network `mainnet` and the sink `alerts`. */
 export const watch = Effect.fnUntraced(function* (
