@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import type { Interest, ListView, Problem } from "../../../core/plugin/index.ts"
+import type { AddressFormat, Interest, ListView, Problem } from "../../../core/plugin/index.ts"
 import { isListReference, ListReference } from "../../../core/plugin/index.ts"
 
 /** One address or several, or the members of a list. */
@@ -10,17 +10,17 @@ export type Addresses = typeof Addresses.Type
 export const writtenAddresses = (written: Addresses | undefined): ReadonlyArray<string> =>
   written === undefined || isListReference(written) ? [] : typeof written === "string" ? [written] : written
 
-/** @param faultOf ends a sentence about a text that is no address; null for an address */
+/** What is wrong with the addresses of a selector's key. */
 export const addressProblems = (
   path: string,
   written: Addresses | undefined,
-  faultOf: (text: string) => string | null,
+  format: AddressFormat,
 ): ReadonlyArray<Problem> => {
   if (Array.isArray(written) && written.length === 0)
     return [{ path, message: "the list is empty; name an address, or leave the key out to match any" }]
   return writtenAddresses(written).flatMap((text, i) => {
-    const fault = faultOf(text)
-    if (fault === null) return []
+    if (format.parse(text) !== null) return []
+    const fault = format.fault?.(text) ?? "is not an address"
     return [{ path: typeof written === "string" ? path : `${path}.${i}`, message: `'${text}' ${fault}` }]
   })
 }

@@ -61,8 +61,6 @@ export const describeWith =
     const { to } = selector
     if (isListReference(to))
       return { ...OUTPUT, lists: [{ list: to.list, path: "to", field: ["to"], ...addressListFormat(address) }] }
-    const problems = addressProblems("to", to, (text) =>
-      address.parse(text) === null ? (address.fault?.(text) ?? "is not an address") : null,
-    )
+    const problems = addressProblems("to", to, address)
     return problems.length > 0 ? { problems } : OUTPUT
   }

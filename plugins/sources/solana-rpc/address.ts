@@ -11,13 +11,11 @@ const encodes = (bytes: number) => (text: string) =>
 export const isAddress: (text: string) => boolean = encodes(32)
 export const isSignature: (text: string) => boolean = encodes(64)
 
-export const NO_ADDRESS = "is not a Solana address, which is 32 bytes in base58"
-
 /** Base58 has one spelling for each address, and no checksum. */
 export const solanaAddress: AddressFormat = {
   parse: (text) => (isAddress(text) ? text : null),
   format: (canonical) => canonical,
-  fault: () => NO_ADDRESS,
+  fault: () => "is not a Solana address, which is 32 bytes in base58",
 }
 
 export const SOL_DECIMALS = 9

@@ -2,7 +2,7 @@ import { Schema } from "effect"
 import type { ListUse, Problem, RecordType, SelectorDescription } from "../../../core/plugin/index.ts"
 import { addressListFormat, isListReference } from "../../../core/plugin/index.ts"
 import { Addresses, addressProblems } from "../../shared/blocks/addresses.ts"
-import { isAddress, NO_ADDRESS, solanaAddress } from "./address.ts"
+import { solanaAddress } from "./address.ts"
 
 const addresses = (what: string) =>
   Schema.optionalKey(Addresses).annotateKey({ description: `${what}: one address, several or a list.` })
@@ -85,13 +85,11 @@ const FIELDS = {
   }),
 }
 
-const faultOf = (text: string) => (isAddress(text) ? null : NO_ADDRESS)
-
 export const describeSelector = (
   selector: Selector,
 ): SelectorDescription | { readonly problems: ReadonlyArray<Problem> } => {
   const keys = addressKeys(selector)
-  const problems = keys.flatMap(([key, written]) => addressProblems(key, written, faultOf))
+  const problems = keys.flatMap(([key, written]) => addressProblems(key, written, solanaAddress))
   if (problems.length > 0) return { problems }
   const lists = keys.flatMap(([path, written]): ReadonlyArray<ListUse> =>
     isListReference(written) ? [{ list: written.list, path, field: [path], ...addressListFormat(solanaAddress) }] : [],

@@ -1,7 +1,7 @@
 import { type MonitorDraft, type Preset, type PresetParameter, shortHex } from "../../../../core/plugin/index.ts"
 import type { Facts, Inspected } from "../inspection/inspect.ts"
 import type { Kind, Unit } from "../inspection/recognise.ts"
-import { Values } from "../../../shared/preset-values.ts"
+import { draftsFrom, type Values } from "../../../shared/preset-values.ts"
 
 /* What the presets have in common. */
 
@@ -23,15 +23,13 @@ export const idPart = ({ address }: Inspected): string => (address.slice(2, 6) +
 export const preset = ({ generate, parameters = [], ...rest }: Definition): Preset<Facts> => ({
   ...rest,
   parameters,
-  generate: (subject, written, inspected) => {
-    const values = new Values(written)
-    const drafts = generate(subject, values, inspected)
-    if (values.problems.length > 0) return { problems: values.problems }
-    return drafts.map(({ variant, ...draft }) => ({
-      id: [idPart(subject), rest.name, variant].filter(Boolean).join("-"),
-      ...draft,
-    }))
-  },
+  generate: (subject, written, inspected) =>
+    draftsFrom(written, (values) =>
+      generate(subject, values, inspected).map(({ variant, ...draft }) => ({
+        id: [idPart(subject), rest.name, variant].filter(Boolean).join("-"),
+        ...draft,
+      })),
+    ),
 })
 
 export const is = ({ facts }: Inspected, ...kinds: ReadonlyArray<Kind>): boolean =>

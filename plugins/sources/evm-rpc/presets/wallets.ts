@@ -124,9 +124,8 @@ export const deposits = preset({
   misfit: (subject, values) =>
     values["list"] === undefined ? needsWallet(subject) : unless(is(subject, "erc20"), subject, "an ERC-20 token"),
   generate: (subject, values, { token }) => {
-    const list = values.text("list")
+    const list = values.list("list")
     if (list !== undefined) {
-      if (!/^[A-Za-z0-9][\w.-]{0,127}$/.test(list)) values.refuse("list", "is not the id of a list")
       if (token !== undefined) values.refuse("token", "cannot be combined with list; give the token as the address")
       const title = `Deposit of ${labelOf(subject)}`
       return [{ variant: list, title, ...tokenDeposits(subject, "address", { list }, values) }]
