@@ -111,6 +111,11 @@ describe("the package", () => {
     assert.strictEqual(await tarball.run(["node", "-e", script.join("\n")]), `${names.join("\n")}\n`)
   })
 
+  it.concurrent("exports the JSON-RPC client", async () => {
+    const script = 'console.log(typeof (await import("blockwatcher/plugin/json-rpc")).connectNodes)'
+    assert.strictEqual(await tarball.run(["node", "-e", script]), "function\n")
+  })
+
   it.concurrent("lists its commands", async () => {
     assert.include(await tarball.run([COMMAND, "--help"]), "serve")
   })
