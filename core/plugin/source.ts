@@ -392,6 +392,8 @@ export interface SourcePlugin<Config = any, Selector = any> {
   readonly sinceMargin?: number
   /** The `journal_depth` of its networks that have none. By default, that is the runtime's setting. */
   readonly journalDepth?: number
+  /** The key of its records of events that it will emit late. The journal is kept from the oldest of them on. */
+  readonly deferralKey?: string
   /**
    * Whether the source can read again from a cursor. Default true. If false, events during downtime are missed, ids
    * differ between runs, and rewinds and monitor tests are refused.
@@ -443,6 +445,7 @@ export const SourcePlugin = {
           | "blockTimes"
           | "sinceMargin"
           | "journalDepth"
+          | "deferralKey"
           | "resumable"
           | "forNetwork"
           | "warnings"

@@ -175,14 +175,15 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     catalog.seeds.change(changes)
   })
 
-  const journalDepthOf = (network: string): number => {
+  const sourcePluginOf = (network: string) => {
     const definition = catalog.networks.get(network)?.definition
-    return (
-      definition?.journalDepth ??
-      (definition && plugins.source(definition.module)?.journalDepth) ??
-      settings.journalDepth
-    )
+    return definition && plugins.source(definition.module)
   }
+
+  const journalDepthOf = (network: string): number =>
+    catalog.networks.get(network)?.definition.journalDepth ??
+    sourcePluginOf(network)?.journalDepth ??
+    settings.journalDepth
 
   /** Where the networks' monitors took effect and what was skipped for them, as their owners recorded it. */
   const loadMonitorProgress = Effect.fnUntraced(function* (isOf: (network: string) => boolean) {
@@ -222,6 +223,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
       retention: () => ({
         journalDepth: journalDepthOf(network),
         keepFrom: catalog.lists.keepFrom(network),
+        deferralKey: sourcePluginOf(network)?.deferralKey,
         feedRetention: settings.feedRetention,
         actionRetention: settings.actionRetentionMs,
       }),

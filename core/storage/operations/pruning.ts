@@ -13,6 +13,8 @@ export interface PruneInput {
   readonly journalDepth: number
   /** Extends the journal back to this primary. */
   readonly keepFrom?: number
+  /** Extends the journal back to the source's oldest record with this key. */
+  readonly deferralKey?: string | undefined
   /** How long the events of matches are kept after their deliveries to actions finish, in ms. */
   readonly actionRetention: number
   /** In feed items. */
@@ -29,6 +31,10 @@ export interface PruneOperations {
 }
 
 export const pruneSql = {
+  // The sum keeps the database from walking the records of all keys in the order of their cursors.
+  oldestRecord: sql`SELECT primary_pos FROM source_records WHERE network = $1 AND record_key = $2
+    ORDER BY primary_pos + 0 LIMIT 1`,
+
   sweep: sql`SELECT primary_pos, match_pk, seq, CAST(state IN ('delivered', 'cancelled', 'discarded', 'silenced') AS integer)
     FROM deliveries WHERE network = $1 AND primary_pos < $2 AND (primary_pos, match_pk, seq) > ($3, $4, $5)
     ORDER BY primary_pos, match_pk, seq LIMIT $6`,
@@ -250,7 +256,10 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     const { id, checkpoint, feedPosition } = network
     if (checkpoint === null) return false
     const jobs = yield* runningRereads(id)
-    const bound = Math.min(checkpoint.primary - input.journalDepth, input.keepFrom ?? Infinity, ...jobs.map(heldFrom))
+    const { deferralKey, keepFrom = Infinity } = input
+    const deferred = deferralKey === undefined ? [] : yield* all<[number]>(pruneSql.oldestRecord, id, deferralKey)
+    const held = [keepFrom, ...jobs.map(heldFrom), ...deferred.map(([primary]) => primary)]
+    const bound = Math.min(checkpoint.primary - input.journalDepth, ...held)
     const swept = yield* sweepDeliveries(id, jobs, bound, input.limit, now)
     if (swept.over.length > 0) network.sweep(bound)
     let left = input.limit - swept.scanned

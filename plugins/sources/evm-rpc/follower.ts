@@ -185,7 +185,7 @@ export class Follower {
     const read: Reading<Step> =
       this.#next > target
         ? this.#waiting
-        : this.#next > this.deferrals.limit
+        : this.#next > this.deferrals.limit(yield* this.#routing)
           ? this.#waitingForReads
           : this.#next <= deepEnd && poll.prefetched.logs === null
             ? this.#readDeep(deepEnd)
@@ -378,7 +378,8 @@ export class Follower {
       this.#isRecheckDue = this.#known.newest !== undefined
     }
     this.#factories.forgetAfter(this.#cursor)
-    for (let i = 0; i < ROUND_RANGES && this.#next <= Math.min(deepEnd, this.deferrals.limit); i++) {
+    for (let i = 0; i < ROUND_RANGES; i++) {
+      if (this.#next > Math.min(deepEnd, this.deferrals.limit(yield* this.#routing))) break
       if (this.audit !== null) yield* this.audit.room
       const invalidated = yield* this.#emitNextRange(this.#limit(deepEnd, yield* this.#routing))
       if (invalidated !== null) return invalidated

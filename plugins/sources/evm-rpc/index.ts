@@ -15,6 +15,7 @@ import { configuredStart, spareRequestsOf } from "../../shared/json-rpc/index.ts
 import { recheckChain } from "./audit/recheck.ts"
 import { Config, resolveEndpoints } from "./config.ts"
 import { Rereads } from "./deferred/deferrals.ts"
+import { DEFERRED } from "./deferred/stored.ts"
 import { HeadAnnouncements, headListener } from "./head/announcements.ts"
 import { readConfirmedHead } from "./head/confirmations.ts"
 import { warnOfReplacedChain } from "./head/standstill.ts"
@@ -44,6 +45,7 @@ export default SourcePlugin.make({
   fixed: ["chain_id"],
   address: evmAddress,
   blockTimes: true,
+  deferralKey: DEFERRED,
   describe: describeSelector,
   wording: evmWording,
   presets: Effect.promise(async () => (await import("./presets/presets.ts")).PRESETS),

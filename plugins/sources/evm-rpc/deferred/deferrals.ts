@@ -28,6 +28,9 @@ import { decodeEvents, type Deferral, deferralOf, DEFERRED, encodeEvents, events
 /** With this many deferred events and samples, the network waits. */
 const CAPACITY = 10_000
 
+/** For how many blocks a read may wait for another network before this one waits too: hours, even on a fast chain. */
+const PEER_WAIT_BLOCKS = 100_000
+
 const LOST =
   "the monitor or journal_depth changed while they waited for their reads; rewind the network to read them again"
 
@@ -80,6 +83,8 @@ export class Deferrals {
   readonly #advanced = new Set<string>()
   #nextCatchUp = 0
   #size = 0
+  /** The last block of the batches so far. */
+  #emitted: number
 
   constructor(
     chain: Chain,
@@ -94,6 +99,7 @@ export class Deferrals {
     this.#sampler = sampler
     this.#background = background
     this.#peerWaits = new PeerWaits(chain.peers, run.report)
+    this.#emitted = run.resume.cursor.primary
   }
 
   /** Continues with what earlier runs deferred. */
@@ -103,17 +109,17 @@ export class Deferrals {
   }
 
   /**
-   * The last block that may be emitted now. A deferred block must stay in the journal, which holds its events, its hash
-   * and the state of its gate.
+   * The last block that may be emitted now. A deferred block stays in the journal, which holds its events, its hash and the
+   * state of its gate, so this bounds the journal.
    */
-  get limit(): number {
-    if (this.#size >= CAPACITY) return -1
-    return (this.#oldest?.cursor.primary ?? Number.POSITIVE_INFINITY) + this.#run.resume.depth
+  limit(routing: Routing): number {
+    return this.#size >= CAPACITY ? -1 : (this.#mostUrgent(routing)?.limit ?? Number.POSITIVE_INFINITY)
   }
 
   /** The last block of a batch that begins with `from`. Reads on other networks are always deferred, so it must fit the journal. */
-  limitFor(from: number, { readingPeers }: Routing): number {
-    return Math.min(this.limit, readingPeers.size === 0 ? Number.POSITIVE_INFINITY : from + this.#run.resume.depth)
+  limitFor(from: number, routing: Routing): number {
+    const fitting = routing.readingPeers.size === 0 ? Number.POSITIVE_INFINITY : from + this.#run.resume.depth
+    return Math.min(this.limit(routing), fitting)
   }
 
   /** Waits briefly for all that is deferred, and returns whether it is emitted. */
@@ -122,13 +128,15 @@ export class Deferrals {
   }
 
   /** Why the network waits at its `limit`. */
-  errorOf({ readingPeers }: Routing): string | null {
-    const oldest = this.#oldest
-    if (oldest === undefined) return null
-    const advice = readingPeers.has(oldest.interest)
-      ? "check the other networks that it reads, raise journal_depth to cover their confirmations"
-      : "add a node that answers them to urls"
-    return `waits for the reads of monitor "${oldest.interest}" in block ${oldest.cursor.primary}; ${advice}, or disable the monitor`
+  errorOf(routing: Routing): string | null {
+    const entry = this.#size >= CAPACITY ? this.#firstOfLargest : this.#mostUrgent(routing)?.entry
+    if (entry === undefined) return null
+    const advice = !routing.readingPeers.has(entry.interest)
+      ? "add a node that answers them to urls"
+      : this.#size >= CAPACITY
+        ? `${CAPACITY} events and samples are waiting, so check the other networks that it reads, narrow its selector or raise its every`
+        : "check the other networks that it reads"
+    return `waits for the reads of monitor "${entry.interest}" in block ${entry.cursor.primary}; ${advice}, or disable the monitor`
   }
 
   /** Whether `takeFinished` has anything. */
@@ -189,6 +197,7 @@ export class Deferrals {
     routing: Routing,
     emit: (batch: SourceBatch) => Effect.Effect<void>,
   ) {
+    this.#emitted = batch.upTo.primary
     if (deferred.drafts.length + deferred.samples.length === 0) return emit(batch)
     const of = (interest: string, { hash }: BlockId) => ({ interest, revision: revisionIn(routing, interest), hash })
     const groups = Map.groupBy(deferred.drafts, ({ interest, block }) => `${interest.id} ${block.number}`)
@@ -213,11 +222,21 @@ export class Deferrals {
     )
   }
 
-  get #oldest(): Entry | undefined {
-    let oldest: Entry | undefined
-    for (const [first] of this.#queues.values())
-      if (oldest === undefined || first!.cursor.primary < oldest.cursor.primary) oldest = first
-    return oldest
+  /** The deferral that lets the network advance least, with the last block that it allows. */
+  #mostUrgent({ readingPeers }: Routing) {
+    const { depth } = this.#run.resume
+    let urgent: { readonly entry: Entry; readonly limit: number } | undefined
+    for (const [id, [entry]] of this.#queues) {
+      const limit = entry!.cursor.primary + (readingPeers.has(id) ? Math.max(depth, PEER_WAIT_BLOCKS) : depth)
+      if (urgent === undefined || limit < urgent.limit) urgent = { entry: entry!, limit }
+    }
+    return urgent
+  }
+
+  /** The oldest deferral of the monitor with the most events and samples. */
+  get #firstOfLargest(): Entry | undefined {
+    const sizeOf = (queue: ReadonlyArray<Entry>) => queue.reduce((sum, { size }) => sum + size, 0)
+    return [...this.#queues.values()].toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.[0]
   }
 
   /** Returns the effect that starts their reads. */
@@ -257,8 +276,8 @@ export class Deferrals {
     const block = blockOf(entry)
     if (!isCurrent(entry, routing)) return ready(lost(entry))
     const route = routing.states.find(({ id }) => id === entry.interest)
-    if (route !== undefined)
-      return yield* this.#sampler.readLate(route, yield* servedHeader(chain.nodes, block), this.#run.resume.depth)
+    const reach = () => this.#emitted + this.#run.resume.depth
+    if (route !== undefined) return yield* this.#sampler.readLate(route, yield* servedHeader(chain.nodes, block), reach)
     const rows = yield* chain.answers.get([eventsKey(entry)], block.number, block.number)
     const stored = rows.find(({ hash }) => hash === block.hash)
     if (stored === undefined) return ready(lost(entry))

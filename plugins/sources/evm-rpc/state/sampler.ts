@@ -136,9 +136,14 @@ export class Sampler {
    * Reads a deferred sample. The returned step gives it its `previous`, so it must run after those of the
    * monitor's earlier samples.
    *
-   * @param reach within this many blocks follows the monitor's next late sample, if there is one
+   * @param reach gives a block by which the monitor's next late sample follows, if there is one
    */
-  readonly readLate = Effect.fnUntraced(function* (this: Sampler, route: StateRoute, block: Header, reach: number) {
+  readonly readLate = Effect.fnUntraced(function* (
+    this: Sampler,
+    route: StateRoute,
+    block: Header,
+    reach: () => number,
+  ) {
     const { answers } = this.#chain
     const fork = new Fork(this.#chain, [block])
     const due = yield* this.reader.read(fork, [{ route, block, members: route.membersAt(block.number) }])
@@ -146,7 +151,7 @@ export class Sampler {
       const progress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
       const history = yield* this.#historyOf(progress, fork, route, block.number)
       yield* history.prepare(fork, due)
-      const { events, changed } = history.link(due, block.number + reach)
+      const { events, changed } = history.link(due, reach())
       yield* answers.put(changed.map(encodeSample))
       return { events, skipped: due.flatMap(skippedOf) }
     })

@@ -5,7 +5,7 @@ import { noArchive } from "../../../../../server/devnet/simulated/faults/state.t
 import { badGateway } from "../../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
-import { waitForNetwork, waitForState } from "../../../../support/network.ts"
+import { waitForState } from "../../../../support/network.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
 import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { monitorOf } from "../state/watch.ts"
@@ -87,10 +87,11 @@ describe("a read on another network", () => {
       const { net, base, baseNode, networkOf, start, pairs } = yield* twoChains()
       base.mine(50)
       baseNode.misbehave(badGateway())
-      const { resources, reached, errorOf } = yield* start([monitorOf("m", EVENTS)])
+      const { resources, reached, errorOf } = yield* start([monitorOf("m", EVENTS), monitorOf("s", SAMPLES)])
       yield* reached(net.mine(2, one).head.number)
       const error = yield* waitFor("the error", errorOf("m"), (text) => text !== null)
       assert.match(error!, /waited for more than 5 s, because network "base" cannot be read: .*502/)
+      yield* waitFor("that of the samples", errorOf("s"), (text) => text === error)
       assert.isNull((yield* resources.networks).find(({ id }) => id === "net")!.error)
 
       const [second, third] = [yield* simulatedNode(base), yield* simulatedNode(base)]
@@ -120,14 +121,13 @@ describe("a read on another network", () => {
     }),
   )
 
-  it.live("stops the network only at the end of its journal, also while catching up, and a backtest waits", () =>
+  it.live("holds no other monitor beyond the journal, also while catching up, and a backtest waits", () =>
     Effect.gen(function* () {
       const { net, base, receiver, start, pairs } = yield* twoChains()
       net.mine(400, (number) => (number % 50 === 0 ? one(number) : []))
-      const { runtime, resources } = yield* start([monitorOf("m", EVENTS), plain], { journalDepth: 60 })
-      const advice = /monitor "m" in block 50; .* raise journal_depth/
-      yield* waitForNetwork(runtime, "it waits", ({ error }) => advice.test(error ?? ""), "net")
-      assert.lengthOf(receiver.of("plain"), 2)
+      const { resources, reached } = yield* start([monitorOf("m", EVENTS), plain], { journalDepth: 60 })
+      yield* reached(400)
+      assert.lengthOf(receiver.of("plain"), 8)
 
       const waits: Array<string | null> = []
       const backtest = yield* resources.backtest("m", { from: 0, to: 400 }).pipe(
