@@ -120,7 +120,7 @@ export class Follower {
       this.#record(id),
     )
     this.#poller = new HeadPoller(chain, config, announcements, this.#confirmations)
-    this.#sampler = new Sampler(chain)
+    this.#sampler = new Sampler(chain, null, run.report)
     this.#firstSeen = new FirstSeen(chain, config.poll_interval_ms, [
       earlyTraces(chain),
       new EarlySamples(chain, this.#sampler, background),

@@ -25,6 +25,8 @@ const REQUESTS = 4
 /** A user waits for the result, so retries are limited. */
 const ATTEMPTS = 4
 
+const NO_PREVIOUS = "read in part: no sample is old enough for ago; start the recheck earlier by that time"
+
 const withRetries = <A>(read: Reading<A>): Reading<A> =>
   retryRpc(read, (failure, failures) =>
     failure._tag === "RpcFailure" && isTransient(failure) && failures < ATTEMPTS ? Effect.void : Effect.fail(failure),
@@ -105,6 +107,8 @@ export const recheckChain = (
     const batch = yield* sampler.addTo(near, startOf(from), headers)
     for (const { from: first, to: last, reason } of batch.skipped ?? [])
       for (const number of blockNumbers(first, last)) problems.set(number, `read in part: ${reason}`)
+    for (const { cursor, interests } of batch.events)
+      if (interests.some((id) => batch.caveats?.has(id))) problems.set(cursor.primary, NO_PREVIOUS)
     const discovered = batch.records ?? []
     records = [...records, ...discovered]
     const events = Map.groupBy(withoutUnread(batch.events, routing, problems), ({ cursor }) => cursor.primary)

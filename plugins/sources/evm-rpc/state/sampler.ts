@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Cursor, Skipped, SourceBatch } from "../../../../core/plugin/index.ts"
+import type { Cursor, Skipped, SourceBatch, SourceRun } from "../../../../core/plugin/index.ts"
 import { compareCursors, isAfter, nextOf } from "../../../../core/plugin/index.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"
@@ -47,6 +47,8 @@ const unlistedOf = (one: DueSample): ReadonlyArray<Skipped> =>
 const tooEarlyText = (block: number): string =>
   `the samples up to block ${block} have no previous, because none is old enough for ago; start the backtest earlier by that time`
 
+const WAITS_FOR_AGO = "no stored sample is old enough for ago yet, so there is no previous; wait for that long"
+
 const NOTHING: Linked = { events: [], changed: [] }
 
 interface Progress {
@@ -69,14 +71,17 @@ export class Sampler {
   readonly reader: SampleReader
   readonly #chain: Chain
   readonly #scan: Scan | null
+  readonly #report: SourceRun<unknown>["report"]
   readonly #headers = new Map<number, Header>()
   readonly #progress = new Map<string, Progress>()
   /** Null before the first `track`. */
   #states: ReadonlyArray<StateRoute> | null = null
 
-  constructor(chain: Chain, scan: Scan | null = null) {
+  /** @param report that of a run */
+  constructor(chain: Chain, scan: Scan | null = null, report?: SourceRun<unknown>["report"]) {
     this.#chain = chain
     this.#scan = scan
+    this.#report = report
     this.reader = new SampleReader(chain)
   }
 
@@ -151,8 +156,9 @@ export class Sampler {
       const progress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
       const history = yield* this.#historyOf(progress, fork, route, block.number)
       yield* history.prepare(fork, due)
-      const { events, changed } = history.link(due, reach())
+      const { events, changed, tooEarly } = history.link(due, reach())
       yield* answers.put(changed.map(encodeSample))
+      yield* this.#warnIfTooEarly(route, due, tooEarly)
       return { events, skipped: due.flatMap(skippedOf) }
     })
   })
@@ -172,6 +178,15 @@ export class Sampler {
       this.#progress.set(id, progress)
     }
     this.#states = states
+  }
+
+  /** A monitor that compares with `previous` cannot match without it. */
+  #warnIfTooEarly({ id, watched }: StateRoute, due: ReadonlyArray<DueSample>, tooEarly: number | undefined) {
+    const revision = this.#progress.get(id)?.revision
+    if (this.#report === undefined || revision === undefined || watched.ago === null || due.length === 0)
+      return Effect.void
+    const problem = tooEarly === due.at(-1)!.sample.block.number ? WAITS_FOR_AGO : null
+    return this.#report({ interest: { id, revision }, subject: "ago", level: "warning", problem })
   }
 
   readonly #historyOf = Effect.fnUntraced(function* (
@@ -236,6 +251,7 @@ export class Sampler {
       const { tooEarly } = byInterest[i]!
       if (tooEarly !== undefined) caveats.set(route.id, tooEarlyText(tooEarly))
       const own = byRoute.get(route) ?? []
+      yield* this.#warnIfTooEarly(route, own, tooEarly)
       const observed = byInterest[i]!.events[0]?.cursor.primary
       const first = own.find(({ isComplete, sample }) => isComplete || sample.block.number === observed)
       if (first !== undefined) begin(route.id, first.sample.block.number)

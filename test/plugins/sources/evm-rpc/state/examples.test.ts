@@ -91,10 +91,18 @@ describe("the manual's example", () => {
       const monitor = documented("price-fell-in-an-hour")
       const from = yield* setPrice(10_000)
       const { runtime, resources, reached } = yield* watch(new Receiver(), { ...config, start: from }, [monitor])
+      const warning = Effect.map(resources.monitors, ([first]) => first!.warning)
+      yield* reached(from)
+      assert.include(yield* warning, "no stored sample is old enough for ago")
       // It falls by 6% in 75 minutes, and by at most 4.9% in any hour.
       for (let step = 1; step < 15; step++) yield* setPrice(10_000 - 40 * step)
       yield* reached(yield* setPrice(9400))
       assert.isEmpty(yield* feedOf(runtime, monitor.id))
+      assert.isNull(yield* warning)
+      assert.include(
+        JSON.stringify(yield* resources.recheckNetwork("net", { from, to: from + 1 })),
+        "old enough for ago",
+      )
 
       const to = yield* setPrice(9340)
       yield* reached(to)
