@@ -27,6 +27,7 @@ describe("the console", () => {
     await press(editor, "checkbox", /^Deposit/)
     await press(editor.getByRole("listitem").filter({ hasText: /^Deposit/ }), "button", /^Edit/)
     assert.strictEqual(await editor.getByRole("textbox", { name: "Min value" }).inputValue(), "1")
+    await editor.getByText("e.g. value >= 1000000").waitFor()
     await assertAccessible(editor)
     await editor.goBack()
     await press(editor, "checkbox", /^ops/)

@@ -24,6 +24,7 @@ export interface CodeEditorProps {
 const nonce = document.querySelector<HTMLMetaElement>("meta[property=csp-nonce]")?.content ?? ""
 
 const validity = new Compartment()
+const suggestion = new Compartment()
 
 /** Gives each token the class of its kind, so that the style sheet can follow the theme. */
 const classes = syntaxHighlighting({ style: ([tag]) => `editor-token-${tag}` })
@@ -55,7 +56,7 @@ export default function CodeEditor({ id, value, onChange, example, vocabulary, p
           classes,
           history(),
           keymap.of([...defaultKeymap, ...historyKeymap]),
-          placeholder(`e.g. ${example}`),
+          suggestion.of([]),
           autocompletion({ override: [(context) => completions(context)], icons: false, interactionDelay: 0 }),
           EditorView.updateListener.of(({ docChanged, state }) => docChanged && report(state.doc.toString())),
         ],
@@ -65,6 +66,9 @@ export default function CodeEditor({ id, value, onChange, example, vocabulary, p
     view.current = create()
     return () => view.current?.destroy()
   }, [])
+  useEffect(() => {
+    view.current!.dispatch({ effects: suggestion.reconfigure(placeholder(`e.g. ${example}`)) })
+  }, [example])
 
   const marks = isChecked ? JSON.stringify(problems) : null
   const mark = useEffectEvent(() => {

@@ -9,6 +9,7 @@ import { errorAt, problemsUnder } from "../../ui/problems.ts"
 import { usePaused } from "../../ui/typing.ts"
 import type { Vocabulary } from "./cel.ts"
 import { addressOf, type Draft, idOf, type MonitorInput, type Selector } from "./draft.ts"
+import { examplesFor } from "./examples.ts"
 import { ExpressionField, Expressions } from "./expression-field.tsx"
 import { GateFields } from "./gate-fields.tsx"
 import { SelectorFields } from "./selector-fields.tsx"
@@ -47,6 +48,7 @@ export const DraftFields = ({ sources, draft, input, isStored, onChange, problem
   const [described] = usePaused({ network, selector }, 300)
   // Why a selector cannot be described shows at its fields.
   const vocabulary = useApi(DESCRIBE, described).data?.describeSelector as Vocabulary | undefined
+  const examples = examplesFor(vocabulary)
   const bind = <Key extends "title" | "severity" | "labels" | "message" | "predicate">(key: Key) => ({
     value: draft[key],
     onChange: (value: Draft[Key]) => onChange({ [key]: value }),
@@ -89,7 +91,7 @@ export const DraftFields = ({ sources, draft, input, isStored, onChange, problem
         <ExpressionField
           path="predicate"
           label="Predicate"
-          example="args.value >= units('10000', 6)"
+          example={examples.predicate}
           description={`Optional. Only events for which it is true pass. ${
             vocabulary ? "Ctrl+Space lists fields and functions." : "Complete the selector to get its fields listed."
           }`}
@@ -99,6 +101,7 @@ export const DraftFields = ({ sources, draft, input, isStored, onChange, problem
         <GateFields
           gate={draft.gate}
           onChange={(gate) => onChange({ gate })}
+          examples={examples}
           lists={vocabulary?.lists ?? []}
           problems={problems}
         />
@@ -113,7 +116,7 @@ export const DraftFields = ({ sources, draft, input, isStored, onChange, problem
           label="Message"
           isCode
           rows={2}
-          placeholder="e.g. {{ event.args.value | units(6) }} USDC left the treasury"
+          placeholder={`e.g. ${examples.message}`}
           description="Optional. A template in place of the default sentence."
         />
       </Part>

@@ -3,6 +3,7 @@ import type { Problem } from "../../api/request.ts"
 import { Select, TextField } from "../../ui/fields.tsx"
 import { errorAt } from "../../ui/problems.ts"
 import { GATE_KEYS, type GateDraft, type GateKey, type GateType } from "./draft.ts"
+import type { Examples } from "./examples.ts"
 import { ExpressionField } from "./expression-field.tsx"
 
 const TYPES: Readonly<Record<GateType | "", readonly [label: string, description: string]>> = {
@@ -17,11 +18,12 @@ const TYPES: Readonly<Record<GateType | "", readonly [label: string, description
 interface Props {
   readonly gate: GateDraft
   readonly onChange: (gate: GateDraft) => void
+  readonly examples: Examples
   readonly lists: ReadonlyArray<string>
   readonly problems: ReadonlyArray<Problem>
 }
 
-export const GateFields = ({ gate, onChange, lists, problems }: Props) => {
+export const GateFields = ({ gate, onChange, examples, lists, problems }: Props) => {
   const bind = (key: GateKey) => ({
     value: gate[key] ?? "",
     onChange: (text: string) => onChange({ ...gate, [key]: text }),
@@ -38,15 +40,15 @@ export const GateFields = ({ gate, onChange, lists, problems }: Props) => {
     count: text("count", "Count", "From 1 to 1,000."),
     window: text("window", "Window", "Such as 90s, 15m, 25h or 7d, by the time of the blocks."),
     above: text("above", "Limit", "In the smallest unit, or an amount such as units('500000', 6)."),
-    of: expression("of", "Sum of", "args.value", "An integer of each hit."),
+    of: expression("of", "Sum of", examples.of, "An integer of each hit."),
     repeat: text("repeat", "Remind every", "Optional, such as 4h or 1d, while an alert fires."),
     distinct: expression(
       "distinct",
       "Count different",
-      "args.owner",
+      examples.distinct,
       "Optional. Hits with the same value count as one.",
     ),
-    by: expression("by", "Separately by", "args.from", "Optional. Each of its values is treated on its own."),
+    by: expression("by", "Separately by", examples.by, "Optional. Each of its values is treated on its own."),
     resolves: expression("resolves", "Resolves when", "reads.gas >= ether('1')", "Optional, for a value that hovers."),
     opens: expression("opens", "Starts when", "name == 'Started'", "Optional. Only such an event starts the clock."),
     keys: (
