@@ -25,11 +25,17 @@ const isUrl = (kind: UrlKind, text: string): boolean => {
   return url !== null && kind.schemes.includes(url.protocol)
 }
 
+/** The text is never shown, so the likely mistake is named. */
+const loginHint = (text: string): string =>
+  /^\w+:\/\/[^@/?#]*[/?#][^@]*@/.test(text) ? "; in a password, write / as %2F, ? as %3F and # as %23" : ""
+
 export const urlOrReference = (kind: UrlKind) =>
   Schema.String.check(
-    Schema.makeFilter((text) => isUrl(kind, text) || isSecretReference(text), {
-      message: `expected ${kind.words}, or a secret reference to one (env:NAME or file:PATH)`,
-    }),
+    Schema.makeFilter((text) =>
+      isUrl(kind, text) || isSecretReference(text)
+        ? undefined
+        : `expected ${kind.words}, or a secret reference to one (env:NAME or file:PATH)${loginHint(text)}`,
+    ),
   )
 
 /** The address of a node. `label` names it in logs and errors and contains no secret. */
@@ -56,7 +62,7 @@ export const resolveEndpoint = Effect.fnUntraced(function* (
   const value = yield* secrets.resolve(text).pipe(Effect.mapError(({ message }) => ({ path, message })))
   const plain = Redacted.value(value).trim()
   if (!isUrl(kind, plain))
-    return yield* Effect.fail({ path, message: `the secret ${text} does not hold ${kind.words}` })
+    return yield* Effect.fail({ path, message: `the secret ${text} does not hold ${kind.words}${loginHint(plain)}` })
   const url = new URL(plain)
   return { label: text, url: Redacted.make(url), secrets: secretsOf({ secrets: [url.href] }) }
 })

@@ -72,6 +72,10 @@ const faultFor = (chain: Chain, text: string): string => {
   const bytes = readBase58(text)
   if (bytes !== null && bytes[0] === chain.oldScriptPrefix)
     return `has the old prefix of script addresses; if it is of ${chain.title}, write it as ${base58Of(chain.scriptPrefix, bytes.subarray(1))}`
+  const [word = "", another] = text.match(/[0-9a-z]{26,}/gi) ?? []
+  if (another !== undefined) return "has several addresses; give each as a value of its own"
+  const meant = parseFor([chain], word) ?? (isBech32Of(chain, word.toLowerCase()) ? word.toLowerCase() : null)
+  if (meant !== null) return `has other characters around the address, or mixed case; write it as ${meant}`
   const other = ALL.find((one) => isBech32Of(one, text) || isBase58Of(one, bytes))
   return other === undefined
     ? `is not an address of ${chain.title}; look for a typing error`

@@ -107,6 +107,17 @@ describe("bitcoin-rpc", () => {
     }),
   )
 
+  it.live("says how to write a password that breaks its URL, without showing it", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(CHAIN)
+      const { resources } = yield* watch([node])
+      const config = { chain: "bitcoin", urls: [node.url.replace("//", "//watcher:ab/S3cret@")] }
+      const { message } = yield* Effect.flip(resources.putNetwork({ id: "other", module: "bitcoin-rpc", config }))
+      assert.include(message, "in a password, write / as %2F")
+      assert.notInclude(message, "S3cret")
+    }),
+  )
+
   it.live("follows the changes of a list", () =>
     Effect.gen(function* () {
       const node = yield* startBitcoinNode(extended(undefined, paying(1), paying(2, 2)))

@@ -128,6 +128,16 @@ describe("an address", () => {
     assert.isNull(parse("bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kemeawh"))
   })
 
+  it.each([
+    [" ", "1BgGZ9tcN4rm9KBzDn7KprQz87SZ26SAMH", "\u200b"],
+    ["bitcoin:", "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4", "?amount=1"],
+    ["", "Bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4", ""],
+  ])("that is written as '%s%s%s' is refused, and the right form is named", (before, address, after) => {
+    const { parse, fault } = addressFormatOf(CHAINS.bitcoin)
+    assert.isNull(parse(before + address + after))
+    assert.include(fault!(before + address + after), `write it as ${address.replace("Bc1", "bc1")}`)
+  })
+
   it("of Litecoin with the old prefix is refused, and the current one is named", () => {
     const script = Buffer.from(SCRIPTS.script(1), "hex")
     const old = addressOfScript(CHAINS.bitcoin, script)!
