@@ -25,6 +25,8 @@ export const extended = (
     return [...before, makeBlock(hash, timestamp + 600, [coinbase, ...transactions])]
   }, chain)
 
+const workUpTo = (height: number): string => (height + 1).toString(16).padStart(64, "0")
+
 export type Reply = { readonly result: unknown } | { readonly error: { code: number; message: string } }
 
 export const rpcError = (code: number, message: string): Reply => ({ error: { code, message } })
@@ -50,7 +52,7 @@ export const startBitcoinNode = Effect.fnUntraced(function* (chain: MadeChain) {
       for (const [height, { hash }] of (indexed = state.chain).entries()) seen.set(hash, { chain: indexed, height })
     const blocks = state.chain.length - 1
     if (method === "getblockchaininfo") {
-      const chainwork = (blocks + 1).toString(16).padStart(64, "0")
+      const chainwork = workUpTo(blocks)
       return { result: { blocks, headers: blocks, bestblockhash: state.chain[blocks]!.hash, chainwork, ...state.info } }
     }
     if (method === "getblockhash")
@@ -66,7 +68,8 @@ export const startBitcoinNode = Effect.fnUntraced(function* (chain: MadeChain) {
     const times = own.slice(Math.max(0, height - 10), height + 1).map(({ timestamp }) => timestamp)
     const confirmations = state.chain[height]?.hash === hash ? blocks - height + 1 : -1
     const mediantime = times[Math.floor(times.length / 2)]
-    return { result: { hash, height, confirmations, mediantime, ...(height > 0 && { previousblockhash: parent }) } }
+    const header = { hash, height, confirmations, mediantime, chainwork: workUpTo(height) }
+    return { result: { ...header, ...(height > 0 && { previousblockhash: parent }) } }
   }
 
   const answer = ({ id, method, params }: any) => ({

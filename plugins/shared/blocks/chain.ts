@@ -39,6 +39,8 @@ export interface BlockChain<Selector> {
   ) => Effect.Effect<ReadonlyArray<ReadBlock>, SourceError>
   /** Answers for a primary without a block with the hash and time of the block before it. */
   readonly blockAt: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>
+  /** The nodes that gave the last head have dropped all blocks before this one. */
+  readonly prunedBelow?: () => number
   /**
    * Whether another block has replaced this one, which is not after the last head. Fails if that cannot be told.
    * Leave it out if only final blocks are read.

@@ -70,7 +70,8 @@ export const recheckBlocks = <Selector>(
     if (read.failure._tag === "SourceRefused") return yield* read.failure
     if (from < to) return yield* readPieces(from, from)
     yield* chain.head
-    return [{ to, batch: null, problem: `not read: ${read.failure.reason}` }]
+    const last = Math.max(to, Math.min(request.to, (chain.prunedBelow?.() ?? 0) - 1))
+    return [{ to: last, batch: null, problem: `not read: ${read.failure.reason}` }]
   })
   return Stream.paginate(request.from, (from) =>
     Effect.map(readPieces(from, request.to), (pieces) => {

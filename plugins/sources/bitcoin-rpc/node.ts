@@ -23,12 +23,17 @@ export const Hash = Schema.String.check(Schema.isPattern(/^[0-9a-f]{64}$/))
 
 const Count = Schema.Int.check(Schema.isGreaterThanOrEqualTo(0))
 
+/** The work of all blocks up to one. */
+const Work = Schema.String.check(Schema.isPattern(/^[0-9a-f]{1,64}$/))
+
+export const workOf = ({ chainwork = "0" }: { readonly chainwork?: string }): bigint => BigInt(`0x${chainwork}`)
+
 export const ChainInfo = Schema.Struct({
   blocks: Count,
   /** How far it knows the chain to go. */
   headers: Schema.optionalKey(Schema.Int),
   bestblockhash: Hash,
-  chainwork: Schema.String.check(Schema.isPattern(/^[0-9a-f]{1,64}$/)),
+  chainwork: Work,
   initialblockdownload: Schema.optionalKey(Schema.Boolean),
   /** The lowest block that a pruned node has. */
   pruneheight: Schema.optionalKey(Count),
@@ -42,6 +47,7 @@ export const Header = Schema.Struct({
   confirmations: Schema.Int,
   /** The median of its timestamp and the ten before, in seconds. It never decreases. */
   mediantime: Count,
+  chainwork: Schema.optionalKey(Work),
   previousblockhash: Schema.optionalKey(Hash),
 })
 export type Header = typeof Header.Type

@@ -1,10 +1,18 @@
 import { Effect, Result, Schema } from "effect"
 import type { Anchor, BlockTime, InterestSet } from "../../../core/plugin/index.ts"
 import type { BlockChain, ChainHead, ReadBlock } from "../../shared/blocks/chain.ts"
-import { MalformedAnswer, type Nodes, orUnavailable, RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
+import { askOthers } from "../../shared/blocks/heads.ts"
+import {
+  isUsable,
+  MalformedAnswer,
+  type Nodes,
+  orUnavailable,
+  RpcFailure,
+  type RpcNode,
+} from "../../shared/json-rpc/index.ts"
 import { type Chain, standstillMs } from "./chains.ts"
 import { Matcher } from "./events.ts"
-import { Hash, hashAt, Header, headerOf, orNull, rawBlockOf } from "./node.ts"
+import { Hash, hashAt, Header, headerOf, orNull, rawBlockOf, workOf } from "./node.ts"
 import { parseBlock, type RawBlock } from "./raw-block.ts"
 import type { Selector } from "./selector.ts"
 import { type BestTip, type Reading, Tips } from "./tips.ts"
@@ -41,6 +49,8 @@ const headersOn = Effect.fnUntraced(function* (node: RpcNode, heights: ReadonlyA
   return headers
 })
 
+const knownHeader = ({ client }: RpcNode, hash: string) => client.get(Schema.NullOr(Header), orNull(headerOf(hash)))
+
 const bodyOn = Effect.fnUntraced(function* (node: RpcNode, chain: Chain, header: Header) {
   const { client } = node
   const { hash, height, previousblockhash } = header
@@ -71,6 +81,8 @@ export class ChainReader implements BlockChain<Selector> {
   readonly #confirmations: number
   readonly #matchers = new WeakMap<InterestSet<Selector>, Matcher>()
   #batchBlocks = CONCURRENCY
+  /** The block with the most work that was read. It is kept for a time when no node knows it. */
+  #heaviest: Header | null = null
 
   constructor(nodes: Nodes, chain: Chain, confirmations: number) {
     this.nodes = nodes
@@ -86,6 +98,11 @@ export class ChainReader implements BlockChain<Selector> {
     const confirmed = Math.max(-1, tip.blocks - this.#confirmations)
     return { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble } satisfies ChainHead
   })
+
+  readonly prunedBelow = (): number => {
+    const lowest = this.nodes.list.filter(isUsable).map((node) => node.lowest)
+    return lowest.length === 0 ? 0 : Math.min(...lowest)
+  }
 
   /** Asks the nodes whose chain has the tip. */
   on<A>(tip: BestTip, ask: (node: RpcNode, end: Anchor) => Effect.Effect<A, RpcFailure>): Reading<A> {
@@ -121,24 +138,33 @@ export class ChainReader implements BlockChain<Selector> {
         : this.nodes.use((node) => Effect.map(headersOn(node, [height], end), ([header]) => timeOf(header!))),
     )
 
-  /** A fork that is no longer than what was emitted counts only at a node that has seen the emitted blocks, and left them. */
+  /** A fork with no more work than what was emitted counts only at a node that has seen the emitted blocks, and left them. */
   readonly isOrphaned: NonNullable<BlockChain<Selector>["isOrphaned"]> = (anchor, newest) =>
     orUnavailable(
       this.tips.with(anchor.primary, (tip) => {
-        const ask = Effect.fnUntraced(function* (node: RpcNode, end: Anchor) {
-          const [theirs] = yield* headersOn(node, [anchor.primary], end)
-          if (theirs!.hash === anchor.hash) return false
-          if (tip.blocks > newest.primary) return true
-          const ours = yield* node.client.get(Schema.NullOr(Header), orNull(headerOf(newest.hash)))
-          if (ours !== null && ours.confirmations < 0 && (tip.headers ?? 0) <= tip.blocks) return true
-          const reason = `it is on another fork, which ends at block ${tip.blocks}; that is followed once it is beyond block ${newest.primary}`
-          return yield* node.client.failure("missing", reason)
-        })
+        const ask = (node: RpcNode, end: Anchor) =>
+          Effect.gen({ self: this }, function* () {
+            const [theirs] = yield* headersOn(node, [anchor.primary], end)
+            if (theirs!.hash === anchor.hash) return false
+            const known = yield* knownHeader(node, newest.hash)
+            if (known !== null && known.confirmations < 0 && (tip.headers ?? 0) <= tip.blocks) return true
+            const ours = known ?? (yield* this.#recall(newest.hash, node))
+            if (ours?.chainwork === undefined ? tip.blocks > newest.primary : workOf(tip) > workOf(ours)) return true
+            const reason = `it is on another fork, which ends at block ${tip.blocks}; that is followed once it has overtaken block ${newest.primary} (${newest.hash})`
+            return yield* node.client.failure("missing", reason)
+          })
         return anchor.hash === tip.bestblockhash
           ? Effect.succeed(false)
           : Effect.tapError(this.on(tip, ask), ({ reason }) => this.#doubt(tip, reason))
       }),
     )
+
+  /** The header of a block that was read, and that this node does not know. */
+  #recall(hash: string, node: RpcNode): Effect.Effect<Header | null> {
+    if (this.#heaviest?.hash === hash) return Effect.succeed(this.#heaviest)
+    const answers = askOthers(this.nodes, node, (other) => knownHeader(other, hash))
+    return Effect.map(answers, (headers) => headers.find((header) => header !== null) ?? null)
+  }
 
   /** A node must not stop the network by announcing blocks that it does not serve. */
   #doubt({ node, isContested }: BestTip, reason: string): Effect.Effect<void> {
@@ -161,6 +187,7 @@ export class ChainReader implements BlockChain<Selector> {
     const readOne = Effect.fnUntraced(function* (this: ChainReader, header: Header) {
       const raw = interests.interests.length === 0 ? null : yield* this.body(header)
       largest = Math.max(largest, raw?.size ?? 0)
+      if (workOf(header) >= workOf(this.#heaviest ?? {})) this.#heaviest = header
       const { height, previousblockhash: hash } = header
       const parent = hash === undefined ? null : { primary: height - 1, hash }
       return { ...timeOf(header), parent, events: raw === null ? [] : matcher.eventsOf(header, raw) }

@@ -3,7 +3,7 @@ import type { SourceRefused } from "../../../core/plugin/index.ts"
 import { askOthers } from "../../shared/blocks/heads.ts"
 import { type Nodes, noteHead, type RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
 import type { Chain } from "./chains.ts"
-import { CHAIN_INFO, ChainInfo, identify } from "./node.ts"
+import { CHAIN_INFO, ChainInfo, identify, workOf } from "./node.ts"
 
 export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 
@@ -17,8 +17,6 @@ export interface BestTip extends Tip {
   /** Whether other nodes answered, and none of them with this tip. */
   readonly isContested: boolean
 }
-
-const workOf = ({ chainwork }: Tip): bigint => BigInt(`0x${chainwork}`)
 
 /** Finds the chain with the most work among the nodes. */
 export class Tips {

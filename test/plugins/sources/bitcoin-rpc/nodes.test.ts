@@ -108,6 +108,41 @@ describe("a node of bitcoin-rpc", () => {
     }),
   )
 
+  it.live("with more work replaces what was read from another, though its fork is shorter", () =>
+    Effect.gen(function* () {
+      const heavy = yield* startBitcoinNode(CHAIN.slice(0, 3))
+      const { holds } = yield* watch([yield* startBitcoinNode(CHAIN), heavy])
+      yield* holds(1, 2, 3, 4)
+      Object.assign(heavy.state, { chain: extended(CHAIN.slice(0, 3), paying(30)), info: { chainwork: "ff" } })
+      yield* holds(1, 2, 30)
+    }),
+  )
+
+  it.live("with less work retracts nothing when the better node is down, though its fork is longer", () =>
+    Effect.gen(function* () {
+      const good = yield* startBitcoinNode(CHAIN)
+      const light = yield* startBitcoinNode(extended(CHAIN.slice(0, 3), paying(30), [], []))
+      light.state.info = { chainwork: "04" }
+      const { holds, says, hook } = yield* watch([good, light])
+      yield* holds(1, 2, 3, 4)
+      good.state.fault = () => rpcError(-28, "Verifying blocks...")
+      yield* says(/is on another fork, which ends at block 5/)
+      assert.lengthOf(hook.requests, 4)
+    }),
+  )
+
+  it.live("that is pruned is not asked by a recheck for each block that it lacks", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(extended(undefined, ...Array.from({ length: 100 }, () => [])))
+      const { reaches, resources } = yield* watch([node])
+      yield* reaches(100)
+      node.state.info = { pruneheight: 91 }
+      const { checked, unchecked } = yield* resources.recheckNetwork("btc", { from: 1, to: 100 })
+      assert.deepStrictEqual([checked, unchecked.map(({ from, to }) => [from, to])], [10, [[1, 90]]])
+      assert.include(unchecked[0]!.reason, "pruneheight 91")
+    }),
+  )
+
   it.live("retracts nothing with a lower head, or with a stale fork when the better node is down", () =>
     Effect.gen(function* () {
       const stale = extended(CHAIN.slice(0, 3), paying(30))
