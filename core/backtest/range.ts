@@ -1,7 +1,7 @@
 import { Effect, Option } from "effect"
 import { backoffSchedule } from "../base/backoff.ts"
 import { Refused } from "../definitions/error.ts"
-import { type BlockTime, firstBlockAfter } from "../model/block-time.ts"
+import { type BlockTime, firstBlockAfter, withTime } from "../model/block-time.ts"
 import { durationMs } from "../model/duration.ts"
 import type { Problem } from "../model/problem.ts"
 import type { SourceError } from "../plugin/error.ts"
@@ -74,11 +74,13 @@ const startOfPeriod = Effect.fnUntraced(function* (source: Source<unknown>, to: 
     })
   }
   const missing = new Set<number>()
-  const blockAt = (primary: number) =>
+  const read = (primary: number) =>
     Effect.map(blockOrNull(source, primary), (block) => {
       if (block === null) missing.add(primary)
       return block ?? { primary, hash: "", time: null }
     })
+  const blockAt = (primary: number) =>
+    Effect.flatMap(read(primary), (block) => (missing.has(primary) ? Effect.succeed(block) : withTime(read, block, to)))
   let [low, high] = [to, to]
   for (let step = 64; low > 0; step *= 16) {
     ;[low, high] = [Math.max(0, to - step), low]

@@ -25,3 +25,19 @@ export const firstBlockAfter = Effect.fnUntraced(function* <E>(
   }
   return found
 })
+
+/** How far a block without a time looks for one. */
+const UNTIMED_RUN = 32
+
+/** Gives a block without a time that of the next one. A search would take it for old, and pass the blocks before it. */
+export const withTime = Effect.fnUntraced(function* <E>(
+  blockAt: (primary: number) => Effect.Effect<BlockTime, E>,
+  block: BlockTime,
+  to: number,
+) {
+  let { time } = block
+  const last = Math.min(to, block.primary + UNTIMED_RUN)
+  for (let primary = block.primary + 1; time === null && primary <= last; primary++)
+    time = (yield* blockAt(primary)).time
+  return { ...block, time }
+})

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { NetworkMarks, PastMark } from "../../lists/network-marks.ts"
-import { type BlockTime, firstBlockAfter } from "../../model/block-time.ts"
+import { type BlockTime, firstBlockAfter, withTime } from "../../model/block-time.ts"
 import { isAlertGate } from "../../model/gate.ts"
 import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { SourceError } from "../../plugin/error.ts"
@@ -28,7 +28,7 @@ const locate = Effect.fnUntraced(function* (
   const to = fresh.reduce((last, { readFrom }) => Math.max(last, readFrom - 1), -1)
   const blocks = new Map<number, BlockTime>()
   const cached = Effect.fnUntraced(function* (primary: number) {
-    if (!blocks.has(primary)) blocks.set(primary, yield* blockAt!(primary))
+    if (!blocks.has(primary)) blocks.set(primary, yield* withTime(blockAt!, yield* blockAt!(primary), to))
     return blocks.get(primary)!
   })
   for (const mark of fresh) {

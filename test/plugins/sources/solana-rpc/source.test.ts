@@ -80,6 +80,26 @@ describe("solana-rpc", () => {
     }),
   )
 
+  it.live("finds the start of a period although some blocks have no time", () =>
+    Effect.gen(function* () {
+      const ledger = new SolanaLedger()
+      for (let slot = 1; slot <= 20; slot++) payAlice(ledger, slot)
+      const node = yield* solanaNode(ledger)
+      node.alter = ({ method, params }, result) =>
+        method === "getBlock" && params[0] > 6 && params[0] < 19 ? { ...result, blockTime: null } : result
+      const lists = [{ id: "deposits", values: [carol] }]
+      const monitor = { ...toAlice, address: { list: "deposits" } }
+      const { resources, reached, sol } = yield* watch(node.config, { m: monitor }, { lists })
+      yield* reached(20)
+      const definition = { id: "b", network: "sol", selector: toAlice, sinks: ["out"] }
+      const items = yield* Stream.runCollect(resources.backtest(definition, { last: "16s" }))
+      assert.deepInclude(items.at(-1), { from: 5, matches: 16 })
+      yield* resources.changeList("deposits", { add: [alice], since: new Date(ledger.blocks.get(5)!.blockTime * 1000) })
+      yield* waitUntil("the earlier deposits arrive", () => sol().length >= 16)
+      assert.strictEqual(Math.min(...sol()), 5)
+    }),
+  )
+
   it.live("gives gates the time of skipped slots, and words events and alerts", () =>
     Effect.gen(function* () {
       const { ledger, node, mint, paid } = yield* history
