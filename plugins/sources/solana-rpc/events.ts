@@ -1,9 +1,9 @@
-import { base58 } from "@scure/base"
 import type { Fields, Interest, SourceEvent } from "../../../core/plugin/index.ts"
 import { isListReference } from "../../../core/plugin/index.ts"
 import { AddressIndex, writtenAddresses } from "../../shared/blocks/addresses.ts"
 import { isAssociated } from "./associated.ts"
 import type { Block, Change, Header } from "./block.ts"
+import { decodeMemo } from "./memo.ts"
 import { type AddressKey, addressKeys, type Selector } from "./selector.ts"
 
 /** Up to this many addresses are read by their signatures. Each costs a request per poll. */
@@ -29,7 +29,7 @@ const fieldsOf = (change: Change, { slot, hash, timestamp }: Header): Fields => 
       index,
       fee_payer: feePayer,
       fee,
-      memos: memos.map((memo) => Buffer.from(base58.decode(memo)).toString()),
+      memos: memos.map(decodeMemo),
     },
     block: { number: slot, hash, timestamp },
   }
