@@ -186,7 +186,9 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
       return Result.fail(failure("malformed", `${method}: the answer ${tooDeep(MAX_ANSWER_NESTING)}`))
     if (calls.length === 1) {
       const item: unknown = Array.isArray(body) && body.length === 1 ? body[0] : body
-      return Result.succeed([readAnswer(response, item, first, calls[0]!, now)])
+      const answer = readAnswer(response, item, first, calls[0]!, now)
+      releaseBody(response.body)
+      return Result.succeed([answer])
     }
     if (!Array.isArray(body))
       return Result.fail(
