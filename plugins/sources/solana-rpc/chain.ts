@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Anchor, BlockTime, InterestSet, SourceError } from "../../../core/plugin/index.ts"
 import { SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
-import { isTransient, type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
+import { type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
 import type { Block, Header } from "./block.ts"
 import { Routing, timeOf } from "./events.ts"
 import { makeHead } from "./head.ts"
@@ -54,7 +54,7 @@ export const makeChain = (nodes: Nodes, mayUseSignatures: boolean): BlockChain<S
       nodes.use(({ client }) => readBySignatures(client, range, addresses, fetch)),
       "RpcFailure",
       Effect.fnUntraced(function* (failure) {
-        if (isTransient(failure)) return yield* unavailable(failure)
+        if (failure.kind === "quota") return yield* unavailable(failure)
         if (!hasWarned) yield* Effect.logWarning(`reading whole blocks where signatures fail: ${failure.reason}`)
         hasWarned = true
         return null

@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { hasNodeUrl, nodeFields, orElse, pollIntervalField, startField } from "../../shared/json-rpc/config.ts"
+import { hasNodeUrl, nodeFields, pollIntervalField, startField } from "../../shared/json-rpc/config.ts"
 import { isAddress } from "./address.ts"
 
 export const GENESIS_HASHES: ReadonlyMap<string, string> = new Map([
@@ -20,8 +20,9 @@ const Chain = Schema.String.check(
 
 /** The config of a `solana-rpc` network. */
 export const Config = Schema.Struct({
-  chain: Chain.pipe(orElse("mainnet")).annotateKey({
-    description: "mainnet, devnet, testnet, or the genesis hash of another chain. Every node must serve it.",
+  chain: Schema.optionalKey(Chain).annotateKey({
+    description:
+      "mainnet, devnet, testnet, or the genesis hash of another chain. By default, that of the first node that answers.",
   }),
   ...nodeFields,
   start: startField(/^[1-9A-HJ-NP-Za-km-z]{32,44}$/),

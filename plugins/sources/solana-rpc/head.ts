@@ -28,7 +28,8 @@ export const makeHead = (nodes: Nodes): Effect.Effect<ChainHead, SourceError> =>
     const others = isCompared ? yield* askOthers(nodes, node, (other) => headOf(other, slot)) : []
     const latest = Math.max(slot, ...others.map((other) => other.slot))
     if (latest - slot > LAG_SLOTS) yield* nodes.bench(node, `it is ${latest - slot} slots behind another node`, true)
-    newest = latest
-    return { latest, confirmed: latest }
+    // The nodes behind a load balancer differ by a few slots. What one of them has finalized stays so.
+    if (latest > newest || latest < newest - LAG_SLOTS) newest = latest
+    return { latest: newest, confirmed: newest }
   }).pipe(orUnavailable)
 }

@@ -1,6 +1,6 @@
 import { Effect, Predicate } from "effect"
-import type { Anchor } from "../../../core/plugin/index.ts"
-import type { ChainCheck, Dialect, FailureKind, RpcClient } from "../../shared/json-rpc/index.ts"
+import { type Anchor, backoffSchedule } from "../../../core/plugin/index.ts"
+import type { Dialect, FailureKind, RpcClient } from "../../shared/json-rpc/index.ts"
 import { namesQuota, parseJson, RpcFailure } from "../../shared/json-rpc/index.ts"
 import { type Block, type Header, readAddress, readBlock, readCount, readHeader, readList } from "./block.ts"
 import { chainOf } from "./config.ts"
@@ -15,6 +15,7 @@ export const UNSUPPORTED_VERSION = -32015
 const NO_BLOCK = [-32004, -32007, -32009, -32014]
 /** Pruned, behind, without history, and behind again. */
 const OUT_OF_REACH = [-32001, -32005, -32011, -32016]
+const NOT_YET = [-32004, -32014, -32016]
 const ARCHIVE_UNREACHABLE = -32019
 
 const KINDS = new Map<number | null, FailureKind>([
@@ -42,6 +43,8 @@ export const parseExactly = (text: string): unknown => {
 
 const GENESIS = { method: "getGenesisHash", params: [] }
 
+const LONGEST_ERROR = 64 * 1024
+
 export const dialect: Dialect = {
   trivialCall: GENESIS,
   classify: ({ status, code, message }) => {
@@ -49,7 +52,8 @@ export const dialect: Dialect = {
     const kind = status === 429 || (code === -32005 && namesQuota(message)) ? undefined : KINDS.get(code)
     return kind === undefined ? null : { kind }
   },
-  parse: (body) => parseExactly(body.toString()),
+  // One character beyond Latin-1 in a program's log would double the cost of a block. All that is read of it is ASCII.
+  parse: (body) => parseExactly(body.toString(body.length > LONGEST_ERROR ? "latin1" : "utf8")),
   maxBatch: 1,
 }
 
@@ -66,8 +70,13 @@ export const getFirstSlot = (client: RpcClient): Effect.Effect<number, RpcFailur
   client.getWith({ method: "getFirstAvailableBlock", params: [] }, readSlot)
 
 /** The slots of a range for which the node has a block, in order. It may leave some out. */
-export const getSlots = (client: RpcClient, from: number, to: number): Effect.Effect<Array<number>, RpcFailure> =>
-  client.getWith({ method: "getBlocks", params: [from, to, FINALIZED] }, (answer) => {
+export const getSlots = (
+  client: RpcClient,
+  from: number,
+  to: number,
+  minContextSlot?: number,
+): Effect.Effect<Array<number>, RpcFailure> =>
+  client.getWith({ method: "getBlocks", params: [from, to, { ...FINALIZED, minContextSlot }] }, (answer) => {
     const slots = new Set(readList(answer, "the list of slots").map(readSlot))
     return [...slots].filter((slot) => slot >= from && slot <= to).toSorted((a, b) => a - b)
   })
@@ -91,6 +100,10 @@ export const getBlock: Fetch<Block> = fetchBlock("full", readBlock)
 
 /** Only the parent link of a later block can tell whether it was. */
 export const mayBeSkipped = ({ code }: RpcFailure): boolean => NO_BLOCK.includes(code!)
+
+/** Asks again if the node has not reached a slot that exists: behind a load balancer, each request meets another. */
+export const untilReached = <A>(read: Effect.Effect<A, RpcFailure>): Effect.Effect<A, RpcFailure> =>
+  Effect.retry(read, { times: 4, schedule: backoffSchedule(100, 1000), while: ({ code }) => NOT_YET.includes(code!) })
 
 export const lacks = (client: RpcClient, { slot, parentSlot }: Header, cause?: RpcFailure): RpcFailure => {
   const fact = `slot ${parentSlot} was not skipped, because slot ${slot} names it as its parent`
@@ -147,10 +160,3 @@ export const headerUpTo: Fetch<Header> = (client, slot) =>
 
 /** Nodes that are further apart than this do not just differ in their timing. */
 export const LAG_SLOTS = 32
-
-export const chainCheck = (chain: string): ChainCheck<string> => ({
-  id: chainOf(chain),
-  identify: getChain,
-  head: getSlot,
-  caughtUpBlocks: LAG_SLOTS,
-})

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { RpcClient, RpcFailure } from "../../shared/json-rpc/index.ts"
 import { type Block, type Header, readCount, readList, readObject, readSignature } from "./block.ts"
-import { brokenLink, type Fetch, FINALIZED, getHeader, getSlots, headerUpTo, lacks } from "./rpc.ts"
+import { brokenLink, type Fetch, FINALIZED, getHeader, getSlots, headerUpTo, lacks, untilReached } from "./rpc.ts"
 import { anchorOf, BATCH_BLOCKS, BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /** The most slots of one batch. */
@@ -26,7 +26,7 @@ const slotsListing = Effect.fnUntraced(function* (client: RpcClient, address: st
   let wasFull = false
   for (let pages = 0; pages <= MAX_PAGES; pages++) {
     const limit = pages === 0 ? SHORT_PAGE : PAGE
-    const page = yield* getPage(client, address, { minContextSlot: to, limit, before })
+    const page = yield* untilReached(getPage(client, address, { minContextSlot: to, limit, before }))
     // A node also answers so if it does not know `before`.
     if (page.length === 0) return wasFull ? null : [...slots]
     for (const { slot, hasFailed } of page) if (slot >= from && slot <= to && !hasFailed) slots.add(slot)
@@ -51,7 +51,9 @@ export const readBySignatures = Effect.fnUntraced(function* (
   addresses: ReadonlyArray<string>,
   fetch: Fetch<Block>,
 ): Effect.fn.Return<ReadonlyArray<Block | Header> | null, RpcFailure> {
-  const end = yield* headerUpTo(client, addresses.length === 0 ? to : Math.min(to, from + BATCH_SLOTS - 1))
+  const end = yield* untilReached(
+    headerUpTo(client, addresses.length === 0 ? to : Math.min(to, from + BATCH_SLOTS - 1)),
+  )
   if (end.slot < from) return null
   if (addresses.length === 0) return [end]
   const listing = yield* Effect.forEach(addresses, (address) => slotsListing(client, address, from, end.slot), {
@@ -61,7 +63,7 @@ export const readBySignatures = Effect.fnUntraced(function* (
   const hits = [...new Set(listing.flatMap((slots) => slots!))].toSorted((a, b) => a - b)
   const chosen = new Set(hits.slice(0, BATCH_BLOCKS))
   const lastSlot = hits.length > BATCH_BLOCKS ? hits[BATCH_BLOCKS - 1]! : end.slot
-  const slots = yield* getSlots(client, from, lastSlot)
+  const slots = yield* untilReached(getSlots(client, from, lastSlot, lastSlot))
   const incomplete = client.failure("missing", `the node does not list every block of the slots ${from} to ${lastSlot}`)
   if (![lastSlot, ...chosen].every((slot) => slots.includes(slot))) return yield* incomplete
 
@@ -73,7 +75,7 @@ export const readBySignatures = Effect.fnUntraced(function* (
     if (chosen.has(slot)) return fetch(client, slot)
     return slot === end.slot ? Effect.succeed(end) : getHeader(client, slot)
   }
-  const blocks = yield* Effect.forEach(needed, read, { concurrency: BLOCKS_AT_ONCE })
+  const blocks = yield* Effect.forEach(needed, (slot) => untilReached(read(slot)), { concurrency: BLOCKS_AT_ONCE })
   const [first, final] = [blocks[0]!, blocks.at(-1)!]
   if (first.parentSlot >= from) return yield* lacks(client, first)
   if (first.height === null || final.height !== first.height + slots.length - 1) return yield* incomplete

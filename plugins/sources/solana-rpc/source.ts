@@ -4,17 +4,18 @@ import { followBlocks } from "../../shared/blocks/follow.ts"
 import { recheckBlocks, scanBlocks } from "../../shared/blocks/scan.ts"
 import { configuredStart, connectNodes, findEarliest, findStart, spareRequestsOf } from "../../shared/json-rpc/index.ts"
 import { makeChain } from "./chain.ts"
+import { chainCheck } from "./chain-check.ts"
 import type { Config } from "./config.ts"
 import { inspect } from "./inspect.ts"
 import { locate } from "./locate.ts"
-import { chainCheck, dialect, getFirstSlot, getSlot, headerUpTo } from "./rpc.ts"
+import { dialect, getFirstSlot, getSlot, headerUpTo } from "./rpc.ts"
 import type { Selector } from "./selector.ts"
 
 const EXPERIMENTAL =
   "solana-rpc is experimental: it was tested against LiteSVM behind a mock node and against one recorded mainnet block, but not against a Solana node"
 
 export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config) {
-  const nodes = yield* connectNodes(config, dialect, chainCheck(config.chain))
+  const nodes = yield* connectNodes(config, dialect, chainCheck(config))
   const chain = makeChain(nodes, config.whole_blocks !== true)
 
   /** A false head would skip every slot up to it. */

@@ -5,6 +5,7 @@ import { databaseFile, networkNow } from "../../../support/runtime.ts"
 import { casesOf } from "../../../support/seed.ts"
 import { addressOf, SolanaLedger, transferSol } from "../../../support/solana-ledger.ts"
 import { NodeError, type SolanaNode, solanaNode } from "../../../support/solana-node.ts"
+import { waitUntil } from "../../../support/wait.ts"
 import { alice, payAlice, toAlice, watch } from "./watch.ts"
 
 /** Slots 1, 2, 5, 6 and 7 pay Alice their number. Slots 3 and 4 are skipped. */
@@ -17,6 +18,7 @@ const paid = () => {
   return ledger
 }
 const ALL = [1, 2, 5, 6, 7]
+const DEVNET = "EtWTRABZaYq6iMfeYKouRu166VU2xqa1wcaWoxPkrZBG"
 
 type Fault = (node: SolanaNode) => void
 
@@ -160,14 +162,41 @@ describe("nodes", () => {
     Effect.gen(function* () {
       const ledger = paid()
       const [other, lagging, good] = [yield* solanaNode(ledger), yield* solanaNode(ledger), yield* solanaNode(ledger)]
-      other.genesisHash = "EtWTRABZaYq6iMfeYKouRu166VU2xqa1wcaWoxPkrZBG"
+      other.genesisHash = DEVNET
       lagging.last = 2
       const watched = yield* watch({ ...good.config, urls: [other.url, lagging.url, good.url] }, { m: toAlice })
       yield* watched.reached(7)
       assert.deepStrictEqual(watched.sol(), ALL)
       assert.isEmpty(other.slotsRead)
-      const refused = yield* watch({ url: other.url }, { m: toAlice })
+      const refused = yield* watch({ chain: "mainnet", url: other.url }, { m: toAlice })
       yield* refused.stuck(/the node serves devnet, but chain is mainnet/)
+    }),
+  )
+
+  it.live("follows the first node's chain if none is named, but a public test chain only on a single node", () =>
+    Effect.gen(function* () {
+      const ledger = paid()
+      const [devnet, good, other] = [yield* solanaNode(ledger), yield* solanaNode(ledger), yield* solanaNode(ledger)]
+      ;[devnet.genesisHash, other.genesisHash] = [DEVNET, addressOf("other")]
+      good.holes.set(5, -32007)
+      const mixed = yield* watch({ urls: [devnet.url, good.url, other.url] }, { m: toAlice })
+      yield* mixed.stuck(/slot 5 was not skipped/)
+      assert.deepStrictEqual([devnet.slotsRead, other.slotsRead], [[], []])
+      const unnamed = yield* watch({ urls: [devnet.url, `${devnet.url}/second`] }, { m: toAlice })
+      yield* unnamed.stuck(/the node serves devnet; set chain/)
+      yield* (yield* watch({ urls: [devnet.url] }, { m: toAlice })).reached(7)
+    }),
+  )
+
+  it.live("has no error while a load balancer answers from a node that is a few slots behind", () =>
+    Effect.gen(function* () {
+      const node = yield* solanaNode(paid())
+      const { runtime, reached } = yield* watch(node.config, { m: toAlice })
+      yield* reached(7)
+      node.last = 5
+      const before = node.calls.length
+      yield* waitUntil("it has polled three times", () => node.calls.length >= before + 3)
+      assert.isNull((yield* networkNow(runtime, "sol")).error)
     }),
   )
 
@@ -227,6 +256,26 @@ describe("signatures", () => {
     }),
   )
 
+  it.live("still choose the blocks if a load balancer sends each request to a lagging node first", () =>
+    Effect.gen(function* () {
+      const ledger = paid()
+      const slot = ledger.mine()
+      const [node, lagging] = [yield* solanaNode(ledger), yield* solanaNode(ledger)]
+      lagging.last = 6
+      const [asked, answer] = [new Set<string>(), node.answer.bind(node)]
+      node.answer = (call) => {
+        const text = JSON.stringify(call)
+        if (call.method === "getSlot" || asked.has(text)) return answer(call)
+        asked.add(text)
+        return lagging.answer(call)
+      }
+      const watched = yield* watch(node.config, { m: toAlice })
+      yield* watched.reached(slot)
+      assert.deepStrictEqual(watched.sol(), ALL)
+      assert.notInclude([...node.slotsRead, ...lagging.slotsRead], slot)
+    }),
+  )
+
   it.live("are paged back to the cursor, and replaced by whole blocks if the index fails", () =>
     Effect.gen(function* () {
       const ledger = paid()
@@ -234,14 +283,16 @@ describe("signatures", () => {
       const failed = { ...busy, json: { ...busy.json, meta: { ...busy.json.meta, err: "AccountInUse" } } }
       const spam = Array.from({ length: 1100 }, (_, i) => ({ ...failed, signature: addressOf(`${i}`).repeat(2) }))
       ledger.blocks.set(ledger.mine(), { ...ledger.blocks.get(8)!, transactions: spam })
-      const withoutHistory = () => {
-        throw new NodeError(-32011)
+      const failsWith = (code: number) => () => {
+        throw new NodeError(code)
       }
       const indexes: ReadonlyArray<readonly [page: (all: Array<unknown>, options: any) => unknown, works: boolean]> = [
         [(page) => page, true],
         [(page) => page.slice(0, 300), true],
         [(page, { before }) => (before === undefined ? page : []), false],
-        [withoutHistory, false],
+        [failsWith(-32011), false],
+        // A node asks its archive whenever a page is not full, even if it has all the blocks that are needed.
+        [failsWith(-32019), false],
       ]
       for (const [pageOf, works] of indexes) {
         const node = yield* solanaNode(ledger)
