@@ -181,7 +181,8 @@ export class SolanaLedger {
 
   /** With `feeBasisPoints`, a mint of Token-2022 that withholds this part of each transfer. */
   createMint(name: string, decimals: number, feeBasisPoints?: number): Mint {
-    const mint = { address: addressOf(name), program: feeBasisPoints === undefined ? TOKEN : TOKEN_2022, decimals }
+    const at = kit.isAddress(name) ? name : addressOf(name)
+    const mint = { address: at, program: feeBasisPoints === undefined ? TOKEN : TOKEN_2022, decimals }
     const config = Buffer.from([26, 0, 0, 0, 0, 0, ...Array<number>(8).fill(0xff)])
     config.writeUInt16LE(feeBasisPoints ?? 0, 4)
     const accounts = [{ address: mint.address, role: kit.AccountRole.WRITABLE }]

@@ -4,21 +4,21 @@ import { chainOf, type Config } from "./config.ts"
 import { getChain, getSlot, LAG_SLOTS } from "./rpc.ts"
 
 /** Their coins are free, so a stray URL among several must not decide the chain. */
-const TEST_CHAINS = ["devnet", "testnet"]
+const TEST_CHAINS = new Set(["devnet", "testnet"])
 const FOLLOWED = "the chain that is followed"
 
 /** Without `chain`, the first node that answers decides. After a restart, the hashes of the stored blocks must link. */
-export const chainCheck = ({ chain, url, urls = [] }: Config): ChainCheck<string> => {
+export const chainCheck = ({ chain, url, urls }: Config): ChainCheck<string> => {
   const heads = { head: getSlot, caughtUpBlocks: LAG_SLOTS }
   if (chain !== undefined) return { ...heads, id: chainOf(chain), identify: getChain }
-  const isAlone = urls.length + Number(url !== undefined) === 1
+  const isAlone = [url ?? [], urls ?? []].flat().length === 1
   let followed: string | undefined
   return {
     ...heads,
     id: FOLLOWED,
     identify: Effect.fnUntraced(function* (client: RpcClient) {
       const served = yield* getChain(client)
-      if (followed === undefined && (isAlone || !TEST_CHAINS.includes(served))) {
+      if (followed === undefined && (isAlone || !TEST_CHAINS.has(served))) {
         followed = served
         yield* Effect.logInfo(`chain is not set; following ${served}, which ${client.label} serves`)
       }

@@ -15,7 +15,7 @@ export const UNSUPPORTED_VERSION = -32015
 const NO_BLOCK = [-32004, -32007, -32009, -32014]
 /** Pruned, behind, without history, and behind again. */
 const OUT_OF_REACH = [-32001, -32005, -32011, -32016]
-const NOT_YET = [-32004, -32014, -32016]
+const NOT_YET = new Set([-32004, -32014, -32016])
 const ARCHIVE_UNREACHABLE = -32019
 
 const KINDS = new Map<number | null, FailureKind>([
@@ -103,7 +103,7 @@ export const mayBeSkipped = ({ code }: RpcFailure): boolean => NO_BLOCK.includes
 
 /** Asks again if the node has not reached a slot that exists: behind a load balancer, each request meets another. */
 export const untilReached = <A>(read: Effect.Effect<A, RpcFailure>): Effect.Effect<A, RpcFailure> =>
-  Effect.retry(read, { times: 4, schedule: backoffSchedule(100, 1000), while: ({ code }) => NOT_YET.includes(code!) })
+  Effect.retry(read, { times: 4, schedule: backoffSchedule(100, 1000), while: ({ code }) => NOT_YET.has(code!) })
 
 export const lacks = (client: RpcClient, { slot, parentSlot }: Header, cause?: RpcFailure): RpcFailure => {
   const fact = `slot ${parentSlot} was not skipped, because slot ${slot} names it as its parent`

@@ -119,6 +119,23 @@ describe("balances", () => {
     }),
   )
 
+  it.live("reports wrapped SOL as a token, and as the wallet's SOL only when it is unwrapped", () =>
+    Effect.gen(function* () {
+      const { ledger, delivered } = yield* funded()
+      const [account, mint] = [
+        addressOf("wrapped"),
+        ledger.createMint("So11111111111111111111111111111111111111112", 9),
+      ]
+      ledger.send(ledger.openAccount(account, carol, mint))
+      const rent = ledger.balanceOf(account)
+      ledger.send([transferSol(ledger.payer, account, SOL), token.getSyncNativeInstruction({ account })])
+      ledger.send([token.getCloseAccountInstruction({ account, destination: carol, owner: signer(carol) })])
+      const [events, native] = yield* delivered(tokens, { kind: "native_balance", address: carol })
+      assert.deepStrictEqual(events!.map(brief), [`carol in ${SOL} aside`, `carol out ${SOL} aside`])
+      assert.deepStrictEqual(native!.map(brief), [`carol in ${SOL + rent}`])
+    }),
+  )
+
   it.live("is exact above 2^53 lamports, where rounding would hide a payment", () =>
     Effect.gen(function* () {
       const { ledger, delivered } = yield* funded()
