@@ -25,6 +25,7 @@ const getter = (read: (offer: Offer, envelope: Envelope) => unknown): PropertyDe
 
 /** Not enumerable, because plugins that do not know them copy, log and compare their delivery. */
 const GETTERS = Object.entries({
+  network: getter((_, { rows }) => rows[0]!.network),
   receipt: getter((offer, { rows }) => offer.receiptOf(rows)),
   keep: getter(
     (offer, { rows }) =>

@@ -43,8 +43,8 @@ export interface DeliveryItem extends Receipts {
 
 /**
  * The metadata and wire body of the event being delivered. The runtime always sets `keep` and `items`. For a digest, `keep`
- * applies to all its matches, and only its items have a `receipt`. These three and `reopens` are not enumerable, so a spread
- * leaves them out. To pass a changed delivery on, use `Object.assign(Object.create(delivery), changes)`.
+ * applies to all its matches, and only its items have a `receipt`. These three, `network` and `reopens` are not enumerable, so a
+ * spread leaves them out. To pass a changed delivery on, use `Object.assign(Object.create(delivery), changes)`.
  */
 export interface Delivery extends Partial<Receipts> {
   /** The stable id of this delivery, the same on every attempt; receivers deduplicate on it. */
@@ -55,6 +55,8 @@ export interface Delivery extends Partial<Receipts> {
   readonly attempt: number
   /** Set for a manual replay, so that the receiver can distinguish it from a duplicate. */
   readonly nonce: string | null
+  /** The network of its matches, which the body of a retraction does not name. Not set for a reset or a test message. */
+  readonly network?: string
   /** For the retraction of a resolving match: the firing match of its alert, if that alert is now firing again. */
   readonly reopens?: Match | undefined
   /** Renders the delivery for people: one item, except that a digest of `aggregate` has one for each match. */

@@ -76,7 +76,7 @@ describe("the deliveries of a path", () => {
     ["a retraction with the webhook-id of its match", { ...retracted("8a"), id: match("8a").id }],
     ["another type", { id: idOf("8a"), body: digestBody([payloadOf("8a")]) }],
   ])("cannot be read with %s", (_, sent) => {
-    assert.throws(() => read(sent), /^request 0 with the webhook-id \w+(-r)? is no delivery that a consumer knows: /)
+    assert.throws(() => read(sent), /^the message with the id \w+(-r)? is no delivery that a consumer knows: /)
   })
 })
 

@@ -24,10 +24,9 @@ export type Delivery =
 
 const WEBHOOK_ID = /^(.+?)(?:-(\d+))?(-r)?$/
 
-const readDelivery = ({ order, headers, body }: Received): Delivery => {
-  const bytes = body.toString()
+/** Throws if the delivery id and the body do not belong together. */
+export const readDelivery = (webhookId: string, bytes: string): Delivery => {
   const { type, ...content } = JSON.parse(bytes)
-  const webhookId = headers["webhook-id"] ?? ""
   const [, id = "", life = "1", retraction] = WEBHOOK_ID.exec(webhookId) ?? []
   const identity = { id, life: Number(life), webhookId, bytes }
   if (type === "match" && content.id === id && retraction === undefined) {
@@ -38,12 +37,14 @@ const readDelivery = ({ order, headers, body }: Received): Delivery => {
   if (type === "retracted" && content.match_id === id && retraction !== undefined) {
     return { ...identity, kind: "retracted" }
   }
-  throw new Error(`request ${order} with the webhook-id ${webhookId} is no delivery that a consumer knows: ${bytes}`)
+  throw new Error(`the message with the id ${webhookId} is no delivery that a consumer knows: ${bytes}`)
 }
 
 /** The deliveries to one path in the order of arrival; throws at one whose `webhook-id` and body do not belong together. */
 export const deliveriesAt = (requests: ReadonlyArray<Received>, path: string): ReadonlyArray<Delivery> =>
-  requests.filter((request) => request.path === path).map(readDelivery)
+  requests
+    .filter((request) => request.path === path)
+    .map(({ headers, body }) => readDelivery(headers["webhook-id"] ?? "", body.toString()))
 
 /** The requests that were answered 2xx. A consumer may apply only these, or all that arrived. */
 export const accepted = (requests: ReadonlyArray<Received>): ReadonlyArray<Received> =>

@@ -79,6 +79,7 @@ export const PROGRAMS = {
   promtool: { commands: ["promtool"], apt: "prometheus" },
   alertmanager: { commands: ["prometheus-alertmanager", "alertmanager"], apt: "prometheus-alertmanager" },
   ntfy: { commands: ["ntfy"], conda: "ntfy" },
+  "nats-server": { commands: ["nats-server"], apt: "nats-server", conda: "nats-server" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
   pgbouncer: { commands: ["pgbouncer"], apt: "pgbouncer" },
   openssl: { commands: ["openssl"], apt: "openssl", conda: "openssl" },

@@ -82,6 +82,7 @@ export class Deliveries {
       body,
       attempt: 1,
       nonce: null,
+      network: matches[0]!.network,
       get receipt() {
         return items.length === 1 ? items[0]!.receipt : undefined
       },

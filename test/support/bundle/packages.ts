@@ -9,7 +9,7 @@ import { FOLDER } from "./bundled.ts"
 
 const root = join(import.meta.dirname, "../../..")
 
-/** Not bundled: native and single-file packages, CommonJS that bundling breaks, missing packages, and the program. */
+/** Not bundled: native and single-file packages, CommonJS that bundling breaks, missing and optional packages, and the program. */
 const LEFT_OUT = [
   "blockwatcher",
   "better-sqlite3",
@@ -23,6 +23,9 @@ const LEFT_OUT = [
   "@mikro-orm/migrations-mongodb",
   "@foundry-rs/anvil",
   "vitest",
+  "@nats-io/",
+  "@platformatic/kafka",
+  "amqplib",
 ]
 
 /** Only tests import these. They must share the program's copy of Effect. */

@@ -1,0 +1,61 @@
+import { Effect, Predicate, Schema } from "effect"
+import { PluginRefused, SinkPlugin } from "../../../core/plugin/index.ts"
+
+const text = (description: string) => Schema.optionalKey(Schema.String).annotateKey({ description })
+
+/** The config keys that all brokers have. */
+export const brokerFields = (exampleUrl: string) => ({
+  urls: Schema.Array(Schema.String)
+    .check(Schema.isMinLength(1))
+    .annotateKey({ description: `The servers of one cluster, such as ${exampleUrl}.` }),
+  username: text("The user to log in as."),
+  password: text("That user's password."),
+  tls: Schema.optionalKey(
+    Schema.Union([
+      Schema.Boolean,
+      Schema.Struct({
+        ca: text("The certificates to trust in place of the usual ones, as PEM or file:PATH."),
+        cert: text("The client's certificate, as PEM or file:PATH."),
+        key: text("The private key of that certificate, as PEM or file:PATH."),
+      }),
+    ]),
+  ).annotateKey({ description: "Requires TLS: true, or the certificates to use." }),
+})
+
+const isMissing = (error: unknown, packages: ReadonlyArray<string>): boolean =>
+  Predicate.hasProperty(error, "code") &&
+  error.code === "ERR_MODULE_NOT_FOUND" &&
+  packages.some((name) => String(error).includes(`'${name}'`))
+
+/** A built-in sink for a broker. Only `load` may import its client, which is an optional peer dependency. */
+export const brokerPlugin = <Config>({
+  name,
+  config,
+  sensitive = [],
+  client,
+  load,
+}: Pick<SinkPlugin<Config>, "name" | "config"> & {
+  /** Besides those of `brokerFields`. */
+  readonly sensitive?: ReadonlyArray<string>
+  /** The client's packages, each with its major version. */
+  readonly client: Readonly<Record<string, number>>
+  readonly load: () => Promise<Pick<SinkPlugin<NoInfer<Config>>, "make">>
+}): SinkPlugin<Config> => {
+  const versions = Object.entries(client).map(([name, major]) => `${name}@${major}`)
+  const loaded = Effect.tryPromise({ try: load, catch: (cause) => cause }).pipe(
+    Effect.catch((cause) =>
+      isMissing(cause, Object.keys(client))
+        ? new PluginRefused({
+            reason: `the client of ${name} is not installed; run "npm install ${versions.join(" ")}" where blockwatcher is installed, then restart it`,
+            cause,
+          })
+        : Effect.die(cause),
+    ),
+  )
+  return SinkPlugin.make({
+    name,
+    config,
+    sensitive: ["urls.*", "password", "tls.key", ...sensitive],
+    make: (config) => Effect.flatMap(loaded, ({ make }) => make(config)),
+  })
+}
