@@ -81,6 +81,14 @@ export const PROGRAMS = {
   ntfy: { commands: ["ntfy"], conda: "ntfy" },
   "nats-server": { commands: ["nats-server"], apt: "nats-server", conda: "nats-server" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
+  "rabbitmq-server": {
+    commands: ["rabbitmq-server"],
+    folders: ["/usr/lib/rabbitmq/bin"],
+    // Debian's /usr/sbin has a wrapper, which runs the machine's own server as its user.
+    choose: (paths) => paths.find((path) => !/^(\/usr)?\/sbin\//.test(path)),
+    apt: "rabbitmq-server",
+    conda: "rabbitmq-server",
+  },
   pgbouncer: { commands: ["pgbouncer"], apt: "pgbouncer" },
   openssl: { commands: ["openssl"], apt: "openssl", conda: "openssl" },
 } satisfies Record<string, Program>

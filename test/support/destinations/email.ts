@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers"
 import { getCACertificates, setDefaultCACertificates } from "node:tls"
 import { Effect } from "effect"
 import { SMTPServer, type SMTPServerOptions } from "smtp-server"
-import { temporaryFolder } from "../process.ts"
+import { temporaryFolder, writeFiles } from "../process.ts"
 import { programPath } from "../programs.ts"
 
 export const SMTP_PASSWORD = "p@ss/w0rd:7Kq2mV"
@@ -99,12 +99,22 @@ export const startSmtp = Effect.fnUntraced(function* (options: SMTPServerOptions
   return { mails, logins, port, config: { url, from: "Alerts <alerts@example.com>", to: "oncall@example.com" } }
 })
 
-/** A self-signed certificate for 127.0.0.1. */
-export const makeCertificate = Effect.map(temporaryFolder, (cwd) => {
-  const command = `req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=mail
-    -addext subjectAltName=IP:127.0.0.1 -keyout key -out cert`
+const certify = (cwd: string, flags: string) => {
+  const command = `req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout key -out cert ${flags}`
   execFileSync(programPath("openssl"), command.split(/\s+/), { cwd, stdio: "pipe" })
   return { key: readFileSync(join(cwd, "key"), "utf8"), cert: readFileSync(join(cwd, "cert"), "utf8") }
+}
+
+/** A self-signed certificate for 127.0.0.1. */
+export const makeCertificate = Effect.map(temporaryFolder, (cwd) =>
+  certify(cwd, "-subj /CN=mail -addext subjectAltName=IP:127.0.0.1"),
+)
+
+/** A certificate for `CN=client`, signed by one of `makeCertificate`. */
+export const makeClientCertificate = Effect.fnUntraced(function* (authority: { key: string; cert: string }) {
+  const cwd = yield* temporaryFolder
+  yield* writeFiles(cwd, { "ca.key": authority.key, "ca.crt": authority.cert })
+  return certify(cwd, "-subj /CN=client -CA ca.crt -CAkey ca.key")
 })
 
 /** Makes this process trust a certificate for the scope, as NODE_EXTRA_CA_CERTS does. */
