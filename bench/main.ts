@@ -2,6 +2,8 @@ import { execFileSync } from "node:child_process"
 import { mkdtemp, rm, stat } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { Effect } from "effect"
+import { startNats } from "../test/support/brokers/nats.ts"
 import { Postgres } from "../test/support/postgres.ts"
 import type { Measured, Reported } from "./contender.ts"
 import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
@@ -35,6 +37,7 @@ const WORKLOADS = [
   "catch-up-cold",
   "catch-up-default-heap",
   "delivery",
+  "delivery-nats",
   "delivery-postgres",
   "inserts",
   "catch-up-requests",
@@ -216,6 +219,25 @@ const allOnSqlite = async (database: string) => ({
   bytes: (await stat(database)).size,
 })
 
+/** Runs `delivery` with an ordered sink that publishes to a stream on disk. */
+const allToNats = (database: string) =>
+  Effect.gen(function* () {
+    const { sink, count } = yield* startNats()
+    const task: PipelineTask = {
+      ...placeOf(short),
+      range: RANGE,
+      database,
+      matching: "all",
+      warmUp: placeOf(warmUp),
+      sink,
+    }
+    const run = yield* Effect.promise(() =>
+      runContender<Reported<Measured>>("pipeline", task, { file: compiled, ...SERVER_MEMORY }),
+    )
+    const missing = run.logs + warmUp.blocks * warmUp.logsPerBlock - (yield* count)
+    return missing === 0 ? run : yield* Effect.die(new Error(`the stream lacks ${missing} matches`))
+  }).pipe(Effect.scoped, Effect.runPromise)
+
 const runRound = async (number: number): Promise<Round> => {
   const database = (name: string) => join(folder, `${number}-${name}.db`)
   const round: Round = {}
@@ -228,7 +250,8 @@ const runRound = async (number: number): Promise<Round> => {
       execArgv: [],
     })
   // `inserts` copies the rows of `delivery`.
-  if (isChosen("delivery", "inserts")) round.delivery = await allOnSqlite(database("all"))
+  if (isChosen("delivery", "inserts", "delivery-nats")) round.delivery = await allOnSqlite(database("all"))
+  if (isChosen("delivery-nats")) round["delivery-nats"] = await allToNats(database("nats"))
   if (isChosen("inserts")) round.inserts = await inserts(database("all"), database("inserts"))
   if (isChosen("delivery-postgres")) round["delivery-postgres"] = await allOnPostgres()
   if (isChosen("catch-up-requests")) {

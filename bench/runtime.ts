@@ -1,6 +1,7 @@
 import { Context, Effect, Layer, References, Stream } from "effect"
 import { Blockwatcher, Feed, type HostSink, layerPostgres, layerSqlite, Resources } from "../core/index.ts"
 import evmRpc from "../plugins/sources/evm-rpc/index.ts"
+import nats from "../plugins/sinks/nats/index.ts"
 import webhook from "../plugins/sinks/webhook/index.ts"
 import { CHAIN_ID, RARE, TOKEN } from "./generated-chain.ts"
 
@@ -57,7 +58,7 @@ export const startRuntime = Effect.fnUntraced(function* (
   const runtime = yield* Layer.build(
     Blockwatcher.layer({
       storage: database.startsWith("postgres://") ? layerPostgres({ url: database }) : layerSqlite({ path: database }),
-      plugins: [evmRpc, webhook],
+      plugins: [evmRpc, webhook, nats],
       resources: { networks, sinks, monitors },
       startAfter,
       settings: { drainTimeoutMs: 100, ...retention },

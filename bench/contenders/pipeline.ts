@@ -14,6 +14,8 @@ export interface PipelineTask extends ChainSize {
   readonly database: string
   /** Which logs match. With `quiet` the monitor watches an address that has none. */
   readonly matching: "rarely" | "all" | "quiet"
+  /** The definition of a plugin's sink, in place of a function. */
+  readonly sink?: { readonly module: string; readonly config: object }
   /** A chain that is read first, untimed, to warm up the JIT. */
   readonly warmUp?: ChainSize & { readonly url: string }
 }
@@ -35,7 +37,14 @@ const watch = Effect.fnUntraced(function* (task: PipelineTask) {
   ]
   // The `inserts` contender copies the rows of `all` afterwards.
   const retention = matching === "all" ? KEEP_ALL : {}
-  const runtime = yield* startRuntime(database, networks, [{ id: "count", deliver }], [], Effect.void, retention)
+  const runtime = yield* startRuntime(
+    database,
+    networks,
+    [{ id: "count", ...(task.sink ?? { deliver }) }],
+    [],
+    Effect.void,
+    retention,
+  )
   if (warmUp !== undefined) {
     yield* runtime.putMonitor(monitorOf(matching, "warm-up"))
     yield* runtime.reached("warm-up", warmUp.blocks)

@@ -116,6 +116,15 @@ describe("the package", () => {
     assert.strictEqual(await tarball.run(["node", "-e", script]), "function\n")
   })
 
+  it.concurrent("says how to install the client of a broker", async () => {
+    const project = new Project("missing-client")
+    const sink = { id: "bus", module: "nats", config: { urls: ["nats://127.0.0.1"], subject: "matches" } }
+    project.write("seeds/sinks/bus.json", JSON.stringify(sink))
+    const { exit, output } = project.start([tarball.path(COMMAND), "check"], { BLOCKWATCHER_SEEDS_DIR: "seeds" })
+    assert.strictEqual(await exit, 1)
+    assert.include(output(), 'run "npm install @nats-io/jetstream@3 @nats-io/transport-node@3"')
+  })
+
   it.concurrent("lists its commands", async () => {
     assert.include(await tarball.run([COMMAND, "--help"]), "serve")
   })

@@ -20,6 +20,7 @@ const BUILT_IN = new Map<string, readonly [title: string, text: string]>([
   ["ntfy", ["ntfy", "Push messages for phones"]],
   ["alertmanager", ["Alertmanager", "Joins your Prometheus alerts"]],
   ["webhook", ["Webhook", "Posts each match as JSON"]],
+  ["nats", ["NATS", "Publishes to a JetStream stream"]],
   ["script", ["Script", "Runs a file on the server"]],
   ["log", ["Log", "Writes to the server's log"]],
 ])

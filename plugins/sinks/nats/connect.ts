@@ -1,0 +1,72 @@
+import type { Socket } from "node:net"
+import type { TLSSocket } from "node:tls"
+import {
+  type ConnectionOptions,
+  type NatsConnection,
+  NatsConnectionImpl,
+  setTransportFactory,
+} from "@nats-io/transport-node"
+import { nodeResolveHost, NodeTransport } from "@nats-io/transport-node/lib/node_transport.js"
+import { Effect, FiberSet } from "effect"
+import { type Endpoint, formatAddress } from "../../shared/broker/settings.ts"
+import { connectTcp, startTls } from "../../shared/broker/socket.ts"
+import { connectFailure } from "./errors.ts"
+import type { Login } from "./settings.ts"
+
+export interface Server extends Endpoint {
+  /** The name that its certificate must have, if that is not its host. */
+  readonly certifiedAs?: string
+}
+
+/** `protocol` still knows the cluster's servers when the connection is closed. */
+export type Client = NatsConnection & Pick<NatsConnectionImpl, "protocol">
+
+interface GuardedOptions extends ConnectionOptions {
+  readonly guarded?: { readonly socket: Socket; readonly startTls: () => Promise<TLSSocket> }
+}
+
+/**
+ * Uses the socket in a connection's options. The client has one transport for the whole process, so this is the usual one
+ * for the connections of a program that embeds blockwatcher.
+ */
+class GuardedTransport extends NodeTransport {
+  declare options: GuardedOptions
+
+  override dial(address: Parameters<NodeTransport["dial"]>[0]): Promise<Socket> {
+    const { guarded } = this.options
+    return guarded === undefined ? super.dial(address) : Promise.resolve(guarded.socket)
+  }
+
+  override startTLS(): Promise<TLSSocket> {
+    return this.options.guarded?.startTls() ?? super.startTLS()
+  }
+}
+
+/** Connects through `Egress` and logs in. The client itself never connects again, nor to any other server. */
+export const connect = Effect.fnUntraced(function* (server: Server, login: Login) {
+  const socket = yield* connectTcp(server)
+  const run = yield* FiberSet.makeRuntimePromise()
+  const certified = { host: server.certifiedAs ?? server.host, port: server.port }
+  const options: GuardedOptions = {
+    ...login,
+    name: "blockwatcher",
+    servers: formatAddress({ host: socket.remoteAddress ?? server.host, port: server.port }),
+    resolve: false,
+    reconnect: false,
+    ignoreClusterUpdates: true,
+    noAsyncTraces: true,
+    // Without this, it uses TLS if the server offers it.
+    ...(server.tls !== null && { tls: {} }),
+    guarded: { socket, startTls: () => run(startTls(socket, certified, server.tls ?? {})) },
+  }
+  const client = yield* Effect.tryPromise({
+    try: () => {
+      setTransportFactory({ factory: () => new GuardedTransport(), dnsResolveFn: nodeResolveHost })
+      return NatsConnectionImpl.connect(options) as Promise<Client>
+    },
+    catch: (error) => connectFailure(server, error),
+  })
+  // Not awaited, because it first writes to a server that may hang.
+  yield* Effect.addFinalizer(() => Effect.sync(() => void client.close()))
+  return client
+})
