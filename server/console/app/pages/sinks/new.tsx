@@ -21,6 +21,7 @@ const BUILT_IN = new Map<string, readonly [title: string, text: string]>([
   ["alertmanager", ["Alertmanager", "Joins your Prometheus alerts"]],
   ["webhook", ["Webhook", "Posts each match as JSON"]],
   ["nats", ["NATS", "Publishes to a JetStream stream"]],
+  ["amqp", ["RabbitMQ", "Publishes to an exchange over AMQP"]],
   ["script", ["Script", "Runs a file on the server"]],
   ["log", ["Log", "Writes to the server's log"]],
 ])
