@@ -19,7 +19,7 @@ const movedAt = ({ output }: BenchServer, network: string) => {
 }
 
 const main = Effect.gen(function* () {
-  const { streams, counts, chain, start, mine } = yield* makeWorld
+  const { streams, counts, chain, start, mine } = yield* makeWorld(30)
 
   const catchUp = Effect.suspend(() => {
     mine()

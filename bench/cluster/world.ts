@@ -11,8 +11,6 @@ import { freePort } from "../../test/support/free-port.ts"
 import { postgres } from "../../test/support/postgres.ts"
 import { startServe, temporaryFolder, writeFiles } from "../../test/support/process.ts"
 
-const NETWORKS = 30
-
 /** Own host name and process ids, so that the others cannot see in /proc whether it runs. */
 const OTHER_HOST = ["unshare", "--map-root-user", "--uts", "--pid", "--fork", "--mount-proc"]
 
@@ -26,11 +24,11 @@ interface Stream {
 }
 
 /** A chain with one transfer per block, a receiver that checks their order, and servers on one PostgreSQL. */
-export const makeWorld = Effect.gen(function* () {
+export const makeWorld = Effect.fnUntraced(function* (networks: number) {
   const database = yield* postgres
   const chain = new SimulatedChain()
   const node = yield* simulatedNode(chain)
-  const streams = Array.from({ length: NETWORKS }, (_, i): Stream => ({
+  const streams = Array.from({ length: networks }, (_, i): Stream => ({
     network: `net-${i}`,
     block: 0,
     server: "",
@@ -83,7 +81,7 @@ export const makeWorld = Effect.gen(function* () {
     return { ...server, address, database: wire }
   })
 
-  return { streams, counts, chain, start, mine: () => chain.mine(1, (block) => [transfer(1, 2, 3, block)]) }
+  return { streams, counts, chain, database, start, mine: () => chain.mine(1, (block) => [transfer(1, 2, 3, block)]) }
 })
 
-export type BenchServer = Effect.Success<ReturnType<Effect.Success<typeof makeWorld>["start"]>>
+export type BenchServer = Effect.Success<ReturnType<Effect.Success<ReturnType<typeof makeWorld>>["start"]>>

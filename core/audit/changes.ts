@@ -1,5 +1,5 @@
 import { Clock, Effect, Predicate, Record } from "effect"
-import { inTurns } from "../lists/changes.ts"
+import { inTurns } from "../base/in-turns.ts"
 import type { List } from "../lists/list.ts"
 import { revisionOf } from "../model/canonical.ts"
 import type { Json } from "../model/fields.ts"

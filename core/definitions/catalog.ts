@@ -4,6 +4,7 @@ import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { endOf, type SilenceDefinition } from "../model/routing.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type MonitorEntry, MonitorTable } from "./monitor-table.ts"
+import { MonitorTotals } from "./monitor-totals.ts"
 import { makeRoutes, makeSilences, type Rule, type Silence } from "./routing.ts"
 import { SeedOrigins } from "./seeds/origins.ts"
 
@@ -26,9 +27,36 @@ export class Catalog {
   readonly deleting = new Set<string>()
   /** Asked each time, because a sink's module or its plugin may change. */
   readonly isDestination: (sink: string) => boolean
+  /** By network. */
+  readonly #totals = new Map<string, MonitorTotals>()
+  /** The changes of routes that the totals reflect. */
+  #countedRoutes = 0
 
   constructor(isDestination: (sink: string) => boolean) {
     this.isDestination = isDestination
+    this.monitors.onChange = (before, after) => {
+      if (this.#countedRoutes !== this.routes.changes) return
+      if (before !== undefined) this.#count(before, -1)
+      if (after !== undefined) this.#count(after, 1)
+    }
+  }
+
+  #count(entry: MonitorEntry, by: 1 | -1): void {
+    const { definition } = entry.stored
+    const totals = this.#totals.get(definition.network) ?? new MonitorTotals()
+    totals.count(entry, this.effectiveSinks(definition), by)
+    if (totals.all === 0) this.#totals.delete(definition.network)
+    else this.#totals.set(definition.network, totals)
+  }
+
+  /** For each network that has monitors. */
+  get totals(): ReadonlyMap<string, MonitorTotals> {
+    if (this.#countedRoutes !== this.routes.changes) {
+      this.#countedRoutes = this.routes.changes
+      this.#totals.clear()
+      for (const entry of this.monitors.values()) this.#count(entry, 1)
+    }
+    return this.#totals
   }
 
   monitorsOf(network: string): ReadonlyArray<MonitorEntry> {
@@ -41,9 +69,7 @@ export class Catalog {
 
   /** The networks whose monitors reach a sink. */
   networksOfSink(sink: string): ReadonlyArray<string> {
-    return [...this.monitors.values()]
-      .filter(({ stored: { definition } }) => this.effectiveSinks(definition).includes(sink))
-      .map(({ stored: { definition } }) => definition.network)
+    return [...this.totals].flatMap(([network, { sinks }]) => (sinks.has(sink) ? [network] : []))
   }
 
   /** The monitors that any of these routes or silences selects. */

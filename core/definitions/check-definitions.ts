@@ -1,6 +1,6 @@
 import { Clock, Effect, Predicate, Result } from "effect"
 import { actionsProblems } from "../actions/sink.ts"
-import { inTurns } from "../lists/changes.ts"
+import { inTurns } from "../base/in-turns.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import { revisionOf } from "../model/canonical.ts"
 import { firstProblems, type Problem, problemsText } from "../model/problem.ts"

@@ -1,5 +1,6 @@
 import { Array, Effect, Predicate, Result } from "effect"
-import { checkValues, difference, inTurns, type MonitorUse } from "../lists/changes.ts"
+import { inTurns } from "../base/in-turns.ts"
+import { checkValues, difference, type MonitorUse } from "../lists/changes.ts"
 import { List } from "../lists/list.ts"
 import { misfitProblem } from "../lists/monitor-lists.ts"
 import type { AddressFormat } from "../model/fields.ts"
@@ -98,17 +99,19 @@ const misfitsOf = Effect.fnUntraced(function* (list: List, check: Check, removed
 
 /** Checks that the stored members of a monitor's lists fit it, apart from those that `changes` remove. */
 const makeMemberCheck = (catalog: Catalog, changes: ReadonlyArray<ListChange>) => {
-  const storedUsers = usersAmong(catalog.monitors.values())
+  /** The members fit the checks of stored monitors. */
+  const isStored = (list: string, check: ListUse["check"]) =>
+    catalog.totals.values().some(({ listChecks }) => listChecks.get(list)?.has(check))
   const removals = new Map(changes.map(({ id, remove }) => [id, remove]))
-  /** By list and check, which monitors share. The members fit the checks of stored monitors. */
+  /** By list and check, which monitors share. */
   const known = new Map<string, Map<ListUse["check"], ReadonlyArray<string>>>()
   return Effect.fnUntraced(function* (monitor: MonitorEntry) {
     const problems: Array<Problem> = []
     for (const use of usesOf(monitor)) {
       const { list: id, check } = use
       const list = catalog.lists.all.get(id)
-      if (list === undefined || check === undefined) continue
-      const ofList = known.get(id) ?? new Map(storedUsers(id).uses.map((stored) => [stored.check, []]))
+      if (list === undefined || check === undefined || isStored(id, check)) continue
+      const ofList = known.get(id) ?? new Map<ListUse["check"], ReadonlyArray<string>>()
       const misfits = ofList.get(check) ?? (yield* misfitsOf(list, check, new Set(removals.get(id))))
       known.set(id, ofList.set(check, misfits))
       problems.push(...misfits.map((value) => misfitProblem(use, value, check(value)!)))

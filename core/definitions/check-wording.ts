@@ -33,10 +33,9 @@ const decodeMessage = Schema.decodeUnknownOption(Schema.Struct({ message: Monito
  */
 export const checkMessages = Effect.fnUntraced(function* (catalog: Catalog, monitors: ReadonlyArray<unknown>) {
   const sources = new Set(monitors.flatMap((input) => Option.getOrUndefined(decodeMessage(input))?.message ?? []))
-  if (sources.size > 0)
-    for (const { stored } of catalog.monitors.values()) sources.delete(stored.definition.message ?? "")
   const problems = new Map<unknown, ReadonlyArray<Problem>>()
   for (const source of sources) {
+    if (catalog.totals.values().some(({ messages }) => messages.has(source))) continue
     problems.set(
       source,
       (yield* sentenceProblems(source)).map((message) => ({ path: "message", message })),

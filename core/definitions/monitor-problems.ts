@@ -14,7 +14,7 @@ export class MonitorProblems {
   /** The problems of these depend on lists, which do not say whom a change concerns. */
   readonly #withLists = new Set<string>()
   #ordered: ReadonlyArray<MonitorEntry> | null = null
-  #monitors: ReadonlyArray<MonitorEntry> = []
+  #deletions = 0
   #surroundings: ReadonlyArray<unknown> = []
 
   constructor(around: Surroundings) {
@@ -37,12 +37,12 @@ export class MonitorProblems {
       ...catalog.silencesAt(now),
       ...sinks.all().flatMap(({ definition }) => [definition, sinks.handle(definition.id).runtime?.sink.noDigests]),
     ]
-    const monitors = catalog.monitors.ordered()
+    const { deletions } = catalog.monitors
     // Some of those that were found may be deleted.
-    const found = monitors === this.#monitors ? [] : this.#found.keys()
+    const found = deletions === this.#deletions ? [] : this.#found.keys()
     const changed = areSame(surroundings, this.#surroundings) ? touched : catalog.monitors.keys()
     this.#surroundings = surroundings
-    this.#monitors = monitors
+    this.#deletions = deletions
     return new Set([...changed, ...found, ...this.#withLists])
   }
 

@@ -35,6 +35,10 @@ export class MonitorTable extends Map<string, MonitorEntry> {
   #byNetwork: Order["byNetwork"] | null = null
   #bySeverity: ReadonlyMap<string, ReadonlyArray<string>> | null = null
   #touched = new Set<string>()
+  /** How many monitors were deleted so far. */
+  deletions = 0
+  /** Called for each put and deletion. */
+  onChange: ((before: MonitorEntry | undefined, after: MonitorEntry | undefined) => void) | undefined
 
   override set(id: string, entry: MonitorEntry): this {
     if (Result.isSuccess(entry.active)) {
@@ -43,12 +47,15 @@ export class MonitorTable extends Map<string, MonitorEntry> {
     }
     this.#order = this.#byNetwork = this.#bySeverity = null
     this.#touched.add(id)
+    this.onChange?.(this.get(id), entry)
     return super.set(id, entry)
   }
 
   override delete(id: string): boolean {
     this.#order = this.#byNetwork = this.#bySeverity = null
     this.#touched.delete(id)
+    this.deletions++
+    this.onChange?.(this.get(id), undefined)
     return super.delete(id)
   }
 

@@ -1,9 +1,11 @@
 import { Effect, Result } from "effect"
+import { inTurns } from "../base/in-turns.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
+import type { ResourceKind } from "../model/resource.ts"
 import { loadSkipped } from "../pipeline/skipped.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
-import type { StoredMonitor, StoredResources, StoredSink } from "../storage/stored.ts"
+import type { ResourceUpdate, StoredMonitor, StoredSink } from "../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { compileMonitor } from "./compile-monitor.ts"
 import type { SinkPauses } from "./sink-pauses.ts"
@@ -11,9 +13,13 @@ import { pluginOfNetwork } from "./network-plugin.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
 /** A stored monitor with its compiled form, or why it does not compile here. */
-export const monitorEntry = (catalog: Catalog, plugins: Plugins["Service"], stored: StoredMonitor): MonitorEntry => {
+export const monitorEntry = (
+  catalog: Catalog,
+  plugins: Plugins["Service"],
+  stored: StoredMonitor,
+  network = catalog.networks.get(stored.definition.network)?.definition,
+): MonitorEntry => {
   const { definition, effectiveFrom } = stored
-  const network = catalog.networks.get(definition.network)?.definition
   const plugin = network && pluginOfNetwork(plugins, network)
   const active =
     plugin === undefined
@@ -23,12 +29,50 @@ export const monitorEntry = (catalog: Catalog, plugins: Plugins["Service"], stor
   return { stored, active, effectiveFrom, waitsFor: null, error: null }
 }
 
+/** The resources that this process has and that an update deletes. */
+export const deletedBy = (
+  update: ResourceUpdate,
+  kind: Exclude<ResourceKind, "list">,
+  known: Pick<ReadonlySet<string>, "has"> & { readonly keys: () => Iterable<string> },
+): ReadonlyArray<string> => {
+  const kept = new Set(update[`${kind}s`].map(({ definition }) => definition.id))
+  return [...(update.ids?.[kind] ?? known.keys())].filter((id) => known.has(id) && !kept.has(id))
+}
+
+/** Compiles the monitors that an update changes, without blocking other work. Each function returns a new entry. */
+const prepareMonitors = Effect.fnUntraced(function* (update: ResourceUpdate, catalog: Catalog) {
+  const plugins = yield* Plugins
+  const networks = new Map(update.networks.map(({ definition }) => [definition.id, definition]))
+  const hasOtherModule = (id: string) =>
+    networks.has(id) && networks.get(id)!.module !== catalog.networks.get(id)?.definition.module
+  const read = new Set(update.ids?.monitor)
+  const unread = (update.ids === null ? [] : [...networks.keys()].filter(hasOtherModule))
+    .flatMap((id) => catalog.monitorsOf(id))
+    .flatMap(({ stored, effectiveFrom }) => (read.has(stored.definition.id) ? [] : [{ ...stored, effectiveFrom }]))
+  const entries: Array<() => MonitorEntry> = []
+  yield* inTurns([...update.monitors, ...unread], (stored) => {
+    const { id, network } = stored.definition
+    const before = hasOtherModule(network) ? undefined : catalog.monitors.get(id)
+    if (before?.stored.revision === stored.revision) return
+    // Keep the compiled monitor if it matches the same events, because batches in flight use it.
+    const continues =
+      before?.active._tag === "Success" &&
+      before.stored.matchRevision === stored.matchRevision &&
+      before.stored.definition.enabled &&
+      before.stored.definition.network === network
+    const entry = continues ? null : monitorEntry(catalog, plugins, stored, networks.get(network))
+    // It may take effect before the update is applied.
+    entries.push(() => entry ?? { ...before!, stored, waitsFor: null, error: null })
+  })
+  return entries
+})
+
 /**
- * Updates the catalog and the sinks with what other processes stored. Returns the affected networks, and the deleted
- * networks and sinks, which the caller must remove.
+ * Updates the catalog and the sinks with what other processes stored. Returns the affected networks. The caller must
+ * remove the deleted networks and sinks.
  */
 export const syncResources = Effect.fnUntraced(function* (
-  stored: StoredResources,
+  update: ResourceUpdate,
   {
     catalog,
     sinks,
@@ -41,19 +85,16 @@ export const syncResources = Effect.fnUntraced(function* (
     readonly pauses: Pick<SinkPauses<never>, "sync">
   },
 ) {
-  const plugins = yield* Plugins
+  const monitors = yield* prepareMonitors(update, catalog)
   const concerned = new Set<string>()
-  const otherModule = new Set<string>()
-  for (const network of stored.networks) {
-    const { id, module } = network.definition
-    const before = catalog.networks.get(id)
-    if (before?.revision === network.revision) continue
-    if (before?.definition.module !== module) otherModule.add(id)
+  for (const network of update.networks) {
+    const { id } = network.definition
+    if (catalog.networks.get(id)?.revision === network.revision) continue
     catalog.networks.set(id, network)
     concerned.add(id)
   }
   const otherSinks = new Set<string>()
-  for (const sink of stored.sinks) {
+  for (const sink of update.sinks) {
     const { id } = sink.definition
     if (sinks.get(id)?.revision !== sink.revision) {
       yield* putSink(sink)
@@ -63,44 +104,21 @@ export const syncResources = Effect.fnUntraced(function* (
     if (sinks.handle(id).paused !== sink.paused) otherSinks.add(id)
     pauses.sync(id, sink.paused)
   }
-  const rules = [...catalog.routes.replace(stored.routes), ...catalog.silences.replace(stored.silences)]
-  const left = new Map(catalog.monitors)
-  for (const monitor of stored.monitors) {
-    const { id, network } = monitor.definition
-    const before = left.get(id)
-    left.delete(id)
-    if (before?.stored.revision === monitor.revision && !otherModule.has(network)) continue
-    const entry = monitorEntry(catalog, plugins, monitor)
-    // Keep the compiled monitor if it matches the same events, because batches in flight use it.
-    const continues =
-      before?.active._tag === "Success" &&
-      before.stored.matchRevision === monitor.matchRevision &&
-      before.stored.definition.enabled &&
-      before.stored.definition.network === network &&
-      !otherModule.has(network)
-    catalog.monitors.set(
-      id,
-      continues ? { ...entry, active: before.active, effectiveFrom: before.effectiveFrom } : entry,
-    )
-    concerned.add(network)
-    if (before !== undefined) concerned.add(before.stored.definition.network)
+  // In one step, so that no batch sees a part of a change.
+  const rules = [
+    ...catalog.routes.change(update.routes, deletedBy(update, "route", catalog.routes.all)),
+    ...catalog.silences.change(update.silences, deletedBy(update, "silence", catalog.silences.all)),
+  ]
+  for (const entry of monitors.map((make) => make())) {
+    const { id, network } = entry.stored.definition
+    concerned.add(network).add(catalog.monitors.get(id)?.stored.definition.network ?? network)
+    catalog.monitors.set(id, entry)
   }
-  for (const [id, { stored: monitor }] of left) {
+  for (const id of deletedBy(update, "monitor", catalog.monitors)) {
+    concerned.add(catalog.monitors.get(id)!.stored.definition.network)
     catalog.monitors.delete(id)
-    concerned.add(monitor.definition.network)
   }
-  for (const { stored: monitor } of otherSinks.size === 0 ? [] : catalog.monitors.values()) {
-    const { definition } = monitor
-    if (catalog.effectiveSinks(definition).some((sink) => otherSinks.has(sink))) concerned.add(definition.network)
-  }
+  for (const sink of otherSinks) for (const network of catalog.networksOfSink(sink)) concerned.add(network)
   for (const network of catalog.networksOfRules(rules)) concerned.add(network)
-  const kept = {
-    sinks: new Set(stored.sinks.map(({ definition }) => definition.id)),
-    networks: new Set(stored.networks.map(({ definition }) => definition.id)),
-  }
-  const gone = {
-    networks: [...catalog.networks.keys()].filter((id) => !kept.networks.has(id) && !catalog.deleting.has(id)),
-    sinks: sinks.all().flatMap(({ definition: { id } }) => (kept.sinks.has(id) ? [] : [id])),
-  }
-  return { concerned, gone }
+  return concerned
 })

@@ -19,6 +19,8 @@ export class Rules<D extends Rule, Summary, Resolved> {
   #index: MatchIndex<D, Summary> | null = null
   /** By definition, so that an edited monitor is resolved again. */
   #resolved = new WeakMap<MonitorDefinition, Resolved>()
+  /** Rises whenever `of` may give other results. */
+  changes = 0
 
   constructor(
     summarise: (selecting: ReadonlyArray<D>) => Summary,
@@ -41,15 +43,10 @@ export class Rules<D extends Rule, Summary, Resolved> {
     if (fresh.length + old.length === 0) return []
     for (const id of deleted) this.#stored.delete(id)
     for (const rule of fresh) this.#stored.set(rule.definition.id, rule)
+    this.changes++
     this.#index = null
     this.#resolved = new WeakMap()
     return [...old, ...fresh].map(({ definition }) => definition)
-  }
-
-  /** Like `change`, for a complete set. */
-  replace(rules: ReadonlyArray<Stored<D>>): ReadonlyArray<D> {
-    const kept = new Set(rules.map(({ definition }) => definition.id))
-    return this.change(rules, [...new Set(this.#stored.keys()).difference(kept)])
   }
 
   of(monitor: MonitorDefinition): Resolved {

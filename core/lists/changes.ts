@@ -1,24 +1,11 @@
 import { Effect } from "effect"
+import { inTurns } from "../base/in-turns.ts"
 import type { AddressFormat } from "../model/fields.ts"
 import { type ListUse, normalValue } from "../model/lists.ts"
 import { MAX_PROBLEMS, moreProblems, type Problem } from "../model/problem.ts"
 import type { List } from "./list.ts"
 
 const MAX_LENGTH = 256
-
-const TURN_MS = 5
-
-/** Visits all items, and lets other fibers run in between. */
-export const inTurns = Effect.fnUntraced(function* <A>(items: Iterable<A>, visit: (item: A, index: number) => void) {
-  let until = performance.now() + TURN_MS
-  let index = 0
-  for (const item of items) {
-    visit(item, index++)
-    if (index % 64 !== 0 || performance.now() < until) continue
-    yield* Effect.yieldNow
-    until = performance.now() + TURN_MS
-  }
-})
 
 /** Values are often pasted with spaces around them. */
 export const readValue = (written: string): string => normalValue(written.trim())

@@ -14,17 +14,14 @@ export type Readiness =
  * waits for a FAILED sink, unless that sink is paused (its deliveries become dead letters) or has a durable buffer.
  */
 export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: string): Readiness => {
-  const monitors = catalog.enabledMonitorsOf(network)
-  const broken: Array<string> = []
-  const reached = new Set<string>()
-  for (const { stored, active } of monitors) {
-    if (active._tag === "Failure") broken.push(`monitor ${stored.definition.id}: ${problemsText(active.failure)}`)
-    for (const sink of catalog.effectiveSinks(stored.definition)) reached.add(sink)
-  }
+  const totals = catalog.totals.get(network)
+  if (!totals?.enabled) return { _tag: "Waiting", reason: "waits for an enabled monitor", idle: true }
+  const broken = [...totals.broken].flatMap(({ stored, active }) =>
+    active._tag === "Failure" ? [`monitor ${stored.definition.id}: ${problemsText(active.failure)}`] : [],
+  )
   if (broken.length > 0) return { _tag: "Broken", reason: broken.join("; ") }
-  if (monitors.length === 0) return { _tag: "Waiting", reason: "waits for an enabled monitor", idle: true }
   const without: Array<string> = []
-  for (const sink of reached) {
+  for (const sink of totals.sinksOfEnabled.keys()) {
     const { error, paused, isDurable } = sinks.handle(sink)
     if (error === null) continue
     if (paused === null && !isDurable) {

@@ -3,7 +3,7 @@ import { onExpiry } from "../base/shutdown.ts"
 import { Conflict } from "../definitions/error.ts"
 import type { FeedHub } from "../feed/hub.ts"
 import { exposeGauges, NetworkMetrics } from "../ownership/metrics.ts"
-import { type ActiveMonitor, InterestVersions } from "../pipeline/interest-versions.ts"
+import { InterestVersions } from "../pipeline/interest-versions.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -67,15 +67,10 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     waiting: condition.status.waitMs(clock.currentTimeMillisUnsafe()) / 1_000,
   }))
 
-  let published: ReadonlyArray<ActiveMonitor> = []
-  const publishInterests = () => {
-    const active = catalog
-      .enabledMonitorsOf(network)
-      .flatMap((entry) => (entry.active._tag === "Success" ? [entry.active.success] : []))
-    if (active.length === published.length && active.every((monitor, i) => monitor === published[i])) return
-    published = active
-    interests.replace(active)
-  }
+  const publishInterests = () =>
+    interests.replaceLater(() =>
+      catalog.enabledMonitorsOf(network).flatMap(({ active }) => (active._tag === "Success" ? [active.success] : [])),
+    )
 
   const supervised = SupervisedNetwork.of({ ...options, condition, mailbox, metrics, interests, publishInterests })
   const lifecycle = yield* Effect.provideService(makeLifecycle, SupervisedNetwork, supervised)

@@ -35,11 +35,20 @@ export class InterestVersions {
   readonly #recording = Semaphore.makeUnsafe(1)
   /** By the first version that has them. */
   readonly #compiled = new Map<number, ReadonlyMap<string, CompiledMonitor>>([[0, new Map()]])
-  /** Whether any current monitor uses a list. */
-  useLists = false
+  #monitors: ReadonlyArray<ActiveMonitor> = []
+  #useLists = false
+  /** Returns the monitors of the next version, which nobody has asked for yet. */
+  #next: (() => ReadonlyArray<ActiveMonitor>) | null = null
 
   get current(): InterestSet<unknown> {
+    this.#catchUp()
     return this.#current
+  }
+
+  /** Whether any current monitor uses a list. */
+  get useLists(): boolean {
+    this.#catchUp()
+    return this.#useLists
   }
 
   /**
@@ -50,19 +59,33 @@ export class InterestVersions {
     return this.#recording.withPermits(1)(work)
   }
 
+  /** The monitors are read when the interests are next needed, so many changes in between cost as much as one. */
+  replaceLater(monitors: () => ReadonlyArray<ActiveMonitor>): void {
+    this.#next = monitors
+  }
+
+  #catchUp(): void {
+    if (this.#next === null) return
+    const monitors = this.#next()
+    this.#next = null
+    const isSame = monitors.length === this.#monitors.length && monitors.every((one, i) => one === this.#monitors[i])
+    if (!isSame) this.replace(monitors)
+  }
+
   replace(monitors: ReadonlyArray<ActiveMonitor>): void {
     const version = this.#current.version + 1
-    this.#current = {
-      version,
-      interests: monitors.map((monitor) => interestOf(monitor)),
-    }
-    this.useLists = monitors.some(({ compiled }) => compiled.lists !== undefined)
+    // An unchanged monitor keeps its interest, so that a source can keep what it made of it.
+    const kept = new Map(this.#monitors.map((monitor, i) => [monitor, this.#current.interests[i]]))
+    this.#current = { version, interests: monitors.map((monitor) => kept.get(monitor) ?? interestOf(monitor)) }
+    this.#monitors = monitors
+    this.#useLists = monitors.some(({ compiled }) => compiled.lists !== undefined)
     this.#compiled.set(version, new Map(monitors.map(({ compiled }) => [compiled.id, compiled])))
   }
 
   /** Starts a version with the same monitors, after a change of their lists. */
   raise(): number {
-    this.#current = { ...this.#current, version: this.#current.version + 1 }
+    const { current } = this
+    this.#current = { ...current, version: current.version + 1 }
     return this.#current.version
   }
 

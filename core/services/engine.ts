@@ -10,7 +10,13 @@ import type { Secrets } from "../plugin/secrets.ts"
 import { UsePeer } from "../plugin/source.ts"
 import { type NotOwner, StaleResources, type StorageError } from "../storage/error.ts"
 import { type NewInvalidation, type Reread, Storage } from "../storage/storage.ts"
-import { type ResourceChanges, type SeedRecord, type Stored } from "../storage/stored.ts"
+import {
+  type MonitorProgress,
+  type ResourceChanges,
+  type SeedRecord,
+  type StampedVersion,
+  type Stored,
+} from "../storage/stored.ts"
 import { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
 import { MonitorProblems } from "../definitions/monitor-problems.ts"
@@ -24,7 +30,7 @@ import { catalogMessages } from "../definitions/catalog-messages.ts"
 import { makeHolder } from "../storage/holder.ts"
 import type { NetworkActivity } from "../network/network-condition.ts"
 import { repeatForever } from "../base/repeat-forever.ts"
-import { monitorEntry, syncResources } from "../definitions/resource-sync.ts"
+import { deletedBy, monitorEntry, syncResources } from "../definitions/resource-sync.ts"
 import { CHECK_SECRETS_EVERY } from "../definitions/secret-files.ts"
 import { type Deleted, NOTHING_DELETED } from "../definitions/seeds/prune.ts"
 import { makeSinkPauses } from "../definitions/sink-pauses.ts"
@@ -116,6 +122,9 @@ const STALE_TRIES = 5
 /** How often to poll for changes by other processes. */
 const SYNC_EVERY = "1 second"
 
+/** For how many monitors of other processes each poll reads the progress. */
+const PROGRESS_PAGE = 500
+
 /** How long to wait for fibers that still run after the drain. */
 const CLOSE_MS = 2_000
 
@@ -146,7 +155,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   const holder = makeHolder()
 
   const syncLists = Effect.provideService(catalog.lists.sync, Storage, storage)
-  const stored = yield* storage.resources
+  const stored = yield* storage.resourcesSince(null)
   yield* syncLists
   for (const sink of stored.sinks) {
     yield* sinks.put(sink)
@@ -156,22 +165,25 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   for (const monitor of stored.monitors) {
     catalog.monitors.set(monitor.definition.id, monitorEntry(catalog, plugins, monitor))
   }
-  catalog.routes.replace(stored.routes)
-  catalog.silences.replace(stored.silences)
-  catalog.seeds.replace(yield* storage.seeds)
+  catalog.routes.change(stored.routes)
+  catalog.silences.change(stored.silences)
+  catalog.seeds.update(stored)
   yield* logWarnings({ catalog, sinks, plugins })
   /** The version of the resources that the catalog and the sinks reflect. */
-  let version = stored.version
+  let known: StampedVersion = { version: stored.version, stamp: stored.stamp }
+  /** Networks that another process deleted while this one was deleting them too, which may still fail. */
+  let deletedElsewhere: ReadonlyArray<string> = []
 
   /** Who holds the writer lock. It is not taken from the context, because a supervisor's fiber may store the change. */
   let requester = THE_SERVER
 
   const change = Effect.fnUntraced(function* (changes: ResourceChanges) {
     const audit = yield* rowsOfChange({ catalog, sinks, plugins }, changes, requester)
-    const next = yield* storage.change({ ...changes, audit, basedOn: version })
+    const stamps = { basedOn: known.stamp, next: crypto.randomUUID() }
+    const version = yield* storage.change({ ...changes, audit, basedOn: known.version, stamps })
     if (requester.operation !== null && audit.length > 0) requester.operation.isCommitted = true
     if (changes.lists?.length || changes.deleteLists?.length) yield* syncLists
-    version = next
+    if (version !== known.version) known = { version, stamp: stamps.next }
     catalog.seeds.change(changes)
   })
 
@@ -185,11 +197,9 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     sourcePluginOf(network)?.journalDepth ??
     settings.journalDepth
 
-  /** Where the networks' monitors took effect and what was skipped for them, as their owners recorded it. */
-  const loadMonitorProgress = Effect.fnUntraced(function* (isOf: (network: string) => boolean) {
-    const networks = [...catalog.networks.keys()].filter(isOf)
-    if (networks.length === 0) return
-    for (const { id, matchRevision, effectiveFrom, skipped = [] } of yield* storage.monitorProgress(networks)) {
+  /** Where monitors took effect and what was skipped for them, as the owners of their networks recorded it. */
+  const applyProgress = (progress: ReadonlyArray<MonitorProgress>, isOf: (network: string) => boolean) => {
+    for (const { id, matchRevision, effectiveFrom, skipped = [] } of progress) {
       const entry = catalog.monitors.get(id)
       // This process may have claimed the network during the read.
       if (entry?.stored.matchRevision !== matchRevision || !isOf(entry.stored.definition.network)) continue
@@ -200,6 +210,16 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
       }
       if (entry.active._tag === "Success") loadSkipped(entry.active.success.compiled, skipped)
     }
+  }
+
+  let progressAfter = ""
+  /** The owner records progress without changing the version, so the others poll it, a page at a time. */
+  const pollProgress = Effect.gen(function* () {
+    const networks = [...catalog.networks.keys()].filter(isHeldByOther)
+    if (networks.length === 0) return
+    const page = yield* storage.monitorProgressPage(networks, { after: progressAfter, limit: PROGRESS_PAGE })
+    progressAfter = page.length < PROGRESS_PAGE ? "" : page.at(-1)!.id
+    applyProgress(page, isHeldByOther)
   })
 
   const sourcesBeside = yield* makeSourcesBeside(catalog, (network, node, wanted) =>
@@ -217,7 +237,10 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
       messages,
       drainTimeoutMs: settings.drainTimeoutMs,
       journalDepth: () => journalDepthOf(network),
-      reloadMonitors: loadMonitorProgress((id) => id === network),
+      reloadMonitors: Effect.map(
+        Effect.suspend(() => storage.monitorProgress([network])),
+        (progress) => applyProgress(progress, (id) => id === network),
+      ),
       sync: Effect.suspend((): Effect.Effect<void, Conflict | StorageError> => sync),
       onGone: (sink, reason) => pauses.gone(sink, reason),
       retention: () => ({
@@ -245,23 +268,23 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
 
   /** Applies the changes of other processes. */
   const reload = Effect.gen(function* () {
-    const latest = yield* storage.resources
-    if (latest.version === version) return
+    const update = yield* storage.resourcesSince(deletedElsewhere.some((id) => catalog.networks.has(id)) ? null : known)
+    if (update.version === known.version && update.stamp === known.stamp) return
     yield* syncLists
-    catalog.seeds.replace(yield* storage.seeds)
+    catalog.seeds.update(update)
     const failed = failedSinks()
-    const kept = new Set(latest.sinks.map(({ definition }) => definition.id))
-    const usedGoneSinks = sinks
-      .all()
-      .flatMap(({ definition: { id } }) => (kept.has(id) ? [] : catalog.networksOfSink(id)))
+    const goneSinks = deletedBy(update, "sink", new Set(sinks.all().map(({ definition }) => definition.id)))
+    const usedGoneSinks = goneSinks.flatMap((id) => catalog.networksOfSink(id))
     const putSink = (sink: Stored<SinkDefinition>) =>
       Effect.flatMap(sinks.build(sink), (swapIn) =>
         Effect.flatMap(reopenedBy(sink), (networks) => withoutPipeline(networks, swapIn)),
       )
-    const { concerned, gone } = yield* syncResources(latest, { catalog, sinks, putSink, pauses }).pipe(
+    const concerned = yield* syncResources(update, { catalog, sinks, putSink, pauses }).pipe(
       Effect.provideService(Plugins, plugins),
     )
-    for (const id of gone.networks) {
+    const goneNetworks = deletedBy(update, "network", catalog.networks)
+    deletedElsewhere = goneNetworks.filter((id) => catalog.deleting.has(id))
+    for (const id of goneNetworks.filter((one) => !deletedElsewhere.includes(one))) {
       yield* supervisors.stop(id, "leave")
       catalog.networks.delete(id)
     }
@@ -269,11 +292,11 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     yield* refresh(yield* withChangedRereads)
     // A sink that was deleted together with its last use may have got matches since.
     yield* withoutPipeline([...new Set(usedGoneSinks)], Effect.void, { drains: true })
-    if (gone.sinks.length > 0) {
+    if (goneSinks.length > 0) {
       // When the pipelines open again, what is still undelivered becomes dead letters.
-      yield* withoutPipeline(supervisors.networks(), Effect.forEach(gone.sinks, sinks.remove, { discard: true }))
+      yield* withoutPipeline(supervisors.networks(), Effect.forEach(goneSinks, sinks.remove, { discard: true }))
     }
-    version = latest.version
+    known = { version: update.version, stamp: update.stamp }
     // The change may have been a resumeSink, which leaves no trace on a sink that was not paused.
     for (const id of failed) yield* retry("sink", id)
     yield* Effect.logInfo("applied another process's changes to the resources")
@@ -360,18 +383,23 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   yield* Effect.forkIn(Effect.andThen(sinks.untilSecretFiles, watchSecrets), scope)
 
   const sync = storage.resourcesVersion.pipe(
-    Effect.flatMap((latest) => (latest === version ? Effect.void : exclusively(reload))),
+    Effect.flatMap((latest) => (latest === known.version ? Effect.void : exclusively(reload))),
     Effect.flatMap(() => (catalog.lists.all.size > 0 ? syncLists : Effect.void)),
   )
+
+  /** A restore can change the definitions and leave the number of their version. */
+  const reloadIfRestored = Effect.gen(function* () {
+    const { version, stamp } = known
+    if ((yield* storage.resourcesStamp(version)) !== stamp) yield* exclusively(reload)
+  })
 
   /** A sink whose networks all run elsewhere makes no more attempts here, so its alert would never end. */
   const clearTroubleOfMovedSinks = () => {
     if (!supervisors.networks().some(isHeldByOther)) return
     const here = new Set<string>()
     const elsewhere = new Set<string>()
-    for (const { stored: monitor } of catalog.monitors.values()) {
-      const used = isHeldByOther(monitor.definition.network) ? elsewhere : here
-      for (const id of catalog.effectiveSinks(monitor.definition)) used.add(id)
+    for (const [network, totals] of catalog.totals) {
+      for (const id of totals.sinks.keys()) (isHeldByOther(network) ? elsewhere : here).add(id)
     }
     for (const id of elsewhere.difference(here)) sinks.handle(id).clearTrouble()
   }
@@ -389,8 +417,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
 
   const follow = Effect.sleep(SYNC_EVERY).pipe(
     Effect.andThen(sync),
-    // The owner records effectiveFrom without changing the version, so standbys must poll it.
-    Effect.flatMap(() => loadMonitorProgress(isHeldByOther)),
+    Effect.andThen(reloadIfRestored),
+    Effect.andThen(pollProgress),
     Effect.map(clearTroubleOfMovedSinks),
     Effect.andThen(expiredSilences),
     // They are looked up again under the lock, because one may be extended first.

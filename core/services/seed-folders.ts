@@ -1,5 +1,5 @@
 import { Clock, Effect, Result } from "effect"
-import { inTurns } from "../lists/changes.ts"
+import { inTurns } from "../base/in-turns.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { type ExportedSeed, exportDefinition, withoutDefaults } from "../definitions/seeds/export.ts"
 import { planSeeds, type SeedPlan } from "../definitions/seeds/plan.ts"

@@ -22,7 +22,9 @@ export const isAddition = (kind: ListEntry["kind"]): boolean => kind === "add" |
 export const changesOnlyValues = ({ lists = [], ...others }: ResourceChanges): boolean =>
   lists.length > 0 &&
   !lists.some(({ isNew }) => isNew) &&
-  Object.values(Struct.omit(others, ["audit"])).every((other) => typeof other === "number" || other.length === 0)
+  Object.values(Struct.omit(others, ["audit", "stamps"])).every(
+    (other) => typeof other === "number" || other.length === 0,
+  )
 
 export const hasStaleList = async (em: EntityManager, { lists = [] }: ResourceChanges): Promise<boolean> => {
   const newer = "SELECT 1 FROM list_entries WHERE list = ? AND seq > ? LIMIT 1"

@@ -1,7 +1,8 @@
 import { setImmediate } from "node:timers/promises"
 import type { EntityManager, LockMode } from "@mikro-orm/core"
-import { Clock, Effect, Result, type Schema } from "effect"
+import { Clock, Effect, Result, type Schema, Struct } from "effect"
 import { errorText } from "../base/error-text.ts"
+import { inTurns } from "../base/in-turns.ts"
 import { type Problem, under } from "../model/problem.ts"
 import {
   MonitorDefinition,
@@ -12,6 +13,7 @@ import {
 } from "../model/resource.ts"
 import { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
+import { logChange, readLog, stampOf } from "./change-log.ts"
 import { endSeries } from "./operations/alerts.ts"
 import { putAuditRows } from "./operations/audit.ts"
 import { cancelReread, endBackfill, endBackfillsOfSink, removeBackfill, startReread } from "./operations/rereads.ts"
@@ -28,16 +30,18 @@ import { StaleResources, StorageError } from "./error.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
 import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
 import { removeCounts, resetActivity } from "./operations/monitor-activity.ts"
-import { progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
+import { type OrmOperation, progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
 import { removeSinkNotes } from "./operations/sink-activity.ts"
-import { execute } from "./orm.ts"
+import { execute, select } from "./orm.ts"
 import {
   deletedIds,
   type ResourceChanges,
+  type ResourceIds,
+  type ResourceUpdate,
   type SeedRecord,
+  type StampedVersion,
   type Stored,
   type StoredMonitor,
-  type StoredResources,
 } from "./stored.ts"
 
 export interface Transactions<Manager extends EntityManager> {
@@ -63,18 +67,22 @@ interface ResourceRow {
   readonly revision: string
 }
 
-/** Decodes a row's definition, or appends its errors to `problems`. */
-const decode = <D>(
+/** Decodes the definitions of rows, and appends their errors to `problems`. */
+const decode = Effect.fnUntraced(function* <D, Row extends ResourceRow, More>(
   kind: ResourceKind,
   schema: Schema.Codec<D, any>,
-  { id, definition, revision }: ResourceRow,
+  rows: ReadonlyArray<Row>,
   problems: Array<Problem>,
-): ReadonlyArray<Stored<D>> => {
-  const read = Result.flatMap(parse(definition), (json) => decodeConfig(schema, json))
-  if (Result.isSuccess(read)) return [{ definition: read.success, revision }]
-  problems.push(...under(`${kind} "${id}"`, read.failure))
-  return []
-}
+  more?: (row: Row) => More,
+) {
+  const decoded: Array<Stored<D> & More> = []
+  yield* inTurns(rows, (row) => {
+    const read = Result.flatMap(parse(row.definition), (json) => decodeConfig(schema, json))
+    if (Result.isFailure(read)) problems.push(...under(`${kind} "${row.id}"`, read.failure))
+    else decoded.push({ definition: read.success, revision: row.revision, ...(more?.(row) as More) })
+  })
+  return decoded
+})
 
 const parse = (definition: string): Result.Result<unknown, ReadonlyArray<Problem>> =>
   Result.try({
@@ -217,57 +225,95 @@ const apply = async <Manager extends EntityManager>(
   await inBatches(changes.seeds ?? [], (seeds) => putSeeds(em, seeds))
 }
 
+interface MonitorRow extends ResourceRow {
+  readonly match_revision: string
+  readonly effective_primary: number | string | null
+  readonly effective_secondary: number | string | null
+  readonly skipped: string | null
+}
+
+const progressIn = ({ match_revision, effective_primary, effective_secondary, skipped }: MonitorRow) =>
+  progressOf({
+    matchRevision: match_revision,
+    effectivePrimary: effective_primary === null ? null : Number(effective_primary),
+    effectiveSecondary: effective_secondary === null ? null : Number(effective_secondary),
+    skipped,
+  })
+
+/** The rows of `from` with these ids, or else all, ordered by id. Plain rows, because entities take long to build. */
+const rowsOf = async <Row = ResourceRow>(em: EntityManager, from: string, ids: ReadonlyArray<string> | undefined) => {
+  const rows: Array<unknown> = ids === undefined ? [...(await select(em, `SELECT * FROM ${from} ORDER BY id`))] : []
+  await inBatches(ids?.toSorted() ?? [], async (some) => {
+    rows.push(
+      ...(await select(em, `SELECT * FROM ${from} WHERE id IN (${some.map(() => "?").join()}) ORDER BY id`, ...some)),
+    )
+  })
+  return rows as ReadonlyArray<Row>
+}
+
+const readSeeds = async (em: EntityManager, ids: ResourceIds | null): Promise<ReadonlyArray<SeedRecord>> => {
+  if (ids === null) return (await select(em, "SELECT * FROM seeds ORDER BY kind, id")) as ReadonlyArray<SeedRecord>
+  const ofKind = (kind: ResourceKind) => `(SELECT * FROM seeds WHERE kind = '${kind}') s`
+  const seeds: Array<ReadonlyArray<SeedRecord>> = []
+  for (const kind of RESOURCE_KINDS) seeds.push(await rowsOf<SeedRecord>(em, ofKind(kind), ids[kind]))
+  return seeds.flat()
+}
+
 /** The resources, read and changed through MikroORM. */
 export const makeResources = <Manager extends EntityManager>(
   { snapshot, unit }: Transactions<Manager>,
   rows: RowChanges<Manager>,
-): Pick<ResourceOperations, "resources" | "seeds" | "change"> => {
-  const read: Effect.Effect<StoredResources, StorageError> = Effect.gen(function* () {
-    const stored = yield* snapshot("resources", async (em) => ({
-      networks: await em.find(NetworkEntity, {}, { orderBy: { id: "asc" } }),
-      monitors: await em.find(MonitorEntity, {}, { orderBy: { id: "asc" } }),
-      sinks: await em.find(SinkEntity, {}, { orderBy: { id: "asc" } }),
-      routes: await em.find(RouteEntity, {}, { orderBy: { id: "asc" } }),
-      silences: await em.find(SilenceEntity, {}, { orderBy: { id: "asc" } }),
-      version: await versionIn(em),
-    }))
+): Pick<ResourceOperations, OrmOperation> => {
+  const since = Effect.fnUntraced(function* (
+    known: StampedVersion | null,
+  ): Effect.fn.Return<ResourceUpdate, StorageError> {
+    const stored = yield* snapshot("resources", async (em) => {
+      const version = await versionIn(em)
+      const { stamp, ids } = await readLog(em, known, version)
+      return {
+        version,
+        stamp,
+        ids,
+        networks: await rowsOf(em, "networks", ids?.network),
+        monitors: await rowsOf<MonitorRow>(em, "monitors", ids?.monitor),
+        sinks: await rowsOf<ResourceRow & { readonly paused: string | null }>(em, "sinks", ids?.sink),
+        routes: await rowsOf(em, "routes", ids?.route),
+        silences: await rowsOf(em, "silences", ids?.silence),
+        seeds: await readSeeds(em, ids),
+      }
+    })
     const problems: Array<Problem> = []
-    const resources: StoredResources = {
-      version: stored.version,
-      networks: stored.networks.flatMap((row) => decode("network", NetworkDefinition, row, problems)),
-      monitors: stored.monitors.flatMap((row) =>
-        decode("monitor", MonitorDefinition, row, problems).map((monitor) => ({ ...monitor, ...progressOf(row) })),
-      ),
-      sinks: stored.sinks.flatMap((row) =>
-        decode("sink", SinkDefinition, row, problems).map((sink) => ({ ...sink, paused: row.paused ?? null })),
-      ),
-      routes: stored.routes.flatMap((row) => decode("route", RouteDefinition, row, problems)),
-      silences: stored.silences.flatMap((row) => decode("silence", SilenceDefinition, row, problems)),
+    const update: ResourceUpdate = {
+      ...stored,
+      networks: yield* decode("network", NetworkDefinition, stored.networks, problems),
+      monitors: yield* decode("monitor", MonitorDefinition, stored.monitors, problems, progressIn),
+      sinks: yield* decode("sink", SinkDefinition, stored.sinks, problems, ({ paused }) => ({ paused })),
+      routes: yield* decode("route", RouteDefinition, stored.routes, problems),
+      silences: yield* decode("silence", SilenceDefinition, stored.silences, problems),
     }
-    return problems.length === 0 ? resources : yield* invalid(problems)
+    return problems.length === 0 ? update : yield* invalid(problems)
   })
-
-  const seeds: Effect.Effect<ReadonlyArray<SeedRecord>, StorageError> = snapshot("seeds", (em) =>
-    em.find(SeedEntity, {}, { orderBy: { kind: "asc", id: "asc" } }),
-  ).pipe(
-    Effect.map((found) => found.map(({ kind, id, path, hash }) => ({ kind: kind as ResourceKind, id, path, hash }))),
-  )
 
   const change = (changes: ResourceChanges, now: number): Effect.Effect<number, StorageError | StaleResources> =>
     unit("change", async (em) => {
       const current = await rows.lockVersion(em)
       if (changes.basedOn !== undefined && changes.basedOn !== current) return Result.fail(new StaleResources())
+      if (changes.stamps !== undefined && changes.stamps.basedOn !== (await stampOf(em, current))) {
+        return Result.fail(new StaleResources())
+      }
       if (await hasStaleList(em, changes)) return Result.fail(new StaleResources())
       const next = changesOnlyValues(changes) ? current : current + 1
       await em.nativeUpdate(CounterEntity, { name: RESOURCES }, { value: next })
+      if (next !== current) await logChange(em, next, changes)
       await apply(em, rows, changes, now)
       await putAuditRows(em, changes.audit ?? [])
       return Result.succeed(next)
     }).pipe(Effect.flatMap((changed) => Effect.fromResult<number, StaleResources>(changed)))
 
   return {
-    resources: read,
-    seeds,
+    resources: Effect.map(since(null), Struct.omit(["stamp", "ids", "seeds"])),
+    resourcesSince: since,
+    seeds: snapshot("seeds", (em) => readSeeds(em, null)),
     change: (changes) => Effect.flatMap(Clock.currentTimeMillis, (now) => change(changes, now)),
   }
 }

@@ -48,6 +48,21 @@ export interface StoredResources {
   readonly version: number
 }
 
+export interface StampedVersion {
+  readonly version: number
+  /** Tells it from a version with the same number that a restore undid. Null if an earlier release made it. */
+  readonly stamp: string | null
+}
+
+export type ResourceIds = Readonly<Record<ResourceKind, ReadonlyArray<string>>>
+
+/** The resources that may have changed since some version, with their seeds. */
+export interface ResourceUpdate extends StoredResources, StampedVersion {
+  /** What was read: a resource that is named here and missing from the update is deleted. Null if all were read. */
+  readonly ids: ResourceIds | null
+  readonly seeds: ReadonlyArray<SeedRecord>
+}
+
 /** The seed that was last applied to a resource. */
 export interface SeedRecord {
   readonly kind: ResourceKind
@@ -65,6 +80,8 @@ export interface SeedRecord {
 export interface ResourceChanges {
   /** The expected version. The change fails with `StaleResources` if the stored version differs. */
   readonly basedOn?: number
+  /** The expected stamp, which is checked likewise, and the stamp for the new version. */
+  readonly stamps?: { readonly basedOn: string | null; readonly next: string }
   readonly putNetworks?: ReadonlyArray<Stored<NetworkDefinition>>
   readonly putMonitors?: ReadonlyArray<StoredMonitor>
   readonly putSinks?: ReadonlyArray<Stored<SinkDefinition>>

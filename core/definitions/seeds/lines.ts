@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { inTurns } from "../../lists/changes.ts"
+import { inTurns } from "../../base/in-turns.ts"
 import { MAX_PROBLEMS, moreProblems, type Problem } from "../../model/problem.ts"
 
 export interface ParsedLines {

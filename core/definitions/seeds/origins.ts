@@ -1,5 +1,5 @@
 import { RESOURCE_KINDS, type ResourceKind } from "../../model/resource.ts"
-import { deletedIds, type ResourceChanges, type SeedRecord } from "../../storage/stored.ts"
+import { deletedIds, type ResourceChanges, type ResourceUpdate, type SeedRecord } from "../../storage/stored.ts"
 
 const keyOf = (kind: ResourceKind, id: string): string => `${kind} ${id}`
 
@@ -23,8 +23,9 @@ export class SeedOrigins {
     return fileOf(this.#paths.get(keyOf(kind, id)) ?? "") || null
   }
 
-  replace(seeds: ReadonlyArray<SeedRecord>): void {
-    this.#paths.clear()
+  /** Follows what was read from the database. */
+  update({ ids, seeds }: ResourceUpdate): void {
+    if (ids === null) this.#paths.clear()
     this.change({ seeds })
   }
 

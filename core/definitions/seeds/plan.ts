@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { Clock, Effect, Predicate, Result, type Schema } from "effect"
 import { firstFew } from "../../base/text.ts"
-import { inTurns } from "../../lists/changes.ts"
+import { inTurns } from "../../base/in-turns.ts"
 import type { List } from "../../lists/list.ts"
 import { revisionOf } from "../../model/canonical.ts"
 import { type Problem, problemText } from "../../model/problem.ts"

@@ -1,6 +1,6 @@
 import { createHash, hash } from "node:crypto"
 import { Effect, Predicate } from "effect"
-import { inTurns } from "../../lists/changes.ts"
+import { inTurns } from "../../base/in-turns.ts"
 import { canonicalJson } from "../../model/canonical.ts"
 import { firstProblems, type Problem, under } from "../../model/problem.ts"
 import { MAX_DEFINITION_BYTES, MAX_LIST_BYTES, type ResourceKind, tooLarge } from "../../model/resource.ts"

@@ -76,7 +76,8 @@ export const makeStatus = Effect.gen(function* () {
 
   const reportOn = Effect.fnUntraced(function* (ids: ReadonlyArray<string>, wanted: Wanted) {
     const now = yield* Clock.currentTimeMillis
-    const withProblems = engine.monitorProblems.at(now)
+    // Only health checks use the errors of networks' monitors, and they name no monitor.
+    const withProblems = wanted === "with problems" || wanted.length === 0 ? engine.monitorProblems.at(now) : []
     const entries = wanted === "with problems" ? withProblems : wanted.flatMap((id) => catalog.monitors.get(id) ?? [])
     const monitors = Map.groupBy(entries, ({ stored }) => stored.definition.network)
     const errors = errorsByNetwork(withProblems)

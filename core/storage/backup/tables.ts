@@ -44,6 +44,7 @@ export const TABLES = [
   AUDIT_TABLE,
   "list_entries",
   "seeds",
+  "resource_changes",
   "counters",
 ]
 

@@ -2,6 +2,7 @@
  * Merges the database that a restore replaces, attached as `replaced`, into the copy of the backup. Only the replaced
  * database knows what receivers got after the backup, so its progress wins. The backup's definitions win.
  */
+import { RESTART_LOG } from "../change-log.ts"
 import type { Native } from "../sqlite/native.ts"
 import { readOpenSeries, resumeSeries } from "./resume-alerts.ts"
 import { column, raiseLastKey } from "./sqlite-file.ts"
@@ -94,6 +95,7 @@ export const takeOver = (native: Native, fixed: FixedFields): TakenOver => {
     AND recheck IS NULL AND (network, monitor, revision) NOT IN (SELECT network, id, match_revision FROM main.monitors
       WHERE json_valid(definition) AND definition ->> 'enabled')`)
   native.exec("INSERT OR IGNORE INTO main.seeds SELECT * FROM replaced.seeds")
+  native.exec(RESTART_LOG)
   return {
     networks: taken(),
     resumed: series.filter((one) => resumeSeries(native, one)).map(({ monitor }) => monitor),

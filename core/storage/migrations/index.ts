@@ -16,6 +16,7 @@ import { Searches } from "./0014-searches.ts"
 import { Audit } from "./0015-audit.ts"
 import { LetterGroups } from "./0016-letter-groups.ts"
 import { Reminders } from "./0017-reminders.ts"
+import { ChangeLog } from "./0018-resource-changes.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -36,6 +37,7 @@ export const migrations = [
   { name: "0015-audit", class: Audit },
   { name: "0016-letter-groups", class: LetterGroups },
   { name: "0017-reminders", class: Reminders },
+  { name: "0018-resource-changes", class: ChangeLog },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

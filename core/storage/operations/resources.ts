@@ -3,16 +3,32 @@ import type { StaleResources, StorageError } from "../error.ts"
 import { matchType, OUTBOX_SINK } from "../events.ts"
 import { all, type Database, type Queries, type Read } from "../queries.ts"
 import { amongJson, equalities, type Sql, sql } from "../sql.ts"
-import type { MonitorProgress, ResourceChanges, SeedRecord, StoredResources } from "../stored.ts"
+import type {
+  MonitorProgress,
+  ResourceChanges,
+  ResourceUpdate,
+  SeedRecord,
+  StampedVersion,
+  StoredResources,
+} from "../stored.ts"
 import { deadLetterCountSql } from "./dead-letters.ts"
 import { UNDELIVERED } from "./deliveries.ts"
 
 export interface ResourceOperations {
   readonly resources: Read<StoredResources>
+  /** Reads only what changed after a version. It reads everything if that is unknown, or without a version. */
+  readonly resourcesSince: (known: StampedVersion | null) => Read<ResourceUpdate>
+  /** Null if the version is not among the logged ones. */
+  readonly resourcesStamp: (version: number) => Read<string | null>
   /** The current version of the stored resources. */
   readonly resourcesVersion: Read<number>
   /** For the monitors of one or more networks. Much cheaper than `resources`, because it decodes no definitions. */
   readonly monitorProgress: (networks: ReadonlyArray<string>) => Read<ReadonlyArray<MonitorProgress>>
+  /** Like `monitorProgress`, for the next monitors by id. */
+  readonly monitorProgressPage: (
+    networks: ReadonlyArray<string>,
+    page: { readonly after: string; readonly limit: number },
+  ) => Read<ReadonlyArray<MonitorProgress>>
   /** Returns the new version. */
   readonly change: (changes: ResourceChanges) => Effect.Effect<number, StorageError | StaleResources>
   readonly seeds: Read<ReadonlyArray<SeedRecord>>
@@ -26,6 +42,9 @@ export interface ResourceOperations {
 
 /** The counter that holds the version of all resources. */
 export const RESOURCES = "resources"
+
+/** How many versions the log of changes keeps. */
+export const LOGGED_VERSIONS = 1_000
 
 interface ProgressRow {
   readonly matchRevision: string
@@ -45,10 +64,14 @@ export const progressOf = (row: ProgressRow): Omit<MonitorProgress, "id"> => ({
 
 type ProgressTuple = readonly [string, string, number | null, number | null, string | null]
 
+const PROGRESS = sql`SELECT id, match_revision, effective_primary, effective_secondary, skipped FROM monitors
+  WHERE network ${amongJson("$1")}`
+
 export const resourceSql = {
   resourcesVersion: sql`SELECT value FROM counters WHERE name = '${RESOURCES}'`,
-  monitorProgress: sql`SELECT id, match_revision, effective_primary, effective_secondary, skipped FROM monitors
-    WHERE network ${amongJson("$1")}`,
+  resourcesStamp: sql`SELECT stamp FROM resource_changes WHERE slot = $1 AND version = $2`,
+  monitorProgress: PROGRESS,
+  monitorProgressPage: sql`${PROGRESS} AND id > $2 ORDER BY id LIMIT $3`,
 }
 
 /** Counts undelivered rows. Optional parameters, in order: network, sink, monitor. */
@@ -81,17 +104,33 @@ function* readNumber(statement: Sql, ...values: ReadonlyArray<string | undefined
   return row![0]
 }
 
-export const resourceOperations = ({ read }: Database): Omit<ResourceOperations, "resources" | "seeds" | "change"> => ({
+function* readProgress(statement: Sql, ...values: ReadonlyArray<string | number>): Queries<Array<MonitorProgress>> {
+  const found = yield* all<ProgressTuple>(statement, ...values)
+  return found.map(([id, matchRevision, effectivePrimary, effectiveSecondary, skipped]) => ({
+    id,
+    ...progressOf({ matchRevision, effectivePrimary, effectiveSecondary, skipped }),
+  }))
+}
+
+/** Those that go through MikroORM. */
+export type OrmOperation = "resources" | "resourcesSince" | "seeds" | "change"
+
+export const resourceOperations = ({ read }: Database): Omit<ResourceOperations, OrmOperation> => ({
   resourcesVersion: read("resourcesVersion", () => readNumber(resourceSql.resourcesVersion)),
 
-  monitorProgress: (networks) =>
-    read("monitorProgress", function* () {
-      const found = yield* all<ProgressTuple>(resourceSql.monitorProgress, JSON.stringify(networks))
-      return found.map(([id, matchRevision, effectivePrimary, effectiveSecondary, skipped]) => ({
-        id,
-        ...progressOf({ matchRevision, effectivePrimary, effectiveSecondary, skipped }),
-      }))
+  resourcesStamp: (version) =>
+    read("resourcesStamp", function* () {
+      const [row] = yield* all<[string]>(resourceSql.resourcesStamp, version % LOGGED_VERSIONS, version)
+      return row?.[0] ?? null
     }),
+
+  monitorProgress: (networks) =>
+    read("monitorProgress", () => readProgress(resourceSql.monitorProgress, JSON.stringify(networks))),
+
+  monitorProgressPage: (networks, { after, limit }) =>
+    read("monitorProgressPage", () =>
+      readProgress(resourceSql.monitorProgressPage, JSON.stringify(networks), after, limit),
+    ),
 
   debts: ({ network, sink, monitor }) =>
     read("debts", function* () {

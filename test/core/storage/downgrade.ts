@@ -9,11 +9,13 @@ import { statements as searches } from "../../../core/storage/migrations/0014-se
 import { statements as audit } from "../../../core/storage/migrations/0015-audit.ts"
 import { undoing as withoutLetterGroups } from "../../../core/storage/migrations/0016-letter-groups.ts"
 import { statements as reminders } from "../../../core/storage/migrations/0017-reminders.ts"
+import { statements as changeLog } from "../../../core/storage/migrations/0018-resource-changes.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
 /** The statements that turn a current database into one with the tables of the last release. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+  ...undo(changeLog(dialects[database])),
   ...undo(reminders(dialects[database])),
   ...withoutLetterGroups(dialects[database]),
   ...undo(audit(dialects[database])),

@@ -38,6 +38,22 @@ describe.each(DATABASES)("taking over on %s", (name) => {
     }),
   )
 
+  it.live("gives the version of the resources a new stamp, so that a server which was cut off reads them all", () =>
+    Effect.gen(function* () {
+      const { path, file } = yield* withBackup
+      sql(
+        path,
+        "UPDATE counters SET value = 77 WHERE name = 'resources'",
+        "INSERT INTO resource_changes VALUES (77, 77, 'old', '{}')",
+      )
+      yield* restoreInto(path, file, "auto")
+      assert.lengthOf(
+        sql(path, "SELECT 1 FROM resource_changes WHERE slot = 77 AND version = 77 AND stamp <> 'old'"),
+        1,
+      )
+    }),
+  )
+
   it.live("keeps the audit log of the backup, and what was added since", () =>
     Effect.gen(function* () {
       const add = (

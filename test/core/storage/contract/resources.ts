@@ -1,12 +1,43 @@
 import { assert } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { Held, NotOwner, StaleResources, StorageError } from "../../../../core/storage/error.ts"
+import { LOGGED_VERSIONS } from "../../../../core/storage/operations/resources.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
+import type { ResourceUpdate } from "../../../../core/storage/stored.ts"
 import { at, batch, lease, match, monitor, network, sink } from "../builders.ts"
 import { all, everything, started, type Test } from "./steps.ts"
 
 /** The part of the contract about resources. */
 export const resources = (test: Test): void => {
+  test("reads what changed after a version, and everything if the log cannot tell", () =>
+    Effect.gen(function* () {
+      const storage = yield* Storage
+      const idsOf = ({ monitors }: ResourceUpdate) => monitors.map(({ definition }) => definition.id)
+      yield* storage.change({ putMonitors: ["edited", "gone", "same"].map((id) => monitor(id)) })
+      const first = yield* storage.resourcesSince(null)
+      const seeds = [{ kind: "monitor", id: "edited", path: "monitors/a.json", hash: "1" }] as const
+      yield* storage.change({ putMonitors: [monitor("edited", { enabled: false })], seeds })
+      yield* storage.change({ deleteMonitors: ["gone"] })
+      const update = yield* storage.resourcesSince(first)
+      assert.deepStrictEqual(
+        [idsOf(update), update.ids?.monitor, update.seeds],
+        [["edited"], ["edited", "gone"], seeds],
+      )
+      assert.strictEqual(yield* storage.resourcesStamp(update.version), update.stamp)
+      assert.deepStrictEqual(idsOf(yield* storage.resourcesSince(update)), [])
+      const unknown = [
+        { version: first.version, stamp: "undone" },
+        { version: update.version + 1, stamp: update.stamp },
+        { version: update.version - LOGGED_VERSIONS, stamp: null },
+      ]
+      for (const known of unknown) {
+        const whole = yield* storage.resourcesSince(known)
+        assert.deepStrictEqual([whole.ids, idsOf(whole), whole.stamp], [null, ["edited", "same"], update.stamp])
+      }
+      const stale = storage.change({ basedOn: update.version, stamps: { basedOn: "undone", next: "next" } })
+      assert.instanceOf(yield* Effect.flip(stale), StaleResources)
+    }))
+
   test("a put with an outdated effectiveFrom keeps the one that the owner recorded", () =>
     Effect.gen(function* () {
       const { storage, owner } = yield* started()
