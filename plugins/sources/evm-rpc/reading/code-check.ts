@@ -161,6 +161,7 @@ export class CodeCheck {
 
   #expect(interests: ReadonlyArray<Interest<Selector>>): void {
     if (interests === this.#interests) return
+    const known = new Set(this.#interests)
     this.#interests = interests
     const before = this.#contracts
     for (const contract of before.values()) contract.expectedBy = []
@@ -169,10 +170,10 @@ export class CodeCheck {
     const expectations = interests.flatMap((interest) => {
       if (!this.#expectations.has(interest.selector))
         this.#expectations.set(interest.selector, expectationsOf(interest))
-      return this.#expectations.get(interest.selector)!.map((known) => ({ ...known, interest }))
+      return this.#expectations.get(interest.selector)!.map((one) => ({ ...one, interest }))
     })
     for (const expectation of expectations) {
-      this.#unreported.add(expectation)
+      if (!known.has(expectation.interest)) this.#unreported.add(expectation)
       for (const address of expectation.addresses) {
         const contract = this.#contracts.get(address) ?? before.get(address) ?? unknownContract()
         this.#contracts.set(address, contract)

@@ -10,20 +10,42 @@ const BITS_EACH = 3
 const BYTES = 256
 const BITS = 8 * BYTES
 
-/** Computes the bits of addresses or topics, given as hex. */
-export const bloomBits = (values: ReadonlyArray<string>): BloomBits => {
-  const bytes = new Uint8Array(BITS_EACH * values.length)
-  const masks = new Uint8Array(BITS_EACH * values.length)
-  for (const [i, value] of values.entries()) {
-    const hash = keccak256(toBytes(value as `0x${string}`), "bytes")
-    for (let j = 0; j < BITS_EACH; j++) {
-      const bit = ((hash[2 * j]! << 8) | hash[2 * j + 1]!) % BITS
+/** The numbers of a value's three bits, as the digits of one number in base `BITS`. */
+const positionsOf = (value: string): number => {
+  const hash = keccak256(toBytes(value as `0x${string}`), "bytes")
+  let positions = 0
+  for (let j = 0; j < BITS_EACH; j++) positions = positions * BITS + (((hash[2 * j]! << 8) | hash[2 * j + 1]!) % BITS)
+  return positions
+}
+
+const bitsAt = (positions: ReadonlyArray<number>): BloomBits => {
+  const bytes = new Uint8Array(BITS_EACH * positions.length)
+  const masks = new Uint8Array(BITS_EACH * positions.length)
+  for (const [i, all] of positions.entries()) {
+    for (let j = 0, rest = all; j < BITS_EACH; j++, rest = Math.floor(rest / BITS)) {
+      const bit = rest % BITS
       bytes[BITS_EACH * i + j] = BYTES - 1 - (bit >> 3)
       masks[BITS_EACH * i + j] = 1 << (bit & 7)
     }
   }
   return { bytes, masks }
 }
+
+const KEPT_VALUES = 50_000
+
+const kept = new Map<string, number>()
+
+const keptPositionsOf = (value: string): number => {
+  if (kept.size === KEPT_VALUES && !kept.has(value)) kept.clear()
+  if (!kept.has(value)) kept.set(value, positionsOf(value))
+  return kept.get(value)!
+}
+
+/** The bits of watched addresses or topics, given as hex. They are kept, since each change of a monitor needs all again. */
+export const bloomBits = (values: ReadonlyArray<string>): BloomBits => bitsAt(values.map(keptPositionsOf))
+
+/** Like `bloomBits`, for the values of logs, which are not kept. */
+export const bloomBitsOnce = (values: ReadonlyArray<string>): BloomBits => bitsAt(values.map(positionsOf))
 
 /** The logs bloom of a block. */
 export class Bloom {

@@ -4,7 +4,7 @@ import type { SourceRefused } from "../../../../../core/plugin/index.ts"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
-import { Bloom, bloomBits, readBloom } from "../../wire/bloom.ts"
+import { Bloom, bloomBitsOnce, readBloom } from "../../wire/bloom.ts"
 import type { Header } from "../../wire/header.ts"
 import { identityOf, newLogs } from "../../wire/log-identity.ts"
 import { encodedOf, type Log, readLogs, transactionOf } from "../../wire/logs.ts"
@@ -52,7 +52,7 @@ const ownBloom = ({ logsBloom }: Receipt, header: Header): Bloom | null => {
 }
 
 const bitsOf = (logs: ReadonlyArray<Log>) =>
-  bloomBits([...new Set(logs.flatMap(({ address, topics }) => [address, ...topics]))])
+  bloomBitsOnce([...new Set(logs.flatMap(({ address, topics }) => [address, ...topics]))])
 
 /** Fails unless the logs of a receipt are complete. Without a bloom of its own, `eth_getLogs` must agree with it. */
 const provenLogs = Effect.fnUntraced(function* (
