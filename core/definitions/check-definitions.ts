@@ -19,7 +19,13 @@ import { checkLists, type Locate } from "./check-lists.ts"
 import { moduleProblems, peerProblems, readersOf } from "./check-peers.ts"
 import { checkRoute, checkSilence, type FutureSinks, namedSinkProblems } from "./check-rules.ts"
 import { checkMessages, nameProblems } from "./check-wording.ts"
-import { compileMonitor, matchRevisionOf, type MonitorParts, monitorProblems } from "./compile-monitor.ts"
+import {
+  compileMonitor,
+  matchRevisionOf,
+  type MonitorParts,
+  monitorProblems,
+  withSharedSelector,
+} from "./compile-monitor.ts"
 import { decodeDefinition } from "./decode-definition.ts"
 import { type NetworkSource, pluginOfNetwork } from "./network-plugin.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
@@ -162,7 +168,7 @@ const checkMonitor = (
   }
   const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   const before = catalog.monitors.get(definition.id)
-  const matchRevision = matchRevisionOf(definition)
+  const matchRevision = Result.getOrUndefined(active)?.compiled.matchRevision ?? matchRevisionOf(definition)
   if (Result.isFailure(active)) problems.push(...active.failure)
   else if (isStrict && before?.stored.matchRevision !== matchRevision) {
     problems.push(...(active.success.compiled.tolerated ?? []))
@@ -173,7 +179,12 @@ const checkMonitor = (
   const continues =
     before !== undefined && before.stored.matchRevision === matchRevision && before.stored.definition.enabled
   const effectiveFrom = continues && definition.enabled ? before.effectiveFrom : null
-  const stored: StoredMonitor = { definition, revision: revisionOf(definition), matchRevision, effectiveFrom }
+  const stored: StoredMonitor = {
+    definition: withSharedSelector(definition),
+    revision: revisionOf(definition),
+    matchRevision,
+    effectiveFrom,
+  }
   return Result.succeed({
     stored,
     active: continues ? before.active : active,

@@ -104,7 +104,7 @@ const distinctProblems = (
 
 export const compileGate = (
   gate: WrittenGate,
-  shape: EventShape & SelectorDescription,
+  shape: EventShape,
 ): Result.Result<GateExpressions, ReadonlyArray<Problem>> => {
   const problems = [...limitProblems(gate)]
   const warnings: Array<string> = []

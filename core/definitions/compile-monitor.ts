@@ -1,5 +1,6 @@
-import { Result } from "effect"
+import { Record, Result } from "effect"
 import { errorText } from "../base/error-text.ts"
+import { oncePerObject } from "../base/shared-values.ts"
 import type { MonitorLists } from "../lists/monitor-lists.ts"
 import { revisionOf } from "../model/canonical.ts"
 import { eventRenderer } from "../model/event-json.ts"
@@ -8,19 +9,33 @@ import { observesMisses, windowOf } from "../model/gate.ts"
 import { matchIdDeriver } from "../model/match-id.ts"
 import { firstProblems, type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
+import { sharedJson } from "../model/shared-json.ts"
 import { Findings } from "../pipeline/findings.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
-import type { GateExpressions } from "../pipeline/matcher.ts"
 import { SkippedStatus } from "../pipeline/skipped.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/source.ts"
-import { type CompiledPredicate, compileMayMatch, compilePredicate, predicateSyntax } from "../predicate/predicate.ts"
+import { compileMayMatch, predicateSyntax } from "../predicate/predicate.ts"
 import { resolveGate } from "../predicate/resolve-gate.ts"
-import { compileGate, gateSyntax, sharedAlertProblems, timeProblems, type WrittenGate } from "./compile-gate.ts"
+import { gateSyntax, sharedAlertProblems, timeProblems } from "./compile-gate.ts"
+import {
+  compileExpressions,
+  type Expressions,
+  sharedExpressions,
+  sharedMayMatch,
+  sharedShape,
+  type WrittenExpressions,
+} from "./shared-shape.ts"
 
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
 export const matchRevisionOf = ({ network, selector, predicate, gate }: MonitorDefinition): string =>
   revisionOf({ network, selector, predicate, gate: gate && resolveGate(gate) })
+
+/** The monitor as the catalog holds it: with one copy of what is large in equal selectors. */
+export const withSharedSelector = (definition: MonitorDefinition): MonitorDefinition => ({
+  ...definition,
+  selector: Record.map(definition.selector, sharedJson),
+})
 
 /** Calls the plugin's `describe`, and treats an exception as a refusal. */
 const describe = (plugin: SourcePlugin, selector: unknown): ReturnType<SourcePlugin["describe"]> => {
@@ -32,36 +47,24 @@ const describe = (plugin: SourcePlugin, selector: unknown): ReturnType<SourcePlu
 }
 
 /** The parts of a monitor that are compiled. Each is null if it is absent or invalid. */
-export interface MonitorParts {
+export interface MonitorParts extends WrittenExpressions {
   readonly selector: MonitorDefinition["selector"] | null
-  readonly predicate: string | null
-  readonly gate: WrittenGate | null
 }
 
-interface CompiledParts {
+interface ReadSelector {
   readonly selector: unknown
   readonly shape: EventShape & SelectorDescription
-  readonly predicate: CompiledPredicate | null
-  readonly gate: GateExpressions
 }
 
 type Compiled<A> = Result.Result<A, ReadonlyArray<Problem>>
 
 /** What a selector yields. */
-export const readSelector = (
-  plugin: SourcePlugin,
-  written: MonitorDefinition["selector"],
-  lists?: MonitorLists,
-): Compiled<Pick<CompiledParts, "selector" | "shape">> => {
+export const readSelector = (plugin: SourcePlugin, written: MonitorDefinition["selector"]): Compiled<ReadSelector> => {
   const selector = decodeConfig<unknown>(plugin.selector, written)
   if (Result.isFailure(selector)) return Result.fail(under("selector", selector.failure))
   const description = describe(plugin, selector.success)
   if ("problems" in description) return Result.fail(under("selector", firstProblems(description.problems)))
-  for (const use of description.lists ?? []) lists?.use({ ...use, path: `selector.${use.path}` })
-  return Result.succeed({
-    selector: selector.success,
-    shape: { ...description, address: plugin.address, listScope: lists },
-  })
+  return Result.succeed({ selector: selector.success, shape: { ...description, address: plugin.address } })
 }
 
 const LATE_ABSENCE: Problem = {
@@ -71,35 +74,39 @@ const LATE_ABSENCE: Problem = {
     "bad state, or move the monitor to that network",
 }
 
-/** Compiles as much as possible. Without a valid selector, expressions get only a syntax check. */
-const compileParts = (
+/** The problems of expressions that were compiled for a valid selector. */
+const expressionProblems = (
+  plugin: SourcePlugin,
+  { gate }: WrittenExpressions,
+  { peers }: SelectorDescription,
+  compiled: Expressions,
+): ReadonlyArray<Problem> => [
+  ...(Result.isFailure(compiled.predicate) ? compiled.predicate.failure : []),
+  ...(gate === null ? [] : timeProblems(plugin, gate)),
+  ...(gate?.type === "absence" && peers?.length ? [LATE_ABSENCE] : []),
+  ...(Result.isFailure(compiled.gate) ? compiled.gate.failure : []),
+]
+
+/** Without a valid selector, expressions get only a syntax check. */
+const syntaxProblems = (
   plugin: SourcePlugin | null,
-  { selector, predicate, gate }: MonitorParts,
-  lists?: MonitorLists,
-): Compiled<CompiledParts> => {
-  const noTime = plugin === null || gate === null ? [] : timeProblems(plugin, gate)
-  const read = plugin === null || selector === null ? Result.fail([]) : readSelector(plugin, selector, lists)
-  if (Result.isFailure(read)) {
-    return Result.fail([
-      ...read.failure,
-      ...under("predicate", predicate === null ? [] : predicateSyntax(predicate)),
-      ...noTime,
-      ...gateSyntax(gate ?? {}),
-    ])
-  }
-  const { shape } = read.success
-  const test = predicate === null ? null : compilePredicate(predicate, shape)
-  const expressions = compileGate(gate ?? {}, shape)
-  const unfit = [...noTime, ...(gate?.type === "absence" && shape.peers?.length ? [LATE_ABSENCE] : [])]
-  const gateProblems = [...unfit, ...(Result.isFailure(expressions) ? expressions.failure : [])]
-  if (test !== null && "problems" in test) return Result.fail([...under("predicate", test.problems), ...gateProblems])
-  if (Result.isFailure(expressions) || unfit.length > 0) return Result.fail(gateProblems)
-  return Result.succeed({ ...read.success, predicate: test, gate: expressions.success })
-}
+  { predicate, gate }: WrittenExpressions,
+): ReadonlyArray<Problem> => [
+  ...under("predicate", predicate === null ? [] : predicateSyntax(predicate)),
+  ...(plugin === null || gate === null ? [] : timeProblems(plugin, gate)),
+  ...gateSyntax(gate ?? {}),
+]
 
 /** The problems of a monitor that is incomplete, or whose network has no usable plugin. */
-export const monitorProblems = (plugin: SourcePlugin | null, parts: MonitorParts): ReadonlyArray<Problem> =>
-  Result.match(compileParts(plugin, parts), { onFailure: (problems) => problems, onSuccess: () => [] })
+export const monitorProblems = (plugin: SourcePlugin | null, parts: MonitorParts): ReadonlyArray<Problem> => {
+  if (plugin === null || parts.selector === null) return syntaxProblems(plugin, parts)
+  const read = readSelector(plugin, parts.selector)
+  if (Result.isFailure(read)) return [...read.failure, ...syntaxProblems(plugin, parts)]
+  const { shape } = read.success
+  return expressionProblems(plugin, parts, shape, compileExpressions(parts, shape))
+}
+
+const rendererOf = oncePerObject(eventRenderer)
 
 /** Compiles a monitor against the plugin of its network, or returns all its problems. */
 export const compileMonitor = (
@@ -107,34 +114,45 @@ export const compileMonitor = (
   definition: MonitorDefinition,
   lists: MonitorLists,
 ): Compiled<ActiveMonitor> => {
-  const { id, network, selector, predicate } = definition
+  const { id, network, predicate } = definition
   const gate = definition.gate && resolveGate(definition.gate)
-  const parts = compileParts(plugin, { selector, predicate, gate: gate && { ...definition.gate, ...gate } }, lists)
-  const mayMatch = (shape: CompiledParts["shape"]) =>
-    predicate !== null && (gate === null || !observesMisses(gate)) ? compileMayMatch(predicate, shape) : undefined
-  return Result.map(parts, ({ selector: decoded, shape, predicate: test, gate: expressions }) => ({
-    selector: decoded,
+  const written = { predicate, gate: gate && { ...definition.gate, ...gate } }
+  const read = readSelector(plugin, definition.selector)
+  if (Result.isFailure(read)) return Result.fail([...read.failure, ...syntaxProblems(plugin, written)])
+  const { selector, shape: described } = read.success
+  for (const use of described.lists ?? []) lists.use({ ...use, path: `selector.${use.path}` })
+  const sharing = {}
+  const shape = sharedShape(described, sharing)
+  const compiled = sharedExpressions(written, shape, lists, sharing)
+  const problems = expressionProblems(plugin, written, described, compiled)
+  if (problems.length > 0) return Result.fail(problems)
+  const [test, expressions] = [Result.getOrThrow(compiled.predicate), Result.getOrThrow(compiled.gate)]
+  const needsOnlyHits = predicate !== null && (gate === null || !observesMisses(gate))
+  const usesLists = lists.uses.length > 0
+  return Result.succeed({
+    selector,
+    sharing,
     // Lists are unknown to the source, because they may change between the read of an event and its match.
-    mayMatch: mayMatch({ ...shape, listScope: undefined }),
-    peers: shape.peers?.map((use) => ({ ...use, path: `selector.${use.path}` })),
+    mayMatch: needsOnlyHits ? sharedMayMatch(predicate, shape) : undefined,
+    peers: described.peers?.map((use) => ({ ...use, path: `selector.${use.path}` })),
     compiled: {
       id,
       matchRevision: matchRevisionOf(definition),
       predicate: test,
-      mayMatch: lists.uses.length === 0 ? undefined : mayMatch(shape),
+      mayMatch: needsOnlyHits && usesLists ? compileMayMatch(predicate, { ...shape, listScope: lists }) : undefined,
       gate: gate === null ? null : { gate, windowMs: windowOf(gate), ...expressions },
-      lists: lists.uses.length === 0 ? undefined : lists,
+      lists: usesLists ? lists : undefined,
       tolerated: [
-        ...under("selector", shape.tolerated ?? []),
+        ...under("selector", described.tolerated ?? []),
         ...under("predicate", test?.tolerated ?? []),
         ...(expressions.tolerated ?? []),
-        ...sharedAlertProblems(gate ?? {}, shape),
+        ...sharedAlertProblems(gate ?? {}, described),
       ],
-      samples: shape.samples,
-      render: eventRenderer(shape),
+      samples: described.samples,
+      render: rendererOf(shape),
       matchId: matchIdDeriver(shape, { network, monitor: id }),
       findings: new Findings(),
       skipped: new SkippedStatus(),
     },
-  }))
+  })
 }

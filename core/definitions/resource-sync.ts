@@ -7,7 +7,7 @@ import { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { ResourceUpdate, StoredMonitor, StoredSink } from "../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
-import { compileMonitor } from "./compile-monitor.ts"
+import { compileMonitor, withSharedSelector } from "./compile-monitor.ts"
 import type { SinkPauses } from "./sink-pauses.ts"
 import { pluginOfNetwork } from "./network-plugin.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
@@ -26,7 +26,13 @@ export const monitorEntry = (
       ? Result.fail([{ path: "network", message: `no source plugin is named "${network?.module}"` }])
       : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   if (active._tag === "Success") loadSkipped(active.success.compiled, stored.skipped ?? [])
-  return { stored, active, effectiveFrom, waitsFor: null, error: null }
+  return {
+    stored: { ...stored, definition: withSharedSelector(definition) },
+    active,
+    effectiveFrom,
+    waitsFor: null,
+    error: null,
+  }
 }
 
 /** The resources that this process has and that an update deletes. */

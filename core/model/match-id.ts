@@ -1,4 +1,5 @@
 import { hash } from "node:crypto"
+import { oncePerObject } from "../base/shared-values.ts"
 import type { Cursor } from "./cursor.ts"
 import { fieldReader } from "./field-access.ts"
 import { FieldMismatch } from "./field-mismatch.ts"
@@ -25,6 +26,8 @@ import { type EventShape, type Fields, type FieldType, type FieldValue, ofForm, 
  * `int` and `number` share a tag, as lists and positional records do: the same thing can be declared either way.
  */
 const VERSION = 1
+
+const PREFIX = Buffer.from("blockwatcher/match\0")
 
 const tag = {
   null: 0,
@@ -59,18 +62,18 @@ export const matchIdDeriver = (
   return (cursor, index, fields) => hash("sha256", encode(cursor, index, fields), "hex")
 }
 
-/** The bytes that `matchIdDeriver` hashes. They are valid until the next call of any encoder. */
+/** The bytes that `matchIdDeriver` hashes. They are valid until any encoder is made or called. */
 export const matchIdEncoder = (
   shape: EventShape,
   scope: MatchIdScope,
 ): ((cursor: Cursor, index: number, fields: Fields) => Uint8Array) => {
-  const paths = shape.identity.map((path) => pathWriter(shape.fields, path))
-  const out = new Output()
-  out.raw(Buffer.from("blockwatcher/match\0"))
-  out.byte(VERSION)
-  out.string(scope.network)
-  out.string(scope.monitor)
-  const head = Buffer.from(out.bytes())
+  const paths = identityWriters(shape)
+  scratch.clear()
+  scratch.raw(PREFIX)
+  scratch.byte(VERSION)
+  scratch.string(scope.network)
+  scratch.string(scope.monitor)
+  const head = Buffer.from(scratch.bytes())
   return (cursor, index, fields) => {
     scratch.clear()
     scratch.raw(head)
@@ -184,6 +187,10 @@ class Output {
 const scratch = new Output()
 
 type Write = (out: Output, value: FieldValue | undefined) => void
+
+const identityWriters = oncePerObject(({ fields, identity }: EventShape) =>
+  identity.map((path) => pathWriter(fields, path)),
+)
 
 /** Writes the value at a dotted path, or null if a parent record is absent. */
 const pathWriter = (root: RecordType, path: string): Write => {

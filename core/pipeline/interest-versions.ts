@@ -10,6 +10,8 @@ export interface ActiveMonitor {
   readonly mayMatch?: Interest<unknown>["mayMatch"]
   /** The other networks that it reads. */
   readonly peers?: ReadonlyArray<PeerUse> | undefined
+  /** While this lives, other monitors find the shape and the expressions of this one. */
+  readonly sharing?: object
 }
 
 /** Only the id, the selector and the lists are enumerable, so that plugins can still compare and clone interests as data. */

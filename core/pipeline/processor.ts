@@ -223,6 +223,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     before: Effective,
     from: Cursor,
   ): Effective => {
+    if (noted?.version === batch.interests && noted.waiting.length === 0) return before
     const unchecked = noted?.version === batch.interests ? noted.waiting : monitors
     const effective = [...before]
     const seen = new Set(before.map(({ monitor }) => monitor))
@@ -284,9 +285,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       const matched = matchEvents(network, monitors, sinksOf, batch.events, before)
       activity.begin(matched.sightings, misses)
       yield* report(matched)
-      const { effective } = pending
-      const beginOf = (monitor: CompiledMonitor) =>
-        effectiveFrom(monitor) ?? effective.find((each) => each.monitor === monitor)?.from ?? null
+      const beginning = new Map(pending.effective.map(({ monitor, from }) => [monitor, from]))
+      const beginOf = (monitor: CompiledMonitor) => effectiveFrom(monitor) ?? beginning.get(monitor) ?? null
       const input = { batch, before: before ?? batch.upTo, mint: mintPart.bind(null, batch) }
       last = yield* alerts.batch(input, monitors, beginOf, matched)
       yield* reportUndecodable(metrics, matched)

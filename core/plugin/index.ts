@@ -83,6 +83,7 @@ export { backoff, backoffSchedule } from "../base/backoff.ts"
 export { errorText } from "../base/error-text.ts"
 export { formatAmount, formatCount, formatDuration, formatTime, shortHex } from "../base/format.ts"
 export { harmless, oneLine } from "../base/harmless.ts"
+export { oncePerObject, SharedValues } from "../base/shared-values.ts"
 export { firstFew, shortened } from "../base/text.ts"
 export {
   compareCursors,
@@ -122,6 +123,7 @@ export {
 export { isTextTooDeep, isTooDeep, tooDeep } from "../model/nesting.ts"
 export { firstProblems, MAX_PROBLEMS, Problem, under } from "../model/problem.ts"
 export { tooLarge } from "../model/resource.ts"
+export { sharedJson } from "../model/shared-json.ts"
 export { digestBody, encodePayload } from "../model/sink-event.ts"
 export type { Alert, Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
 export type { BlockTime } from "../model/block-time.ts"

@@ -1,5 +1,5 @@
 import { Clock, Effect, Latch, Result } from "effect"
-import { firstFew, type Interest, type SourceRun } from "../../../../core/plugin/index.ts"
+import { firstFew, type Interest, oncePerObject, type SourceRun } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { SOONEST_CHECK_MS, waitToCheckAgain } from "../../../shared/json-rpc/index.ts"
 import type { Nodes } from "../rpc/nodes.ts"
@@ -49,8 +49,10 @@ interface Contract {
   dueAt: number
 }
 
-const ofEvents = (events: ReadonlyArray<WatchedEvent>): Expectation["signatures"] =>
-  new Map(events.flatMap(({ topic0, signature }) => (topic0 === null ? [] : [[topic0, signature]])))
+const ofEvents = oncePerObject(
+  (events: ReadonlyArray<WatchedEvent>): Expectation["signatures"] =>
+    new Map(events.flatMap(({ topic0, signature }) => (topic0 === null ? [] : [[topic0, signature]]))),
+)
 
 const expectationOf = (interest: Interest<Selector>): Expectation | null => {
   const watched = readSelector(interest.selector)

@@ -22,13 +22,15 @@ const lazily = <A>(compute: () => A): (() => A) => {
   return () => (value ??= compute())
 }
 
-const expectationOf = (others: ReadonlyArray<ReadonlyArray<string>>): Expectation => {
+const lazyBits = (values: ReadonlyArray<string>): Bits => lazily(() => bloomBits(values))
+
+const expectationOf = (others: ReadonlyArray<Bits>): Expectation => {
   const markers = new Map<string, string>()
   return {
     markers,
     keys: lazily(() => [...markers.keys()]),
     bits: lazily(() => bloomBits([...markers.values()])),
-    others: others.map((values) => lazily(() => bloomBits(values))),
+    others,
   }
 }
 
@@ -85,11 +87,17 @@ export class LogExpectations {
 
   constructor(listed: ReadonlyArray<ListedEvent>) {
     const byOthers = new Map<string, Expectation>()
+    const byValues = new Map<string, Bits>()
+    const bitsOf = (values: ReadonlyArray<string>): Bits => {
+      const key = values.join()
+      if (!byValues.has(key)) byValues.set(key, lazyBits(values))
+      return byValues.get(key)!
+    }
     for (const one of listed) {
       const others = otherLists(one)
       const key = JSON.stringify([others, markerPosition(one.event), one.event.topic0])
       let expectation = byOthers.get(key)
-      if (expectation === undefined) byOthers.set(key, (expectation = expectationOf(others)))
+      if (expectation === undefined) byOthers.set(key, (expectation = expectationOf(others.map(bitsOf))))
       for (const [key, value] of markersOf(one)) expectation.markers.set(key, value)
     }
     this.#expectations = [...byOthers.values()]

@@ -16,7 +16,7 @@ export const MAX_FILTER_ENTRIES = 500
 const MAX_FILTERS = 4
 
 /** The allowed values of each topic, without trailing wildcards. */
-const topicsOf = ({ event: { filter } }: ListedEvent): LogFilter["topics"] =>
+const topicsOf = ({ filter }: ListedEvent["event"]): LogFilter["topics"] =>
   filter.slice(0, filter.findLastIndex((values) => values !== null) + 1)
 
 const unite = (lists: ReadonlyArray<Entries>): Entries => {
@@ -24,14 +24,15 @@ const unite = (lists: ReadonlyArray<Entries>): Entries => {
   for (const list of new Set(lists)) {
     if (list === null) return null
     for (const entry of list) all.add(entry)
+    if (all.size > MAX_FILTER_ENTRIES) return null
   }
-  return all.size > MAX_FILTER_ENTRIES ? null : [...all]
+  return [...all]
 }
 
 /** One filter that covers all these events. */
 const filterOf = (listed: ReadonlyArray<ListedEvent>): LogFilter => {
-  const filters = listed.map(topicsOf)
-  const shortest = Math.min(...filters.map((topics) => topics.length))
+  const filters = [...new Set(listed.map(({ event }) => event))].map(topicsOf)
+  const shortest = filters.reduce((least, { length }) => Math.min(least, length), Infinity)
   const topics = Array.from({ length: shortest }, (_, i) => unite(filters.map((filter) => filter[i]!)))
   while (topics.at(-1) === null) topics.pop()
   return { address: unite(listed.map(({ addresses }) => addresses)), topics }
@@ -49,7 +50,7 @@ export const covers = (wide: LogFilter, narrow: LogFilter): boolean =>
 
 /** Groups events by which of address and topics they filter on. Merging different groups would widen the filter. */
 const fine = (listed: ListedEvent): string =>
-  `${listed.addresses === null} ${topicsOf(listed)
+  `${listed.addresses === null} ${topicsOf(listed.event)
     .map((values) => values !== null)
     .join(" ")}`
 

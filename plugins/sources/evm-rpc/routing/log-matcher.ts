@@ -8,19 +8,21 @@ import { Bucket, type ListedEvent, type LogShape, NO_ROUTES, type Route } from "
 /** Makes a cache of shapes, so that events that decode alike share one. */
 export const makeShapes = (): ((event: WatchedEvent) => LogShape) => {
   const shapes = new Map<string, LogShape>()
+  /** Selectors that write an event alike share its parameters, which spares them the key. */
+  const byParameters = new Map<WatchedEvent["parameters"], LogShape>()
   return ({ name, signature, parameters, topic0 }) => {
+    const known = byParameters.get(parameters)
+    if (known !== undefined) return known
     const anonymous = topic0 === null
     const key = `${anonymous} ${formName(signature, parameters)}`
-    let shape = shapes.get(key)
-    if (shape === undefined) {
-      shape = {
-        name,
-        signature,
-        decode: compileArguments({ signature, parameters, firstTopic: anonymous ? 0 : 1 }),
-        fits: anonymous && signature !== ANY_EVENT ? compileFit(parameters) : null,
-      }
-      shapes.set(key, shape)
+    const shape = shapes.get(key) ?? {
+      name,
+      signature,
+      decode: compileArguments({ signature, parameters, firstTopic: anonymous ? 0 : 1 }),
+      fits: anonymous && signature !== ANY_EVENT ? compileFit(parameters) : null,
     }
+    shapes.set(key, shape)
+    byParameters.set(parameters, shape)
     return shape
   }
 }

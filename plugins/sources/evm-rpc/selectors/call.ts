@@ -1,10 +1,14 @@
 import { Schema } from "effect"
-import { toFunctionSelector, toFunctionSignature } from "viem/utils"
-import type { Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
+import {
+  oncePerObject,
+  type Problem,
+  type RecordType,
+  type SelectorDescription,
+} from "../../../../core/plugin/index.ts"
 import { formName, type NamedParameter, recordOfAny, UINT256 } from "../wire/abi.ts"
 import { Contracts, readContracts, type WatchedContracts } from "./factory.ts"
 import { blockFields, Depth, originFields, transactionFields } from "./fields.ts"
-import { Abi, readItems, Signatures } from "./items.ts"
+import { Abi, type Item, readItems, Signatures } from "./items.ts"
 import { addressList, type WithLists } from "./addresses-and-lists.ts"
 
 /**
@@ -37,6 +41,13 @@ export interface WatchedFunction {
   readonly selector4: string
 }
 
+const functionOf = oncePerObject(({ abi, signature, parameters, hash }: Item<"function">): WatchedFunction => ({
+  name: abi.name,
+  signature,
+  parameters,
+  selector4: hash.slice(0, 10),
+}))
+
 /** A parsed selector. */
 export interface WatchedCalls extends WatchedContracts, WithLists {
   readonly kind: "call"
@@ -50,17 +61,9 @@ export const readCalls = (selector: CallSelector): WatchedCalls | { readonly pro
   const problems: Array<Problem> = []
   const contracts = readContracts(selector.address, problems)
   const functions = new Map<string, WatchedFunction>()
-  for (const { path, abi, parameters } of readItems(
-    "function",
-    { signatures: selector.function, abi: selector.abi },
-    problems,
-  )) {
-    const one = {
-      name: abi.name,
-      signature: toFunctionSignature(abi),
-      parameters,
-      selector4: toFunctionSelector(abi),
-    }
+  for (const item of readItems("function", selector, problems)) {
+    const { path } = item
+    const one = functionOf(item)
     const other = functions.get(one.selector4)
     if (other === undefined) functions.set(one.selector4, one)
     else if (other.signature !== one.signature)

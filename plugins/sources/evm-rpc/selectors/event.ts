@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { MAX_PROBLEMS, type Problem, type SelectorDescription } from "../../../../core/plugin/index.ts"
+import { MAX_PROBLEMS, oncePerObject, type Problem, type SelectorDescription } from "../../../../core/plugin/index.ts"
 import { formName, recordOfAny } from "../wire/abi.ts"
 import { ArgumentFilter } from "./argument-filter.ts"
 import { Contracts, isFactory, readContracts, type WatchedContracts } from "./factory.ts"
@@ -56,6 +56,26 @@ const distinct = (
   return [...byTopics.values()]
 }
 
+const readAll = (
+  items: ReadonlyArray<Item<"event">>,
+  args: ArgumentFilter | undefined,
+  problems: Array<Problem>,
+): ReadonlyArray<WatchedEvent> => {
+  const read: Array<WatchedEvent> = []
+  const before = problems.length
+  for (const item of items) {
+    // Every event would repeat the problems of `args`.
+    if (problems.length - before > MAX_PROBLEMS && args !== undefined) break
+    read.push(readEvent(item, args ?? {}, problems))
+  }
+  return distinct(items, read, problems)
+}
+
+const unfilteredOf = oncePerObject((items: ReadonlyArray<Item<"event">>) => {
+  const problems: Array<Problem> = []
+  return { events: readAll(items, undefined, problems), problems }
+})
+
 export const eventsOf = (
   selector: Omit<EventSelector, "kind" | "address">,
   problems: Array<Problem>,
@@ -65,15 +85,11 @@ export const eventsOf = (
       problems.push({ path: "args", message: `the event "${ANY_EVENT}" has no arguments; leave them out` })
     return ANY_LOGS
   }
-  const items = readItems("event", { signatures: selector.event, abi: selector.abi }, problems)
-  const read: Array<WatchedEvent> = []
-  const before = problems.length
-  for (const item of items) {
-    // Every event would repeat the problems of `args`.
-    if (problems.length - before > MAX_PROBLEMS && selector.args !== undefined) break
-    read.push(readEvent(item, selector.args ?? {}, problems))
-  }
-  return distinct(items, read, problems)
+  const items = readItems("event", selector, problems)
+  if (selector.args !== undefined) return readAll(items, selector.args, problems)
+  const unfiltered = unfilteredOf(items)
+  for (const problem of unfiltered.problems) problems.push(problem)
+  return unfiltered.events
 }
 
 /** Parses a selector, or returns all its problems. */

@@ -89,7 +89,7 @@ export const readFactory = (
   const { param, args = {}, start = null } = factory
   const wrong: Array<Problem> = []
   const addresses = readAddresses("address", factory.address, wrong) ?? []
-  const [item] = readItems("event", { signatures: factory.event, abi: undefined }, wrong)
+  const [item] = readItems("event", factory, wrong)
   const event = item === undefined ? null : readEvent(item, args, wrong)
   if (event !== null) {
     if (event.topic0 === null)

@@ -1,5 +1,6 @@
-import { Predicate, Schema } from "effect"
-import type { Problem } from "../../../../core/plugin/index.ts"
+import { Predicate, Schema, SchemaGetter } from "effect"
+import { toFunctionHash, toFunctionSignature } from "viem/utils"
+import { type Problem, sharedJson, SharedValues } from "../../../../core/plugin/index.ts"
 import { type NamedParameter, nameParameters, parameterProblems } from "../wire/abi.ts"
 import { entriesOf, looksLikeJson, readJsonItem } from "./json-abi.ts"
 import { DeclaredTypes } from "./parameters.ts"
@@ -13,27 +14,57 @@ export const Signature = Schema.Union([Schema.String, Schema.Record(Schema.Strin
 /** One signature or several. */
 export const Signatures = Schema.Union([...Signature.members, Schema.Array(Signature)])
 
-/** A whole ABI: a list of signatures or JSON items, an artifact that holds one, or either as text. */
-export const Abi = Signatures
+/** A whole ABI: a list of signatures or JSON items, an artifact that holds one, or either as text. Equal ones decode to one copy. */
+export const Abi = Signatures.pipe(
+  Schema.decode({ decode: SchemaGetter.transform(sharedJson), encode: SchemaGetter.passthrough() }),
+)
 
 /** An event or function that a selector names. */
 export interface Item<Kind extends ItemKind> {
   /** Where the selector names it. */
   readonly path: string
   readonly abi: AbiItem<Kind>
+  /** `Transfer(address,address,uint256)`. */
+  readonly signature: string
+  /** The Keccak hash of `signature`. */
+  readonly hash: string
   readonly parameters: ReadonlyArray<NamedParameter>
 }
 
 /** Where events or functions are written: under their own key, or as an ABI. */
-interface Written {
-  readonly signatures: typeof Signatures.Type | undefined
-  readonly abi: typeof Abi.Type | undefined
-}
+type Written<Kind extends ItemKind> = { readonly [Key in Kind | "abi"]?: typeof Signatures.Type | undefined }
 
-/** Reads the events or functions of a selector; everything that is wrong is added to `problems`. */
+const parsed = new SharedValues<{
+  readonly items: ReadonlyArray<Item<ItemKind>>
+  readonly problems: ReadonlyArray<Problem>
+}>()
+
+/**
+ * Reads the events or functions of a selector; everything that is wrong is added to `problems`. Selectors that write them
+ * alike get the same array.
+ */
 export const readItems = <Kind extends ItemKind>(
   kind: Kind,
-  { signatures, abi }: Written,
+  selector: Written<Kind>,
+  problems: Array<Problem>,
+): ReadonlyArray<Item<Kind>> => {
+  const [signatures, abi] = [selector[kind], selector.abi]
+  const read = parsed.get(
+    { kind, signatures, abi },
+    () => {
+      const problems: Array<Problem> = []
+      return { items: parseItems(kind, signatures, abi, problems), problems }
+    },
+    selector,
+  )
+  for (const problem of read.problems) problems.push(problem)
+  return read.items as ReadonlyArray<Item<Kind>>
+}
+
+const parseItems = <Kind extends ItemKind>(
+  kind: Kind,
+  signatures: typeof Signatures.Type | undefined,
+  abi: typeof Abi.Type | undefined,
   problems: Array<Problem>,
 ): ReadonlyArray<Item<Kind>> => {
   if ((signatures === undefined) === (abi === undefined)) {
@@ -53,7 +84,9 @@ export const readItems = <Kind extends ItemKind>(
     const parameters = nameParameters(read.inputs)
     const wrong = parameterProblems(parameters)
     for (const message of wrong) problems.push({ path, message })
-    if (wrong.length === 0) items.push({ path, abi: read, parameters })
+    if (wrong.length > 0) return
+    // Both work alike for events.
+    items.push({ path, abi: read, signature: toFunctionSignature(read), hash: toFunctionHash(read), parameters })
   }
   if (signatures === undefined) {
     const entries = entriesOf(abi)

@@ -1,4 +1,3 @@
-import { toEventSelector, toEventSignature } from "viem/utils"
 import { isListReference, type Problem } from "../../../../core/plugin/index.ts"
 import type { NamedParameter } from "../wire/abi.ts"
 import { type ArgumentFilter, topicOf } from "./argument-filter.ts"
@@ -75,7 +74,7 @@ const readFilter = (
 
 /** Reads an event whose indexed arguments must have the values in `args`. */
 export const readEvent = (item: Item<"event">, args: ArgumentFilter, problems: Array<Problem>): WatchedEvent => {
-  const { path, abi, parameters } = item
+  const { path, abi, signature, hash, parameters } = item
   const anonymous = "anonymous" in abi && abi.anonymous === true
   const indexed = parameters.filter((parameter) => parameter.indexed).length
   const most = anonymous ? MAX_TOPICS : MAX_TOPICS - 1
@@ -84,11 +83,11 @@ export const readEvent = (item: Item<"event">, args: ArgumentFilter, problems: A
       path,
       message: `${indexed} parameters are indexed; an ${anonymous ? "anonymous " : ""}event can have ${most}`,
     })
-  const topic0 = anonymous ? null : toEventSelector(abi)
+  const topic0 = anonymous ? null : hash
   const filter = readFilter(item, args, problems)
   return {
     name: abi.name,
-    signature: toEventSignature(abi),
+    signature,
     parameters,
     topic0,
     topics: anonymous ? indexed : 1 + indexed,

@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import type { Problem, SelectorDescription } from "../../../../core/plugin/index.ts"
+import { oncePerObject, type Problem, type SelectorDescription } from "../../../../core/plugin/index.ts"
 import { blockDescription, BlockSelector, type WatchedBlocks } from "./block.ts"
 import { CallSelector, describeCalls, readCalls, type WatchedCalls } from "./call.ts"
 import { describeDetails, includeKey, logsKey, readsKey } from "./details.ts"
@@ -32,23 +32,25 @@ export type Watched =
   | WatchedTransfers
   | WatchedState
 
-/** Parses a selector, or returns all its problems. */
-export const readSelector = (selector: Selector): Watched | { readonly problems: ReadonlyArray<Problem> } => {
-  switch (selector.kind) {
-    case "event":
-      return readEvents(selector)
-    case "call":
-      return readCalls(selector)
-    case "transaction":
-      return readTransactionSelector(selector)
-    case "block":
-      return { kind: "block" }
-    case "native_transfer":
-      return readTransfers(selector)
-    case "state":
-      return readStateSelector(selector)
-  }
-}
+/** Parses a selector, or returns all its problems. Every version of the interests reads it again, so the result is kept. */
+export const readSelector = oncePerObject(
+  (selector: Selector): Watched | { readonly problems: ReadonlyArray<Problem> } => {
+    switch (selector.kind) {
+      case "event":
+        return readEvents(selector)
+      case "call":
+        return readCalls(selector)
+      case "transaction":
+        return readTransactionSelector(selector)
+      case "block":
+        return { kind: "block" }
+      case "native_transfer":
+        return readTransfers(selector)
+      case "state":
+        return readStateSelector(selector)
+    }
+  },
+)
 
 const describe = (watched: Watched): SelectorDescription => {
   switch (watched.kind) {

@@ -58,7 +58,7 @@ const parseFunction = (path: string, written: typeof Signature.Type, problems: A
     return null
   }
   const found: Array<Problem> = []
-  const [item] = readItems("function", { signatures: written, abi: undefined }, found)
+  const [item] = readItems("function", { function: written }, found)
   if (item === undefined)
     return refuse(found.map(({ message }) => message.replace(expectedSignature("function"), EXPECTED)))
   const returns =

@@ -56,6 +56,12 @@ const idsOf = (routes: Routing, log: Log) =>
 const interestsAt = (routes: Routing, address: string, topics = 3) => idsOf(routes, transferLog(address, topics))
 
 describe("routing of logs", () => {
+  it("takes more events than a call takes arguments", () => {
+    const events = Array.from({ length: 150 }, (_, i) => `event Other${i}()`)
+    const each = Array.from({ length: 1000 }, (_, i) => watch(`m${i}`, [TRANSFER, ...events], addressOf(i + 1)))
+    assert.deepStrictEqual(interestsAt(routing(...each), addressOf(7)), [["m6"]])
+  })
+
   it("joins interests of one event with the same names, so that a log is decoded once for all", () => {
     const routes = routing(
       watch("any", TRANSFER),

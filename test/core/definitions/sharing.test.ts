@@ -1,0 +1,161 @@
+import { setFlagsFromString } from "node:v8"
+import { runInNewContext } from "node:vm"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Result } from "effect"
+import { parseAbi } from "viem"
+import { compileMonitor } from "../../../core/definitions/compile-monitor.ts"
+import { Lists } from "../../../core/lists/lists.ts"
+import { MonitorLists } from "../../../core/lists/monitor-lists.ts"
+import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
+import { readSelector, type Selector } from "../../../plugins/sources/evm-rpc/selectors/selector.ts"
+import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/transfer.ts"
+import { waitUntil } from "../../support/wait.ts"
+import { addresses, makeWorld, monitor, pay, TRANSFERS } from "../lists/world.ts"
+
+setFlagsFromString("--expose-gc")
+const collectGarbage: () => void = runInNewContext("gc")
+
+const waitUntilFreed = (references: ReadonlyArray<WeakRef<object>>) =>
+  waitUntil(
+    "what was shared is freed",
+    Effect.sync(() => {
+      collectGarbage()
+      return references.every((reference) => reference.deref() === undefined)
+    }),
+  )
+
+/** A new copy of an ABI with `Transfer`. */
+const largeAbi = (name: string): Array<{ name: string }> =>
+  JSON.parse(
+    JSON.stringify(parseAbi([TRANSFER, ...Array.from({ length: 20 }, (_, i) => `event ${name}${i}(uint256 amount)`)])),
+  )
+
+describe("monitors with the same event", () => {
+  it.live("keep their own lists, also if their predicates are the same", () =>
+    Effect.gen(function* () {
+      const inList = (list: string) => `args.to in list("${list}")`
+      const { chain, start, receives } = yield* makeWorld({
+        lists: { a: addresses(1), b: addresses(2) },
+        monitors: [
+          monitor("first", TRANSFERS, inList("a")),
+          monitor("second", TRANSFERS, inList("a")),
+          monitor("other", TRANSFERS, inList("b")),
+          monitor("selects-a", { ...TRANSFERS, args: { to: { list: "a" } } }, "args.value > 0"),
+          monitor("selects-b", { ...TRANSFERS, args: { to: { list: "b" } } }, "args.value > 0"),
+        ],
+      })
+      const { changeList, deleteMonitor, caughtUp } = yield* start()
+      chain.mine(1, pay(1, 2, 3))
+      yield* receives("first 2001", "second 2001", "selects-a 2001", "other 2002", "selects-b 2002")
+      yield* caughtUp
+      yield* deleteMonitor("first")
+      yield* changeList("a", { add: addresses(3) })
+      chain.mine(1, pay(1, 3))
+      yield* receives("second 3001", "second 3003", "selects-a 3001", "selects-a 3003")
+    }),
+  )
+
+  it.live("keep their own errors, gates and names of arguments", () =>
+    Effect.gen(function* () {
+      const at = (id: string, contract: number) =>
+        monitor(id, { ...TRANSFERS, address: addressOf(contract) }, "10 / args.value > 0")
+      const once = (id: string, contract: number) => ({ ...at(id, contract), gate: { type: "max_once", window: "1h" } })
+      const renamed = { kind: "event", address: addressOf(2), event: TRANSFER.replace("value", "wad") }
+      const { chain, start, receives } = yield* makeWorld({
+        monitors: [
+          at("fails", 1),
+          at("works", 2),
+          at("misread", 3),
+          once("once", 2),
+          once("once-too", 4),
+          monitor("renamed", renamed, "args.wad == 5"),
+        ],
+      })
+      const { monitors, putMonitor } = yield* start()
+      const misread = transfer(3, 8, 9, 1)
+      chain.mine(1, [
+        transfer(1, 8, 9, 0),
+        transfer(2, 8, 9, 5),
+        transfer(2, 8, 9, 6),
+        transfer(4, 8, 9, 7),
+        { ...misread, topics: misread.topics.slice(0, 2) },
+      ])
+      yield* receives("works 5", "works 6", "once 5", "once-too 7", "renamed undefined")
+      const failing = (yield* monitors).filter(({ error }) => error !== null).map(({ id }) => id)
+      assert.sameMembers(failing, ["fails", "misread"])
+      const refused = yield* Effect.flip(putMonitor(monitor("wrong", renamed, "10 / args.value > 0")))
+      assert.include(refused.message, "value")
+    }),
+  )
+
+  it.live("hold one copy of their ABI, which no caller can change, until the last is deleted", () =>
+    Effect.gen(function* () {
+      const withAbi = (id: string, abi: object) => monitor(id, { kind: "event", abi })
+      const { chain, start, receives } = yield* makeWorld({ monitors: [] })
+      const first = yield* start(Effect.never)
+      const changed = largeAbi("Kept")
+      yield* first.putMonitor(withAbi("a", changed))
+      changed[0]!.name = "Changed"
+      yield* first.putMonitor(withAbi("b", largeAbi("Kept")))
+      const sharedBy = ({ monitors }: typeof first) =>
+        Effect.map(monitors, (all) => {
+          const [a, b] = all.map(({ selector }) => selector["abi"] as object)
+          assert.strictEqual(a, b)
+          assert.isFrozen((a as ReadonlyArray<object>)[0])
+          assert.deepStrictEqual(b, largeAbi("Kept"))
+          return new WeakRef(a!)
+        })
+      yield* sharedBy(first)
+      yield* first.stop
+      const second = yield* start()
+      yield* sharedBy(second)
+      chain.mine(1, pay(1))
+      yield* receives("a 2001", "b 2001")
+
+      for (const id of ["a", "b"]) yield* second.deleteMonitor(id)
+      for (const id of ["c", "d"]) yield* second.putMonitor(withAbi(id, largeAbi("Freed")))
+      const abi = yield* Effect.map(second.monitors, ([one]) => new WeakRef(one!.selector["abi"] as object))
+      chain.mine(1, pay(1))
+      yield* receives("c 3001", "d 3001")
+      for (const id of ["c", "d"]) yield* second.deleteMonitor(id)
+      yield* second.putMonitor(monitor("e", TRANSFERS))
+      chain.mine(1, pay(1))
+      yield* receives("e 4001")
+      yield* waitUntilFreed([abi])
+    }),
+  )
+
+  it.live("share what is compiled while one of them lives, but not their match ids", () =>
+    Effect.gen(function* () {
+      const compile = (id: string, contract: number) => {
+        const selector = { kind: "event", event: "event Shared(uint256 amount)", address: addressOf(contract) }
+        const definition = { id, network: "net", selector, predicate: "args.amount > 1", gate: null, enabled: true }
+        return Result.getOrThrow(compileMonitor(evmRpc, definition, new MonitorLists(new Lists(), null)))
+      }
+      const partsOf = ({ compiled, selector, mayMatch }: ReturnType<typeof compile>): ReadonlyArray<object> => {
+        const watched = readSelector(selector as Selector)
+        assert("events" in watched)
+        return [compiled.render, compiled.predicate!, mayMatch!, watched.events]
+      }
+      const living = [compile("a", 1)]
+      yield* waitUntilFreed([new WeakRef({})])
+      living.push(compile("b", 2))
+      const references = yield* Effect.sync(() => {
+        const [a, b] = living.map(partsOf)
+        assert.sameOrderedMembers([...a!], [...b!])
+        const fields = {
+          block: { number: 1, hash: "0x01" },
+          log: { index: 0 },
+          address: addressOf(1),
+          signature: "",
+          args: { amount: 2n },
+        }
+        const ids = living.map(({ compiled }) => compiled.matchId({ primary: 1, secondary: 0 }, 0, fields))
+        assert.notStrictEqual(ids[0], ids[1])
+        return a!.map((part) => new WeakRef(part))
+      })
+      living.length = 0
+      yield* waitUntilFreed(references)
+    }),
+  )
+})
