@@ -15,7 +15,7 @@ import type { LiveRun, LiveTask } from "./contenders/live.ts"
 import type { PipelineTask } from "./contenders/pipeline.ts"
 import type { SocketTask } from "./contenders/socket.ts"
 import type { Stall, StalledTask } from "./contenders/stalled.ts"
-import type { IdleMonitorsTask } from "./contenders/idle-monitors.ts"
+import type { IdleMonitorsRun, IdleMonitorsTask } from "./contenders/idle-monitors.ts"
 import type { StatementsTask, StatementTimes } from "./contenders/statements.ts"
 import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts"
 import { compilePipeline, type Launch, runContender, type ServedChain, serveChain } from "./processes.ts"
@@ -53,6 +53,7 @@ const WORKLOADS = [
   "latency",
   "few-monitors",
   "many-monitors",
+  "varied-monitors",
   "block-requests",
   "actions",
   "reorganisation",
@@ -132,14 +133,19 @@ const free = (database: string, stalled: ServedChain | null) =>
     beside: stalled?.url ?? null,
   } satisfies StalledTask)
 
-const idleMonitors = (database: string, monitors: number, addresses: number) =>
-  runContender<Reported<Measured>>("idle-monitors", {
-    ...placeOf(long),
-    range: RANGE,
-    database,
-    monitors,
-    addresses,
-  } satisfies IdleMonitorsTask)
+const idleMonitors = (database: string, monitors: number, addresses: number, isVaried = false) =>
+  runContender<Reported<IdleMonitorsRun>>(
+    "idle-monitors",
+    {
+      ...placeOf(long),
+      range: RANGE,
+      database,
+      monitors,
+      addresses,
+      isVaried,
+    } satisfies IdleMonitorsTask,
+    { execArgv: [...process.execArgv, "--expose-gc"] },
+  )
 
 const SIZES = [1_000, 1_000_000]
 
@@ -264,6 +270,7 @@ const runRound = async (number: number): Promise<Round> => {
   if (isChosen("beside-stalled")) round["beside-stalled"] = await free(database("beside"), short)
   if (isChosen("few-monitors")) round["few-monitors"] = await idleMonitors(database("few"), 10, 60)
   if (isChosen("many-monitors")) round["many-monitors"] = await idleMonitors(database("many"), 10_000, 1)
+  if (isChosen("varied-monitors")) round["varied-monitors"] = await idleMonitors(database("varied"), 10_000, 1, true)
   return round
 }
 

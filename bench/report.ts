@@ -3,6 +3,7 @@ import type { Measured, Reported } from "./contender.ts"
 import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
 import type { ActionRun, ActionSpeeds } from "./contenders/actions.ts"
 import type { LetterTimes } from "./contenders/dead-letters.ts"
+import type { IdleMonitorsRun } from "./contenders/idle-monitors.ts"
 import type { StatementTimes } from "./contenders/statements.ts"
 import type { Stall } from "./contenders/stalled.ts"
 
@@ -18,6 +19,9 @@ export interface Round extends Partial<Record<Workload, Run>> {
   delivery?: Stored
   "delivery-postgres"?: Stored
   "beside-stalled"?: Run & { readonly stalled: Stall | null }
+  "few-monitors"?: Reported<IdleMonitorsRun>
+  "many-monitors"?: Reported<IdleMonitorsRun>
+  "varied-monitors"?: Reported<IdleMonitorsRun>
   quiet?: Watched
   /** As `quiet`, in ranges of 1,000 blocks. */
   wide?: Watched
@@ -42,6 +46,7 @@ const WORKLOADS = [
   ["beside-stalled", "the same next to a stalled network"],
   ["few-monitors", "10 monitors that match no log"],
   ["many-monitors", "10,000 monitors that match no log"],
+  ["varied-monitors", "the same with arguments, predicates and ABIs"],
 ] as const
 
 /** Pairs of workloads, with the lowest acceptable ratio of their speeds. */
@@ -52,11 +57,15 @@ const RATIOS = [
   ["delivery-nats", "delivery", 0.5],
   ["beside-stalled", "alone", 0.8],
   ["slow-node", "slow-node-parse", 4],
-  ["many-monitors", "few-monitors", 0.5],
+  ["many-monitors", "few-monitors", 0.8],
+  ["varied-monitors", "few-monitors", null],
 ] as const
 
 /** The limit for the peak RSS of catching up, in millions of bytes. */
 const PEAK_MB = 250
+
+/** The limit for what 10,000 monitors take more than ten, in millions of bytes. */
+const MONITORS_MB = 100
 
 const NAME = 68
 const COLUMN = 12
@@ -122,6 +131,13 @@ export const report = (rounds: Rounds, blocks: number): string => {
     const mb = Math.ceil(median(rounds.map((round) => round[workload]!.peakRss)) / 1e6)
     return `${row(workload, count(mb))}   ${atMost(mb, PEAK_MB)}`
   }
+  const monitorsRow = (workload: "many-monitors" | "varied-monitors", most: number | null) => {
+    const more = (key: "peakRss" | "retained") =>
+      Math.ceil(median(rounds.map((round) => round[workload]![key] - round["few-monitors"]![key])) / 1e6)
+    const [peak, retained] = [more("peakRss"), more("retained")]
+    const verdict = most === null ? "" : `   ${atMost(Math.max(peak, retained), most)}`
+    return row(workload, count(peak), count(retained)) + verdict
+  }
   return [
     table(
       row(`medians of ${rounds.length} rounds`, "logs/s", "CPU µs/log", "peak RSS"),
@@ -135,6 +151,10 @@ export const report = (rounds: Rounds, blocks: number): string => {
       row("peak RSS of the runtime, with the server's memory settings", "MB"),
       (["catch-up", "catch-up-cold"] as const).map((workload) => last[workload] && peakRow(workload)),
     ),
+    table(row("MB more than few-monitors", "peak RSS", "live heap"), [
+      last["few-monitors"] && last["many-monitors"] && monitorsRow("many-monitors", MONITORS_MB),
+      last["few-monitors"] && last["varied-monitors"] && monitorsRow("varied-monitors", null),
+    ]),
     table(
       row("stored per match and its delivery", "bytes"),
       (["delivery", "delivery-postgres"] as const).map(

@@ -5,7 +5,7 @@ import nats from "../plugins/sinks/nats/index.ts"
 import webhook from "../plugins/sinks/webhook/index.ts"
 import { CHAIN_ID, RARE, TOKEN } from "./generated-chain.ts"
 
-const EVENT = "event Transfer(address indexed from, address indexed to, uint256 value)"
+export const EVENT = "event Transfer(address indexed from, address indexed to, uint256 value)"
 
 /** A predicate that holds for one of ten logs. */
 export const TENTH = "args.value % 10 == 0"
@@ -28,7 +28,7 @@ export const monitor = (network: string, sink: string, predicate?: string, addre
 })
 
 /** An address without logs on the generated chain. */
-const idleAddress = (nth: number): string => `0x${(2 ** 40 + nth).toString(16).padStart(40, "0")}`
+export const idleAddress = (nth: number): string => `0x${(2 ** 40 + nth).toString(16).padStart(40, "0")}`
 
 /** `count` monitors with `addresses` addresses each, none of which has logs. */
 export const idleMonitors = (network: string, sink: string, count: number, addresses: number) =>
