@@ -4,7 +4,8 @@ COPY . .
 # No dependency needs its install script. The workspace only holds a second copy of Node.
 RUN npm ci --ignore-scripts --workspaces=false && npm run build
 # Keep the locked production dependencies. Effect is a peer, which npm omits while it is also a development dependency.
-RUN npm pkg delete devDependencies workspaces \
+# The brokers' clients are optional peers, and stay once they are no longer optional.
+RUN npm pkg delete devDependencies workspaces peerDependenciesMeta \
   && npm prune --omit=dev --ignore-scripts \
   && find node_modules dist -type f \( -name '*.map' -o -name '*.ts' -o -name '*.[cm]ts' \) -delete \
   && rm -rf node_modules/better-sqlite3/deps \

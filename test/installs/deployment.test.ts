@@ -56,6 +56,7 @@ describe("deployment", () => {
     const { command, healthCheck, cwd, user, ...image } = await buildImage(root, folder)
     assert.match(user!, /^[1-9]/)
     assert.isFalse(existsSync(join(folder, "app/node_modules/vitest")))
+    assert.isTrue(existsSync(join(folder, "app/node_modules/@nats-io/jetstream")))
 
     const env = { ...image.env, BLOCKWATCHER_HOST: "127.0.0.1", BLOCKWATCHER_PORT: "0", BLOCKWATCHER_API_TOKEN: "t" }
     const server = spawn(command[0]!, command.slice(1), { cwd, env })
