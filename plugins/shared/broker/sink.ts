@@ -38,8 +38,8 @@ export const brokerSink = Effect.fnUntraced(function* (
       ),
       Effect.onExit((exit) =>
         Effect.sync(() => {
-          const isStored = exit._tag === "Success" && exit.value === messages.length
-          limit = isStored ? Math.min(limit + messages.length, MAX_BATCH) : 1
+          const stored = exit._tag === "Success" ? exit.value : 0
+          limit = stored === messages.length ? Math.min(limit + stored, MAX_BATCH) : Math.max(stored, 1)
         }),
       ),
     )
