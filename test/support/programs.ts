@@ -80,6 +80,7 @@ export const PROGRAMS = {
   alertmanager: { commands: ["prometheus-alertmanager", "alertmanager"], apt: "prometheus-alertmanager" },
   ntfy: { commands: ["ntfy"], conda: "ntfy" },
   "nats-server": { commands: ["nats-server"], apt: "nats-server", conda: "nats-server" },
+  kcat: { commands: ["kcat"], apt: "kcat" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
   "rabbitmq-server": {
     commands: ["rabbitmq-server"],

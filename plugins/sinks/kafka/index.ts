@@ -1,0 +1,17 @@
+import { Schema } from "effect"
+import { brokerFields, brokerPlugin } from "../../shared/broker/plugin.ts"
+import { MECHANISMS } from "./settings.ts"
+
+/** Publishes to a Kafka topic. The messages of a network go to one partition. */
+export default brokerPlugin({
+  name: "kafka",
+  config: Schema.Struct({
+    ...brokerFields("kafka://host:9092"),
+    topic: Schema.String.annotateKey({ description: "The topic, which must exist and must not be compacted." }),
+    sasl_mechanism: Schema.optionalKey(Schema.Literals(MECHANISMS)).annotateKey({
+      description: "How to log in. The default is PLAIN.",
+    }),
+  }),
+  client: { "@platformatic/kafka": 2 },
+  load: () => import("./sink.ts"),
+})

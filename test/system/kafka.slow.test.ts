@@ -1,0 +1,25 @@
+import { it } from "@effect/vitest"
+import { Effect } from "effect"
+import { startMockCluster, startTopic } from "../support/brokers/kafka.ts"
+import { survivesFaults } from "../support/brokers/story.ts"
+
+it.live(
+  "a consumer of Kafka holds the canonical chain through cut connections, refusals, SIGKILLs and reorganisations",
+  () =>
+    Effect.gen(function* () {
+      let room = Infinity
+      const topic = yield* startTopic(yield* startMockCluster, {
+        onProduce: ({ records }) => {
+          if (records > room) return "NOT_ENOUGH_REPLICAS"
+          room -= records
+          return undefined
+        },
+      })
+      yield* survivesFaults({
+        ...topic,
+        sink: { module: "kafka", config: topic.config },
+        fill: (messages) => Effect.sync(() => void (room = messages ?? Infinity)),
+      })
+    }),
+  120_000,
+)
