@@ -64,10 +64,8 @@ describe.skipIf(isMissing("kcat"))("the kafka sink", async () => {
     return { ...topic, sink: yield* makeSink(kafka, { ...topic.config, ...config }) }
   })
   type Services = Effect.Services<ReturnType<typeof start>>
-  const test = (
-    name: string,
-    body: () => Generator<Effect.Effect<unknown, unknown, Services>, void, never>,
-  ) => it.live(name, () => Effect.provide(Effect.gen(body), services))
+  const test = (name: string, body: () => Generator<Effect.Effect<unknown, unknown, Services>, void, never>) =>
+    it.live(name, () => Effect.provide(Effect.gen(body), services))
 
   const configOf = async (behaviour: Behaviour) => ({
     ...(await shared(startTopic(cluster, { account, ...behaviour }))).config,
