@@ -1,4 +1,5 @@
-import { keccak256, toBytes } from "viem/utils"
+import { getHashes, hash } from "node:crypto"
+import { keccak256 } from "viem/utils"
 
 /** The three bits that each value sets in a logs bloom, as byte offsets and masks. */
 export interface BloomBits {
@@ -10,11 +11,17 @@ const BITS_EACH = 3
 const BYTES = 256
 const BITS = 8 * BYTES
 
+/** Every watched address is hashed. OpenSSL is several times faster, but has Keccak only since 3.2. */
+const keccak: (bytes: Uint8Array) => Uint8Array = getHashes().includes("keccak-256")
+  ? (bytes) => hash("keccak-256", bytes, "buffer")
+  : (bytes) => keccak256(bytes, "bytes")
+
 /** The numbers of a value's three bits, as the digits of one number in base `BITS`. */
 const positionsOf = (value: string): number => {
-  const hash = keccak256(toBytes(value as `0x${string}`), "bytes")
+  const digest = keccak(Buffer.from(value.slice(2), "hex"))
   let positions = 0
-  for (let j = 0; j < BITS_EACH; j++) positions = positions * BITS + (((hash[2 * j]! << 8) | hash[2 * j + 1]!) % BITS)
+  for (let j = 0; j < BITS_EACH; j++)
+    positions = positions * BITS + (((digest[2 * j]! << 8) | digest[2 * j + 1]!) % BITS)
   return positions
 }
 
