@@ -40,6 +40,7 @@ const WORKLOADS = [
   "delivery-nats",
   "delivery-postgres",
   "inserts",
+  "inserts-postgres",
   "catch-up-requests",
   "slow-node-parse",
   "slow-node",
@@ -122,8 +123,8 @@ const pipeline = async (
   return { ...measured, stats: await chain.stats() }
 }
 
-const inserts = (from: string, database: string) =>
-  runContender<Reported<Measured>>("inserts", { from, database } satisfies InsertsTask)
+const inserts = (contender: "inserts" | "inserts-postgres", from: string, database: string) =>
+  runContender<Reported<Measured>>(contender, { from, database } satisfies InsertsTask)
 
 const free = (database: string, stalled: ServedChain | null) =>
   runContender<Reported<Measured & { readonly stalled: Stall | null }>>("stalled", {
@@ -203,8 +204,8 @@ const live = async (announced: boolean): Promise<LiveRun> => {
   }
 }
 
-/** Runs `delivery` on a temporary server that syncs its commits. */
-const allOnPostgres = async () => {
+/** Runs `delivery`, and then its baseline, on a temporary server that syncs its commits. */
+const allOnPostgres = async (): Promise<Round> => {
   const server = await Postgres.start()
   try {
     await server.stop()
@@ -214,7 +215,13 @@ const allOnPostgres = async () => {
       "bench",
       "SELECT pg_total_relation_size('matches') + pg_total_relation_size('deliveries') AS bytes",
     )
-    return { ...run, bytes: Number(stored!["bytes"]) }
+    const round: Round = { "delivery-postgres": { ...run, bytes: Number(stored!["bytes"]) } }
+    if (!isChosen("inserts-postgres")) return round
+    // Otherwise the baseline would pay for writing out the pages of the run before it.
+    await server.execute("bench", "VACUUM ANALYZE")
+    await server.execute("bench", "CHECKPOINT")
+    const copied = await inserts("inserts-postgres", server.url("bench"), await server.database("inserts"))
+    return { ...round, "inserts-postgres": copied }
   } finally {
     await server.close()
   }
@@ -258,8 +265,8 @@ const runRound = async (number: number): Promise<Round> => {
   // `inserts` copies the rows of `delivery`.
   if (isChosen("delivery", "inserts", "delivery-nats")) round.delivery = await allOnSqlite(database("all"))
   if (isChosen("delivery-nats")) round["delivery-nats"] = await allToNats(database("nats"))
-  if (isChosen("inserts")) round.inserts = await inserts(database("all"), database("inserts"))
-  if (isChosen("delivery-postgres")) round["delivery-postgres"] = await allOnPostgres()
+  if (isChosen("inserts")) round.inserts = await inserts("inserts", database("all"), database("inserts"))
+  if (isChosen("delivery-postgres", "inserts-postgres")) Object.assign(round, await allOnPostgres())
   if (isChosen("catch-up-requests")) {
     round.quiet = await pipeline(long, database("quiet"), "quiet")
     round.wide = await pipeline(long, database("wide"), "quiet", undefined, WIDE_RANGE)
