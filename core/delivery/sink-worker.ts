@@ -6,7 +6,7 @@ import { InFlight } from "./in-flight.ts"
 import { Intake } from "./intake.ts"
 import { OpenDigest } from "./open-digest.ts"
 import type { DeliveryServices } from "./senders.ts"
-import { makeUnitRunner, type TakeMore, type UnitRunnerOptions } from "./unit-runner.ts"
+import { makeUnitRunner, type TakeMore, type UnitRunner, type UnitRunnerOptions } from "./unit-runner.ts"
 import { type Unit, withoutLeft } from "./unit.ts"
 import type { WorkItem } from "./work-item.ts"
 
@@ -28,6 +28,7 @@ export interface SinkWorker {
   readonly isIdle: () => boolean
   /** How many rows it would start on at once, so that they can be minted as offered; null if it never does. */
   readonly room: () => number | null
+  readonly offering: UnitRunner["offering"]
   /** Works until interrupted; after `end`, until its rows are done or an attempt fails. */
   readonly run: Effect.Effect<void, NetworkFault>
   /** Signals that no more rows follow. */
@@ -216,6 +217,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       if (runtime.throttle !== null || runtime.aggregate !== null || runtime.sink.ready !== undefined) return null
       return isIdle() ? intake.capacity : 0
     },
+    offering: runner.offering,
     run: Effect.gen(function* () {
       const broken = yield* Deferred.make<never, NetworkFault>()
       const fibers = yield* FiberSet.make<void, NetworkFault>()

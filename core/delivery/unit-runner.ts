@@ -1,4 +1,4 @@
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Latch } from "effect"
 import type { Throttle } from "../model/policy.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { secondsOf } from "../ownership/status.ts"
@@ -52,6 +52,8 @@ export type TakeMore = (add: (units: ReadonlyArray<Unit>) => void) => Effect.Eff
 export interface UnitRunner {
   /** Marks units as offered, which must be stored before they are sent. */
   readonly offer: (units: ReadonlyArray<Unit>) => Effect.Effect<void, NetworkFault>
+  /** Completes when the offer that is being written is stored; null if there is none. */
+  readonly offering: () => Effect.Effect<void> | null
   /**
    * Delivers units in order and passes their outcomes to the settler. If the sink changes, the current attempt is
    * interrupted and repeated. Returns false if it gave up because of a drain.
@@ -110,6 +112,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const window = new ThrottleWindow()
   const inFlight = new Set<InFlight>()
+  const offerStored = Latch.makeUnsafe(true)
   let lastOutcomeAt = 0
   /** The refusal that was logged last, so that it is logged only once. */
   let refusing: string | null = null
@@ -130,7 +133,8 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
 
   const offer = Effect.fnUntraced(function* (units: ReadonlyArray<Unit>) {
     for (const piece of offersOf(units)) {
-      yield* storage.settle(owner, { outcomes: [], ...piece })
+      offerStored.closeUnsafe()
+      yield* Effect.ensuring(storage.settle(owner, { outcomes: [], ...piece }), offerStored.open)
     }
     for (const unit of units) unit.write = "nothing"
   })
@@ -410,5 +414,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       return Effect.onExit(runToEnd(run), () => Effect.sync(() => keepCounts(run)))
     })
 
-  return { offer, run, refusal, delayReason, lastOutcomeAt: () => lastOutcomeAt }
+  const offering = () => (offerStored.isOpen() ? null : offerStored.await)
+
+  return { offer, offering, run, refusal, delayReason, lastOutcomeAt: () => lastOutcomeAt }
 })

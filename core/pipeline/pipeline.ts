@@ -156,6 +156,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     checkpoints,
     // A sink gets its worker with its first rows, so there is none to wait for before that.
     room: (sink) => workers.get(sink)?.room() ?? null,
+    offering: (sink) => workers.get(sink)?.offering() ?? null,
     dispatch,
     betweenBatches,
     minted: () => minted,

@@ -87,6 +87,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   readonly checkpoints: CheckpointWriter
   /** How many rows a sink's worker takes at once: 0 while it is busy, null when it never does. */
   readonly room: (sink: string) => number | null
+  /** Completes when the offer that a sink's worker is writing is stored; null if there is none. */
+  readonly offering?: (sink: string) => Effect.Effect<void> | null
   readonly dispatch: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>
   /** Closed while a batch is being minted. */
   readonly betweenBatches?: Latch.Latch
@@ -124,6 +126,20 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   /** Deliveries to the outbox commit with the match, so they need no worker. */
   const isSent = (sink: string): boolean => sink !== storage.outbox?.sink
 
+  /**
+   * Waits for busy workers, but not for their sinks. Writing an offer takes no turn: the mint would queue behind that write
+   * anyway. Otherwise a worker that once got pending rows would be writing offers at every mint, and never get others.
+   */
+  const letWorkersFinish = Effect.fnUntraced(function* (sinks: ReadonlyArray<string>) {
+    for (let turn = 0; turn < TURNS;) {
+      const busy = sinks.filter((sink) => options.room(sink) === 0)
+      if (busy.length === 0) return
+      const [offering] = busy.flatMap((sink) => options.offering?.(sink) ?? [])
+      if (offering === undefined) turn++
+      yield* offering ?? Effect.yieldNow
+    }
+  })
+
   const write = Effect.fnUntraced(function* (
     { upTo, anchors, records, forget, effective: seen }: Progress,
     { matches: found, states }: Changes,
@@ -133,7 +149,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     // The matches of a monitor share one array of sinks.
     const sinkLists = new Set(matches.map((match) => match.sinks))
     const sinks = [...new Set([...sinkLists].flat())].filter(isSent)
-    for (let turn = 0; turn < TURNS && sinks.some((sink) => options.room(sink) === 0); turn++) yield* Effect.yieldNow
+    yield* letWorkersFinish(sinks)
     const offer = new Map(sinks.map((sink) => [sink, options.room(sink) ?? 0]))
     const durable = new Set(sinks.filter((sink) => sinkHandle(sink).isDurable))
     // Skip monitors that were edited since matching. Their new revision has not seen a batch yet.
