@@ -4,6 +4,7 @@ import type { StorageError } from "../error.ts"
 import { classify, isConflict, type QueryFailed, queryFailed } from "./error.ts"
 import { type NativeClient, type NativeResult, type PooledClient, types, type Value } from "./native.ts"
 import type { Opened } from "./open.ts"
+import { encoderOf } from "./parameters.ts"
 
 const CONFLICTS = 5
 
@@ -37,15 +38,15 @@ export interface Connection {
   readonly snapshot: <A>(operation: string, work: (em: EntityManager) => Promise<A>) => Effect.Effect<A, StorageError>
 }
 
-const names = new Map<string, string>()
+const statements = new Map<string, { readonly name: string; readonly encode: ReturnType<typeof encoderOf> }>()
 
-/** The name of a prepared statement, the same on every connection. */
-const nameOf = (text: string): string => {
-  const known = names.get(text)
+/** A prepared statement. Its name is the same on every connection. */
+const statementOf = (text: string) => {
+  const known = statements.get(text)
   if (known !== undefined) return known
-  const name = `blockwatcher_${names.size + 1}`
-  names.set(text, name)
-  return name
+  const statement = { name: `blockwatcher_${statements.size + 1}`, encode: encoderOf(text) }
+  statements.set(text, statement)
+  return statement
 }
 
 /** Wraps a driver connection. */
@@ -53,7 +54,8 @@ export const sessionOn = (client: NativeClient): Session => {
   const prepared = (text: string, values: ReadonlyArray<Value>): Effect.Effect<NativeResult, QueryFailed> =>
     Effect.tryPromise({
       try: async () => {
-        const result = await client.query({ name: nameOf(text), text, values: [...values], rowMode: "array", types })
+        const { name, encode } = statementOf(text)
+        const result = await client.query({ name, text, values: encode(values), rowMode: "array", types })
         return result as NativeResult
       },
       catch: queryFailed,

@@ -10,7 +10,7 @@ export interface TypeParsers {
 
 export interface NativeQuery {
   readonly text: string
-  readonly values?: Array<Value>
+  readonly values?: Array<Value | Buffer>
   /** Prepares the statement under this name, once per connection. */
   readonly name?: string
   readonly rowMode?: "array"
