@@ -9,17 +9,24 @@ import { ENCODING } from "../../events.ts"
 const deliveryColumns = `seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot, digest, created_at, settled_at, died, dead_monitor, dead_kind, reason, cause`
 
 /**
+ * The rows of the array parameters after parameter `first`. In a select list, `unnest` passes each row on. After FROM, it
+ * would first copy every array into a table.
+ */
+const rowsFrom = (first: number, types: string): string => {
+  const columns = types.split(" ").map((type, i) => `unnest($${first + 1 + i}::${type}[])`)
+  return `(SELECT ${columns.join(", ")})`
+}
+
+/**
  * Inserts deliveries from the array parameters after parameter `first`. $1 is the network, $2 the time, $3 the kind.
  */
-const deliveriesFrom = (first: number): string => {
-  const types = "bigint text bigint bigint bigint text integer text bigint text text".split(" ")
-  const arrays = types.map((type, i) => `$${first + 1 + i}::${type}[]`)
-  return `INSERT INTO deliveries (${deliveryColumns})
+const deliveriesFrom = (first: number): string =>
+  `INSERT INTO deliveries (${deliveryColumns})
     SELECT u.seq, $1, u.sink, u.pk, $3, u.p, u.s, u.state, 0, u.slot, u.digest, $2,
       CASE WHEN u.state IN ('dead', 'delivered', 'silenced') THEN $2::bigint END, u.died, u.dead_monitor,
       CASE u.state WHEN 'dead' THEN $3 END, u.reason, CASE u.state WHEN 'dead' THEN 'permanent' END
-    FROM unnest(${arrays.join(", ")}) u(seq, sink, pk, p, s, state, slot, digest, died, dead_monitor, reason)`
-}
+    FROM ${rowsFrom(first, "bigint text bigint bigint bigint text integer text bigint text text")}
+      u(seq, sink, pk, p, s, state, slot, digest, died, dead_monitor, reason)`
 
 /** The columns of a new event, without the generated `seq`. */
 const eventColumns = `id, type, version, encoding, tenant, traceparent, depth, created_at, match_pk, match_id, life, kind, network, primary_pos, emission`
@@ -44,8 +51,7 @@ export const sql = {
         late, ended, emission, kept_primary, kept_secondary, payload)
       SELECT $1, u.pk, u.id, u.life, u.monitor, u.revision, u.p, u.s, u.time, u.position, $4, 0, u.emission, u.kept_p,
         u.kept_s, u.payload
-      FROM unnest($5::bigint[], $6::text[], $7::bigint[], $8::text[], $9::text[], $10::bigint[], $11::bigint[],
-        $12::bigint[], $13::bigint[], $14::text[], $15::bigint[], $16::bigint[], $17::text[])
+      FROM ${rowsFrom(4, "bigint text bigint text text bigint bigint bigint bigint text bigint bigint text")}
         u(pk, id, life, monitor, revision, p, s, time, position, emission, kept_p, kept_s, payload))
     ${deliveriesFrom(17)}`,
   addDeliveries: deliveriesFrom(3),
@@ -95,7 +101,7 @@ export const sql = {
       cause = u.cause,
       dead_monitor = CASE u.state WHEN 'dead' THEN (SELECT m.monitor FROM matches m WHERE m.pk = d.match_pk) END,
       dead_kind = CASE u.state WHEN 'dead' THEN d.kind END
-    FROM unnest($3::bigint[], $4::text[], $5::bigint[], $6::text[], $7::bigint[], $8::text[], $9::text[])
+    FROM ${rowsFrom(2, "bigint text bigint text bigint text text")}
       u(seq, state, attempts, reason, died, digest, cause)
     WHERE d.seq = u.seq AND coalesce(d.network) = $1 AND coalesce(d.settled_at, -1) = -1
       AND (u.state <> 'offered' OR d.state = 'pending' OR u.digest IS NOT NULL)`,
