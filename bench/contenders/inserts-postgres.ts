@@ -43,7 +43,8 @@ const insertAll = Effect.fnUntraced(function* ({ from, database }: InsertsTask) 
   const session = yield* sessionAt(database)
   const insert = `WITH minted AS (${matches.insert(0)}) ${deliveries.insert(matches.width)}`
   const read = startClock()
-  for (const [i, columns] of matches.groups.entries()) yield* session.run(insert, [...columns, ...deliveries.groups[i]!])
+  for (const [i, columns] of matches.groups.entries())
+    yield* session.run(insert, [...columns, ...deliveries.groups[i]!])
   return read(matches.length)
 })
 
