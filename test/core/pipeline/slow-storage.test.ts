@@ -56,14 +56,15 @@ describe("catching up on a database whose writes take time", () => {
     }),
   )
 
-  it.live("does not wait for a sink that hangs while its queue has room", () =>
+  it.live("fills the queue of a sink that hangs, and stops writing offers once the sink has caught up", () =>
     Effect.gen(function* () {
       const answer = yield* Deferred.make<void>()
-      const { runtime, rows } = yield* catchUp(100, () => Deferred.await(answer))
-      yield* waitUntil("all are minted", () => rows.minted === 1000)
+      const { runtime, rows } = yield* catchUp(500, () => Deferred.await(answer))
+      yield* waitUntil("the queue is full", () => rows.minted === 1500)
       assert.strictEqual(rows.offered, 64)
       yield* Deferred.succeed(answer, undefined)
-      yield* waitForCheckpoint(runtime, "test", 100)
+      yield* waitForCheckpoint(runtime, "test", 500)
+      assert.isAtMost(rows.offered, 2500)
     }),
   )
 })
