@@ -8,6 +8,7 @@ import { MonitorDefinition, NetworkDefinition, type ResourceKind, SinkDefinition
 import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
+import { isDurableByDefault } from "../plugin/sink.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { ListChange } from "../storage/operations/lists.ts"
@@ -128,7 +129,7 @@ const checkSink = Effect.fnUntraced(function* (context: CheckContext, input: unk
   if (definition === null || Result.isFailure(config) || problems.length > 0) {
     return Result.fail([...problems, ...(Result.isFailure(config) ? config.failure : [])])
   }
-  const isDurable = plugins.sink(definition.module)?.destination === true && fieldOf(input, "buffer") === undefined
+  const isDurable = isDurableByDefault(plugins.sink(definition.module)) && fieldOf(input, "buffer") === undefined
   const complete = { ...definition, config: config.success, buffer: isDurable ? "DURABLE" : definition.buffer }
   return Result.succeed<Stored<SinkDefinition>>({ definition: complete, revision: revisionOf(complete) })
 })

@@ -123,16 +123,21 @@ export interface SinkPlugin<Config = any> {
   readonly masksSecrets?: boolean
   /** Set this if its receivers are people. Its default buffer is then `DURABLE`, and silences and `testSink` apply to it. */
   readonly destination?: boolean
+  /** Set this to make `DURABLE` the default buffer of a sink that is no destination. */
+  readonly durable?: boolean
   /** Builds the sink. Validate as much as possible here, but send nothing. */
   readonly make: (config: Config) => Effect.Effect<Sink, PluginRefused, Scope.Scope | Egress | Secrets>
 }
+
+export const isDurableByDefault = (plugin: SinkPlugin | undefined): boolean =>
+  plugin?.destination === true || plugin?.durable === true
 
 /** Defines a sink plugin. Make the result the file's default export. */
 export const SinkPlugin = {
   make: <Config>(
     definition: Pick<SinkPlugin<Config>, "name" | "config"> &
       Builder<Config, Sink> &
-      Partial<Pick<SinkPlugin<Config>, "sensitive" | "masksSecrets" | "destination">>,
+      Partial<Pick<SinkPlugin<Config>, "sensitive" | "masksSecrets" | "destination" | "durable">>,
   ): SinkPlugin<Config> => ({ kind: "sink", sensitive: [], ...definition, make: makeOf(definition, (sink) => sink) }),
 }
 

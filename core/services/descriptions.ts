@@ -10,6 +10,7 @@ import { MonitorDefinition } from "../model/resource.ts"
 import type { Match } from "../model/sink-event.ts"
 import { jsonSchemaOf } from "../plugin/json-schema.ts"
 import type { Plugin, PluginReport } from "../plugin/registry.ts"
+import { isDurableByDefault } from "../plugin/sink.ts"
 import {
   describeFields,
   describeFunctions,
@@ -22,6 +23,8 @@ import { Engine } from "./engine.ts"
 export interface PluginDescription {
   /** Whether it is a sink for people. */
   readonly destination: boolean
+  /** Whether it is a sink whose default buffer is `DURABLE`. */
+  readonly durable: boolean
   /** Whether it is a source that can make a config from a node's URL. */
   readonly recognisesNodes: boolean
   readonly configSchema: JsonObject | null
@@ -65,6 +68,7 @@ const described = new WeakMap<Plugin, PluginDescription>()
 const descriptionOf = (plugin: Plugin): PluginDescription => {
   const description = described.get(plugin) ?? {
     destination: plugin.kind === "sink" && plugin.destination === true,
+    durable: plugin.kind === "sink" && isDurableByDefault(plugin),
     recognisesNodes: plugin.kind === "source" && plugin.recognise !== undefined,
     configSchema: jsonSchemaOf(plugin.config, plugin.sensitive),
     selectorSchema: plugin.kind === "source" ? jsonSchemaOf(plugin.selector) : null,

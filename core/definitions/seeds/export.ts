@@ -6,6 +6,7 @@ import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../../mode
 import { decodeConfig } from "../../plugin/decode-config.ts"
 import { replaceSecrets } from "../../plugin/mask.ts"
 import type { Plugins } from "../../plugin/registry.ts"
+import { isDurableByDefault } from "../../plugin/sink.ts"
 import type { DefinedKind, Definition } from "../stored-definitions.ts"
 
 /** A variable that stands for a literal secret. */
@@ -73,7 +74,7 @@ export const exportDefinition = (
   }
   // Without the plugin, any field may be a secret, and the default buffer is unknown.
   const safe = replaceSecrets(config, plugin?.sensitive ?? ["*"], referenceFor, takesReference)
-  const defaults = plugin?.kind === "sink" ? { buffer: plugin.destination === true ? "DURABLE" : "MEMORY" } : {}
+  const defaults = plugin?.kind === "sink" ? { buffer: isDurableByDefault(plugin) ? "DURABLE" : "MEMORY" } : {}
   return {
     kind,
     id,

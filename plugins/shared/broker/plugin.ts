@@ -55,6 +55,8 @@ export const brokerPlugin = <Config>({
   return SinkPlugin.make({
     name,
     config,
+    // A consumer relies on the order, which a replay of dead letters would not keep.
+    durable: true,
     sensitive: ["urls.*", "password", "tls.key", ...sensitive],
     make: (config) => Effect.flatMap(loaded, ({ make }) => make(config)),
   })

@@ -30,6 +30,10 @@ const PluginType = builder.objectRef<PluginReport>("Plugin").implement({
       description: "Whether it is a sink for people, which shows messages and obeys silences.",
       resolve: async (plugin, _, context) => (await describe(plugin, context))?.destination ?? false,
     }),
+    durable: t.boolean({
+      description: "Whether it is a sink whose default buffer is `DURABLE`.",
+      resolve: async (plugin, _, context) => (await describe(plugin, context))?.durable ?? false,
+    }),
     recognisesNodes: t.boolean({
       description: "Whether it is a source that `recogniseNode` can ask.",
       resolve: async (plugin, _, context) => (await describe(plugin, context))?.recognisesNodes ?? false,

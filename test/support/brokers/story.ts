@@ -53,7 +53,6 @@ export const survivesFaults = Effect.fnUntraced(function* (broker: TestBroker) {
     "sinks/broker.json": {
       id: "broker",
       ...broker.sink,
-      buffer: "DURABLE",
       retry: { initial_backoff_ms: 50, max_backoff_ms: 500 },
     },
   })

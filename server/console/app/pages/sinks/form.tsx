@@ -75,7 +75,7 @@ export const SinkForm = ({ module, plugin, stored, onReload }: Props) => {
       />
       <Fold title="Buffer, retry, throttle and digest" isNeeded={ofPolicies.length > 0}>
         <SchemaFields
-          schema={policiesSchema(plugin?.destination ?? false)}
+          schema={policiesSchema(plugin?.durable ?? false)}
           common={POLICIES}
           value={policies}
           onChange={setPolicies}

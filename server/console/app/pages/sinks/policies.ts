@@ -15,12 +15,12 @@ const group = (title: string, description: string, properties: JsonSchema["prope
 })
 
 /** The keys of `SinkInput` that say how matches are delivered. */
-export const policiesSchema = (isDestination: boolean) => ({
+export const policiesSchema = (isDurable: boolean) => ({
   type: "object",
   properties: {
     buffer: {
       enum: ["DURABLE", "MEMORY"],
-      default: isDestination ? "DURABLE" : "MEMORY",
+      default: isDurable ? "DURABLE" : "MEMORY",
       description: "A durable buffer outlasts any outage of the receiver. With one in memory, the network waits.",
     },
     retry: group("Retry", "The delay doubles with each attempt.", {

@@ -9,6 +9,7 @@ const PLUGINS = graphql(`
       source
       error
       destination
+      durable
       recognisesNodes
       configSchema
     }
