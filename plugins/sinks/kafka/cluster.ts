@@ -31,17 +31,19 @@ const NO_TOPIC = protocolErrors["UNKNOWN_TOPIC_OR_PARTITION"]!.code
 const NO_LEADER = protocolErrors["LEADER_NOT_AVAILABLE"]!.code
 const UNKNOWN = protocolErrors["UNKNOWN_SERVER_ERROR"]!.code
 
-/** As in Kafka's own producer. */
-const partitionOf = (key: string, partitions: number): number => (murmur2(key) & 0x7f_ff_ff_ff) % partitions
+/** The hash of Kafka's own producer. */
+const partitionOf = (network: string, partitions: number): number => (murmur2(network) & 0x7f_ff_ff_ff) % partitions
 
+/** Compaction keeps one message of each key. With the id as the key, it removes only duplicates. */
 const recordOf = ({ id, type, network, body }: BrokerMessage, topic: string, partition: number): MessageRecord => ({
   topic,
   partition,
-  key: Buffer.from(network),
+  key: Buffer.from(id),
   value: Buffer.from(body),
   headers: new Map([
     [Buffer.from("id"), Buffer.from(id)],
     [Buffer.from("type"), Buffer.from(type)],
+    [Buffer.from("network"), Buffer.from(network)],
   ]),
 })
 

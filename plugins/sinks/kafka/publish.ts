@@ -9,11 +9,11 @@ export type Unanswered = Map<string, Map<string, BrokerMessage>>
 
 /** Kafka's `max.message.bytes` applies to a whole batch, and is a little more than this by default. */
 const BATCH_BYTES = 1_000_000
-/** Covers the framing of a record, and the names of its headers. */
-const RECORD_BYTES = 40
+/** Covers the framing of a record, its type, and the names of its headers. */
+const RECORD_BYTES = 50
 
 const sizeOf = ({ id, network, body }: BrokerMessage): number =>
-  RECORD_BYTES + id.length + network.length + Buffer.byteLength(body)
+  RECORD_BYTES + 2 * id.length + network.length + Buffer.byteLength(body)
 
 /**
  * Publishes in batches that the topic accepts.

@@ -9,6 +9,7 @@ import type { Consumed } from "./story.ts"
 
 export interface KafkaRecord extends Consumed {
   readonly type: string
+  readonly network: string
   readonly key: string
   readonly partition: number
 }
@@ -45,7 +46,14 @@ export const startMockCluster = Effect.gen(function* () {
             .map((line) => {
               const { headers = [], key, partition, payload } = JSON.parse(line)
               const header = (name: string): string => headers[headers.indexOf(name) + 1]
-              return { id: header("id"), type: header("type"), body: payload, key, partition }
+              return {
+                id: header("id"),
+                type: header("type"),
+                network: header("network"),
+                body: payload,
+                key,
+                partition,
+              }
             }),
       ),
   }
