@@ -16,6 +16,14 @@ const keysOf = (schema: unknown): ReadonlyArray<[string, any]> =>
       ])
     : []
 
+/** The paths of the secret keys, as in `tls.key`. */
+const secretsOf = ({ properties = {}, anyOf = [] }: any): Array<string> => [
+  ...Object.entries<any>(properties).flatMap(([key, inner]) =>
+    inner.writeOnly ? key : secretsOf(inner).map((path) => `${key}.${path}`),
+  ),
+  ...anyOf.flatMap(secretsOf),
+]
+
 describe("the JSON Schema of a plugin", () => {
   it("shows what is written, with descriptions, defaults and secrets", () => {
     const config = Schema.Struct({
@@ -66,10 +74,9 @@ describe("the JSON Schema of a plugin", () => {
         assert.isNotNull(selector, name)
         const undescribed = keysOf([config, selector]).flatMap(([key, { description }]) => (description ? [] : key))
         assert.deepStrictEqual(undescribed, [], name)
-        const secret = Object.keys(config.properties).filter((key) => config.properties[key].writeOnly)
         assert.sameMembers(
-          secret,
-          plugin.sensitive.map((path) => path.split(".")[0]!),
+          secretsOf(config),
+          plugin.sensitive.map((path) => path.replace(/(\.\*)+$/, "")),
           name,
         )
       }
