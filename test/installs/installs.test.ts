@@ -122,7 +122,7 @@ describe("the package", () => {
     project.write("seeds/sinks/bus.json", JSON.stringify(sink))
     const { exit, output } = project.start([tarball.path(COMMAND), "check"], { BLOCKWATCHER_SEEDS_DIR: "seeds" })
     assert.strictEqual(await exit, 1)
-    assert.include(output(), 'run "npm install @nats-io/jetstream@3 @nats-io/transport-node@3"')
+    assert.include(output(), 'run "npm install @nats-io/jetstream@3.4 @nats-io/transport-node@3.4"')
   })
 
   it.concurrent("lists its commands", async () => {

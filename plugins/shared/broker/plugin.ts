@@ -1,5 +1,5 @@
 import { Effect, Predicate, Schema } from "effect"
-import { PluginRefused, SinkPlugin } from "../../../core/plugin/index.ts"
+import { errorText, PluginRefused, SinkPlugin } from "../../../core/plugin/index.ts"
 
 const text = (description: string) => Schema.optionalKey(Schema.String).annotateKey({ description })
 
@@ -17,7 +17,7 @@ export const brokerFields = (exampleUrl: string) => ({
         ca: text("The certificates to trust in place of the usual ones, as PEM or file:PATH."),
         cert: text("The client's certificate, as PEM or file:PATH."),
         key: text("The private key of that certificate, as PEM or file:PATH."),
-      }),
+      }).annotate({ title: "Certificates" }),
     ]),
   ).annotateKey({ description: "Requires TLS: true, or the certificates to use." }),
 })
@@ -37,21 +37,21 @@ export const brokerPlugin = <Config>({
 }: Pick<SinkPlugin<Config>, "name" | "config"> & {
   /** Besides those of `brokerFields`. */
   readonly sensitive?: ReadonlyArray<string>
-  /** The client's packages, each with its major version. */
-  readonly client: Readonly<Record<string, number>>
+  /** The client's packages, each with its minor version, because the sinks use more of them than is documented. */
+  readonly client: Readonly<Record<string, string>>
   readonly load: () => Promise<Pick<SinkPlugin<NoInfer<Config>>, "make">>
 }): SinkPlugin<Config> => {
-  const versions = Object.entries(client).map(([name, major]) => `${name}@${major}`)
-  const loaded = Effect.tryPromise({ try: load, catch: (cause) => cause }).pipe(
-    Effect.catch((cause) =>
-      isMissing(cause, Object.keys(client))
-        ? new PluginRefused({
-            reason: `the client of ${name} is not installed; run "npm install ${versions.join(" ")}" where blockwatcher is installed, then restart it`,
-            cause,
-          })
-        : Effect.die(cause),
-    ),
-  )
+  const versions = Object.entries(client).map(([name, version]) => `${name}@${version}`)
+  const advice = `run "npm install ${versions.join(" ")}" where blockwatcher is installed, then restart it`
+  const loaded = Effect.tryPromise({
+    try: load,
+    catch: (cause) => {
+      const problem = isMissing(cause, Object.keys(client))
+        ? "is not installed"
+        : `has another version, or is incomplete (${errorText(cause).split("\n")[0]})`
+      return new PluginRefused({ reason: `the client of ${name} ${problem}; ${advice}`, cause })
+    },
+  })
   return SinkPlugin.make({
     name,
     config,

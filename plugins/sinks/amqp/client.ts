@@ -13,6 +13,7 @@ const requireInClient = createRequire(createRequire(import.meta.url).resolve("am
 const { Connection }: { Connection: new (socket: Socket) => ClientConnection } = requireInClient("./lib/connection.js")
 const { ChannelModel: Model }: { ChannelModel: new (connection: ClientConnection) => ChannelModel } =
   requireInClient("./lib/channel_model.js")
+if (!Connection?.prototype.open || !Model) throw new Error("amqplib lacks the class Connection or ChannelModel")
 
 const GOODBYE_MS = 250
 

@@ -13,6 +13,6 @@ export default brokerPlugin({
       description: "The routing key of every message. A fanout exchange needs none.",
     }),
   }),
-  client: { amqplib: 2 },
+  client: { amqplib: "2.4" },
   load: () => import("./sink.ts"),
 })

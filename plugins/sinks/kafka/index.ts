@@ -7,11 +7,11 @@ export default brokerPlugin({
   name: "kafka",
   config: Schema.Struct({
     ...brokerFields("kafka://host:9092"),
-    topic: Schema.String.annotateKey({ description: "The topic, which must exist and must not be compacted." }),
+    topic: Schema.String.annotateKey({ description: "The topic, which must exist." }),
     sasl_mechanism: Schema.optionalKey(Schema.Literals(MECHANISMS)).annotateKey({
       description: "How to log in. The default is PLAIN.",
     }),
   }),
-  client: { "@platformatic/kafka": 2 },
+  client: { "@platformatic/kafka": "2.15" },
   load: () => import("./sink.ts"),
 })

@@ -16,6 +16,6 @@ export default brokerPlugin({
     }),
   }),
   sensitive: ["token", "credentials"],
-  client: { "@nats-io/jetstream": 3, "@nats-io/transport-node": 3 },
+  client: { "@nats-io/jetstream": "3.4", "@nats-io/transport-node": "3.4" },
   load: () => import("./sink.ts"),
 })

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Schema } from "effect"
 import { TestClock } from "effect/testing"
@@ -98,13 +99,36 @@ it.layer(pluginServices())("a broker's sink", (it) => {
 })
 
 describe("a broker's plugin", () => {
+  const refusalAfter = (error: Error) => {
+    const load = () => Promise.reject(error)
+    const plugin = brokerPlugin({ name: "bus", config: Schema.Struct({}), client: { "a-client": "2.1" }, load })
+    return Effect.flip(makeSink(plugin, {})).pipe(Effect.provide(pluginServices()))
+  }
+
   it.effect("says how to install its client", () =>
     Effect.gen(function* () {
-      const message = "Cannot find package 'a-client' imported from sink.js"
-      const load = () => Promise.reject(Object.assign(new Error(message), { code: "ERR_MODULE_NOT_FOUND" }))
-      const plugin = brokerPlugin({ name: "bus", config: Schema.Struct({}), client: { "a-client": 2 }, load })
-      const { reason } = yield* Effect.flip(makeSink(plugin, {}))
-      assert.include(reason, 'the client of bus is not installed; run "npm install a-client@2"')
-    }).pipe(Effect.provide(pluginServices())),
+      const missing = new Error("Cannot find package 'a-client' imported from sink.js")
+      const { reason } = yield* refusalAfter(Object.assign(missing, { code: "ERR_MODULE_NOT_FOUND" }))
+      assert.include(reason, 'the client of bus is not installed; run "npm install a-client@2.1"')
+    }),
   )
+
+  it.effect("says which version it needs if the client lacks something", () =>
+    Effect.gen(function* () {
+      const { reason } = yield* refusalAfter(new Error("Cannot find module './lib/a.js'\nRequire stack:\n- index.js"))
+      assert.match(reason, /has another version.*lib\/a\.js'\); run "npm install a-client@2\.1"/)
+    }),
+  )
+
+  it("has a peer range and a command in the manual that allow only the minor version that is tested", () => {
+    const read = (path: string) => readFileSync(new URL(`../../../../${path}`, import.meta.url), "utf8")
+    const { devDependencies, peerDependencies, peerDependenciesMeta } = JSON.parse(read("package.json"))
+    const plugins = ["amqp", "kafka", "nats"].map((name) => read(`plugins/sinks/${name}/index.ts`)).join("")
+    for (const name of Object.keys(peerDependenciesMeta)) {
+      const minor = devDependencies[name].replace(/\.\d+$/, "")
+      assert.strictEqual(peerDependencies[name], `~${devDependencies[name]}`)
+      assert.include(read("docs/reference/brokers.md"), ` ${name}@${minor}`)
+      assert.match(plugins, new RegExp(`${name}"?: "${minor}"`))
+    }
+  })
 })
