@@ -6,6 +6,7 @@ import { Seeds } from "../../core/services/seeds.ts"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { type SimulatedNode, simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
+import { makeCertificate } from "../support/destinations/email.ts"
 import { type Receiver, respond, startReceiver } from "../support/receiver.ts"
 import { assertAccessible, assertFitsPhone, choose, fill, press, tabTo, useConsole } from "./support.ts"
 
@@ -263,6 +264,33 @@ describe("the console's networks and sinks", () => {
     await press(page, "button", "Send a test")
     await page.getByText("The test failed").waitFor()
     await assertAccessible(page)
+  })
+
+  it.each([
+    ["kafka", "Topic", "topic"],
+    ["amqp", "Routing key", "routing_key"],
+    ["nats", "Subject", "subject"],
+  ])("add %s with pasted certificates, and keep its secrets through an edit", async (module, label, key) => {
+    const pem = await Effect.runPromise(Effect.scoped(makeCertificate))
+    const page = await app.open(`/new-sink?module=${module}`)
+    await press(page, "button", "Add to URLs")
+    await page.keyboard.insertText(`writer:s3cret@${new URL(receiver.origin).host}`)
+    await unfold(page, "More settings")
+    await fill(page, label, "matches")
+    await choose(page, "TLS: form", "Certificates")
+    await fill(page, "Certificate", pem.cert)
+    await fill(page, "Key", pem.key)
+    await assertUsable(page)
+    await press(page, "button", "Save")
+    await heading(page, module)
+    const before = await stored("sink", module, "revision state config")
+    assert.deepInclude(before.config, { [key]: "matches", urls: ["***"] })
+    assert.deepEqual([before.state, before.config.tls.key], ["RUNNING", "***"])
+
+    await press(page, "link", "Edit")
+    await press(page, "button", "Save")
+    await heading(page, module)
+    assert.deepEqual(await stored("sink", module, "revision state config"), before)
   })
 
   it("show a token only the controls that it may use", async () => {

@@ -73,10 +73,19 @@ const urlCheck =
 
 export const anyText: Check = () => null
 
+/** A form's field or a variable turns the line breaks of PEM into spaces or `\n`, or drops them. */
+const asPem = (text: string): string =>
+  text.replaceAll(
+    /(-----BEGIN [A-Z ]+-----)([^-]*)(-----END [A-Z ]+-----)(?:\s|\\[rn])*/g,
+    (_, begin, data: string, end) => `${begin}\n${data.replaceAll(/\s|\\[rn]/g, "")}\n${end}\n`,
+  )
+
 const parses =
   (parse: (pem: string) => unknown, what: string): Check =>
   (value) =>
-    Result.isSuccess(Result.try(() => parse(value))) ? null : `it is not ${what} in PEM; for a file, write file:PATH`
+    Result.isSuccess(Result.try(() => parse(asPem(value))))
+      ? null
+      : `it is not ${what} in PEM; for a file, write file:PATH`
 
 const certificate = parses((pem) => new X509Certificate(pem), "a certificate")
 const privateKey = parses(createPrivateKey, "an unencrypted private key")
@@ -113,7 +122,8 @@ export const resolveBroker = Effect.fnUntraced(function* <
     const missing = pair.filter((key) => values[key] === undefined)
     if (missing.length === 1) return yield* refuse(missing[0]!, `it is missing; set both ${pair.join(" and ")}`)
   }
-  const { username, password, "tls.ca": ca, "tls.cert": cert, "tls.key": key } = values
+  const { username, password } = values
+  const [ca, cert, key] = ["tls.ca", "tls.cert", "tls.key"].map((path) => asPem(values[path] ?? ""))
   if (cert && key && !new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) {
     return yield* refuse("tls.key", "it is not the key of tls.cert; use the one that the certificate was made for")
   }

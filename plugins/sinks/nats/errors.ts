@@ -25,6 +25,9 @@ export const connectFailure = (address: Address, error: unknown): Transient => {
   if (text.includes("unexpected response")) {
     return blocked(`${at} is not the client port of a NATS server`, "correct urls")
   }
+  if (text.includes("undefined error")) {
+    return new Transient({ reason: `${at} closed the connection at once; if this recurs, check that NATS runs there` })
+  }
   return socketFailure(address, { ...(error as Error), name: "Error", message: text })
 }
 

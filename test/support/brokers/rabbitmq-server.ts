@@ -41,7 +41,8 @@ export const startRabbitmq = Effect.fnUntraced(function* ({ settings, definition
     inetrc: '{lookup, [file]}.\n{host, {127,0,0,1}, ["localhost"]}.\n',
   })
   const env = {
-    PATH: [dirname(program), process.env["PATH"]].join(delimiter),
+    // conda-forge does not link erl_call into its bin.
+    PATH: [dirname(program), join(program, "../../lib/erlang/bin"), process.env["PATH"]].join(delimiter),
     HOME: folder,
     LANG: "C.UTF-8",
     ERL_EPMD_ADDRESS: "127.0.0.1",

@@ -94,7 +94,7 @@ describe.skipIf(isMissing("kcat"))("the kafka sink", async () => {
   })
   for (const check of checks) it.live(check.name, () => check.effect)
 
-  test("keeps each network in order in the partition that other producers give its key", function* () {
+  test("keeps each network in order in the partition that other producers give its name", function* () {
     const sink = yield* makeSink(kafka, { urls: [cluster.urls[0]], topic: "direct" })
     const networks = ["mainnet", "base", "arbitrum", "optimism", "solana"]
     const backlogOf = (net: string) => [match("a", net, "é✓"), match("b", net), retraction("a", net), match("c", net)]
@@ -103,7 +103,7 @@ describe.skipIf(isMissing("kcat"))("the kafka sink", async () => {
 
     const records = yield* cluster.consume("direct")
     for (const network of networks) {
-      const own = records.filter(({ key }) => key === network)
+      const own = records.filter((record) => record.network === network || record.key === network)
       assert.deepStrictEqual(
         own.slice(0, -1).map(({ id, type, body }) => [id, type, body]),
         backlogOf(network).map(({ event, delivery }) => [delivery.id, event.type, delivery.body]),
@@ -111,6 +111,13 @@ describe.skipIf(isMissing("kcat"))("the kafka sink", async () => {
       assert.strictEqual(new Set(own.map(({ partition }) => partition)).size, 1)
     }
     assert.isAbove(new Set(records.map(({ partition }) => partition)).size, 1)
+  })
+
+  test("loses only duplicates when the topic is compacted", function* () {
+    const { sink, consume } = yield* start()
+    yield* deliverAll(sink, [match("a"), match("a"), match("b"), retraction("b"), match("c")])
+    const lastOfEachKey = new Map((yield* consume).map((record) => [record.key, record]))
+    assert.deepStrictEqual(idsOf([...lastOfEachKey.values()]), ["a", "b", "b-r", "c"])
   })
 
   test("sends many in one batch with acks all, within the default size limit", function* () {
@@ -239,12 +246,17 @@ describe.skipIf(isMissing("kcat"))("the kafka sink", async () => {
   )
 
   test("uses TLS with every broker, and verifies each certificate", function* () {
-    const { key, cert } = yield* makeCertificate
+    const [{ key, cert }, other] = [yield* makeCertificate, yield* makeCertificate]
     const tls = { key, cert, ca: cert, requestCert: true }
     const { sink, config, behaviour, consume } = yield* start({ tls }, { tls: { ca: cert, cert, key } })
     yield* deliver(sink)
     assert.strictEqual((yield* sink.check!).result, "GOOD")
     const withTls = (tls: unknown) => makeSink(kafka, { ...config, tls })
+    for (const lineBreak of ["", " ", "\\n", "\r\n"]) {
+      const pasted = (pem: string) => pem.replaceAll("\n", lineBreak)
+      const same = yield* withTls({ ca: pasted(other.cert + cert), cert: pasted(cert), key: pasted(key) })
+      assert.strictEqual((yield* same.check!).result, "GOOD")
+    }
     yield* failsAs(deliver(yield* withTls(true)), "blocked", /set tls.ca/)
     yield* failsAs(deliver(yield* withTls({ ca: cert })), "blocked", /set tls.cert and tls.key/)
     assert.match((yield* Effect.flip(deliver(yield* withTls(false)))).reason, /needs TLS/)

@@ -1,3 +1,5 @@
+import { once } from "node:events"
+import { type AddressInfo, createServer } from "node:net"
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { credsAuthenticator, nkeys } from "@nats-io/transport-node"
 import { Effect, Exit, Scope } from "effect"
@@ -230,5 +232,15 @@ describe.skipIf(isMissing("nats-server"))("the nats sink", async () => {
     yield* first.kill
     yield* waitFor("it fails over", outcomeOf(both), (outcome) => outcome.includes("no stream"))
     assert.match(yield* outcomeOf(one), /^Transient: .*connection refused.*the egress policy does not allow 127.0.0.2/)
+  })
+})
+
+describe("the nats sink behind a load balancer without a server", () => {
+  test("says that the connection was closed", function* () {
+    const server = createServer((socket) => socket.end()).listen(0, "127.0.0.1")
+    yield* Effect.addFinalizer(() => Effect.sync(() => server.close()))
+    yield* Effect.promise(() => once(server, "listening"))
+    const urls = [`127.0.0.1:${(server.address() as AddressInfo).port}`]
+    assert.match(yield* tryWith({ urls, subject: SUBJECT }), /^Transient: .* closed the connection at once/)
   })
 })

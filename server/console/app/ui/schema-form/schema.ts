@@ -54,6 +54,10 @@ const WORDS: Readonly<Record<string, string>> = {
   urls: "URLs",
   api: "API",
   abi: "ABI",
+  ca: "CA",
+  cert: "certificate",
+  sasl: "SASL",
+  tls: "TLS",
   ws: "WebSocket",
 }
 
