@@ -99,8 +99,8 @@ it.layer(pluginServices())("a broker's sink", (it) => {
 })
 
 describe("a broker's plugin", () => {
-  const refusalAfter = (error: Error) => {
-    const load = () => Promise.reject(error)
+  const refusalAfter = (failure: Error) => {
+    const load = () => Promise.reject(failure)
     const plugin = brokerPlugin({ name: "bus", config: Schema.Struct({}), client: { "a-client": "2.1" }, load })
     return Effect.flip(makeSink(plugin, {})).pipe(Effect.provide(pluginServices()))
   }
