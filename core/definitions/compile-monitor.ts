@@ -9,7 +9,7 @@ import { observesMisses, windowOf } from "../model/gate.ts"
 import { matchIdDeriver } from "../model/match-id.ts"
 import { firstProblems, type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
-import { sharedJson } from "../model/shared-json.ts"
+import { sharedJson, unshared } from "../model/shared-json.ts"
 import { Findings } from "../pipeline/findings.ts"
 import type { ActiveMonitor } from "../pipeline/interest-versions.ts"
 import { SkippedStatus } from "../pipeline/skipped.ts"
@@ -60,7 +60,7 @@ type Compiled<A> = Result.Result<A, ReadonlyArray<Problem>>
 
 /** What a selector yields. */
 export const readSelector = (plugin: SourcePlugin, written: MonitorDefinition["selector"]): Compiled<ReadSelector> => {
-  const selector = decodeConfig<unknown>(plugin.selector, written)
+  const selector = decodeConfig<unknown>(plugin.selector, unshared(written))
   if (Result.isFailure(selector)) return Result.fail(under("selector", selector.failure))
   const description = describe(plugin, selector.success)
   if ("problems" in description) return Result.fail(under("selector", firstProblems(description.problems)))

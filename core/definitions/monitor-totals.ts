@@ -19,8 +19,8 @@ export class MonitorTotals {
   readonly sinksOfEnabled = new Map<string, number>()
   /** How many have each template. */
   readonly messages = new Map<string, number>()
-  /** By list, how many check its members in each way. */
-  readonly listChecks = new Map<string, Map<ListUse["check"], number>>()
+  /** By list, those that check its members in each way. Not counted, because a monitor's `uses` repeat as more is compiled. */
+  readonly listChecks = new Map<string, Map<ListUse["check"], Set<MonitorEntry>>>()
 
   /** Adds a monitor with its effective sinks, or takes it away. */
   count(entry: MonitorEntry, sinks: ReadonlyArray<string>, by: 1 | -1): void {
@@ -29,8 +29,12 @@ export class MonitorTotals {
     const { message, enabled } = entry.stored.definition
     if (message != null) count(this.messages, message, by)
     for (const { list, check } of Result.getOrUndefined(entry.active)?.compiled.lists?.uses ?? []) {
-      if (!this.listChecks.has(list)) this.listChecks.set(list, new Map())
-      count(this.listChecks.get(list)!, check, by)
+      const checks = this.listChecks.get(list) ?? new Map<ListUse["check"], Set<MonitorEntry>>()
+      const users = checks.get(check) ?? new Set()
+      users[by === 1 ? "add" : "delete"](entry)
+      if (users.size === 0) checks.delete(check)
+      else checks.set(check, users)
+      this.listChecks.set(list, checks)
     }
     if (!enabled) return
     this.enabled += by

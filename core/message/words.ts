@@ -4,6 +4,7 @@ import { harmless, harmlessExcept, oneLine } from "../base/harmless.ts"
 import { firstFew } from "../base/text.ts"
 import type { Json, JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
+import { unshared } from "../model/shared-json.ts"
 import { decodeConfig } from "../plugin/decode-config.ts"
 import type { SourcePlugin } from "../plugin/source.ts"
 import { WordedEvent, type WordedField, WordedSelector, type WordingContext } from "../plugin/wording.ts"
@@ -58,7 +59,9 @@ const cached = <Part extends object, A>(derive: (source: SourcePlugin, part: Par
     return byPart.get(part)
   }
 }
-const selectorOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unknown>(source.selector, json)))
+const selectorOf = cached((source, json) =>
+  Result.getOrUndefined(decodeConfig<unknown>(source.selector, unshared(json))),
+)
 const configOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unknown>(source.config, json)))
 const namesOf = cached(
   ({ address }, names: Readonly<Record<string, string>>) =>

@@ -1,5 +1,6 @@
 import type { JsonObject } from "../model/fields.ts"
 import type { NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import { unshared } from "../model/shared-json.ts"
 import { shownConfig } from "../plugin/mask.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Stored } from "../storage/stored.ts"
@@ -47,7 +48,7 @@ export const networkView = (
 
 export const monitorView = (around: Surroundings, entry: MonitorEntry, now: number): MonitorView => ({
   ...entry.stored.definition,
-  selector: entry.stored.definition.selector as JsonObject,
+  selector: unshared(entry.stored.definition.selector) as JsonObject,
   sinks: entry.stored.definition.sinks ?? [],
   ...(entry.stored.definition.sinks?.length === 0 && { needsNoSink: true }),
   effectiveSinks: around.catalog.effectiveSinks(entry.stored.definition),

@@ -1,14 +1,19 @@
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Result } from "effect"
+import { Effect, Result, Schema } from "effect"
 import { parseAbi } from "viem"
+import { Catalog } from "../../../core/definitions/catalog.ts"
 import { compileMonitor } from "../../../core/definitions/compile-monitor.ts"
+import { SourcePlugin } from "../../../core/index.ts"
 import { Lists } from "../../../core/lists/lists.ts"
 import { MonitorLists } from "../../../core/lists/monitor-lists.ts"
+import { sharedJson } from "../../../core/model/shared-json.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { readSelector, type Selector } from "../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/transfer.ts"
+import { resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { addresses, makeWorld, monitor, pay, TRANSFERS } from "../lists/world.ts"
 
@@ -97,26 +102,27 @@ describe("monitors with the same event", () => {
       yield* first.putMonitor(withAbi("a", changed))
       changed[0]!.name = "Changed"
       yield* first.putMonitor(withAbi("b", largeAbi("Kept")))
-      const sharedBy = ({ monitors }: typeof first) =>
+      const changeShown = ({ monitors }: typeof first) =>
         Effect.map(monitors, (all) => {
-          const [a, b] = all.map(({ selector }) => selector["abi"] as object)
-          assert.strictEqual(a, b)
-          assert.isFrozen((a as ReadonlyArray<object>)[0])
+          const [a, b] = all.map(({ selector }) => selector["abi"] as Array<{ name: string }>)
+          assert.deepStrictEqual(a, largeAbi("Kept"))
+          a![0]!.name = "Changed"
           assert.deepStrictEqual(b, largeAbi("Kept"))
-          return new WeakRef(a!)
         })
-      yield* sharedBy(first)
+      yield* changeShown(first)
       yield* first.stop
       const second = yield* start()
-      yield* sharedBy(second)
+      yield* changeShown(second)
       chain.mine(1, pay(1))
       yield* receives("a 2001", "b 2001")
 
       for (const id of ["a", "b"]) yield* second.deleteMonitor(id)
       for (const id of ["c", "d"]) yield* second.putMonitor(withAbi(id, largeAbi("Freed")))
-      const abi = yield* Effect.map(second.monitors, ([one]) => new WeakRef(one!.selector["abi"] as object))
+      const abi = new WeakRef(sharedJson(largeAbi("Freed")))
       chain.mine(1, pay(1))
       yield* receives("c 3001", "d 3001")
+      yield* waitUntilFreed([new WeakRef({})])
+      assert.isTrue(abi.deref() !== undefined)
       for (const id of ["c", "d"]) yield* second.deleteMonitor(id)
       yield* second.putMonitor(monitor("e", TRANSFERS))
       chain.mine(1, pay(1))
@@ -124,6 +130,48 @@ describe("monitors with the same event", () => {
       yield* waitUntilFreed([abi])
     }),
   )
+
+  it.live("let a plugin and a program change a large selector that they were given", () =>
+    Effect.gen(function* () {
+      const scripted = scriptedSource(new ScriptedFeed())
+      const sorting = SourcePlugin.make({
+        ...scripted,
+        selector: Schema.Struct({ name: Schema.String, accounts: Schema.Any }),
+        describe: (selector) => {
+          selector.accounts.sort()
+          return scripted.describe(selector)
+        },
+      })
+      const resources = resourcesOf(
+        yield* startRuntime({ plugins: [sorting, { ...sorting, name: "other" }], startAfter: Effect.never }),
+      )
+      const selector = { name: "Transfer", accounts: Array.from({ length: 50 }, (_, i) => addressOf(i)) }
+      yield* resources.putNetwork({ id: "test", module: "scripted", config: {} })
+      const shown = yield* resources.putMonitor({ id: "a", network: "test", selector })
+      // Another module compiles the stored selector again.
+      yield* resources.putNetwork({ id: "test", module: "other", config: {} })
+
+      const accounts = shown.selector["accounts"] as Array<string>
+      accounts.push(addressOf(50))
+      const edited = yield* resources.putMonitor({ id: "a", network: "test", selector: shown.selector })
+      assert.deepStrictEqual(edited.selector["accounts"], accounts)
+    }),
+  )
+
+  it("leave no check of a list behind, although a predicate names its lists again when it is first used", () => {
+    const catalog = new Catalog(() => true)
+    const put = (id: string, predicate: string | null) => {
+      const definition = { id, network: "net", selector: TRANSFERS, predicate, gate: null, enabled: true }
+      const active = compileMonitor(evmRpc, definition, new MonitorLists(catalog.lists, null))
+      const stored = { definition, revision: "", matchRevision: "", effectiveFrom: null }
+      catalog.monitors.set(id, { stored, active, effectiveFrom: null, waitsFor: null, error: null })
+      return Result.getOrThrow(active).compiled
+    }
+    put("other", null)
+    put("listed", 'args.to in list("a")').mayMatch!({})
+    catalog.monitors.delete("listed")
+    assert.strictEqual(catalog.totals.get("net")!.listChecks.get("a")?.size ?? 0, 0)
+  })
 
   it.live("share what is compiled while one of them lives, but not their match ids", () =>
     Effect.gen(function* () {
