@@ -5,6 +5,7 @@ import type { BacktestRange } from "../backtest/range.ts"
 import type { BacktestError } from "../backtest/run.ts"
 import { compileMonitor } from "../definitions/compile-monitor.ts"
 import { Conflict, NotFound, type Refused } from "../definitions/error.ts"
+import { pluginOfNetwork } from "../definitions/network-plugin.ts"
 import type { MatchView, MonitorView, NetworkView, RouteView, SilenceView, SinkView } from "../definitions/views.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import type { Cursor } from "../model/cursor.ts"
@@ -238,7 +239,7 @@ const makeResources = Effect.fnUntraced(function* () {
       const checked = yield* Effect.provideContext(checkOne(engine, "monitor", input), context)
       const { stored } = checked.monitors[0]!
       const network = catalog.networks.get(stored.definition.network)
-      const plugin = network && plugins.source(network.definition.module)
+      const plugin = network && pluginOfNetwork(plugins, network.definition)
       // A test of an old block uses the members that lists have now.
       const active = plugin && compileMonitor(plugin, stored.definition, new MonitorLists(catalog.lists, null))
       if (network === undefined || active === undefined || Result.isFailure(active)) {
