@@ -165,6 +165,9 @@ export class CodeCheck {
     if (interests === this.#interests) return
     const known = new Set(this.#interests)
     this.#interests = interests
+    const kept = new Set(interests)
+    // The contracts of a monitor that is gone are forgotten below.
+    for (const one of this.#unreported) if (!kept.has(one.interest)) this.#unreported.delete(one)
     const before = this.#contracts
     for (const contract of before.values()) contract.expectedBy = []
     this.#contracts = new Map()
