@@ -1,10 +1,11 @@
 import { Effect, Result } from "effect"
 import { inTurns } from "../base/in-turns.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
-import type { ResourceKind } from "../model/resource.ts"
+import type { NetworkDefinition, ResourceKind } from "../model/resource.ts"
 import { loadSkipped } from "../pipeline/skipped.ts"
 import { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
+import { Storage } from "../storage/storage.ts"
 import type { ResourceUpdate, StoredMonitor, StoredSink } from "../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { compileMonitor, withSharedSelector } from "./compile-monitor.ts"
@@ -45,20 +46,45 @@ export const deletedBy = (
   return [...(update.ids?.[kind] ?? known.keys())].filter((id) => known.has(id) && !kept.has(id))
 }
 
+/**
+ * The monitors that must take effect again although they match the same events as before: between two reads of this
+ * process they were disabled and enabled, deleted and created, or edited and edited back.
+ */
+const restartedBy = Effect.fnUntraced(function* (update: ResourceUpdate, catalog: Catalog) {
+  const suspects = update.monitors.flatMap(({ definition, matchRevision, effectiveFrom }) => {
+    const before = catalog.monitors.get(definition.id)
+    const isRunning = before?.stored.matchRevision === matchRevision && before.effectiveFrom !== null
+    return isRunning && definition.enabled && effectiveFrom === null ? [definition] : []
+  })
+  if (suspects.length === 0) return new Set<string>()
+  // Read again, because they may have taken effect just after the update was read.
+  const progress = yield* (yield* Storage).monitorProgress([...new Set(suspects.map(({ network }) => network))])
+  const waiting = new Set(progress.flatMap(({ id, effectiveFrom }) => (effectiveFrom === null ? [id] : [])))
+  return waiting.intersection(new Set(suspects.map(({ id }) => id)))
+})
+
 /** Compiles the monitors that an update changes, without blocking other work. Each function returns a new entry. */
 const prepareMonitors = Effect.fnUntraced(function* (update: ResourceUpdate, catalog: Catalog) {
   const plugins = yield* Plugins
   const networks = new Map(update.networks.map(({ definition }) => [definition.id, definition]))
-  const hasOtherModule = (id: string) =>
-    networks.has(id) && networks.get(id)!.module !== catalog.networks.get(id)?.definition.module
+  const compilesAlike = (a: NetworkDefinition, b: NetworkDefinition) =>
+    a.module === b.module && pluginOfNetwork(plugins, a)?.address === pluginOfNetwork(plugins, b)?.address
+  const recompiled = new Set(
+    update.networks.flatMap(({ definition, revision }) => {
+      const before = catalog.networks.get(definition.id)
+      const isAlike = before && (before.revision === revision || compilesAlike(before.definition, definition))
+      return isAlike ? [] : [definition.id]
+    }),
+  )
+  const restarted = yield* restartedBy(update, catalog)
   const read = new Set(update.ids?.monitor)
-  const unread = (update.ids === null ? [] : [...networks.keys()].filter(hasOtherModule))
+  const unread = (update.ids === null ? [] : [...recompiled])
     .flatMap((id) => catalog.monitorsOf(id))
     .flatMap(({ stored, effectiveFrom }) => (read.has(stored.definition.id) ? [] : [{ ...stored, effectiveFrom }]))
   const entries: Array<() => MonitorEntry> = []
   yield* inTurns([...update.monitors, ...unread], (stored) => {
     const { id, network } = stored.definition
-    const before = hasOtherModule(network) ? undefined : catalog.monitors.get(id)
+    const before = recompiled.has(network) || restarted.has(id) ? undefined : catalog.monitors.get(id)
     if (before?.stored.revision === stored.revision) return
     // Keep the compiled monitor if it matches the same events, because batches in flight use it.
     const continues =
@@ -66,9 +92,14 @@ const prepareMonitors = Effect.fnUntraced(function* (update: ResourceUpdate, cat
       before.stored.matchRevision === stored.matchRevision &&
       before.stored.definition.enabled &&
       before.stored.definition.network === network
-    const entry = continues ? null : monitorEntry(catalog, plugins, stored, networks.get(network))
-    // It may take effect before the update is applied.
-    entries.push(() => entry ?? { ...before!, stored, waitsFor: null, error: null })
+    if (continues) {
+      const edited = { ...stored, definition: withSharedSelector(stored.definition) }
+      // It may take effect before the update is applied.
+      entries.push(() => ({ ...before, stored: edited, waitsFor: null, error: null }))
+    } else {
+      const entry = monitorEntry(catalog, plugins, stored, networks.get(network))
+      entries.push(() => entry)
+    }
   })
   return entries
 })
@@ -92,13 +123,6 @@ export const syncResources = Effect.fnUntraced(function* (
   },
 ) {
   const monitors = yield* prepareMonitors(update, catalog)
-  const concerned = new Set<string>()
-  for (const network of update.networks) {
-    const { id } = network.definition
-    if (catalog.networks.get(id)?.revision === network.revision) continue
-    catalog.networks.set(id, network)
-    concerned.add(id)
-  }
   const otherSinks = new Set<string>()
   for (const sink of update.sinks) {
     const { id } = sink.definition
@@ -110,7 +134,14 @@ export const syncResources = Effect.fnUntraced(function* (
     if (sinks.handle(id).paused !== sink.paused) otherSinks.add(id)
     pauses.sync(id, sink.paused)
   }
-  // In one step, so that no batch sees a part of a change.
+  // In one step, so that no batch sees a part of a change, and the next try finds all of it if a sink has failed.
+  const concerned = new Set<string>()
+  for (const network of update.networks) {
+    const { id } = network.definition
+    if (catalog.networks.get(id)?.revision === network.revision) continue
+    catalog.networks.set(id, network)
+    concerned.add(id)
+  }
   const rules = [
     ...catalog.routes.change(update.routes, deletedBy(update, "route", catalog.routes.all)),
     ...catalog.silences.change(update.silences, deletedBy(update, "silence", catalog.silences.all)),

@@ -281,6 +281,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
       )
     const concerned = yield* syncResources(update, { catalog, sinks, putSink, pauses }).pipe(
       Effect.provideService(Plugins, plugins),
+      Effect.provideService(Storage, storage),
     )
     const goneNetworks = deletedBy(update, "network", catalog.networks)
     deletedElsewhere = goneNetworks.filter((id) => catalog.deleting.has(id))

@@ -154,18 +154,18 @@ const putMonitors = async (em: EntityManager, monitors: ReadonlyArray<StoredMoni
       await removeBackfill(em, definition.id)
       await removeCounts(em, definition.id)
     }
-    // A batch or a rollback may have stored `effectiveFrom` since this process read it. Ignore that value if the monitor
-    // was disabled, because it has missed events since.
+    // The stored `effectiveFrom` wins, also if there is none, because the one that this process read may be outdated.
+    // Ignore it if the monitor was disabled, because it has missed events since.
     const continued = isSameRevision && isEnabled(before.definition) ? before : null
-    const recorded = definition.enabled ? continued : null
+    const from = definition.enabled && continued !== null ? progressOf(continued).effectiveFrom : effectiveFrom
     rows.set(definition.id, {
       id: definition.id,
       network: definition.network,
       definition: JSON.stringify(definition),
       revision,
       match_revision: matchRevision,
-      effective_primary: recorded?.effectivePrimary ?? effectiveFrom?.primary ?? null,
-      effective_secondary: recorded?.effectiveSecondary ?? effectiveFrom?.secondary ?? null,
+      effective_primary: from?.primary ?? null,
+      effective_secondary: from?.secondary ?? null,
       skipped: continued?.skipped ?? null,
     })
   }

@@ -1,6 +1,6 @@
 import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Latch } from "effect"
 import type { SeedFile } from "../../../core/index.ts"
 import { RESOURCE_KINDS } from "../../../core/model/resource.ts"
 import { RESOURCE_TABLES } from "../../../core/storage/backup/tables.ts"
@@ -177,6 +177,65 @@ describe.concurrent("a process that follows the changes of others", () => {
       )
       yield* waitUntil("the standby shows where all took effect", haveBegun)
       assert.strictEqual(Math.max(...pages), 500)
+    }),
+  )
+
+  it.live("starts a monitor afresh that was disabled and enabled between two reads, and stores no outdated start", () =>
+    Effect.gen(function* () {
+      const path = yield* databaseFile
+      const feed = new ScriptedFeed()
+      feed.append([transfer(1)])
+      const sink = new Sent().sink("one")
+      const options = { plugins: [scriptedSource(feed)], resources: definitions([sink]) }
+      const reading = yield* Latch.make(true)
+      const owner = yield* startProcess(path, options, ({ resourcesSince }) => ({
+        resourcesSince: (known) => reading.whenOpen(resourcesSince(known)),
+      }))
+      const storedStart = Effect.map(
+        Effect.orDie(owner.storage.monitorProgress(["test"])),
+        ([one]) => one!.effectiveFrom,
+      )
+      yield* waitFor("it has taken effect", storedStart, (from) => from !== null)
+      const editor = yield* startProcess(path, options)
+      const lagging = yield* startProcess(path, options, () => ({ monitorProgressPage: () => Effect.succeed([]) }))
+
+      yield* Effect.acquireUseRelease(
+        reading.close,
+        Effect.fnUntraced(function* () {
+          for (const enabled of [false, true]) yield* editor.resources.putMonitor(allTransfers([sink.id], { enabled }))
+          yield* lagging.resources.putMonitor(allTransfers([]))
+          assert.isNull(yield* storedStart)
+        }),
+        () => reading.open,
+      )
+      yield* waitFor("the owner has it", owner.resources.monitors, ([one]) => one!.sinks.length === 0)
+      feed.append([transfer(2)])
+      yield* waitFor("it has taken effect again", storedStart, (from) => from?.primary === 1)
+    }),
+  )
+
+  it.live("compiles the monitors of a network again if its addresses get another format", () =>
+    Effect.gen(function* () {
+      const path = yield* databaseFile
+      const scripted = scriptedSource(new ScriptedFeed())
+      const formats = { a: { ...scripted.address }, b: { ...scripted.address } }
+      const compiledFor: Array<string> = []
+      const sourceThatNotes = (notes: Array<string>): typeof scripted => ({
+        ...scripted,
+        forNetwork: ({ start }) => ({
+          address: start === 1 ? formats.a : formats.b,
+          describe: (selector) => (notes.push(`${selector.name} ${start}`), scripted.describe(selector)),
+        }),
+      })
+      const start = (notes: Array<string>) =>
+        startProcess(path, { plugins: [sourceThatNotes(notes)], startAfter: Effect.never })
+      const { resources } = yield* start([])
+      yield* resources.putNetwork({ id: "test", module: "scripted", config: { start: 1 } })
+      yield* resources.putMonitor(allTransfers([]))
+      const follower = yield* start(compiledFor)
+      const { revision } = yield* resources.putNetwork({ id: "test", module: "scripted", config: { start: 2 } })
+      yield* waitFor("the other has it", follower.resources.networks, ([one]) => one!.revision === revision)
+      assert.include(compiledFor, "Transfer 2")
     }),
   )
 })
