@@ -96,6 +96,16 @@ describe("bitcoin-rpc", () => {
     }),
   )
 
+  it.live("tests a monitor with the addresses of its network's chain", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(CHAIN)
+      const { resources } = yield* watch([node])
+      yield* resources.putNetwork({ id: "ltc", module: "bitcoin-rpc", config: { chain: "litecoin", urls: [node.url] } })
+      const monitor = { id: "m", network: "ltc", selector: { kind: "output", to: LITECOIN } }
+      assert.strictEqual((yield* Effect.flip(resources.testMonitor(monitor, 1)))._tag, "SourceRefused")
+    }),
+  )
+
   it.live("refuses another chain for a network whose monitors do not fit it", () =>
     Effect.gen(function* () {
       const node = yield* startBitcoinNode(CHAIN)
