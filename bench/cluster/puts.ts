@@ -56,8 +56,9 @@ const main = Effect.gen(function* () {
     return Effect.promise(() => graphqlData(servers[puts % servers.length]!.url, PUT, { input }))
   }
 
+  const used = () => [cpuMs(servers.map(({ pid }) => pid)), cpuMs([postmaster]), counts.statements, performance.now()]
+
   const measure = Effect.fnUntraced(function* (what: string, monitorOf: (i: number) => number) {
-    const used = () => [cpuMs(servers.map(({ pid }) => pid)), cpuMs([postmaster]), counts.statements, performance.now()]
     const before = used()
     for (let i = 0; i < WINDOW; i++) yield* put(monitorOf(i))
     const [own = 0, postgres = 0, statements = 0, ms = 0] = used().map((total, i) => (total - before[i]!) / WINDOW)

@@ -28,7 +28,9 @@ export const unshared = <A extends object>(record: A): A => {
     let member = value
     Object.defineProperty(own, key, {
       get: () => (member === value ? (member = structuredClone(value)) : member),
-      set: (other) => (member = other),
+      set: (other) => {
+        member = other
+      },
     })
   }
   return own

@@ -251,11 +251,12 @@ const rowsOf = async <Row = ResourceRow>(em: EntityManager, from: string, ids: R
   return rows as ReadonlyArray<Row>
 }
 
+const seedsOf = (kind: ResourceKind) => `(SELECT * FROM seeds WHERE kind = '${kind}') s`
+
 const readSeeds = async (em: EntityManager, ids: ResourceIds | null): Promise<ReadonlyArray<SeedRecord>> => {
   if (ids === null) return (await select(em, "SELECT * FROM seeds ORDER BY kind, id")) as ReadonlyArray<SeedRecord>
-  const ofKind = (kind: ResourceKind) => `(SELECT * FROM seeds WHERE kind = '${kind}') s`
   const seeds: Array<ReadonlyArray<SeedRecord>> = []
-  for (const kind of RESOURCE_KINDS) seeds.push(await rowsOf<SeedRecord>(em, ofKind(kind), ids[kind]))
+  for (const kind of RESOURCE_KINDS) seeds.push(await rowsOf<SeedRecord>(em, seedsOf(kind), ids[kind]))
   return seeds.flat()
 }
 

@@ -138,7 +138,8 @@ describe("monitors with the same event", () => {
         ...scripted,
         selector: Schema.Struct({ name: Schema.String, accounts: Schema.Any }),
         describe: (selector) => {
-          selector.accounts.sort()
+          const { accounts } = selector as typeof selector & { accounts: Array<string> }
+          accounts.sort()
           return scripted.describe(selector)
         },
       })
