@@ -3,7 +3,7 @@ import evmRpc from "blockwatcher/plugins/evm-rpc"
 import log from "blockwatcher/plugins/log"
 import webhook from "blockwatcher/plugins/webhook"
 import { GraphqlServer } from "blockwatcher/server"
-import { Clock, ConfigProvider, Context, Effect, Layer, Metric, References, Schema } from "effect"
+import { Clock, ConfigProvider, Context, Effect, Layer, Metric, Schema } from "effect"
 import { graphqlData, subscribe } from "../support/graphql.ts"
 import { waitFor } from "../support/wait.ts"
 import { blockHash, startNode } from "./chain.ts"
@@ -94,7 +94,6 @@ export const startProgram = Effect.fnUntraced(function* (given: Options) {
     Layer.build,
     Effect.provideService(Clock.Clock, clockFrom(yield* Clock.Clock, date)),
     Effect.provideService(Metric.MetricRegistry, new Map()),
-    Effect.provideService(References.MinimumLogLevel, "None"),
   )
   const { url } = Context.get(services, GraphqlServer)
   const ask = (query: string) => Effect.promise(() => graphqlData(url, query))

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { startReceiver } from "../support/receiver.ts"
-import { waitUntil } from "../support/wait.ts"
+import { waitFor } from "../support/wait.ts"
 import { blockHash } from "./chain.ts"
 
 export const PATIENCE_MS = 30_000
@@ -32,7 +32,8 @@ export const startReceivers = Effect.fnUntraced(function* (sinks: ReadonlyArray<
       const hash = blockHash(label)
       const wasSent = (sink: string) =>
         receiver.requests.some(({ path, body }) => path === `/${sink}` && body.includes(hash))
-      return waitUntil(`block ${label} is sent to ${sinks.join(", ")}`, () => sinks.every(wasSent), PATIENCE_MS)
+      const unsent = Effect.sync(() => sinks.filter((sink) => !wasSent(sink)))
+      return Effect.asVoid(waitFor(`no sink lacks block ${label}`, unsent, ({ length }) => length === 0, PATIENCE_MS))
     },
     /** What was accepted since the last call of `takeDeliveries`. */
     newDeliveries,

@@ -20,6 +20,8 @@ const AT_UPGRADE: Answers = { state: chainTo(HEAD), stuck: chainTo(5), orders: {
 const STATE = `{
   network(id: "state") { state error waitingFor checkpoint { cursor { primary } } head { primary } monitors { id error } }
   sinks { id state error }
+  matches(network: "state", first: 1000) { edges { node { monitor cursor { primary } } } }
+  deadLetters(network: "state") { edges { node { sink reason cursor { primary } } } }
 }`
 
 /** Waits until the network `state` has delivered all confirmed blocks of this chain. */
@@ -27,7 +29,7 @@ const follow = Effect.fnUntraced(function* (program: Program, services: Services
   const block = chain.length - 1 - CONFIRMATIONS
   services.state.setChain(chain)
   yield* services.untilSent(["samples", "reads", "payments"], chain[block]!).pipe(
-    // The program's log is off, so this is all that says why.
+    // This tells a match that was never stored from one that was never sent.
     Effect.catchDefect((cause) =>
       Effect.flatMap(program.ask(STATE), (state) => Effect.die(new Error(JSON.stringify(state), { cause }))),
     ),
