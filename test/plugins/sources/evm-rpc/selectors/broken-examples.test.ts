@@ -25,6 +25,7 @@ const NOWHERE = of(9)
 
 const CONTRACTS = [
   [TOKEN, manual.Token],
+  [of(3), standard.Token],
   [FACTORY, manual.PoolFactory],
   [of(8), manual.Bridge],
   [OWNED, standard.EchoingOwnable],
@@ -103,7 +104,7 @@ const MISTAKES = {
 /** The cases of "What the chain cannot reveal" in docs/guides/troubleshooting.md. */
 const cannotBeRevealed = ({ selector }: Example, mistake: string, path: string): boolean => {
   if (mistake === "chain") return selector.address === undefined && !JSON.stringify(selector).includes('"function"')
-  if (mistake === "address") return /^\.(from|to|args)\b|\.(balance|storage)$/.test(path)
+  if (mistake === "address") return /^\.(from|to|args)\b|\.(balance|storage|args\.\d+)$/.test(path)
   const hasNoCode = selector.address === undefined || selector.address.factory !== undefined
   return (mistake === "name" || mistake === "type") && path.startsWith(".event") && hasNoCode
 }
@@ -123,6 +124,8 @@ const broken = examples.flatMap(({ place, ...example }) => [
   ),
 ])
 
+const WAITS_FOR_AGO = /^no stored sample is old enough[^;]*; wait for that long$/
+
 const isWait = (error: string) => error.startsWith("wait") && !error.includes(";")
 
 it.live(
@@ -141,7 +144,11 @@ it.live(
         module: "evm-rpc",
         config: { ...quick, start: 1, url, chain_id: chainId },
       })
-      const networks = [network("full", full.url, 31337), network("empty", empty.url, 7)]
+      const networks = [
+        network("full", full.url, 31337),
+        network("base", full.url, 31337),
+        network("empty", empty.url, 7),
+      ]
       const runtime = yield* startRuntime({ plugins: [evmRpc], resources: { networks } })
       const resources = resourcesOf(runtime)
       const put = (id: string, { selector, predicate }: Example, on: string) =>
@@ -153,8 +160,13 @@ it.live(
       }
 
       yield* waitForCheckpoint(runtime, "full", yield* Effect.promise(() => full.send(TRAFFIC)))
+      // A read on another network waits for a later block.
+      yield* Effect.promise(() => full.client.mine({ blocks: 2, interval: 2 }))
       const shown = Effect.map(resources.monitors, (monitors) =>
-        monitors.filter(({ error, warning }) => warning !== null || (error !== null && !isWait(error))),
+        monitors.filter(
+          ({ error, warning }) =>
+            (warning !== null && !WAITS_FOR_AGO.test(warning)) || (error !== null && !isWait(error)),
+        ),
       )
       const unrevealed = Effect.map(shown, (monitors) => {
         const revealed = refused.union(new Set(monitors.map(({ id }) => id)))
