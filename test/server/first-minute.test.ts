@@ -114,7 +114,7 @@ describe("blockwatcher plugin new", () => {
       for (const kind of ["sink", "source"]) yield* run("new", kind, `my-${kind}`, "--dir", join(cwd, "all"))
       const tests = yield* launchNode([BIN, "plugin", "test", "all"], { cwd, env: {} })
       yield* tests.ended
-      assert.match(tests.output.stdout, /pass 19\n.*fail 0/, tests.output.stdout + tests.output.stderr)
+      assert.match(tests.output.stdout, /pass 20\n.*fail 0/, tests.output.stdout + tests.output.stderr)
     }),
   )
 

@@ -205,7 +205,14 @@ const happen = async (node: Anvil) => {
   // A transaction, because a change of the balance by the node would also alter the block before.
   await node.client.impersonateAccount({ address: KEEPER })
   await after(200)
-  await node.client.sendTransaction({ account: KEEPER, to: TREASURY, value: parseEther("0.3"), gasPrice: 10n ** 9n })
+  const hash = await node.client.sendTransaction({
+    account: KEEPER,
+    to: TREASURY,
+    value: parseEther("0.3"),
+    gasPrice: 10n ** 9n,
+  })
+  // The node answers before it has mined the block, which would then get the next timestamp.
+  await node.client.waitForTransactionReceipt({ hash, pollingInterval: 20 })
   await after(200 + 42 * 60)
   await node.send([{ to: KEEPER, value: parseEther("1") }])
   await after(25 * 3600 + 120)

@@ -2,7 +2,6 @@ import { join } from "node:path"
 import { afterAll, assert, beforeAll, describe } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { type Address, encodeFunctionData, getAddress, type Hex, pad, parseAbi, toHex, zeroAddress } from "viem"
-import { privateKeyToAccount } from "viem/accounts"
 import {
   evmRead,
   evmWord,
@@ -66,13 +65,12 @@ describe("code and nonces on a real node", { concurrent: false }, () => {
   inRealTime(
     "tell that the new owner is a plain account, also one that delegates, as a backtest does",
     Effect.gen(function* () {
-      const delegating = privateKeyToAccount(pad("0x7702"))
-      const from = yield* mined(async () => {
-        const authorization = await delegating.signAuthorization({ address: OWNED, chainId: 31337, nonce: 0 })
-        return node.client.sendTransaction({ account: ACCOUNT, to: STRANGER, authorizationList: [authorization] })
-      })
+      const delegating = getAddress(addressOf(0x7702))
+      // The code that an authorisation of EIP-7702 leaves.
+      yield* Effect.promise(() => node.client.setCode({ address: delegating, bytecode: `0xef0100${OWNED.slice(2)}` }))
+      const from = yield* send({ to: STRANGER })
       const definition = documentedResource("owner-is-plain-account")
-      const blocks = yield* Effect.forEach([OWNED, undefined, STRANGER, delegating.address], (to) => handOver(to))
+      const blocks = yield* Effect.forEach([OWNED, undefined, STRANGER, delegating], (to) => handOver(to))
       const { reach, matches, events, resources } = yield* watchFrom(from, [definition])
       yield* waitUntil("both match", () => matches(definition.id).length === 2)
       yield* reach(blocks.at(-1)!)
@@ -80,7 +78,7 @@ describe("code and nonces on a real node", { concurrent: false }, () => {
         events(definition.id).map(({ args, reads }) => [args.newOwner, reads.code]),
         [
           [STRANGER, "0"],
-          [delegating.address, "23"],
+          [delegating, "23"],
         ],
       )
       const { selector } = definition
