@@ -53,6 +53,13 @@ const scanOnce = (
   /** The last block that was yielded. */
   let last: Anchor | undefined
 
+  /** As in a run, a monitor takes effect with its first sample, wherever the batches are cut. */
+  const withSamples: Sampler["addTo"] = (read, after, headers) =>
+    Effect.map(sampler.addTo(read, after, headers), (batch) => ({
+      ...batch,
+      pending: sampler.withPending(read.routing.pending),
+    }))
+
   /** Blocks that a reorganisation may replace are yielded together, once all are known to be on one fork. */
   const near = Effect.fnUntraced(function* (head: number) {
     const next = Math.min(range.to, at + NEAR_BATCH - 1)
@@ -63,7 +70,7 @@ const scanOnce = (
       const headers = yield* chain.headers(from, Math.min(end, from + NEAR_BATCH - 1))
       yield* checkLink(before, headers[0]!.parentHash)
       const read = yield* nearBatch(chain, headers, yield* routing, startOf(from))
-      batches.push(sampler.addTo(read, startOf(from), headers))
+      batches.push(withSamples(read, startOf(from), headers))
       before = read.batch.resume.at(-1)
     }
     return batches
@@ -76,7 +83,7 @@ const scanOnce = (
         Effect.tap((read) => checkLink(last, read.contents.begin.parentHash)),
         Effect.flatMap((read) =>
           Effect.flatMap(deepBatch(chain, read, next, startOf(next), range.records && from), (deep) =>
-            sampler.addTo(deep, startOf(next), [read.contents.end]),
+            withSamples(deep, startOf(next), [read.contents.end]),
           ),
         ),
         Effect.map((batch) => [batch, batch.upTo.primary + 1] as const),
