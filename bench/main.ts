@@ -242,7 +242,8 @@ const allToNats = (database: string) =>
       database,
       matching: "all",
       warmUp: placeOf(warmUp),
-      sink,
+      // A run ends with its checkpoint, which waits only for the deliveries of this buffer.
+      sink: { ...sink, buffer: "MEMORY" },
     }
     const run = yield* Effect.promise(() =>
       runContender<Reported<Measured>>("pipeline", task, { file: compiled, ...SERVER_MEMORY }),

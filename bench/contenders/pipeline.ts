@@ -15,7 +15,7 @@ export interface PipelineTask extends ChainSize {
   /** Which logs match. With `quiet` the monitor watches an address that has none. */
   readonly matching: "rarely" | "all" | "quiet"
   /** The definition of a plugin's sink, in place of a function. */
-  readonly sink?: { readonly module: string; readonly config: object }
+  readonly sink?: { readonly module: string; readonly config: object; readonly buffer: "MEMORY" }
   /** A chain that is read first, untimed, to warm up the JIT. */
   readonly warmUp?: ChainSize & { readonly url: string }
 }
