@@ -113,28 +113,31 @@ export const syncResources = Effect.fnUntraced(function* (
   {
     catalog,
     sinks,
-    putSink,
+    prepareSink,
     pauses,
   }: {
     readonly catalog: Catalog
     readonly sinks: SinkRegistry
-    readonly putSink: (sink: StoredSink) => Effect.Effect<void, StorageError>
+    /** Returns the effect that puts the sink. */
+    readonly prepareSink: (sink: StoredSink) => Effect.Effect<Effect.Effect<void>, StorageError>
     readonly pauses: Pick<SinkPauses<never>, "sync">
   },
 ) {
+  // All that can fail comes first: the next try would not see what this one has applied as a change.
   const monitors = yield* prepareMonitors(update, catalog)
-  const otherSinks = new Set<string>()
+  const changedSinks = update.sinks.filter(
+    ({ definition, revision }) => sinks.get(definition.id)?.revision !== revision,
+  )
+  const puts = yield* Effect.forEach(changedSinks, prepareSink)
+  yield* Effect.all(puts, { discard: true })
+  const otherSinks = new Set(changedSinks.map(({ definition }) => definition.id))
   for (const sink of update.sinks) {
     const { id } = sink.definition
-    if (sinks.get(id)?.revision !== sink.revision) {
-      yield* putSink(sink)
-      otherSinks.add(id)
-    }
     // Networks wait for a FAILED sink unless it is paused.
     if (sinks.handle(id).paused !== sink.paused) otherSinks.add(id)
     pauses.sync(id, sink.paused)
   }
-  // In one step, so that no batch sees a part of a change, and the next try finds all of it if a sink has failed.
+  // In one step, so that no batch sees a part of a change.
   const concerned = new Set<string>()
   for (const network of update.networks) {
     const { id } = network.definition

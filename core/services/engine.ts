@@ -275,11 +275,11 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     const failed = failedSinks()
     const goneSinks = deletedBy(update, "sink", new Set(sinks.all().map(({ definition }) => definition.id)))
     const usedGoneSinks = goneSinks.flatMap((id) => catalog.networksOfSink(id))
-    const putSink = (sink: Stored<SinkDefinition>) =>
-      Effect.flatMap(sinks.build(sink), (swapIn) =>
-        Effect.flatMap(reopenedBy(sink), (networks) => withoutPipeline(networks, swapIn)),
+    const prepareSink = (sink: Stored<SinkDefinition>) =>
+      Effect.map(reopenedBy(sink), (networks) =>
+        Effect.flatMap(sinks.build(sink), (swapIn) => withoutPipeline(networks, swapIn)),
       )
-    const concerned = yield* syncResources(update, { catalog, sinks, putSink, pauses }).pipe(
+    const concerned = yield* syncResources(update, { catalog, sinks, prepareSink, pauses }).pipe(
       Effect.provideService(Plugins, plugins),
       Effect.provideService(Storage, storage),
     )
@@ -290,13 +290,14 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
       catalog.networks.delete(id)
     }
     yield* refresh(concerned)
-    yield* refresh(yield* withChangedRereads)
     // A sink that was deleted together with its last use may have got matches since.
     yield* withoutPipeline([...new Set(usedGoneSinks)], Effect.void, { drains: true })
     if (goneSinks.length > 0) {
       // When the pipelines open again, what is still undelivered becomes dead letters.
       yield* withoutPipeline(supervisors.networks(), Effect.forEach(goneSinks, sinks.remove, { discard: true }))
     }
+    // Last, because it can fail, and the next try no longer knows what the steps above have changed.
+    yield* refresh(yield* withChangedRereads)
     known = { version: update.version, stamp: update.stamp }
     // The change may have been a resumeSink, which leaves no trace on a sink that was not paused.
     for (const id of failed) yield* retry("sink", id)
