@@ -31,11 +31,10 @@ export class LogListMatcher {
     )
   }
 
-  /** @param addresses null for all */
-  select(logs: ReadonlyArray<Log>, addresses: ReadonlySet<string> | null): Selection {
+  /** @param logs those of the list's addresses */
+  select(logs: ReadonlyArray<Log>): Selection {
     const selected = new Map<Log, Fields>()
     for (const log of logs) {
-      if (addresses?.has(log.address) === false) continue
       const topic0 = log.topics[0]?.toLowerCase()
       const problem = this.#problemOf(topic0, log)
       if (problem !== null) return { problem }

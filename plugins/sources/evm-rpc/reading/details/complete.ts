@@ -5,7 +5,7 @@ import type { Unread } from "../../selectors/reads/request.ts"
 import type { Block } from "../blocks.ts"
 import type { Chain, Reading } from "../chain.ts"
 import { contractOf, type Draft, draftOf, eventOf } from "./draft.ts"
-import { addLogs } from "./event-logs.ts"
+import { addLogs, limitRepeatedLogs } from "./event-logs.ts"
 import { addReads } from "./event-reads.ts"
 import { NO_TOKEN } from "./tokens.ts"
 import { addTransactions } from "./transactions.ts"
@@ -61,6 +61,7 @@ const complete = Effect.fnUntraced(function* (
     drafts.filter(({ interest }) => interest.reads !== null),
   )
   const kept = new Set(drafts.filter(stays))
+  limitRepeatedLogs(kept)
   return {
     events: parts.flatMap((part) => (!isDraft(part) ? [part] : kept.has(part) ? [eventOf(part)] : [])),
     ...(ruledOut.length > 0 && { ruledOut: ruledOut.toSorted((a, b) => compareCursors(a.cursor, b.cursor)) }),

@@ -8,6 +8,8 @@ export interface Draft {
   readonly interest: DetailedInterest
   readonly block: BlockId
   readonly fields: { [name: string]: FieldValue; [UNREAD]?: string }
+  /** How many logs the field `logs` holds. A long one counts as several. */
+  logsWeight: number
 }
 
 /** Copies by name, because the fields of a log are getters of its class. */
@@ -16,6 +18,7 @@ export const draftOf = (event: SourceEvent, interest: DetailedInterest, fields: 
   interest,
   block: fields["block"] as BlockId,
   fields: Object.fromEntries(interest.names.filter((name) => name in fields).map((name) => [name, fields[name]!])),
+  logsWeight: 0,
 })
 
 export const eventOf = ({ event: { cursor, index, time }, interest, fields }: Draft): SourceEvent => ({

@@ -11,8 +11,16 @@ import { contentOf, transactionLogs, type WantedLogs } from "./transaction-logs.
 
 const BLOCKS_AT_ONCE = 8
 
-/** Of one list. Each event of a transaction repeats them in its match. */
+/** Of one list. */
 const MAX_LOGS = 1000
+
+/** Of all lists that one monitor's events in a transaction hold. */
+const MAX_REPEATED = 10_000
+
+/** A long log counts once more for this much data. */
+const BYTES_PER_LOG = 256
+
+const TOO_OFTEN = `logs: earlier matches of the transaction already hold ${formatCount(MAX_REPEATED)} logs, which is the limit; narrow the predicate, or name fewer addresses or events`
 
 /** A list of one event. `addresses` is null for all. */
 interface BoundList {
@@ -61,29 +69,66 @@ const wantedOf = ([hash, bound]: readonly [string, ReadonlyArray<Bound>]): Wante
   filters: Array.from(new Map(bound.flatMap(({ lists }) => lists).map((list) => [list.key, list])).values(), filterOf),
 })
 
-/** The list without the event's own log, or why there is none. */
-const listOf = (selection: Selection, own: Log | undefined): ReadonlyArray<Fields> | string => {
-  if ("problem" in selection) return selection.problem
-  const size = selection.size - Number(own !== undefined && selection.has(own))
+/** The logs of a list without the event's own, in order, or why there is none. */
+const listOf = (parts: ReadonlyArray<Selection>, own: Log | undefined): ReadonlyArray<[Log, Fields]> | string => {
+  const selections: Array<ReadonlyMap<Log, Fields>> = []
+  for (const part of parts) {
+    if ("problem" in part) return part.problem
+    selections.push(part)
+  }
+  const size = selections.reduce((sum, one) => sum + one.size - Number(own !== undefined && one.has(own)), 0)
   if (size > MAX_LOGS)
     return `the transaction has ${formatCount(size)} such logs, but ${formatCount(MAX_LOGS)} is the limit; name fewer addresses or events`
-  return [...selection].flatMap(([log, fields]) => (log === own ? [] : [fields]))
+  const entries = selections.flatMap((one) => [...one]).filter(([log]) => log !== own)
+  return entries.toSorted(([a], [b]) => a.index - b.index)
 }
 
-/** Sets the lists of the events of one transaction, which are in order. */
+const weightOf = ({ data }: Log): number => 1 + Math.floor((data.length - 2) / 2 / BYTES_PER_LOG)
+
+/** Sets the lists of the events of one transaction. The indexes of its logs have no gap. */
 const fill = (bound: ReadonlyArray<Bound>, logs: ReadonlyArray<Log>): void => {
+  const byAddress = Map.groupBy(logs, ({ address }) => address)
+  const contents = logs.map((log) => contentOf(log.address, encodedOf(log)))
+  const byContent = Map.groupBy(logs, (_, i) => contents[i]!)
+  // By contract, because each event may name another set of them.
   const selections = new Map<string, Selection>()
-  const byContent = Map.groupBy(logs, (log) => contentOf(log.address, encodedOf(log)))
   for (const { draft, own, lists, values } of bound) {
-    const equal = own === null ? [] : byContent.get(own)!
-    const index = fieldAt(draft, "log.index")
-    const ownLog = equal.find((log) => log.index === index) ?? equal[0]
-    for (const { matcher, addresses, key } of lists) {
-      if (!selections.has(key)) selections.set(key, matcher.select(logs, addresses))
-      const list = listOf(selections.get(key)!, ownLog)
-      if (typeof list === "string") draft.fields[UNREAD] = `logs.${matcher.list.name}: ${list}`
-      else values[matcher.list.name] = list
+    const at = (fieldAt(draft, "log.index") as number) - (logs[0]?.index ?? 0)
+    const ownLog = own === null ? undefined : contents[at] === own ? logs[at] : byContent.get(own)![0]
+    for (const { matcher, addresses } of lists) {
+      const { name } = matcher.list
+      const parts = Array.from(addresses ?? [null], (address) => {
+        const key = `${draft.interest.id} ${name} ${address}`
+        if (!selections.has(key))
+          selections.set(key, matcher.select(address === null ? logs : (byAddress.get(address) ?? [])))
+        return selections.get(key)!
+      })
+      const list = listOf(parts, ownLog)
+      if (typeof list === "string") draft.fields[UNREAD] = `logs.${name}: ${list}`
+      else {
+        values[name] = list.map(([, fields]) => fields)
+        draft.logsWeight += list.reduce((sum, [log]) => sum + weightOf(log), 0)
+      }
     }
+  }
+}
+
+/**
+ * Each match repeats logs of its transaction, so their total grows with the square of its size. Once a monitor's earlier
+ * events in a transaction have reached the limit, the later ones lose their lists and become dead letters.
+ *
+ * @param drafts those that can still match, in order
+ */
+export const limitRepeatedLogs = (drafts: Iterable<Draft>): void => {
+  const totals = new Map<string, number>()
+  for (const draft of drafts) {
+    if (draft.logsWeight === 0) continue
+    const key = `${draft.interest.id} ${fieldAt(draft, "transaction.hash") as string}`
+    const total = totals.get(key) ?? 0
+    totals.set(key, total + draft.logsWeight)
+    if (total < MAX_REPEATED) continue
+    draft.fields["logs"] = {}
+    draft.fields[UNREAD] ??= TOO_OFTEN
   }
 }
 

@@ -147,6 +147,39 @@ describe("the other logs of a transaction", () => {
   )
 
   live(
+    "of several contracts are in the order of execution",
+    Effect.gen(function* () {
+      const chain = chainWith(...[3, 2, 1, 4, 3, 2].map((contract, i) => transfer(contract, 5, 6, i)))
+      const address = [addressOf(2), "$address", addressOf(3)]
+      const selector = { ...messages, logs: { paid: { event: TRANSFER, address } } }
+      assert.deepStrictEqual(yield* valuesIn(selector, yield* nodeWith(chain)), [[0, 1, 4, 5]])
+    }),
+  )
+
+  live(
+    "are repeated up to a limit for each monitor and transaction, in which only possible matches count",
+    Effect.gen(function* () {
+      const own = Array.from({ length: 12 }, (_, i) => transfer(1, 5, 6, i))
+      const payments = Array.from({ length: 1000 }, () => transfer(2, 5, 6, 1))
+      const long = { ...transfer(3, 5, 6, 1), data: `0x${"00".repeat(256 * 999)}` }
+      const next = [own[0]!, payments[0]!].map((log) => ({ ...log, transaction: 1 }))
+      const node = yield* simulatedNode(chainWith(...own, ...payments, long, ...next))
+      const { reach, events, untilDead, deadReasons, resources } = yield* watch({ url: node.url }, [
+        monitor("all", messages),
+        monitor("long", { ...messages, logs: { paid: { ...paid, address: addressOf(3) } } }),
+        monitor("last", messages, "size(logs.paid) == args.value + 989"),
+      ])
+      yield* Effect.andThen(reach(1), untilDead(4))
+      const values = (id: string) => events(id).map(({ args }) => Number(args.value))
+      for (const id of ["all", "long"]) assert.deepStrictEqual(values(id), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 0])
+      assert.deepStrictEqual(values("last"), [11])
+      const reason = "logs: earlier matches of the transaction already hold 10,000 logs"
+      for (const one of yield* deadReasons) assert.include(one, reason)
+      assert.include((yield* resources.monitors).find(({ id }) => id === "all")!.error, reason)
+    }),
+  )
+
+  live(
     "cost one receipt for all monitors, and only for events that could still match",
     Effect.gen(function* () {
       const node = yield* simulatedNode(new SimulatedChain().mine(5, (number) => [transfer(1, 5, 6, number)]))
