@@ -177,6 +177,7 @@ export class Follower {
     this.#sampler.track(yield* this.#routing)
     this.#past.followScanned(this.#cursor)
     this.deferrals.dropOutdated(yield* this.#routing)
+    yield* this.deferrals.warnIfCrowded(yield* this.#routing)
     // Not while catching up: the ranges that were read ahead may have an older version of the interests.
     if (this.deferrals.hasFinished && !this.#isDeep) yield* this.#emitRecords([])
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)

@@ -1,5 +1,6 @@
 import { Clock, Deferred, Effect, Latch, Option, type Scope, Stream } from "effect"
 import type {
+  Finding,
   InterestSet,
   RecordId,
   Skipped,
@@ -8,7 +9,7 @@ import type {
   SourceRecord,
   SourceRun,
 } from "../../../../core/plugin/index.ts"
-import { compareCursors, SourceUnavailable } from "../../../../core/plugin/index.ts"
+import { compareCursors, formatCount, SourceUnavailable } from "../../../../core/plugin/index.ts"
 import { retryRpc } from "../../../shared/json-rpc/index.ts"
 import { type BackgroundReads, DEFER_AFTER_MS, SLOW_PERIOD_MS } from "../reading/background-reads.ts"
 import { BatchDeferrals } from "../reading/batch-deferrals.ts"
@@ -27,6 +28,9 @@ import { decodeEvents, type Deferral, deferralOf, DEFERRED, encodeEvents, events
 
 /** With this many deferred events and samples, the network waits. */
 const CAPACITY = 10_000
+
+/** A warning begins with the first number and ends below the second, so that it does not flicker. */
+const [WARN_FROM, WARN_UNTIL] = [CAPACITY / 2, CAPACITY * 0.4]
 
 /** For how many blocks a read may wait for another network before this one waits too: hours, even on a fast chain. */
 const PEER_WAIT_BLOCKS = 100_000
@@ -47,6 +51,18 @@ const revisionIn = (routing: Routing, interest: string) => routing.interests.get
 
 const isCurrent = ({ interest, revision }: Deferral, routing: Routing): boolean =>
   routing.interests.has(interest) && revisionIn(routing, interest) === revision
+
+const interestOf = ({ interest: id, revision }: Deferral): Finding["interest"] => ({
+  id,
+  ...(revision !== null && { revision }),
+})
+
+const crowded = (readsPeers: boolean): string =>
+  `the events and samples that wait for their reads have reached ${formatCount(WARN_FROM)}, and this monitor has the most; at ${formatCount(CAPACITY)}, the whole network waits; ${
+    readsPeers
+      ? "check the nodes and confirmations of the other networks that it reads, narrow its selector or raise its every"
+      : "add a node that answers them to urls"
+  }`
 
 const lost = ({ interest, cursor: { primary } }: Deferral): Found => ({
   events: [],
@@ -83,6 +99,8 @@ export class Deferrals {
   readonly #advanced = new Set<string>()
   #nextCatchUp = 0
   #size = 0
+  /** A deferral of the monitor that has the warning. */
+  #warned: Deferral | undefined
   /** The last block of the batches so far. */
   #emitted: number
 
@@ -137,6 +155,24 @@ export class Deferrals {
         ? `${CAPACITY} events and samples are waiting, so check the other networks that it reads, narrow its selector or raise its every`
         : "check the other networks that it reads"
     return `waits for the reads of monitor "${entry.interest}" in block ${entry.cursor.primary}; ${advice}, or disable the monitor`
+  }
+
+  /** Warns the monitor with the most events and samples, well before the network has to wait. */
+  warnIfCrowded({ readingPeers }: Routing): Effect.Effect<void> {
+    const entry = this.#size >= (this.#warned === undefined ? WARN_FROM : WARN_UNTIL) ? this.#firstOfLargest : undefined
+    if (entry?.interest === this.#warned?.interest && entry?.revision === this.#warned?.revision) return Effect.void
+    return Effect.andThen(this.endWarning, () => {
+      this.#warned = entry
+      return this.#showWarning(entry, entry === undefined ? null : crowded(readingPeers.has(entry.interest)))
+    })
+  }
+
+  /** A finding would outlast the run. */
+  readonly endWarning: Effect.Effect<void> = Effect.suspend(() => this.#showWarning(this.#warned, null))
+
+  #showWarning(entry: Deferral | undefined, problem: string | null): Effect.Effect<void> {
+    if (entry === undefined || this.#run.report === undefined) return Effect.void
+    return this.#run.report({ interest: interestOf(entry), subject: "waiting reads", level: "warning", problem })
   }
 
   /** Whether `takeFinished` has anything. */
@@ -256,7 +292,7 @@ export class Deferrals {
   /** Reads at once, because nodes drop old state, but emits only after the monitor's earlier blocks. */
   readonly #deliver = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, before: Effect.Effect<void>) {
     const read = Effect.flatMap(this.#routing, (routing) => this.#read(entry, routing))
-    const interest = { id: entry.interest, ...(entry.revision !== null && { revision: entry.revision }) }
+    const interest = interestOf(entry)
     const complete = yield* untilRead(this.#peerWaits.until(interest, this.#background.read(entry.interest, read)))
     // The follower may not have seen a reorganisation yet.
     yield* untilRead(servedHeader(this.#chain.nodes, blockOf(entry)))

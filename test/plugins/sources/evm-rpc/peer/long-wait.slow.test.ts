@@ -4,7 +4,7 @@ import { connectFile } from "../../../../../core/storage/sqlite/connect.ts"
 import { TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
 import { waitForNetwork } from "../../../../support/network.ts"
 import { databaseFile } from "../../../../support/runtime.ts"
-import { waitUntil } from "../../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { monitorOf } from "../state/watch.ts"
 import { EVENTS, one, SAMPLES, twoChains } from "./support.ts"
 
@@ -43,6 +43,25 @@ it.live("a wait for another network outlasts journal_depth, pruning and a restar
     yield* life(() => waitUntil("all match", () => expected.every(({ id }) => receiver.held.has(id))))
     for (const { id, event } of expected) assert.deepStrictEqual(receiver.held.get(id)!.event, event)
     assert.strictEqual(receiver.held.size, expected.length + 81)
+  }),
+)
+
+it.live("the monitor with the most waiting events has a warning from half the limit, until they are read", () =>
+  Effect.gen(function* () {
+    const { net, base, start } = yield* twoChains()
+    const { resources, reached } = yield* start([monitorOf("few", SAMPLES), monitorOf("many", EVENTS)])
+    const warned = Effect.map(Effect.orDie(resources.monitors), (all) =>
+      all.flatMap(({ id, warning }) => (warning === null ? [] : [`${id}: ${warning}`])),
+    )
+    const mine = (events: number) =>
+      reached(net.mine(1, () => Array.from({ length: events }, () => one(1)).flat()).head.number)
+    yield* Effect.andThen(mine(4900), () => mine(0))
+    assert.isEmpty(yield* warned)
+    yield* mine(100)
+    const shown = yield* waitFor("it is warned", warned, ({ length }) => length > 0)
+    assert.match(shown.join("\n"), /^many: .*5,000, .* at 10,000, the whole network waits; .*confirmations.* every$/)
+    base.mine(30)
+    yield* waitFor("the warning ends", warned, ({ length }) => length === 0)
   }),
 )
 
