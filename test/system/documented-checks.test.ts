@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Stream } from "effect"
-import { encodeFunctionData, type Hex, keccak256, parseAbi, toHex } from "viem"
+import { encodeFunctionData, type Hex, keccak256, parseAbi, parseUnits, toHex } from "viem"
 import { Feed } from "../../core/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
@@ -16,6 +16,7 @@ const abi = parseAbi([
   "function pause()",
   "function unpause()",
   "function grantRole(bytes32 role, address account)",
+  "function update(int256 answer)",
 ] as Array<string>)
 
 const deployToken = Effect.gen(function* () {
@@ -30,7 +31,7 @@ const deployToken = Effect.gen(function* () {
   })
   const config = { url, chain_id: 31337, poll_interval_ms: 20, confirmations: 0, start: 1 }
   const call = (name: string, ...args: ReadonlyArray<unknown>) => callAs(ACCOUNT, name, ...args)
-  return { client, token, call, callAs, config }
+  return { client, mined, token, call, callAs, config }
 })
 
 it.live("the manual's monitors fire on their incidents, and not on near misses", () =>
@@ -65,6 +66,57 @@ it.live("the manual's monitors fire on their incidents, and not on near misses",
       ...[over, ...large].map((block) => ["heavy-sender", block]),
       ...large.map((block) => ["bursts", block]),
     ])
+  }),
+)
+
+it.live("the manual's monitor fires when two feeds deviate either way or are too high, and not at the bounds", () =>
+  Effect.gen(function* () {
+    const { client, mined, config } = yield* deployToken
+    const monitor = documentedResource("feeds-deviate")
+    const feeds: Array<Hex> = []
+    for (const name of ["a", "b"]) {
+      const feed = yield* mined(() => client.sendTransaction({ account: ACCOUNT, data: standard.Feed.bytecode as Hex }))
+      feeds.push((monitor["selector"].reads[name].address = feed.contractAddress!))
+    }
+    let minute = ((yield* Effect.promise(() => client.getBlock())).timestamp / 60n + 10n) * 60n
+    /** Returns the first block of the next minute, which is sampled. */
+    const quote = Effect.fnUntraced(function* (prices: ReadonlyArray<string>) {
+      for (const [i, to] of feeds.entries()) {
+        const data = encodeFunctionData({ abi, functionName: "update", args: [parseUnits(prices[i]!, 8)] })
+        yield* mined(() => client.sendTransaction({ account: ACCOUNT, to, data }))
+      }
+      yield* Effect.promise(() => client.setNextBlockTimestamp({ timestamp: (minute += 60n) }))
+      yield* Effect.promise(() => client.mine({ blocks: 1 }))
+      return Number(yield* Effect.promise(() => client.getBlockNumber({ cacheTime: 0 })))
+    })
+    // So that no minute begins between the updates of the two feeds.
+    yield* Effect.promise(() => client.setBlockTimestampInterval({ interval: 1 }))
+    const start = yield* quote(["2000", "2000"])
+    const steps = [
+      [["2040", "2000"], undefined],
+      [["2000", "2040"], undefined],
+      [["2000", "2040.01"], "firing"],
+      [["2000", "2000"], "resolved"],
+      [["2040.01", "2000"], "firing"],
+      [["9999", "10000"], "resolved"],
+      [["9999", "10000.01"], "firing"],
+    ] as const
+    const blocks = yield* Effect.forEach(steps, ([prices]) => quote(prices))
+    const runtime = yield* startRuntime({
+      plugins: [evmRpc],
+      resources: {
+        networks: [{ id: "mainnet", module: "evm-rpc", config: { ...config, start } }],
+        sinks: [{ id: "alerts", deliver: () => Effect.void }],
+        monitors: [monitor],
+      },
+    })
+
+    yield* waitForCheckpoint(runtime, "mainnet", blocks.at(-1)!)
+    const { items } = yield* Context.get(runtime, Feed).matches({ first: 100, after: "0" })
+    assert.deepStrictEqual(
+      items.map(({ match }) => [match.cursor.primary, match.alert?.status]),
+      steps.flatMap(([, status], i) => (status === undefined ? [] : [[blocks[i], status]])),
+    )
   }),
 )
 
