@@ -58,14 +58,13 @@ export const paymentMiss = (
     addressMiss("from", watched.from, from, members),
     addressMiss("to", watched.to, to, members),
   ]
-  const outside = [from, to].map((party) => addressMiss("involves", watched.involves, party, members))
+  const outside = [from, to].map((party) => addressMiss("involves", watched.involves, party, members, "and neither is"))
   const amount = value ?? 0n
   const isTransfer = watched.kind === "native_transfer"
   const misses = [
     sender && `is from ${address(from)}, ${sender}`,
     receiver && `goes to ${address(to)}, ${receiver}`,
-    !outside.includes(null) &&
-      `is between ${address(from)} and ${address(to)}, ${outside[0]!.replace("which is not", "and neither is")}`,
+    !outside.includes(null) && `is between ${address(from)} and ${address(to)}, ${outside[0]}`,
     watched.creation === (to !== null) &&
       `creates ${to === null ? "a" : "no"} contract, but the selector's \`creation\` is ${watched.creation}`,
     amount < watched.minValue &&

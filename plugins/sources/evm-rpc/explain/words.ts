@@ -35,10 +35,11 @@ export const addressMiss = (
   wanted: ReadonlyArray<string> | null,
   actual: string | null,
   { lists, views, block }: Members,
+  isNot = "which is not",
 ): string | null => {
   const use = lists.find(({ path }) => path === key)
   if (use !== undefined)
-    return actual !== null && views!(use).has(actual, block) ? null : `which is not in list "${use.list}"`
+    return actual !== null && views!(use).has(actual, block) ? null : `${isNot} in list "${use.list}"`
   if (wanted === null || (actual !== null && wanted.includes(actual))) return null
   return `but the selector's \`${key}\` is ${few(wanted, "or", address)}`
 }
