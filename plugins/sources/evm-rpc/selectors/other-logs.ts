@@ -45,8 +45,8 @@ const parseAddresses = (
 ): LogList["addresses"] => {
   const listed = [written].flat()
   if (listed.length === 0 || listed.length > MAX_ADDRESSES) {
-    const message = `expected 1 to ${MAX_ADDRESSES} addresses, but found ${listed.length}; leave the key out to match any`
-    problems.push({ path, message })
+    const fault = listed.length === 0 ? "is empty" : `has ${listed.length} addresses, but the limit is ${MAX_ADDRESSES}`
+    problems.push({ path, message: `${fault}; leave the key out to match any` })
     return () => null
   }
   const parts = listed.map((one, i) =>
@@ -67,7 +67,7 @@ export const parseLogs = (
 ): ReadonlyArray<LogList> => {
   const entries = Object.entries(written)
   if (entries.length > MAX_LISTS) {
-    const message = `has ${entries.length} names, but ${MAX_LISTS} is the limit; one name can have several events`
+    const message = `has ${entries.length} names, but the limit is ${MAX_LISTS}; one name can have several events`
     problems.push({ path: "logs", message })
     return []
   }

@@ -3,6 +3,7 @@ import {
   durationMs,
   type Fields,
   type FieldType,
+  formatCount,
   type Problem,
   type SelectorDescription,
 } from "../../../../core/plugin/index.ts"
@@ -78,7 +79,7 @@ const readAgo = (ago: string, every: Interval, values: number, problems: Array<P
   if (!Number.isSafeInteger(seconds) || seconds < 1)
     problems.push({ path: "ago", message: `expected ${AGO}, but found ${JSON.stringify(ago)}` })
   else if (distance > 0 && kept > MAX_KEPT_VALUES) {
-    const message = `would keep about ${kept} values (samples × members × reads), and the limit is ${MAX_KEPT_VALUES}; raise every, or lower ago`
+    const message = `would keep about ${formatCount(kept)} values (samples × members × reads), but the limit is ${formatCount(MAX_KEPT_VALUES)}; raise every, or lower ago`
     problems.push({ path: "ago", message })
   }
   return seconds

@@ -20,7 +20,7 @@ const MAX_REPEATED = 10_000
 /** A long log counts once more for this much data. */
 const BYTES_PER_LOG = 256
 
-const TOO_OFTEN = `logs: earlier matches of the transaction already hold ${formatCount(MAX_REPEATED)} logs, which is the limit; narrow the predicate, or name fewer addresses or events`
+const TOO_OFTEN = `logs: the matches of the transaction would hold more logs, but the limit is ${formatCount(MAX_REPEATED)}; narrow the predicate, or name fewer addresses or events`
 
 /** A list of one event. `addresses` is null for all. */
 interface BoundList {
@@ -78,7 +78,7 @@ const listOf = (parts: ReadonlyArray<Selection>, own: Log | undefined): Readonly
   }
   const size = selections.reduce((sum, one) => sum + one.size - Number(own !== undefined && one.has(own)), 0)
   if (size > MAX_LOGS)
-    return `the transaction has ${formatCount(size)} such logs, but ${formatCount(MAX_LOGS)} is the limit; name fewer addresses or events`
+    return `the transaction has ${formatCount(size)} such logs, but the limit is ${formatCount(MAX_LOGS)}; name fewer addresses or events`
   const entries = selections.flatMap((one) => [...one]).filter(([log]) => log !== own)
   return entries.toSorted(([a], [b]) => a.index - b.index)
 }

@@ -274,7 +274,7 @@ export const parseReads = (
 ): ReadonlyArray<Read> => {
   const { size } = new Set(peersOf(written).map(({ network }) => network))
   if (size > MAX_NETWORKS) {
-    const message = `name ${size} other networks, and the limit is ${MAX_NETWORKS}; split the monitor`
+    const message = `name ${size} other networks, but the limit is ${MAX_NETWORKS}; split the monitor`
     problems.push({ path: "reads", message })
   }
   return Object.entries(written).flatMap(([name, read]) => parseRead(name, read, placeholders, problems) ?? [])

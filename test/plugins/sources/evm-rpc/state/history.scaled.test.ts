@@ -147,7 +147,7 @@ describe("ago", () => {
       assert.match(problemsOf({ ago }), /^ago: expected a time such as "1h"/)
     assert.match(
       problemsOf({ every: "1s", ago: "2d" }),
-      /^ago: would keep about 172801 values .* limit is 100000; raise every/,
+      /^ago: would keep about 172,801 values .*, but the limit is 100,000; raise every/,
     )
     assert.match(problemsOf({ every: 1, ago: "30d" }), /^ago: would keep/)
     assert.strictEqual(problemsOf({ every: "60s", ago: "30d" }), "")

@@ -127,7 +127,7 @@ describe("the other logs of a transaction", () => {
           "would fit: event Transfer(address indexed from, address indexed to, uint256 indexed value)",
         ],
         [chainWith(message, { ...transfer(2, 5, 6, 7), data: "0x" }), "do not decode as the selector describes them"],
-        [chainWith(message, ...many), "logs.paid: the transaction has 1,001 such logs, but 1,000 is the limit"],
+        [chainWith(message, ...many), "logs.paid: the transaction has 1,001 such logs, but the limit is 1,000"],
         [chainWith({ ...message, transaction: null }), "logs.paid"],
       ] as const)
         yield* Effect.scoped(
@@ -173,7 +173,7 @@ describe("the other logs of a transaction", () => {
       const values = (id: string) => events(id).map(({ args }) => Number(args.value))
       for (const id of ["all", "long"]) assert.deepStrictEqual(values(id), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 0])
       assert.deepStrictEqual(values("last"), [11])
-      const reason = "logs: earlier matches of the transaction already hold 10,000 logs"
+      const reason = "logs: the matches of the transaction would hold more logs, but the limit is 10,000"
       for (const one of yield* deadReasons) assert.include(one, reason)
       assert.include((yield* resources.monitors).find(({ id }) => id === "all")!.error, reason)
     }),
@@ -257,12 +257,12 @@ describe("a monitor is refused", () => {
     [{ paid: { event: "Transfer" } }, "logs.paid.event: "],
     [{ paid: { event: "*" } }, "logs.paid.address: is missing"],
     [{ paid: { ...paid, address: "0x12" } }, "logs.paid.address: expected an address"],
-    [{ paid: { ...paid, address: [] } }, "expected 1 to 500 addresses"],
+    [{ paid: { ...paid, address: [] } }, "logs.paid.address: is empty"],
     [{ paid: { ...paid, address: ["$args.value"] } }, "logs.paid.address.0: '$args.value' has the type int"],
     [{ paid: { ...paid, address: "$token" } }, "'$token' is not a placeholder"],
     [{ paid: { ...paid, address: { list: "tokens" } } }, "l.address in list('ID')"],
     [{ "1st": paid }, "a name must begin with a letter"],
-    [Object.fromEntries(Array.from({ length: 17 }, (_, i) => [`l${i}`, paid])), "16 is the limit"],
+    [Object.fromEntries(Array.from({ length: 17 }, (_, i) => [`l${i}`, paid])), "has 17 names, but the limit is 16"],
   ] as const)("with the logs %j", ([logs, problem]) => assert.include(problemsOf({ ...messages, logs }), problem))
 
   it("if it uses logs or inner calls where there are none", () => {
