@@ -1,4 +1,5 @@
 import { Effect, type Scope } from "effect"
+import { closeSync, existsSync, openSync } from "node:fs"
 import { mkdir } from "node:fs/promises"
 import { dirname } from "node:path"
 import { codeOf } from "../error.ts"
@@ -37,11 +38,16 @@ const unusable = (database: string, cause: unknown): DatabaseUnusable =>
     cause,
   })
 
-const makeFolder = (path: string): Effect.Effect<void, DatabaseUnusable> =>
+/** Definitions can hold secrets, so only the owner can read a new file. SQLite gives its logs the same mode. */
+const createFile = (path: string): Effect.Effect<void, DatabaseUnusable> =>
   path === ":memory:"
     ? Effect.void
     : Effect.tryPromise({
-        try: () => mkdir(dirname(path), { recursive: true }),
+        try: async () => {
+          await mkdir(dirname(path), { recursive: true })
+          // In one step: closing the file would release the locks of a connection that this process opened meanwhile.
+          if (!existsSync(path)) closeSync(openSync(path, "a", 0o600))
+        },
         catch: (cause) => unusable(path, cause),
       })
 
@@ -112,7 +118,7 @@ const migrate = ({ orm, native }: Opened, path: string) => {
 export const open = Effect.fn("Storage.open")(function* (
   path: string,
 ): Effect.fn.Return<Opened, OpenError, Scope.Scope> {
-  yield* makeFolder(path)
+  yield* createFile(path)
   const opened = yield* connect(path)
   // Each step takes many ms without I/O, and a backtest opens a database while networks run.
   yield* Effect.yieldNow

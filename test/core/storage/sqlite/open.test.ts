@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { existsSync, mkdirSync, writeFileSync } from "node:fs"
+import { chmodSync, existsSync, mkdirSync, statSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { migrations } from "../../../../core/storage/migrations/index.ts"
@@ -37,6 +37,18 @@ describe("opening a database", () => {
         }),
       )
       assert.strictEqual(next.epoch, owner.epoch + 1)
+    }),
+  )
+
+  it.effect("lets only the owner read new files, and keeps the mode of an existing database", () =>
+    Effect.gen(function* () {
+      const path = file("modes/storage.db")
+      const modes = Effect.scoped(
+        Effect.map(open(path), () => ["", "-wal", "-shm"].map((suffix) => statSync(path + suffix).mode & 0o777)),
+      )
+      assert.deepStrictEqual(yield* modes, [0o600, 0o600, 0o600])
+      chmodSync(path, 0o640)
+      assert.deepStrictEqual(yield* modes, [0o640, 0o640, 0o640])
     }),
   )
 
