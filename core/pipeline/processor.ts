@@ -3,7 +3,7 @@ import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
 import { toWorkItems, type WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, maxCursor, nextOf, startOf } from "../model/cursor.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
-import type { LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
+import type { DeferredEvents, LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import type { BackfillStep, LateMintInput, NewMatch, StateChanges, Storage } from "../storage/storage.ts"
 import { ActivityCounter } from "./activity.ts"
@@ -226,6 +226,17 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     return mint(progress, [])
   })
 
+  const remindLate = Effect.fnUntraced(function* (
+    monitors: ReadonlyMap<string, CompiledMonitor>,
+    deferred: DeferredEvents,
+    time: number | null,
+  ) {
+    if (!alerts.mayRemindLate(deferred)) return
+    yield* flush
+    const minted = options.minted()
+    if (minted !== null) yield* alerts.remindLate(monitors, deferred, minted, time)
+  })
+
   /**
    * The last interests version that was checked, and its monitors that have not taken effect. Later batches check only
    * those.
@@ -293,6 +304,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     if (batch.undecodable) metrics.count("undecodable", batch.undecodable)
     if (position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
+    // Before the batch is pending, so that it forgets a deferral only after the reminders that waited for it.
+    for (const deferred of batch.deferred ?? []) yield* remindLate(monitors, deferred, null)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
     position = batch.upTo
     const misses = missesOf(monitors, batch.ruledOut ?? [], before)
@@ -338,6 +351,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const isMinted = ({ cursor }: { readonly cursor: Cursor }) => minted !== null && compareCursors(cursor, minted) <= 0
     checkRecords(batch.records)
     const monitors = interests.peek(batch.interests)
+    if (batch.deferral !== undefined) yield* remindLate(monitors, batch.deferral, batch.events[0]?.time ?? null)
     const seen = limitToEffective(batch.events.filter(isMinted), monitors, effectiveFrom, batch.reasonIfIgnored)
     yield* skipped.note({ get: currentOf }, seen.skipped)
     const matched = matchEvents(network, monitors, sinksOf, seen.events, null)

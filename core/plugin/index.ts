@@ -51,6 +51,7 @@ export {
   type Anchor,
   type ConfiguredStart,
   type Decoding,
+  type DeferredEvents,
   type Finding,
   type Interest,
   type InterestSet,

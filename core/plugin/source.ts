@@ -100,6 +100,8 @@ export interface SourceBatch {
   readonly undecodable?: number
   /** What the batch leaves out for good. Report each primary once, with the batch that passes it. */
   readonly skipped?: ReadonlyArray<Skipped>
+  /** The interests with deferred events that are still to come, or whose record this batch forgets. */
+  readonly deferred?: ReadonlyArray<DeferredEvents>
   /** For a scan: by interest, why its events up to here may lack matches. A backtest shows the last one among its problems. */
   readonly caveats?: ReadonlyMap<string, string>
 }
@@ -114,6 +116,18 @@ export interface Skipped {
   readonly count: number
   /** Why, and what to do. Reports with the same text are added up, so name no primary in it. */
   readonly reason: string
+}
+
+/**
+ * How far the deferred events of an interest have come. Its reminders wait for them, and are then made in the primaries
+ * `from` to just before `next`.
+ */
+export interface DeferredEvents {
+  readonly interest: string
+  /** The primary of its oldest deferral that this batch forgets; for a late batch, of the deferral before. Otherwise `next`. */
+  readonly from: number
+  /** The primary of its oldest deferral that was not emitted before this batch; null if there is none. */
+  readonly next: number | null
 }
 
 /** Whether a part of a selector decodes the events that are meant for it. */
@@ -154,6 +168,8 @@ export interface LateBatch {
   readonly records?: ReadonlyArray<SourceRecord>
   /** Set it if the events were held back: those that are ignored, because their monitor has changed, count as skipped. */
   readonly reasonIfIgnored?: string
+  /** Set it if the events were held back. They must be of the primary `next`, and may be none. */
+  readonly deferral?: DeferredEvents
 }
 
 export interface Interest<Selector> {

@@ -2,19 +2,21 @@ import { Clock, Context, Effect, Iterable } from "effect"
 import { compareCursors, type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
-import type { Anchor } from "../../plugin/source.ts"
+import type { Anchor, DeferredEvents } from "../../plugin/source.ts"
 import type { LateMintInput } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import { noteFinding } from "../findings.ts"
 import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
 import { NetworkMonitors } from "../monitors.ts"
-import { foldBatch, type Pass, readStates } from "./batch.ts"
+import { foldBatch, readStates } from "./batch.ts"
 import type { BlockTimes, ForkGone } from "./block-times.ts"
 import { clockStart } from "./clock-start.ts"
 import { resolveEndedSeries } from "./ended.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
 import { keyListsOf } from "./key-lists.ts"
-import { applyListsBeforeBatch, removeKeysBetweenBatches, removeKeysDuringFold, startClocks } from "./keys.ts"
+import { applyListsBeforeBatch, removeKeysBetweenBatches, startClocks } from "./keys.ts"
+import { remindLate } from "./late-reminders.ts"
+import type { Pass } from "./pass.ts"
 import { isHit, isObservation, pieces } from "./pieces.ts"
 import { mayHaveEnded, sendUnsilenced } from "./silenced.ts"
 
@@ -74,6 +76,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
   let isUsed = true
   /** Whether resolutions of a backfill wait for room at a sink. */
   let isResolving = false
+  /** The time of the last block of the batches so far, if they tell. */
+  let endTime = Infinity
 
   const gatedOf = (all: Monitors): ReadonlyArray<CompiledMonitor> => {
     if (!gated.has(all))
@@ -145,6 +149,12 @@ export const makeAlerts = Effect.fnUntraced(function* (
     yield* sendWithheld
   })
 
+  const beginLate = Effect.fnUntraced(function* (all: Monitors) {
+    yield* openSeries(all, (monitor) => monitors.effectiveFrom(monitor) !== null)
+    // A key that is back in its list must be forgotten before it is observed again.
+    yield* updateKeys
+  })
+
   /** Keeps the observations whose block has the stored hash, as a late mint does with matches. */
   const canonical = Effect.fnUntraced(function* (
     observations: ReadonlyArray<Observation>,
@@ -192,8 +202,9 @@ export const makeAlerts = Effect.fnUntraced(function* (
       blocks.next(batch, before.primary)
       const clockStartOf = (id: string) => clockStart(input, all.get(id)!, beginOf(all.get(id)!))
       const { repeatOf } = monitors
-      const pass: Pass = { ...input, fold, blocks, open, repeatOf, clockStartOf, removeUnlisted: removeKeysDuringFold }
+      const pass: Pass = { ...input, fold, blocks, open, repeatOf, clockStartOf }
       const hasTime = batch.times?.at(-1)?.time != null
+      if (batch.upTo.primary > before.primary) endTime = batch.times?.at(-1)?.time ?? Infinity
       for (const series of open.values()) {
         const isAbsence = series.gate.gate.type === "absence"
         const needsTime = isAbsence || repeatOf(series.monitor) !== null
@@ -217,6 +228,26 @@ export const makeAlerts = Effect.fnUntraced(function* (
       return fold.take()
     }, Effect.provideContext(services)),
 
+    /** Whether reminders may have waited in the blocks that these deferred events have passed. */
+    mayRemindLate: ({ interest, from, next }: DeferredEvents): boolean =>
+      from !== next && monitors.repeatOf(interest) !== null,
+
+    /**
+     * Mints those reminders. Call it when all batches so far are minted.
+     *
+     * @param time that of the deferred events that come next, if it is known
+     */
+    remindLate: Effect.fnUntraced(function* (
+      all: Monitors,
+      deferred: DeferredEvents,
+      minted: Cursor,
+      time: number | null,
+    ) {
+      yield* beginLate(all)
+      const pass = { fold, blocks, open, repeatOf: monitors.repeatOf }
+      yield* remindLate(pass, deferred, { minted, time: time ?? endTime }, mintLate)
+    }, Effect.provideContext(services)),
+
     /** Folds and mints late observations. */
     late: Effect.fnUntraced(function* (
       all: Monitors,
@@ -224,9 +255,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       anchors: ReadonlyArray<Anchor>,
       onFound?: (matches: number) => void,
     ) {
-      yield* openSeries(all, (monitor) => monitors.effectiveFrom(monitor) !== null)
-      // A key that is back in its list must be forgotten before it is observed again.
-      yield* updateKeys
+      yield* beginLate(all)
       const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]

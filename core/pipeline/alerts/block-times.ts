@@ -36,9 +36,8 @@ export class BlockTimes {
     if (last !== undefined) this.#known.set(before, last)
   }
 
-  /** Waits until the source answers from the batch's fork. A match may name this block. */
-  readonly at = (primary: number): Effect.Effect<BlockTime, ForkGone> => {
-    const end = this.#end
+  /** Waits until the source answers from the fork of `end`, by default the batch's. A match may name this block. */
+  readonly at = (primary: number, end = this.#end): Effect.Effect<BlockTime, ForkGone> => {
     const read = this.#read(primary, end).pipe(Effect.catch((error) => this.#goneOrFail(end, error)))
     return Effect.flatMap(this.#untilRead(read), (found) =>
       found instanceof ForkGone ? Effect.fail(found) : Effect.succeed(found),

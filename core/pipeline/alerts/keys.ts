@@ -3,7 +3,7 @@ import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import { UNSTARTED } from "../../storage/operations/alerts.ts"
 import type { KeyState } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
-import type { Pass } from "./batch.ts"
+import type { Pass } from "./pass.ts"
 import type { OpenSeries } from "./fold.ts"
 import { isUnlisted, type KeyLists } from "./key-lists.ts"
 

@@ -1,8 +1,16 @@
-import type { Effect } from "effect"
+import { Effect } from "effect"
+import { type BlockTime, firstBlockAfter } from "../../model/block-time.ts"
 import type { NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import { remindedAt } from "../../storage/operations/alerts.ts"
 import type { KeyState } from "../../storage/storage.ts"
+import { MINT } from "../chunks.ts"
+import type { ForkGone } from "./block-times.ts"
 import type { DueBlock, Fold, OpenSeries } from "./fold.ts"
+import { isUnlisted } from "./key-lists.ts"
+import { removeKeysDuringFold } from "./keys.ts"
+
+/** The most keys that are due in one transaction. Each writes two rows besides its match. */
+const EXPIRIES = MINT / 2
 
 /** What happens to the keys of a series when time passes: absences fire, or alerts get reminders. */
 export interface Timer {
@@ -18,7 +26,7 @@ export interface Timer {
 }
 
 /** No key is due in a block up to this time. */
-export const deadlineOf = ({ series, oldest, waitMs }: Timer): number => series[oldest] + waitMs
+const deadlineOf = ({ series, oldest, waitMs }: Timer): number => series[oldest] + waitMs
 
 export const timersOf = (
   { network, storage }: OwnedNetwork["Service"],
@@ -49,4 +57,48 @@ export const timersOf = (
     })
   }
   return timers
+}
+
+interface Timeline {
+  readonly blockAt: (primary: number) => Effect.Effect<BlockTime, ForkGone>
+  /** The first primary whose events of this series are still to come. Its timers stop before that. */
+  readonly stopOf?: (series: OpenSeries) => number
+  /** Stores the changes of the fold, which reach to the end of this primary. `fired` is set if timers fired there. */
+  readonly store: (primary: number, fired?: DueBlock) => Effect.Effect<void, NetworkFault>
+}
+
+/**
+ * Runs timers from the primary `from` on. The returned function fires what is due up to the primary `to`, whose time is at
+ * most `time`. All observations up to there must be folded.
+ */
+export const runTimers = (
+  all: ReadonlyArray<Timer>,
+  from: number,
+  { blockAt, stopOf = () => Infinity, store }: Timeline,
+) => {
+  let timers = all.filter(({ series }) => from < stopOf(series))
+  return Effect.fnUntraced(function* (to: number, time: number) {
+    while (from <= to && timers.length > 0) {
+      const timer = timers.reduce((a, b) => (deadlineOf(b) < deadlineOf(a) ? b : a))
+      if (deadlineOf(timer) >= time) break
+      yield* store(from)
+      const { series, startOf } = timer
+      const waiting = yield* timer.next(EXPIRIES)
+      series[timer.oldest] = waiting.length === 0 ? Infinity : startOf(waiting[0]!)
+      const deadline = deadlineOf(timer)
+      if (deadline >= time || timers.some((other) => deadlineOf(other) < deadline)) continue
+      const block = yield* firstBlockAfter(blockAt, deadline, { from, to })
+      if (block === null) break
+      if (block.primary >= stopOf(series)) {
+        timers = timers.filter((other) => other !== timer)
+        continue
+      }
+      // A list may have changed meanwhile. The hits of a removed key are ignored, so it only seems silent.
+      if (waiting.some((state) => isUnlisted(series, state)) && (yield* removeKeysDuringFold(series))) continue
+      from = block.primary
+      for (const state of waiting) if (startOf(state) + timer.waitMs < block.time) timer.fire(state, block)
+      yield* store(from, block)
+    }
+    from = Math.max(from, to + 1)
+  })
 }

@@ -323,6 +323,7 @@ export class Follower {
       records: [...records, ...(batch.records ?? [])],
       forget: [...forget, ...finished.forget],
       skipped: [...finished.skipped, ...(batch.skipped ?? [])],
+      deferred: finished.deferred,
       pending: this.#sampler.withPending(this.#past.explain(batch.pending)),
       // A search has ended only when all its records are stored.
       ...(how === "all" && { searching: this.#past.searching }),

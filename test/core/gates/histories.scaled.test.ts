@@ -4,6 +4,7 @@ import { layer as layerPostgres } from "../../../core/storage/postgres/service.t
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { isLong } from "../../support/seed.ts"
 import { newDatabase } from "../../support/shared-postgres.ts"
+import { playDeferrals } from "./deferrals.ts"
 import { IN_MINUTES, IN_SECONDS, playHistory } from "./histories.ts"
 
 /** `runs` counts each gate of a history. A lineup plays its `share` of them. */
@@ -15,7 +16,11 @@ const DATABASES = [
 describe.each(DATABASES)("gates on $name", ({ runs, storage }) => {
   it.live.each([
     { kinds: "alerts and sums", lineup: IN_SECONDS, share: 1 },
-    { kinds: "reminders, distinct values and other spellings", lineup: IN_MINUTES, share: isLong ? 0.06 : 0.3 },
+    {
+      kinds: "reminders, distinct values, functions and other spellings",
+      lineup: IN_MINUTES,
+      share: isLong ? 0.06 : 0.3,
+    },
   ])(
     "$kinds equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
     ({ lineup, share }) =>
@@ -24,5 +29,14 @@ describe.each(DATABASES)("gates on $name", ({ runs, storage }) => {
           yield* playHistory(history, lineup)
       }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
     isLong ? 1_800_000 : 600_000,
+  )
+
+  it.live(
+    "the gates of deferred events equal a naive fold, and remind in the same blocks as on time",
+    () =>
+      Effect.gen(function* () {
+        for (let history = 0; history < runs / (isLong ? 100 : 15); history++) yield* playDeferrals(history)
+      }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
+    600_000,
   )
 })

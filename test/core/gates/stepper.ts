@@ -56,6 +56,8 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
   yield* storage.begin(owner, minted)
 
   let mintsLeft = Infinity
+  const unlessDead = <A, E>(write: Effect.Effect<A, E>): Effect.Effect<A, E | NotOwner> =>
+    mintsLeft-- > 0 ? write : Effect.fail(new NotOwner({ network }))
   const open = Effect.gen(function* () {
     const processor = yield* makeProcessor({
       tracker: new CheckpointTracker(),
@@ -74,7 +76,8 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       owner,
       storage: {
         ...storage,
-        mint: (...input) => (mintsLeft-- > 0 ? storage.mint(...input) : Effect.fail(new NotOwner({ network }))),
+        mint: (...input) => unlessDead(storage.mint(...input)),
+        mintLate: (...input) => unlessDead(storage.mintLate(...input)),
       } as RetryingStorage,
       status: new NetworkStatus(),
       metrics: new NetworkMetrics(network, yield* Effect.context<never>()),
@@ -103,6 +106,18 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
     running = yield* open
   })
   const allMinted = Effect.suspend(() => Effect.raceFirst(running.processor.allMinted, Fiber.join(running.fiber)))
+  /** Hands something to the processor. It dies and restarts if that takes more than `mints` transactions, and returns false. */
+  const send = Effect.fnUntraced(function* (
+    hand: (processor: Processor) => Effect.Effect<void>,
+    mints: number = Infinity,
+  ) {
+    mintsLeft = mints
+    yield* hand(running.processor)
+    return yield* allMinted.pipe(
+      Effect.as(true),
+      Effect.catchTag("NotOwner", () => Effect.as(restart, false)),
+    )
+  })
 
   return {
     chain,
@@ -110,19 +125,19 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
     putMonitors,
     restart,
     minted: () => minted,
-    /** Reads up to a block. With `mints`, it dies and restarts if that takes more transactions. */
-    read: Effect.fnUntraced(function* (
+    interests,
+    storedRecords: storage.records(network, { after: null, limit: 10_000 }),
+    send,
+    /** Reads up to a block. */
+    read: (
       to: number = chain.head,
-      options: { readonly mints?: number; readonly isSeen?: (reading: Reading, monitor: string) => boolean } = {},
-    ) {
-      mintsLeft = options.mints ?? Infinity
-      yield* running.processor.emit(chain.batch(minted, to, interests.current, options.isSeen))
-      yield* Effect.catchTag(allMinted, "NotOwner", () => restart)
-    }),
-    late: Effect.fnUntraced(function* (found: Reading) {
-      yield* running.processor.late(chain.batch(endOf(0), minted.primary, interests.current, (one) => one === found))
-      yield* allMinted
-    }),
+      {
+        mints,
+        isSeen,
+      }: { readonly mints?: number; readonly isSeen?: (reading: Reading, monitor: string) => boolean } = {},
+    ) => send(({ emit }) => emit(chain.batch(minted, to, interests.current, isSeen)), mints),
+    late: (found: Reading) =>
+      send(({ late }) => late(chain.batch(endOf(0), minted.primary, interests.current, (one) => one === found))),
     /** Removes the blocks after a block, and rolls back in small steps. */
     reorganise: Effect.fnUntraced(function* (after: number) {
       chain.blocks.length = after + 1

@@ -2,7 +2,6 @@ import { Clock, Deferred, Effect, Latch, Option, type Scope, Stream } from "effe
 import type {
   Finding,
   InterestSet,
-  RecordId,
   Skipped,
   SourceBatch,
   SourceError,
@@ -93,7 +92,7 @@ export class Deferrals {
   readonly #peerWaits: PeerWaits
   /** By interest, oldest first. None is empty. */
   readonly #queues = new Map<string, Array<Entry>>()
-  readonly #forget: Array<RecordId> = []
+  readonly #forget: Array<Deferral> = []
   readonly #skipped: Array<Skipped> = []
   /** The interests that finished a deferral since the last batch near the head. */
   readonly #advanced = new Set<string>()
@@ -180,9 +179,15 @@ export class Deferrals {
     return this.#forget.length > 0
   }
 
-  /** Takes what the next batch must report about finished deferrals. */
-  takeFinished(): { readonly forget: ReadonlyArray<RecordId>; readonly skipped: ReadonlyArray<Skipped> } {
-    return { forget: this.#forget.splice(0), skipped: this.#skipped.splice(0) }
+  /** Takes what the next batch must report about deferrals. */
+  takeFinished(): Required<Pick<SourceBatch, "forget" | "skipped" | "deferred">> {
+    const finished = this.#forget.splice(0)
+    const ofInterest = Map.groupBy(finished, ({ interest }) => interest)
+    const deferred = Array.from(new Set([...ofInterest.keys(), ...this.#queues.keys()]), (interest) => {
+      const next = this.#queues.get(interest)?.[0]!.cursor.primary ?? null
+      return { interest, from: ofInterest.get(interest)?.[0]!.cursor.primary ?? next!, next }
+    })
+    return { forget: finished.map(recordOf), skipped: this.#skipped.splice(0), deferred }
   }
 
   /** Drops the deferrals of monitors that were edited or removed. The runtime would ignore their events. */
@@ -280,7 +285,7 @@ export class Deferrals {
     const deliveries = deferrals.map((deferral) => {
       const entry = { ...deferral, done: Latch.makeUnsafe(false) }
       const queue = this.#queues.get(entry.interest) ?? []
-      const before = queue.at(-1)?.done.await ?? Effect.void
+      const before = queue.at(-1)
       queue.push(entry)
       this.#queues.set(entry.interest, queue)
       this.#size += entry.size
@@ -290,19 +295,24 @@ export class Deferrals {
   }
 
   /** Reads at once, because nodes drop old state, but emits only after the monitor's earlier blocks. */
-  readonly #deliver = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, before: Effect.Effect<void>) {
+  readonly #deliver = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, before: Entry | undefined) {
     const read = Effect.flatMap(this.#routing, (routing) => this.#read(entry, routing))
     const interest = interestOf(entry)
     const complete = yield* untilRead(this.#peerWaits.until(interest, this.#background.read(entry.interest, read)))
     // The follower may not have seen a reorganisation yet.
     yield* untilRead(servedHeader(this.#chain.nodes, blockOf(entry)))
-    yield* before
+    yield* before?.done.await ?? Effect.void
     const found = yield* untilRead(complete)
     const routing = yield* this.#routing
     if (!isCurrent(entry, routing)) return this.#finish(entry, lost(entry))
-    const resume = [{ primary: entry.cursor.primary, hash: entry.hash }]
-    const { events } = found
-    if (events.length > 0) yield* this.#run.late({ events, resume, interests: routing.version, reasonIfIgnored: LOST })
+    const { primary } = entry.cursor
+    yield* this.#run.late({
+      events: found.events,
+      resume: [{ primary, hash: entry.hash }],
+      interests: routing.version,
+      reasonIfIgnored: LOST,
+      deferral: { interest: entry.interest, from: before?.cursor.primary ?? primary, next: primary },
+    })
     this.#finish(entry, found)
   })
 
@@ -328,7 +338,7 @@ export class Deferrals {
     if (queue.length === 0) this.#queues.delete(entry.interest)
     this.#size -= entry.size
     this.#advanced.add(entry.interest)
-    this.#forget.push(recordOf(entry))
+    this.#forget.push(entry)
     this.#skipped.push(...skipped)
     entry.done.openUnsafe()
   }
