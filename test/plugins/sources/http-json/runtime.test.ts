@@ -31,59 +31,88 @@ const FAILURES: ReadonlyArray<Answer> = [
   { kind: "cut", status: 200 },
 ]
 
-it.live.each(DATABASES)("each new element and each change of a faulty paged API matches exactly once on %s", (name) =>
-  Effect.gen(function* () {
-    const { storage } = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
-    const [edits, faults] = [choices(1), choices(2)]
-    const elements: Array<{ id: number; a: boolean; b: boolean }> = []
-    const listed: typeof elements = []
-    const expected: Array<string> = []
-    const service = yield* startReceiver()
-    service.always(({ path, headers }) => {
-      if (faults.chance(0.15)) return FAILURES[faults.between(0, FAILURES.length - 1)]!
-      // Moving an element between two requests makes the pages repeat one element and miss another.
-      if (faults.chance(0.5))
-        listed.splice(faults.between(0, listed.length), 0, ...listed.splice(faults.between(0, listed.length), 1))
-      const from = Number(path.slice(1))
-      const to = from + Math.ceil(listed.length / 3)
-      const body = JSON.stringify({ results: listed.slice(from, to), next: to < listed.length ? `/${to}` : null })
-      const etag = hash("sha1", body)
-      return headers["if-none-match"] === etag ? respond(304) : respond(200, { body, headers: { etag } })
-    })
-    const resources = resourcesFor(
-      { url: `${service.origin}/0`, items: "results", id: "id", next: "next" },
-      { a: "bool", b: "bool" },
-    )
+type Element = { id: number; a: boolean; b: boolean }
 
-    const change = () => {
-      for (const element of elements.filter(() => edits.chance(3 / elements.length))) {
-        const field = edits.chance(0.5) ? "a" : "b"
-        element[field] = !element[field]
-        expected.push(`changed ${element.id} ${field} ${element.a} ${element.b}`)
-      }
-      const added = { id: elements.length, a: false, b: false }
-      elements.push(added)
-      listed.unshift(...(edits.chance(0.3) ? [added, added] : [added]))
-      expected.push(`new ${added.id}  false false`)
-    }
+const NOON = 1_700_049_600
 
-    for (let starts = 0; starts < (isSoak ? 25 : 3); starts++) {
-      yield* Effect.gen(function* () {
-        const runtime = yield* Layer.build(Blockwatcher.layer({ storage, plugins: [plugin], resources }))
-        for (let round = 0; round < 5; round++) {
-          change()
-          const matches = yield* untilMatches(runtime, expected.length)
-          assert.sameMembers(
-            matches.map(
-              ({ event: { kind, id, changed, fields } }) => `${kind} ${id} ${changed} ${fields.a} ${fields.b}`,
-            ),
-            expected,
-          )
-          assert.strictEqual(new Set(matches.map(({ id }) => id)).size, expected.length)
+/** How a service shows the two flags of an element, and how they are read back from a match. */
+const SERVICES = {
+  GET: {
+    config: {},
+    fields: { a: "bool", b: "bool" },
+    show: (element: Element) => element,
+    read: ({ a, b }: any) => [a, b],
+  },
+  // Neither the form of a time nor a member that is not selected is a change.
+  POST: {
+    config: { body: { query: "{ results }" } },
+    fields: { a: "time", b: { type: "list", fields: { isOn: "bool" } } },
+    show: ({ id, a, b }: Element, noise: number) => {
+      const time = NOON + Number(a)
+      return { id, a: [time, time * 1000, new Date(time * 1000).toISOString()][noise % 3], b: [{ isOn: b, noise }] }
+    },
+    read: ({ a, b }: any) => [Number(a) > NOON, b[0].isOn],
+  },
+}
+
+const CASES = DATABASES.flatMap((name) => (["GET", "POST"] as const).map((method) => ({ name, method })))
+
+it.live.each(CASES)(
+  "each new element and each change of a faulty paged API matches exactly once with $method on $name",
+  ({ name, method }) =>
+    Effect.gen(function* () {
+      const { storage } = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
+      const [edits, faults] = [choices(1), choices(2)]
+      const elements: Array<Element> = []
+      const { config, fields, show, read } = SERVICES[method]
+      const listed: typeof elements = []
+      const expected: Array<string> = []
+      const service = yield* startReceiver()
+      service.always(({ path, headers }) => {
+        if (faults.chance(0.15)) return FAILURES[faults.between(0, FAILURES.length - 1)]!
+        // Moving an element between two requests makes the pages repeat one element and miss another.
+        if (faults.chance(0.5))
+          listed.splice(faults.between(0, listed.length), 0, ...listed.splice(faults.between(0, listed.length), 1))
+        const from = Number(path.slice(1))
+        const to = from + Math.ceil(listed.length / 3)
+        const results = listed.slice(from, to).map((element) => show(element, service.requests.length))
+        const body = JSON.stringify({ results, next: to < listed.length ? `/${to}` : null })
+        const etag = hash("sha1", body)
+        return headers["if-none-match"] === etag ? respond(304) : respond(200, { body, headers: { etag } })
+      })
+      const resources = resourcesFor(
+        { url: `${service.origin}/0`, items: "results", id: "id", next: "next", ...config },
+        fields,
+      )
+
+      const change = () => {
+        for (const element of elements.filter(() => edits.chance(3 / elements.length))) {
+          const field = edits.chance(0.5) ? "a" : "b"
+          element[field] = !element[field]
+          expected.push(`changed ${element.id} ${field} ${element.a} ${element.b}`)
         }
-      }).pipe(Effect.scoped)
-    }
-  }),
+        const added = { id: elements.length, a: false, b: false }
+        elements.push(added)
+        listed.unshift(...(edits.chance(0.3) ? [added, added] : [added]))
+        expected.push(`new ${added.id}  false false`)
+      }
+
+      for (let starts = 0; starts < (isSoak ? 25 : 3); starts++) {
+        yield* Effect.gen(function* () {
+          const runtime = yield* Layer.build(Blockwatcher.layer({ storage, plugins: [plugin], resources }))
+          for (let round = 0; round < 5; round++) {
+            change()
+            const matches = yield* untilMatches(runtime, expected.length)
+            assert.sameMembers(
+              matches.map(({ event }) => `${event.kind} ${event.id} ${event.changed} ${read(event.fields).join(" ")}`),
+              expected,
+            )
+            assert.strictEqual(new Set(matches.map(({ id }) => id)).size, expected.length)
+          }
+        }).pipe(Effect.scoped)
+      }
+      assert.deepStrictEqual(new Set(service.requests.map((request) => request.method)), new Set([method]))
+    }),
 )
 
 it.live("a sample that cannot be evaluated is an error at the monitor, and an element is a dead letter", () =>
