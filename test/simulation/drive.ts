@@ -76,6 +76,7 @@ export class Driver {
     yield* this.#carryOut(event)
     if (!settles) return
     world.moods = calm
+    world.other?.catchUp()
     const blocksLeft = () => Math.max(0, world.confirmed.number - world.minted)
     const isDone = yield* waitAsItFalls(isQuiet(world, this.life), blocksLeft, quietMs(world))
     if (world.providers === null) return

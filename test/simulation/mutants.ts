@@ -33,8 +33,8 @@ export interface Mutant {
   readonly needsRouting?: boolean
   /** Needs a world with backfills. */
   readonly needsBackfills?: boolean
-  /** Needs the monitors of `--more-gates` in a world with rules. */
-  readonly needsMoreGates?: boolean
+  /** Needs the monitors of `--more-rules` in a world with rules. */
+  readonly needsMoreRules?: boolean
   readonly script?: Options["script"]
   /** The search starts at this seed, which usually catches it quickly. */
   readonly firstSeed?: number

@@ -9,9 +9,9 @@ describe("the whole system over a simulated chain", { timeout: 900_000 }, () => 
     assert.deepStrictEqual(await runSeed(2, { postgres }), [])
   })
 
-  it("keeps reminders and distinct values on PostgreSQL", async (test) => {
+  it("keeps reminders, distinct values and reads on another network on PostgreSQL", async (test) => {
     const postgres = await Postgres.start()
     test.onTestFinished(() => postgres.close())
-    assert.deepStrictEqual(await runSeed(3, { postgres, moreGates: true, only: new Set(["Chain"]) }), [])
+    assert.deepStrictEqual(await runSeed(3, { postgres, moreRules: true, only: new Set(["Chain", "Crash"]) }), [])
   })
 })

@@ -30,8 +30,8 @@ export interface Options {
   readonly routing?: boolean
   /** Adds monitors that are backfilled. The seed must allow routes. */
   readonly backfills?: boolean
-  /** Adds reminders, distinct values and other spellings of gates to a seed with rules. */
-  readonly moreGates?: boolean
+  /** Adds the monitors of `rules/more-rules.ts`, and the network that they read, to a seed with rules. */
+  readonly moreRules?: boolean
   /** Plays rounds of these kinds only. */
   readonly only?: ReadonlySet<Event["_tag"]>
   /** Replaces the seed's rounds; it has to start the driver. */
@@ -159,6 +159,7 @@ const play = Effect.fnUntraced(function* (world: World, { only, script = world.m
   // The newest blocks are compared with their receipts when there are newer ones.
   if (world.hasLateFinds) world.chain.mine(AUDIT_LAG)
   if (world.providers?.lineup.finalized) world.chain.mine(FINALITY)
+  world.other?.keepUp()
   for (const { id } of SINKS) {
     yield* driver.change("resume the sink", ({ resources }) => resources.resumeSink(id))
   }
@@ -185,7 +186,7 @@ export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {
       database: yield* temporaryDatabase(options.postgres),
       hasRouting: options.routing === true || mutant?.needsRouting === true,
       hasBackfills: options.backfills === true || mutant?.needsBackfills === true,
-      hasMoreGates: options.moreGates === true || mutant?.needsMoreGates === true,
+      hasMoreRules: options.moreRules === true || mutant?.needsMoreRules === true,
       mutant: mutant ?? null,
       trace: trace ?? null,
     })

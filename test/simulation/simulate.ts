@@ -15,7 +15,7 @@ import { parseKind } from "./schedule.ts"
  * --mutant I breaks the rule of that mutant; --workers W uses W processes; --only A,B plays rounds of these
  * kinds only; --repeat R plays each of the --seeds R times; --rules plays only seeds with rules; --routing plays only
  * seeds that allow routes and silences, and adds them; --backfills adds backfills to the same seeds;
- * --more-gates plays only seeds with rules, and adds further gates; --postgres uses PostgreSQL.
+ * --more-rules plays only seeds with rules, and adds further monitors; --postgres uses PostgreSQL.
  */
 
 const { values } = parseArgs({
@@ -29,7 +29,7 @@ const { values } = parseArgs({
     rules: { type: "boolean", default: false },
     routing: { type: "boolean", default: false },
     backfills: { type: "boolean", default: false },
-    "more-gates": { type: "boolean", default: false },
+    "more-rules": { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
     workers: { type: "string" },
   },
@@ -37,7 +37,7 @@ const { values } = parseArgs({
 
 const isWorker = process.env["SIMULATION_WORKER"] !== undefined
 
-const needsRules = values.rules || values["more-gates"]
+const needsRules = values.rules || values["more-rules"]
 const needsPlainSeed = values.routing || values.backfills
 if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRouting(Number(values.seed)))))
   throw new Error("--routing and --backfills need a seed with one node and no rules, such as 1, 6, 7, 8 or 12")
@@ -45,7 +45,7 @@ if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRoutin
 const options = {
   routing: values.routing,
   backfills: values.backfills,
-  moreGates: values["more-gates"],
+  moreRules: values["more-rules"],
   postgres: values.postgres && (isWorker || values.seed !== undefined) ? await Postgres.start() : undefined,
   ...(values.mutant === undefined ? {} : { mutant: MUTANTS[Number(values.mutant)]! }),
   ...(values.only === undefined ? {} : { only: new Set(values.only.split(",").map(parseKind)) }),

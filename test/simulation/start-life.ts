@@ -213,7 +213,10 @@ const nodesOf = ({ nodes, providers, mutant }: World) => {
 }
 
 const definitions = (world: World, routed = world.routing?.definitions) => ({
-  networks: [networkDefinition(nodesOf(world), world.providers === null ? JOURNAL_DEPTH : PROVIDER_JOURNAL_DEPTH)],
+  networks: [
+    networkDefinition(nodesOf(world), world.providers === null ? JOURNAL_DEPTH : PROVIDER_JOURNAL_DEPTH),
+    ...(world.other === null ? [] : [world.other.definition]),
+  ],
   sinks: [
     ...world.receivers.values().flatMap(({ setup }) => (isRouted(setup.id) ? [] : [sinkDefinition(setup)])),
     ...(routed?.sinks ?? []),

@@ -3,6 +3,7 @@ import type { Storage } from "../../core/index.ts"
 import { storageFault } from "./faults.ts"
 import type { Life } from "./life.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
+import { NETWORK } from "./setup.ts"
 import type { World } from "./world.ts"
 
 type Service = Storage["Service"]
@@ -110,6 +111,7 @@ export const simulatedStorage = (real: Service, life: Life, world: World): Servi
     ...wrapped,
     claim: (network, lease) =>
       Effect.suspend(() => {
+        if (network !== NETWORK) return wrapped.claim(network, lease)
         world.holders.set(lease.holder, life)
         // The successor does not wait for the lease, so the previous owner continues without one.
         if (world.preferred === life) world.owner = life

@@ -19,6 +19,7 @@ import { type Member, type LogPlace, Receiver } from "./receivers.ts"
 import { makeRouting, type Routing } from "./routing/routing.ts"
 import { ROUTED_PLAIN, ROUTED_SINKS } from "./routing/setup.ts"
 import { RULES_SINK } from "./rules/monitors.ts"
+import { makeOtherNetwork, type OtherNetwork } from "./rules/other-network.ts"
 import { hasRules, Rules } from "./rules/rules.ts"
 import { CHAIN_WITH_STATE } from "./rules/traffic.ts"
 import { CHANGING_SINK, FINALITY, type MonitorSetup, MONITORS, PROVIDER_MONITORS, SINKS } from "./setup.ts"
@@ -47,6 +48,8 @@ export class World {
   readonly monitors: ReadonlyArray<MonitorSetup>
   /** The monitors with state, native transfers, lists and gates over time; null in a world without them. */
   readonly rules: Rules | null
+  /** The network that some monitors read; null without `--more-rules`. */
+  readonly other: OtherNetwork | null
   /** Null in a world without routes and silences. */
   readonly routing: Routing | null
   /** Null in a world without backfills. */
@@ -92,7 +95,7 @@ export class World {
     readonly chain: SimulatedChain
     readonly routing: Routing | null
     readonly hasBackfills: boolean
-    readonly hasMoreGates: boolean
+    readonly other: OtherNetwork | null
     readonly mutant: Mutant | null
     readonly trace: ((text: string) => void) | null
   }) {
@@ -102,13 +105,14 @@ export class World {
     this.nodes = nodes
     this.chain = chain
     this.routing = routing
+    this.other = options.other
     this.backfills = options.hasBackfills ? new Backfills(seed) : null
     this.mutant = mutant
     this.#trace = trace
     const lineup = lineupOf(seed)
     this.providers =
       lineup === null ? null : new Providers({ seed, lineup, chain, nodes, log: (text) => this.log(text) })
-    this.rules = hasRules(seed) ? new Rules(this, options.hasMoreGates) : null
+    this.rules = hasRules(seed) ? new Rules(this) : null
     const all = lineup === null ? MONITORS : PROVIDER_MONITORS.filter(({ gate }) => lineup.gates || gate === null)
     // One is enough next to the many monitors of rules, routes or backfills.
     const own = all.filter(
@@ -124,10 +128,9 @@ export class World {
         .map(({ id }) => id),
     )
     this.takenBack = new TakenBack(chain)
-    if (lineup === null) {
-      const random = new Random(seed, "rpc")
-      for (const node of nodes) node.fault = () => rpcFault(this.moods, random)
-    }
+    const random = new Random(seed, "rpc")
+    for (const node of [...(lineup === null ? nodes : []), ...(this.other === null ? [] : [this.other.node])])
+      node.fault = () => rpcFault(this.moods, random)
     this.receivers = new Map(
       [
         ...SINKS,
@@ -252,7 +255,7 @@ export const makeWorld = (options: {
   readonly database: Database
   readonly hasRouting: boolean
   readonly hasBackfills: boolean
-  readonly hasMoreGates: boolean
+  readonly hasMoreRules: boolean
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null
 }): Effect.Effect<World, never, Scope.Scope> =>
@@ -269,5 +272,6 @@ export const makeWorld = (options: {
       chain.watch(() => (chain.finalized = Math.max(chain.finalized ?? 0, headOf({ chain, lag: FINALITY }))))
     const nodes = yield* Effect.forEach(Array(lineup?.nodes ?? 1).keys(), () => simulatedNode(chain))
     const routing = options.hasRouting ? yield* makeRouting(options.seed) : null
-    return new World({ ...options, chain, nodes, routing })
+    const other = options.hasMoreRules ? yield* makeOtherNetwork(options.seed, chain) : null
+    return new World({ ...options, chain, nodes, routing, other })
   })

@@ -7,7 +7,7 @@ import type { World } from "../world.ts"
 import type { Expected } from "./expected.ts"
 import type { History } from "./history.ts"
 import { EDITED, LISTS, type RuleMonitor, RULES_SINK } from "./monitors.ts"
-import { checkMoreGates } from "./more-gates.ts"
+import { checkMoreRules } from "./more-rules.ts"
 
 /** Waits until all blocks are read again for the changes of lists. Only a new batch closes a mark. */
 export const finishLists = Effect.fnUntraced(function* (world: World, life: Life) {
@@ -77,7 +77,7 @@ export const checkRules = Effect.fnUntraced(function* (world: World, life: Life,
     for (const text of [...differences(observed, expected), ...wrongAlerts(monitor, own, history)])
       world.violation(`${monitor.id}: ${text}`)
   }
-  yield* checkMoreGates(world, life)
+  yield* checkMoreRules(world, life)
   const unseen = new Map(held)
   for (const id of feed) if (!unseen.delete(id)) world.violation(`the feed shows ${held.get(id)?.key ?? id} too often`)
   for (const { monitor, key } of unseen.values()) world.violation(`${monitor}: the feed does not show ${key}`)

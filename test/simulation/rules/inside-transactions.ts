@@ -1,4 +1,3 @@
-/* Monitors with `logs` and inner calls. `--more-gates` adds them, so that other seeds play as they always have. */
 import { TRANSFER, TRANSFER_TOPIC } from "../../../server/devnet/simulated/transfer.ts"
 import { TOKENS, transfersOf } from "../setup.ts"
 import { payments, tokenTransfers, withdrawCalls } from "./events.ts"
@@ -8,6 +7,7 @@ import { CONTRACTS } from "./traffic.ts"
 
 const logs = { moved: { event: TRANSFER } }
 
+/** Monitors with `logs` and inner calls. */
 export const INSIDE_TRANSACTIONS: ReadonlyArray<RuleMonitor> = [
   {
     id: "alone",

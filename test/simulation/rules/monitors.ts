@@ -35,11 +35,13 @@ export const LISTS = { deposits: ACCOUNTS.slice(0, 1), own: ACCOUNTS.slice(1, 3)
 /** Receives the matches of all these monitors. */
 export const RULES_SINK: SinkSetup = { ...CHANGING_SINK, id: "rules" }
 
-const VAULT = ACCOUNTS[0]!
+export const VAULT = ACCOUNTS[0]!
 
-const supplyOf = (address: string) => ({ x: { address, function: "function totalSupply() view returns (uint256)" } })
+export const supplyOf = (address: string) => ({
+  x: { address, function: "function totalSupply() view returns (uint256)" },
+})
 
-const samples = <X>(
+export const samples = <X>(
   blocks: ReadonlyArray<SimulatedBlock>,
   read: (block: SimulatedBlock, address: string) => X,
   ago = 0,

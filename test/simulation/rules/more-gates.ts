@@ -1,14 +1,9 @@
-/* The monitors that `--more-gates` adds to a seed with rules. Without the flag, a seed plays as it always has. */
-import { Effect, Stream } from "effect"
-import type { MatchView } from "../../../core/definitions/views.ts"
+import { keccak256, toHex } from "viem/utils"
 import type { FoldGate } from "../../core/gates/naive-fold.ts"
-import type { Life } from "../life.ts"
-import { NETWORK, TOKENS, transfersOf } from "../setup.ts"
-import type { World } from "../world.ts"
+import { TOKENS, transfersOf } from "../setup.ts"
 import { tokenTransfers } from "./events.ts"
 import { folded, type Observation } from "./expected.ts"
-import { INSIDE_TRANSACTIONS } from "./inside-transactions.ts"
-import { ruleDefinition, type RuleMonitor } from "./monitors.ts"
+import type { RuleMonitor } from "./monitors.ts"
 
 type Transfer = ReturnType<typeof tokenTransfers>[number]
 
@@ -57,33 +52,23 @@ export const MORE_GATES: ReadonlyArray<RuleMonitor> = [
     { type: "absence", window: "30s", by: null, repeatMs: 70_000 },
     ({ to }) => ({ key: to }),
   ),
-  ...INSIDE_TRANSACTIONS,
+  monitorOf(
+    {
+      id: "functions",
+      predicate: "abs(args.value - 500) > 100 && !(keccak256(string(args.value)).substring(2, 3) in ['0', '1'])",
+      gate: {
+        type: "sum",
+        of: "[min(args.value, 700), max([args.value, 200])].sum()",
+        above: "2000",
+        window: "3m",
+        by: null,
+      },
+    },
+    TOKENS.plain,
+    { type: "sum", of: "", above: 2000, window: "180s", by: null },
+    ({ value }) => ({
+      holds: (value < 400 || value > 600) && !/^0x[01]/.test(keccak256(toHex(String(value)))),
+      amount: BigInt(Math.min(Number(value), 700) + Math.max(Number(value), 200)),
+    }),
+  ),
 ]
-
-const placed = ({ id, cursor, event, alert, sum }: MatchView) => JSON.stringify([id, cursor, event, alert, sum])
-
-/**
- * Compares the feed with a backtest of the final chain, and the blocks of reminders with the oracle. The reminder of an
- * edge does not tell a receiver its block.
- */
-export const checkMoreGates = Effect.fnUntraced(function* (world: World, { parts }: Life) {
-  const { history, monitors } = world.rules!
-  const played = MORE_GATES.filter((monitor) => monitors.includes(monitor))
-  if (played.length === 0) return
-  const to = world.confirmed.number
-  const definitions = played.map((monitor) => ruleDefinition(monitor))
-  const items = yield* Stream.runCollect(parts!.resources.backtest(definitions, { from: 1, to }))
-  const tested = items.flatMap((item) => (item._tag === "BacktestMatch" ? [item.match] : []))
-  for (const { id: monitor, expected } of played) {
-    const page = yield* parts!.feed.matches({ network: NETWORK, monitor, first: 1000, after: null })
-    const shown = page.items.map(({ match }) => match)
-    const live = new Set(shown.map(placed))
-    const again = new Set(tested.filter((match) => match.monitor === monitor).map(placed))
-    for (const text of live.symmetricDifference(again))
-      world.violation(`${monitor}: only ${live.has(text) ? "the feed" : "a backtest"} has ${text}`)
-    const due = expected(world.chain, history).filter(({ text, block }) => text.includes("reminder") && block <= to)
-    const came = shown.filter(({ alert }) => alert?.reminder !== undefined).map(({ cursor }) => cursor.primary)
-    if (came.join() !== due.map(({ block }) => block).join())
-      world.violation(`${monitor}: reminders came in the blocks ${came}, not in ${due.map(({ block }) => block)}`)
-  }
-})

@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import type { KeyState } from "../../../core/storage/storage.ts"
+import { DEFERRED } from "../../../plugins/sources/evm-rpc/deferred/stored.ts"
 import type { Mutant } from "../mutants.ts"
 import { editsOnly, killsOnly } from "./scripts.ts"
 
@@ -130,7 +131,7 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
   {
     name: "an alert forgets how many reminders it had",
     ...killedAt("mint:after"),
-    needsMoreGates: true,
+    needsMoreRules: true,
     shows: /^still-(large|silent): lost: .* reminder 2/,
     storage: ({ remindedKeys }) => ({
       remindedKeys: (...args) =>
@@ -143,9 +144,19 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
     }),
   },
   {
+    name: "a restart forgets what waits for another network",
+    ...killedAt("mint:after", "mintLate:before", "mint:after"),
+    needsMoreRules: true,
+    shows: /^(bridged|still-unbacked|fell-elsewhere): lost/,
+    storage: ({ mint }) => ({
+      mint: (owner, input) =>
+        mint(owner, { ...input, records: input.records?.filter(({ key }) => key !== DEFERRED) ?? [] }),
+    }),
+  },
+  {
     name: "hits with the same value of distinct count separately",
     ...killedAt("mint:after"),
-    needsMoreGates: true,
+    needsMoreRules: true,
     shows: /^many-senders: not expected/,
     storage: ({ mint }) => ({
       mint: (owner, input) => {

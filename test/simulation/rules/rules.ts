@@ -1,13 +1,15 @@
 import { Effect, Latch } from "effect"
 import type { Cursor, Storage } from "../../../core/index.ts"
 import type { SourceRecord, SourceRun } from "../../../core/plugin/source.ts"
+import type { MintInput } from "../../../core/storage/storage.ts"
 import { deferralOf, DEFERRED } from "../../../plugins/sources/evm-rpc/deferred/stored.ts"
 import type { Life } from "../life.ts"
 import { NETWORK } from "../setup.ts"
 import type { World } from "../world.ts"
 import { type Edit, History } from "./history.ts"
 import { EDITED, LIMITS, LISTS, RULE_MONITORS, type RuleMonitor } from "./monitors.ts"
-import { MORE_GATES } from "./more-gates.ts"
+import { readsOther } from "./other-reads.ts"
+import { MORE_RULES } from "./more-rules.ts"
 
 /** One seed of three has state, native transfers, lists and gates over time. A quarter of those has several nodes. */
 export const hasRules = (seed: number): boolean => [2, 3, 9, 11].includes(seed % 12)
@@ -42,16 +44,16 @@ export class Rules {
   #emitted = 0
   readonly #world: World
 
-  constructor(world: World, hasMoreGates: boolean) {
+  constructor(world: World) {
     this.#world = world
     this.history = new History(world.chain, { ...LISTS, [EDITED.id]: [LIMITS[0]] })
     this.readsRanges = world.seed % 12 === 3
     const hasTimes = world.providers?.lineup.gates ?? true
-    this.monitors = [...RULE_MONITORS, ...(hasMoreGates ? MORE_GATES : [])].filter(
+    this.monitors = [...RULE_MONITORS, ...(world.other === null ? [] : MORE_RULES)].filter(
       ({ selector, gate }) =>
         !(this.readsRanges && "depth" in selector) &&
         !(world.hasLateFinds && selector.kind === "event") &&
-        (hasTimes || (gate === undefined && typeof selector["every"] !== "string")),
+        (hasTimes || (gate === undefined && typeof selector["every"] !== "string" && !readsOther(selector))),
     )
   }
 
@@ -109,6 +111,11 @@ export class Rules {
           Effect.flatMap(() => (this.#noteReminders(input), storage.mint(owner, input))),
           Effect.tap(() => Effect.sync(() => this.#positions?.push(input.upTo))),
         ),
+      mintLate: (owner, input) =>
+        Effect.suspend(() => {
+          this.#noteReminders({ anchors: input.anchors, matches: input.alerts?.matches ?? [] })
+          return storage.mintLate(owner, input)
+        }),
       change: (changes) =>
         Effect.suspend(() => {
           const { lists = [], putMonitors = [] } = changes
@@ -119,7 +126,7 @@ export class Rules {
     }
   }
 
-  #noteReminders({ anchors, matches }: Parameters<Storage["Service"]["mint"]>[1]): void {
+  #noteReminders({ anchors, matches }: Pick<MintInput, "anchors" | "matches">): void {
     for (const { primary, hash } of anchors) this.#hashes.set(primary, hash)
     for (const { id, cursor, payload } of matches)
       if (payload.includes('"reminder":'))

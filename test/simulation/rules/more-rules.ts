@@ -1,0 +1,46 @@
+import { Effect, Stream } from "effect"
+import type { MatchView } from "../../../core/definitions/views.ts"
+import type { Life } from "../life.ts"
+import { NETWORK } from "../setup.ts"
+import type { World } from "../world.ts"
+import { INSIDE_TRANSACTIONS } from "./inside-transactions.ts"
+import { EDITED, ruleDefinition, type RuleMonitor } from "./monitors.ts"
+import { MORE_GATES } from "./more-gates.ts"
+import { OTHER_READS } from "./other-reads.ts"
+
+/** The monitors that `--more-rules` adds to a seed with rules. Without the flag, a seed plays as it always has. */
+export const MORE_RULES: ReadonlyArray<RuleMonitor> = [...MORE_GATES, ...INSIDE_TRANSACTIONS, ...OTHER_READS]
+
+/** A backtest knows only the last version of a monitor and of its lists. */
+const isConstant = (monitor: RuleMonitor): boolean => monitor !== EDITED && !/\blist\b/.test(JSON.stringify(monitor))
+
+const placed = ({ id, cursor, event, alert, sum }: MatchView) => JSON.stringify([id, cursor, event, alert, sum])
+
+/**
+ * Compares the feed with a backtest of the final chain, and the blocks of reminders with the oracle. The reminder of an
+ * edge does not tell a receiver its block.
+ */
+export const checkMoreRules = Effect.fnUntraced(function* (world: World, { parts }: Life) {
+  const { history, monitors } = world.rules!
+  if (world.other === null) return
+  const played = monitors.filter(isConstant)
+  const to = world.confirmed.number
+  const definitions = played.map((monitor) => ruleDefinition(monitor))
+  const items = yield* Stream.runCollect(parts!.resources.backtest(definitions, { from: 1, to }))
+  const tested = items.flatMap((item) => (item._tag === "BacktestMatch" ? [item.match] : []))
+  for (const rule of played) {
+    const monitor = rule.id
+    const page = yield* parts!.feed.matches({ network: NETWORK, monitor, first: 1000, after: null })
+    const shown = page.items.map(({ match }) => match)
+    const live = new Set(shown.map(placed))
+    const again = new Set(tested.filter((match) => match.monitor === monitor).map(placed))
+    for (const text of live.symmetricDifference(again))
+      world.violation(`${monitor}: only ${live.has(text) ? "the feed" : "a backtest"} has ${text}`)
+    const due = rule
+      .expected(world.chain, history)
+      .filter(({ text, block }) => text.includes("reminder") && block <= to)
+    const came = shown.filter(({ alert }) => alert?.reminder !== undefined).map(({ cursor }) => cursor.primary)
+    if (came.join() !== due.map(({ block }) => block).join())
+      world.violation(`${monitor}: reminders came in the blocks ${came}, not in ${due.map(({ block }) => block)}`)
+  }
+})
