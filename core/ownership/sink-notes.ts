@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { repeatForever } from "../base/repeat-forever.ts"
 import { Signal } from "../base/signal.ts"
 import { shortened } from "../base/text.ts"
 import { type Owner, type SinkNote, Storage } from "../storage/storage.ts"
@@ -43,15 +44,17 @@ export class SinkNotes {
       if (notes.size === 0) return Effect.void
       return Effect.match(storage.noteSinks(owner, notes), {
         onSuccess: forget,
-        onFailure: (error) => (error._tag === "StorageError" && error.retryable ? this.#noted.notify() : forget()),
+        onFailure: (error) => (error._tag === "StorageError" && error.retryable ? undefined : forget()),
       })
     })
   }
 
   /** Writes until interrupted. */
   run(owner: Owner): Effect.Effect<never, never, Storage> {
-    return this.#noted
-      .wait()
-      .pipe(Effect.andThen(this.flush(owner)), Effect.andThen(Effect.sleep(COALESCE)), Effect.forever)
+    return Effect.suspend(() => (this.#unwritten.size === 0 ? this.#noted.next : Effect.void)).pipe(
+      Effect.andThen(this.flush(owner)),
+      Effect.andThen(Effect.sleep(COALESCE)),
+      repeatForever("store the activity of sinks"),
+    )
   }
 }

@@ -91,6 +91,25 @@ describe("the seeds directory", () => {
     await close()
   })
 
+  it("logs a defect, and still applies the next change", async () => {
+    const engine = new FakeEngine()
+    const dying = Layer.effect(
+      Seeds,
+      Effect.map(Seeds, (seeds) =>
+        Seeds.of({
+          ...seeds,
+          apply: (files) => (files[0]!.text.includes("fatal") ? Effect.die(new Error("a bug")) : seeds.apply(files)),
+        }),
+      ),
+    )
+    const { close, log } = await follow({ layer: Layer.provideMerge(dying, engine.layer) })
+    await writeFile(join(directory, "networks/a.json"), `{"id":"a","fatal":1}`)
+    await waitUntilAsync("the defect is logged", () => log.some((line) => line.includes("a bug")))
+    await writeFile(join(directory, "networks/a.json"), `{"id":"a","changed":1}`)
+    await waitUntilAsync("the change was applied", () => engine.seeds.length === 2)
+    await close()
+  })
+
   it("applies a change that was made during a database outage once the database is back", async () => {
     const engine = new FakeEngine()
     const down = new StorageError({ operation: "change", reason: "connection refused", retryable: true })

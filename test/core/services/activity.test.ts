@@ -13,6 +13,7 @@ import {
   Storage,
   Transient,
 } from "../../../core/index.ts"
+import { StorageError } from "../../../core/storage/error.ts"
 import { GraphqlServer } from "../../../server/http.ts"
 import { graphql, graphqlData } from "../../support/graphql.ts"
 import { refuser } from "../../support/host-sinks.ts"
@@ -200,6 +201,29 @@ for (const { name, make } of databases) {
         const recovered = yield* reader.untilSink("out", { backlog: 0, oldestWaitingAt: null, isFailing: false })
         assert.strictEqual(recovered.lastFailure, "it is down")
         assert.isAtLeast(recovered.lastDeliveredAt!, recovered.lastFailureAt!)
+      }),
+    )
+
+    it.live("stores a sink's last delivery although the first writes fail or die", () =>
+      Effect.gen(function* () {
+        const feed = new ScriptedFeed()
+        feed.append([transfer(1)])
+        const out = refuser("out")
+        out.accept()
+        const faults = [
+          Effect.fail(new StorageError({ operation: "noteSinks", reason: "the connection was lost", retryable: true })),
+          Effect.die(new Error("a bug")),
+        ]
+        const start = yield* processes
+        const { activity } = yield* start(
+          {
+            plugins: [scriptedSource(feed)],
+            resources: { networks: [network("net")], sinks: [out.sink], monitors: [monitor("a", { sinks: ["out"] })] },
+          },
+          ({ noteSinks }) => ({ noteSinks: (...input) => faults.shift() ?? noteSinks(...input) }),
+        )
+        yield* waitFor("the delivery is shown", activity.sinks(["out"]), ([one]) => one!.lastDeliveredAt !== null)
+        assert.isEmpty(faults)
       }),
     )
 
