@@ -43,7 +43,7 @@ export interface SourceEvent {
   readonly index: number
   /** The ids of the interests that select it, all with the same shape. Share the array between events if you can. */
   readonly interests: ReadonlyArray<string>
-  /** Event time in ms since 1970, or null if the source has none. */
+  /** Event time in whole ms since 1970, or null if the source has none. */
   readonly time: number | null
   /** Marks a sample, if that depends on the config and so `describe` cannot set `samples`. */
   readonly sample?: boolean
