@@ -151,7 +151,7 @@ export class Deferrals {
     const advice = !routing.readingPeers.has(entry.interest)
       ? "add a node that answers them to urls"
       : this.#size >= CAPACITY
-        ? `${CAPACITY} events and samples are waiting, so check the other networks that it reads, narrow its selector or raise its every`
+        ? `${formatCount(CAPACITY)} events and samples are waiting, so check the other networks that it reads, narrow its selector or raise its every`
         : "check the other networks that it reads"
     return `waits for the reads of monitor "${entry.interest}" in block ${entry.cursor.primary}; ${advice}, or disable the monitor`
   }

@@ -71,7 +71,7 @@ it.live("a network waits once 10,000 events do, and names the monitor with the m
     const { runtime, reached } = yield* start([monitorOf("few", SAMPLES), monitorOf("many", EVENTS)])
     yield* reached(net.mine(5, () => Array.from({ length: 2000 }, () => one(1)).flat()).head.number)
     net.mine(1)
-    const advice = /monitor "many" in block 1; 10000 events and samples are waiting/
+    const advice = /monitor "many" in block 1; 10,000 events and samples are waiting/
     yield* waitForNetwork(runtime, "it waits", ({ error }) => advice.test(error ?? ""), "net")
   }),
 )
