@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import type { MatchView } from "../../core/definitions/views.ts"
 import { indexInBlock } from "../../server/devnet/simulated/faults/numbering.ts"
 import { isBackfilled } from "./backfill/backfills.ts"
 import type { Life } from "./life.ts"
@@ -109,13 +110,13 @@ export const checkFeed = (world: World, life: Life) =>
   Effect.gen(function* () {
     const shown = new Set<string>()
     const ids = new Set<string>()
-    const ofRules: Array<string> = []
+    const ofRules: Array<MatchView> = []
     for (let after: string | null = null; ;) {
       const page: { readonly items: ReadonlyArray<any>; readonly hasNextPage: boolean; readonly endCursor: string } =
         yield* life.parts!.feed.matches({ network: NETWORK, first: 1000, after })
       for (const { match } of page.items) {
         ids.add(match.id)
-        if (isRuleMonitor(match.monitor)) ofRules.push(match.id)
+        if (isRuleMonitor(match.monitor)) ofRules.push(match)
         if (match.monitor === CHANGING.id || isRuleMonitor(match.monitor) || isBackfilled(match.monitor)) continue
         const key = `${match.monitor} ${match.event.block.hash} ${indexInBlock(match.event.log.index)}`
         if (shown.has(key)) world.violation(`the feed shows ${key} twice`)

@@ -142,6 +142,10 @@ export class World {
     )
   }
 
+  get hasMoreRules(): boolean {
+    return this.other !== null
+  }
+
   /** The newest block that the network may read. */
   get confirmed(): SimulatedBlock {
     const { chain } = this

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import type { MatchView } from "../../../core/definitions/views.ts"
 import type { Life } from "../life.ts"
 import type { Member } from "../receivers.ts"
 import { NETWORK } from "../setup.ts"
@@ -64,9 +65,9 @@ function* wrongAlerts(monitor: RuleMonitor, held: ReadonlyArray<Member>, history
 /**
  * Compares the receiver with the oracle, and the feed with the receiver.
  *
- * @param feed the matches of these monitors in the feed, by id
+ * @param feed the matches of these monitors in the feed
  */
-export const checkRules = Effect.fnUntraced(function* (world: World, life: Life, feed: ReadonlyArray<string>) {
+export const checkRules = Effect.fnUntraced(function* (world: World, life: Life, feed: ReadonlyArray<MatchView>) {
   const { monitors, history } = world.rules!
   const { held } = world.receivers.get(RULES_SINK.id)!
   for (const monitor of monitors) {
@@ -77,9 +78,10 @@ export const checkRules = Effect.fnUntraced(function* (world: World, life: Life,
     for (const text of [...differences(observed, expected), ...wrongAlerts(monitor, own, history)])
       world.violation(`${monitor.id}: ${text}`)
   }
-  yield* checkMoreRules(world, life)
+  if (world.hasMoreRules) yield* checkMoreRules(world, life, feed)
   const unseen = new Map(held)
-  for (const id of feed) if (!unseen.delete(id)) world.violation(`the feed shows ${held.get(id)?.key ?? id} too often`)
+  for (const { id } of feed)
+    if (!unseen.delete(id)) world.violation(`the feed shows ${held.get(id)?.key ?? id} too often`)
   for (const { monitor, key } of unseen.values()) world.violation(`${monitor}: the feed does not show ${key}`)
   const lists = yield* life.parts!.resources.lists
   for (const id of Object.keys(LISTS)) {

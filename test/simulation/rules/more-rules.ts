@@ -1,7 +1,6 @@
-import { Effect, Stream } from "effect"
+import { Effect, Predicate, Stream } from "effect"
 import type { MatchView } from "../../../core/definitions/views.ts"
 import type { Life } from "../life.ts"
-import { NETWORK } from "../setup.ts"
 import type { World } from "../world.ts"
 import { INSIDE_TRANSACTIONS } from "./inside-transactions.ts"
 import { EDITED, ruleDefinition, type RuleMonitor } from "./monitors.ts"
@@ -12,7 +11,11 @@ import { OTHER_READS } from "./other-reads.ts"
 export const MORE_RULES: ReadonlyArray<RuleMonitor> = [...MORE_GATES, ...INSIDE_TRANSACTIONS, ...OTHER_READS]
 
 /** A backtest knows only the last version of a monitor and of its lists. */
-const isConstant = (monitor: RuleMonitor): boolean => monitor !== EDITED && !/\blist\b/.test(JSON.stringify(monitor))
+const isConstant = ({ id, selector, keys, isReadAgain }: RuleMonitor): boolean =>
+  id !== EDITED.id &&
+  keys === undefined &&
+  isReadAgain === undefined &&
+  !Predicate.hasProperty(selector["each"], "list")
 
 const placed = ({ id, cursor, event, alert, sum }: MatchView) => JSON.stringify([id, cursor, event, alert, sum])
 
@@ -20,9 +23,12 @@ const placed = ({ id, cursor, event, alert, sum }: MatchView) => JSON.stringify(
  * Compares the feed with a backtest of the final chain, and the blocks of reminders with the oracle. The reminder of an
  * edge does not tell a receiver its block.
  */
-export const checkMoreRules = Effect.fnUntraced(function* (world: World, { parts }: Life) {
+export const checkMoreRules = Effect.fnUntraced(function* (
+  world: World,
+  { parts }: Life,
+  feed: ReadonlyArray<MatchView>,
+) {
   const { history, monitors } = world.rules!
-  if (world.other === null) return
   const played = monitors.filter(isConstant)
   const to = world.confirmed.number
   const definitions = played.map((monitor) => ruleDefinition(monitor))
@@ -30,8 +36,7 @@ export const checkMoreRules = Effect.fnUntraced(function* (world: World, { parts
   const tested = items.flatMap((item) => (item._tag === "BacktestMatch" ? [item.match] : []))
   for (const rule of played) {
     const monitor = rule.id
-    const page = yield* parts!.feed.matches({ network: NETWORK, monitor, first: 1000, after: null })
-    const shown = page.items.map(({ match }) => match)
+    const shown = feed.filter((match) => match.monitor === monitor)
     const live = new Set(shown.map(placed))
     const again = new Set(tested.filter((match) => match.monitor === monitor).map(placed))
     for (const text of live.symmetricDifference(again))

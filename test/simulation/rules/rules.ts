@@ -49,7 +49,7 @@ export class Rules {
     this.history = new History(world.chain, { ...LISTS, [EDITED.id]: [LIMITS[0]] })
     this.readsRanges = world.seed % 12 === 3
     const hasTimes = world.providers?.lineup.gates ?? true
-    this.monitors = [...RULE_MONITORS, ...(world.other === null ? [] : MORE_RULES)].filter(
+    this.monitors = [...RULE_MONITORS, ...(world.hasMoreRules ? MORE_RULES : [])].filter(
       ({ selector, gate }) =>
         !(this.readsRanges && "depth" in selector) &&
         !(world.hasLateFinds && selector.kind === "event") &&
