@@ -229,12 +229,12 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const remindLate = Effect.fnUntraced(function* (
     monitors: ReadonlyMap<string, CompiledMonitor>,
     deferred: DeferredEvents,
-    time: number | null,
+    late?: LateBatch,
   ) {
     if (!alerts.mayRemindLate(deferred)) return
     yield* flush
     const minted = options.minted()
-    if (minted !== null) yield* alerts.remindLate(monitors, deferred, minted, time)
+    if (minted !== null) yield* alerts.remindLate(monitors, deferred, minted, late)
   })
 
   /**
@@ -305,7 +305,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     if (position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
     // Before the batch is pending, so that it forgets a deferral only after the reminders that waited for it.
-    for (const deferred of batch.deferred ?? []) yield* remindLate(monitors, deferred, null)
+    for (const deferred of batch.deferred ?? []) yield* remindLate(monitors, deferred)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
     position = batch.upTo
     const misses = missesOf(monitors, batch.ruledOut ?? [], before)
@@ -351,7 +351,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const isMinted = ({ cursor }: { readonly cursor: Cursor }) => minted !== null && compareCursors(cursor, minted) <= 0
     checkRecords(batch.records)
     const monitors = interests.peek(batch.interests)
-    if (batch.deferral !== undefined) yield* remindLate(monitors, batch.deferral, batch.events[0]?.time ?? null)
+    if (batch.deferral !== undefined) yield* remindLate(monitors, batch.deferral, batch)
     const seen = limitToEffective(batch.events.filter(isMinted), monitors, effectiveFrom, batch.reasonIfIgnored)
     yield* skipped.note({ get: currentOf }, seen.skipped)
     const matched = matchEvents(network, monitors, sinksOf, seen.events, null)

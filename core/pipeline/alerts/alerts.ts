@@ -2,7 +2,7 @@ import { Clock, Context, Effect, Iterable } from "effect"
 import { compareCursors, type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
-import type { Anchor, DeferredEvents } from "../../plugin/source.ts"
+import type { Anchor, DeferredEvents, LateBatch } from "../../plugin/source.ts"
 import type { LateMintInput } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
 import { noteFinding } from "../findings.ts"
@@ -235,17 +235,19 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /**
      * Mints those reminders. Call it when all batches so far are minted.
      *
-     * @param time that of the deferred events that come next, if it is known
+     * @param late the batch of the deferral `next`, if that reports the progress
      */
     remindLate: Effect.fnUntraced(function* (
       all: Monitors,
       deferred: DeferredEvents,
       minted: Cursor,
-      time: number | null,
+      late: LateBatch | undefined,
     ) {
       yield* beginLate(all)
-      const pass = { fold, blocks, open, repeatOf: monitors.repeatOf }
-      yield* remindLate(pass, deferred, { minted, time: time ?? endTime }, mintLate)
+      // A late batch may come before its run has checked the stored head. An orphaned one would end every run that early.
+      const end = (late?.resume ?? (yield* storage.anchors(network, minted.primary, 1))).at(-1)
+      const time = late?.events[0]?.time ?? endTime
+      yield* remindLate({ fold, blocks, open, repeatOf: monitors.repeatOf }, deferred, { minted, end, time }, mintLate)
     }, Effect.provideContext(services)),
 
     /** Folds and mints late observations. */

@@ -1,6 +1,14 @@
 import { Effect, Latch, Schema, Stream } from "effect"
 import { type Cursor, endOf, isAfter, nextOf } from "../../../core/model/cursor.ts"
-import { type InterestSet, type SourceBatch, type SourceEvent, SourcePlugin } from "../../../core/plugin/index.ts"
+import {
+  type Anchor,
+  type BlockTime,
+  type InterestSet,
+  type SourceBatch,
+  type SourceEvent,
+  SourcePlugin,
+  SourceUnavailable,
+} from "../../../core/plugin/index.ts"
 
 export interface Reading {
   readonly key: string
@@ -28,7 +36,12 @@ export class TimedChain {
     this.#grown.openUnsafe()
   }
 
-  readonly blockAt = (primary: number) => Effect.sync(() => this.blocks[primary]!)
+  readonly blockAt = (primary: number, end?: Anchor): Effect.Effect<BlockTime, SourceUnavailable> =>
+    Effect.suspend(() =>
+      end === undefined || this.blocks[end.primary]?.hash === end.hash
+        ? Effect.succeed(this.blocks[primary]!)
+        : Effect.fail(new SourceUnavailable({ reason: "the chain has changed" })),
+    )
 
   /** @param isSeen whether a monitor gets a reading */
   batch(

@@ -81,7 +81,11 @@ export const playDeferrals = Effect.fnUntraced(function* (history: number) {
       yield* read(chain.head, true)
     } else if (action < 9) for (let n = between(1, 4); n > 0 && waiting.length > 0; n--) yield* emitLate(true)
     else {
-      yield* stepper.reorganise(Math.max(0, nextOf(minted()) - 1 - between(0, 4)))
+      const kept = Math.max(0, nextOf(minted()) - 1 - between(0, 4))
+      // Deferrals before the fork are emitted while the source has not noticed it yet.
+      for (const { time } of chain.blocks.splice(kept + 1)) chain.add(time / 1000)
+      while (waiting[0]! <= kept && chance(0.8)) yield* emitLate(false)
+      yield* stepper.reorganise(kept)
       yield* resume
     }
   }
