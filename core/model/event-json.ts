@@ -10,6 +10,7 @@ import {
   type JsonObject,
   ofForm,
   type RecordType,
+  SHOWN,
 } from "./fields.ts"
 
 type Render = (value: FieldValue | undefined) => Json
@@ -21,7 +22,8 @@ type Render = (value: FieldValue | undefined) => Json
  */
 export const eventRenderer = (shape: EventShape): ((fields: Fields) => JsonObject) => {
   const render = recordRenderer(shape.fields, "", shape.address)
-  return (fields) => render(fields) as JsonObject
+  return (fields: Fields & { readonly [SHOWN]?: Fields }) =>
+    render(fields[SHOWN] === undefined ? fields : { ...fields, ...fields[SHOWN] }) as JsonObject
 }
 
 const renderer = (type: FieldType, path: string, address: AddressFormat): Render => {

@@ -80,6 +80,9 @@ export const DEPARTED: unique symbol = Symbol.for("blockwatcher/departed")
 
 export const hasDeparted = (fields: Fields): boolean => DEPARTED in fields
 
+/** The key under which an event's fields hold those that its JSON shows in their place. Expressions and ids ignore them. */
+export const SHOWN: unique symbol = Symbol.for("blockwatcher/shown")
+
 /** For fields that a selector lacks, by path: what to do to get them. Shown when an expression uses one. */
 export type FieldHints = { readonly [path: string]: string }
 

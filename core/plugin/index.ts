@@ -110,7 +110,7 @@ export type {
   RecordType,
   ScalarKind,
 } from "../model/fields.ts"
-export { DEPARTED, FORM, UNREAD, unreadOf } from "../model/fields.ts"
+export { DEPARTED, FORM, SHOWN, UNREAD, unreadOf } from "../model/fields.ts"
 export { jsonSize } from "../model/json-size.ts"
 export { addressListFormat } from "../model/address-list.ts"
 export {

@@ -1,4 +1,4 @@
-import { type Fields, type FieldValue, type SourceEvent, UNREAD } from "../../../../../core/plugin/index.ts"
+import { type Fields, type FieldValue, SHOWN, type SourceEvent, UNREAD } from "../../../../../core/plugin/index.ts"
 import type { DetailedInterest } from "../../routing/routing.ts"
 import type { BlockId } from "../state/block-proof.ts"
 
@@ -7,7 +7,7 @@ export interface Draft {
   readonly event: SourceEvent
   readonly interest: DetailedInterest
   readonly block: BlockId
-  readonly fields: { [name: string]: FieldValue; [UNREAD]?: string }
+  readonly fields: { [name: string]: FieldValue; [UNREAD]?: string; [SHOWN]?: Fields }
   /** How many logs the field `logs` holds. A long one counts as several. */
   logsWeight: number
 }

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { type Fields, type FieldValue, formatCount, UNREAD } from "../../../../../core/plugin/index.ts"
+import { type Fields, type FieldValue, formatCount, SHOWN, UNREAD } from "../../../../../core/plugin/index.ts"
 import { ENCODED } from "../../routing/log-events.ts"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import type { LogListMatcher, Selection } from "../../routing/log-lists.ts"
@@ -14,13 +14,11 @@ const BLOCKS_AT_ONCE = 8
 /** Of one list. */
 const MAX_LOGS = 1000
 
-/** Of all lists that one monitor's events in a transaction hold. */
-const MAX_REPEATED = 10_000
+/** Of all lists that one monitor's events in a transaction show. An airdrop to 200 receivers fits. */
+const MAX_REPEATED = 50_000
 
 /** A long log counts once more for this much data. */
 const BYTES_PER_LOG = 256
-
-const TOO_OFTEN = `logs: the matches of the transaction would hold more logs, but the limit is ${formatCount(MAX_REPEATED)}; narrow the predicate, or name fewer addresses or events`
 
 /** A list of one event. `addresses` is null for all. */
 interface BoundList {
@@ -115,7 +113,8 @@ const fill = (bound: ReadonlyArray<Bound>, logs: ReadonlyArray<Log>): void => {
 
 /**
  * Each match repeats logs of its transaction, so their total grows with the square of its size. Once a monitor's earlier
- * events in a transaction have reached the limit, the later ones lose their lists and become dead letters.
+ * events in a transaction have reached the limit, the later ones show no lists. The count depends on where a batch begins and
+ * on what `mayMatch` knows, so it must not decide a match.
  *
  * @param drafts those that can still match, in order
  */
@@ -126,9 +125,7 @@ export const limitRepeatedLogs = (drafts: Iterable<Draft>): void => {
     const key = `${draft.interest.id} ${fieldAt(draft, "transaction.hash") as string}`
     const total = totals.get(key) ?? 0
     totals.set(key, total + draft.logsWeight)
-    if (total < MAX_REPEATED) continue
-    draft.fields["logs"] = {}
-    draft.fields[UNREAD] ??= TOO_OFTEN
+    if (total >= MAX_REPEATED) draft.fields[SHOWN] = { logs: Object.create(null) }
   }
 }
 

@@ -157,25 +157,27 @@ describe("the other logs of a transaction", () => {
   )
 
   live(
-    "are repeated up to a limit for each monitor and transaction, in which only possible matches count",
+    "are shown up to a limit for each monitor and transaction, which changes no match",
     Effect.gen(function* () {
-      const own = Array.from({ length: 12 }, (_, i) => transfer(1, 5, 6, i))
-      const payments = Array.from({ length: 1000 }, () => transfer(2, 5, 6, 1))
-      const long = { ...transfer(3, 5, 6, 1), data: `0x${"00".repeat(256 * 999)}` }
-      const next = [own[0]!, payments[0]!].map((log) => ({ ...log, transaction: 1 }))
-      const node = yield* simulatedNode(chainWith(...own, ...payments, long, ...next))
-      const { reach, events, untilDead, deadReasons, resources } = yield* watch({ url: node.url }, [
-        monitor("all", messages),
-        monitor("long", { ...messages, logs: { paid: { ...paid, address: addressOf(3) } } }),
-        monitor("last", messages, "size(logs.paid) == args.value + 989"),
+      const own = Array.from({ length: 52 }, (_, i) => transfer(1, 5, 6, i))
+      // It counts as 1,000 logs.
+      const long = { ...transfer(2, 5, 6, 1), data: `0x${"00".repeat(256 * 999)}` }
+      const next = [own[0]!, transfer(2, 5, 6, 1)].map((log) => ({ ...log, transaction: 1 }))
+      const node = yield* simulatedNode(chainWith(...own, long, ...next))
+      const LAST = "size(logs.paid) == args.value - 50"
+      const { reach, events, deadReasons, resources } = yield* watch({ url: node.url }, [
+        monitor("all", messages, "size(logs.paid) == 1"),
+        monitor("last", messages, LAST),
+        { ...monitor("edge", messages, LAST), gate: { type: "edge" } },
       ])
-      yield* Effect.andThen(reach(1), untilDead(4))
-      const values = (id: string) => events(id).map(({ args }) => Number(args.value))
-      for (const id of ["all", "long"]) assert.deepStrictEqual(values(id), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 0])
-      assert.deepStrictEqual(values("last"), [11])
-      const reason = "logs: the matches of the transaction would hold more logs, but the limit is 10,000"
-      for (const one of yield* deadReasons) assert.include(one, reason)
-      assert.include((yield* resources.monitors).find(({ id }) => id === "all")!.error, reason)
+      yield* reach(1)
+      const sizes = (id: string) => events(id).map(({ logs }) => logs.paid?.length ?? null)
+      assert.deepStrictEqual(sizes("all"), [...Array.from({ length: 50 }, () => 1), null, null, 1])
+      assert.deepStrictEqual(sizes("last"), [1])
+      assert.deepStrictEqual(sizes("edge"), [null, 1])
+      assert.isEmpty(yield* deadReasons)
+      const verdicts = (yield* resources.explain("last", { block: 1 })).map(({ verdict }) => verdict)
+      assert.deepStrictEqual(verdicts.slice(-3), ["PREDICATE_FALSE", "MATCHED", "PREDICATE_FALSE"])
     }),
   )
 
