@@ -79,8 +79,10 @@ export const wordSample = (sample: Sample, context: Context): WordedEvent => {
     : sampleText(readings.map((reading) => reading.text + at(reading.place)))
   const age = readings.some(({ isChanged }) => isChanged) ? ageOf(sample, context) : undefined
   const text = age === undefined ? values : `${values}, compared with ${age} earlier`
+  // Any other key, such as 1, may be in the text by chance.
+  const isNamed = member === undefined || (onlyAddress(key) !== undefined && text.includes(` ${member.short}`))
   return {
-    text: member === undefined || text.includes(` ${member.short}`) ? text : `For ${member.short}, ${text}`,
+    text: isNamed ? text : `For ${member.short}, ${text}`,
     fields: [
       ...(member === undefined || places.has(member.value) ? [] : [member]),
       ...places.values(),

@@ -177,6 +177,13 @@ describe("a sample", () => {
       "For eu, assets is unknown",
     )
   })
+
+  it("names a member whose key also begins a value", () => {
+    assert.strictEqual(
+      textOf({ kind: "state", key: "1", reads: { assets: "18" }, previous: null, block }),
+      "For 1, assets is 18",
+    )
+  })
 })
 
 it("a transaction in the mempool is pending", () => {
