@@ -1,3 +1,4 @@
+import { Struct } from "effect"
 import type { JsonObject, WordedEvent, Wording } from "../../../core/plugin/index.ts"
 import { harmless, shortHex } from "../../../core/plugin/index.ts"
 import { changedFirst, readingsOf, sampleText, summaryOf, valuesOf } from "../../shared/worded-values.ts"
@@ -25,8 +26,10 @@ export const wording: Wording<Config, Selector> = {
     const texts = {
       sample: () => sampleText(readings.map(({ text }) => text)) || "A sample",
       new: () => `New item ${item}${values.length === 0 ? "" : `: ${summaryOf(values)}`}`,
-      changed: () =>
-        `Item ${item} changed: ${sampleText(values.filter(({ name }) => changed.includes(name)).map(({ name, short }) => `${name} is ${short}`))}`,
+      changed: () => {
+        const now = valuesOf("", Struct.pick(fields, changed), type, book)
+        return `Item ${item} changed: ${sampleText(now.map(({ name, short }) => `${name} is ${short}`))}`
+      },
     }
     return {
       text: texts[kind](),

@@ -23,6 +23,15 @@ it("words new and changed elements", () => {
   assert.strictEqual(messageFor({ kind: "changed", changed: ["price"] }).text, "Item 0xabab…abab changed: price is 1.5")
 })
 
+it("words a change of a list of records", () => {
+  const selector = { fields: { nonce: "int", swaps: { type: "list", fields: { usd: "int" } } } }
+  const event = { kind: "changed", id: "7", changed: ["swaps"], invalid: [], previous: null, timestamp: NOW }
+  const textOf = (swaps: ReadonlyArray<JsonObject>) =>
+    messageOf({ ...event, fields: { nonce: "1", swaps } }, { ...setting, monitor: { selector } }).text
+  assert.strictEqual(textOf([{ usd: "5" }]), "Item 7 changed: swaps[0] › usd is 5")
+  assert.strictEqual(textOf([]), "Item 7 changed: swaps is none")
+})
+
 it("compares a sample with the one before", () => {
   const { text } = messageFor({ kind: "sample", id: null, previous: { fields: { ...fields, price: 2.5 } } })
   assert.strictEqual(text, "price is 1.5, was 2.5; nonce is 7000; to is Treasury; and 1 more")
