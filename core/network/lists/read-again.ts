@@ -51,22 +51,34 @@ const interestsFor = (stored: Lists, network: string, entries: Entries, monitors
   })
 }
 
+const readsPeers = ({ active: { peers = [] } }: Affected): boolean => peers.length > 0
+
+type Range = { readonly from: number; readonly to: number }
+type IsNew = (event: SourceEvent, monitor: Affected) => boolean
+
 /**
  * Scans minted primaries for the monitors that these entries affect, and returns when their matches are stored. Storage
- * leaves out the matches that it has.
+ * leaves out the matches that it has. Monitors that read other networks come last, because they may have to wait.
  *
  * @param isNew whether an event may be new to a monitor
  */
-export const readAgain = Effect.fnUntraced(function* (
+export const readAgain = (running: RunningSource, entries: Entries, range: Range, isNew: IsNew = () => true) =>
+  Effect.andThen(
+    readFor((monitor) => !readsPeers(monitor), running, entries, range, isNew),
+    readFor(readsPeers, running, entries, range, isNew),
+  )
+
+const readFor = Effect.fnUntraced(function* (
+  isChosen: (monitor: Affected) => boolean,
   { source, pipeline, ...running }: RunningSource,
   entries: Entries,
-  range: { readonly from: number; readonly to: number },
-  isNew: (event: SourceEvent, monitor: Affected) => boolean = () => true,
+  range: Range,
+  isNew: IsNew,
 ) {
   const { network, catalog } = yield* SupervisedNetwork
   const skipped = yield* makeSkippedReporter
   yield* pipeline.allMinted
-  const affected = (yield* affectedBy(entries)).filter(({ from }) => from <= range.to)
+  const affected = (yield* affectedBy(entries)).filter((monitor) => monitor.from <= range.to && isChosen(monitor))
   const interests = {
     version: running.interests().version,
     interests: interestsFor(catalog.lists, network, entries, affected),

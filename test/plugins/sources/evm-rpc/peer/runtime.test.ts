@@ -57,6 +57,24 @@ describe("a read on another network", () => {
     }),
   )
 
+  it.live("does not hold up the past of a list's new value for the other monitors of that list", () =>
+    Effect.gen(function* () {
+      const { net, base, receiver, start } = yield* twoChains()
+      const { resources, reached } = yield* start([plain])
+      yield* resources.putList({ id: "wallets", values: [addressOf(3)] })
+      const listed = { kind: "event", event: TRANSFER, args: { to: { list: "wallets" } } }
+      yield* resources.putMonitor(monitorOf("waits", { ...listed, reads: READS }))
+      yield* resources.putMonitor(monitorOf("deposits", listed))
+      yield* reached(net.mine(1).head.number)
+      yield* reached(net.mine(1, [transfer(1, 2, 3, 1), transfer(1, 2, 4, 2)]).head.number)
+      yield* resources.changeList("wallets", { add: [addressOf(4)], since: new Date(GENESIS * 1000) })
+      yield* waitUntil("both deposits are found", () => receiver.of("deposits").length === 2)
+      assert.isEmpty(receiver.of("waits"))
+      base.mine(20)
+      yield* waitUntil("the waiting monitor has both", () => receiver.of("waits").length === 2)
+    }),
+  )
+
   it.live("costs requests only for events that could still match, and shares them", () =>
     Effect.gen(function* () {
       const { net, base, baseNode, receiver, start, pairs } = yield* twoChains()
