@@ -92,7 +92,7 @@ export default SourcePlugin.make({
         return outcome
       }),
       blockAt: (number, end) => readBlockTime(chain, number, end),
-      scan: (range) => rereads.afterDeferrals(range, scanChain(chainWith(range.answers), config, range)),
+      scan: (range) => rereads.afterDeferrals(range, (part) => scanChain(chainWith(part.answers), config, part)),
       head: readConfirmedHead(chain, config.confirmations),
       locate: Effect.fnUntraced(function* (subject: Subject, interest: Interest<Selector>) {
         const { locate } = yield* Effect.promise(() => import("./explain/locate.ts"))
@@ -102,7 +102,7 @@ export default SourcePlugin.make({
       peer: new ChainPeer(chain, config),
       fingerprint,
       inspect,
-      recheck: (request) => rereads.afterDeferrals(request, recheckChain(chainWith(request.answers), request)),
+      recheck: (request) => rereads.afterDeferrals(request, (part) => recheckChain(chainWith(part.answers), part)),
     }
   }),
 })

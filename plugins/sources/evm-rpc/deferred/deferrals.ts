@@ -348,6 +348,7 @@ export class Deferrals {
 const LONGEST_WAIT = "1 minute"
 
 interface Reread {
+  readonly from: number
   readonly to: number
   readonly interests: InterestSet<unknown>
   readonly records?: ReadonlyArray<SourceRecord>
@@ -370,18 +371,30 @@ export class Rereads {
     )
   }
 
-  afterDeferrals<A>({ to, interests, records = [] }: Reread, read: Stream.Stream<A, SourceError>) {
+  /**
+   * If the wait is too long, it reads up to the oldest deferral and then fails. The newest blocks of a monitor that reads
+   * another network may always be deferred.
+   */
+  afterDeferrals<R extends Reread, A>(request: R, read: (request: R) => Stream.Stream<A, SourceError>) {
+    const { from, to, interests, records = [] } = request
     const ids = new Set(interests.interests.map(({ id }) => id))
     const first = records
       .filter(({ key, cursor }) => key === DEFERRED && cursor.primary <= to)
       .map(deferralOf)
+      .toSorted((a, b) => compareCursors(a.cursor, b.cursor))
       .find(({ interest }) => ids.has(interest))
-    if (first === undefined) return read
-    const reason = `monitor "${first.interest}" still waits for its reads of a block up to ${to}; try again later, or add a node that answers them to urls`
+    if (first === undefined) return read(request)
+    const { primary } = first.cursor
+    const reason = `monitor "${first.interest}" still waits for its reads of block ${primary}; try again later, or check the nodes and networks that it reads`
+    const inPart = () =>
+      Stream.concat(
+        from < primary ? read({ ...request, to: primary - 1 }) : Stream.empty,
+        Stream.fail(new SourceUnavailable({ reason })),
+      )
     return Effect.suspend(() => Deferred.await(this.#ofRun)).pipe(
       Effect.flatMap((deferrals) => deferrals.passed(to, ids)),
-      Effect.timeoutOrElse({ duration: LONGEST_WAIT, orElse: () => Effect.fail(new SourceUnavailable({ reason })) }),
-      Effect.as(read),
+      Effect.timeoutOption(LONGEST_WAIT),
+      Effect.map((passed) => (Option.isSome(passed) ? read(request) : inPart())),
       Stream.unwrap,
     )
   }
