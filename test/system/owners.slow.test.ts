@@ -16,6 +16,9 @@ const AT_ONCE_MS = 9_000
 /** The lease of sinks whose attempts are short. */
 const LEASE_MS = 15_000
 
+/** An attempt that times out is rightly repeated, and a busy machine can hold a process up for seconds. */
+const NO_TIMEOUT_MS = 60_000
+
 /** Names the process in each of its requests. */
 const WHO = "x-process"
 
@@ -28,11 +31,11 @@ const stateIs = (server: StartedServer, state: string) =>
   waitFor(`the network is ${state}`, networkAt(server.url, "net"), (network) => network.state === state)
 
 /** Two servers over one database: the first runs the network and has caught up with it, the second stands by. */
-const twoServers = Effect.fnUntraced(function* (databaseUrl: string | undefined) {
+const twoServers = Effect.fnUntraced(function* (databaseUrl: string | undefined, attemptMs?: number) {
   const world = yield* setUpWorld(databaseUrl)
   const { chain, receiver, variables, caughtUp } = world
   const sink = (path: string) => {
-    const { config, ...rest } = sinkOf(receiver.origin, path)
+    const { config, ...rest } = sinkOf(receiver.origin, path, attemptMs)
     return { ...rest, config: { ...config, headers: { [WHO]: "env:WHO" } } }
   }
   yield* writeFiles(variables.SEEDS_DIR, Object.fromEntries(PATHS.map((path) => [`sinks${path}.json`, sink(path)])))
@@ -122,7 +125,7 @@ for (const [name, database] of databases) {
       "of which the owner is stopped by SIGTERM: the other takes over at once, and nothing is sent twice",
       () =>
         Effect.gen(function* () {
-          const { world, first, second, start } = yield* twoServers(yield* database)
+          const { world, first, second, start } = yield* twoServers(yield* database, NO_TIMEOUT_MS)
           yield* keepBusy(world, "first")
           assert.strictEqual(yield* first.stop, 0)
           world.chain.reorg(3, { length: 5, logs: transfers(1) })
