@@ -195,6 +195,9 @@ describe("the console's overview and matches", () => {
   it("keeps a bounded list, and reads only the newest matches of a flood", async () => {
     await watch("fast")
     const page = await app.open("/matches?network=fast")
+    await page.addInitScript(`{ const repeat = setInterval
+      window.setInterval = (run, ms) => repeat(() => window.isFrozen || run(), ms) }`)
+    await page.reload()
     await page.getByText("No recent matches").waitFor()
     feeds.fast.append(transfers(1, 230))
     await listed(page).toEqual(texts(230, 31))
@@ -203,7 +206,12 @@ describe("the console's overview and matches", () => {
     await page.getByRole("button", { name: "Show older matches" }).click()
     await listed(page).toEqual(texts(230, 1))
 
+    // A busy server may send these slowly enough to follow, so the page's time stands still until it gives up.
+    await page.evaluate("window.isFrozen = true")
+    const givenUp = page.waitForRequest((request) => request.postData()?.includes("MatchPage") === true, PATIENT)
     feeds.fast.append(transfers(231, 900))
+    await givenUp
+    await page.evaluate("window.isFrozen = false")
     await page.getByText("may have been retracted since").waitFor()
     await page.getByRole("button", { name: "Show many new matches" }).waitFor()
     await listed(page).toEqual(texts(230, 1))
