@@ -106,7 +106,7 @@ export const continueRules = Effect.fnUntraced(function* (
       Object.entries(released?.[step] ?? {})
         .map(([sink, { length }]) => ({ sink, expected: length, got: services.newDeliveries()[sink] ?? [] }))
         .filter(({ expected, got }) => got.length < expected)
-    yield* waitFor(`the step ${step} is delivered`, Effect.sync(short), ({ length }) => length === 0, PATIENCE_MS)
+    yield* services.untilNoneLacks(`the step ${step} is delivered`, short)
     const taken = Object.entries(services.takeDeliveries())
     return Object.fromEntries(taken.map(([sink, all]) => [sink, ON_WEB.has(sink) ? all.map(withoutClock) : all]))
   })
