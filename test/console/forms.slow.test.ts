@@ -66,6 +66,35 @@ describe("the console's networks and sinks", () => {
   const stored = async (kind: string, id: string, fields: string) =>
     (await app.api(`{ one: ${kind}(id: "${id}") { ${fields} } }`)).one
 
+  // Earlier tests leave these behind, unless a test runs alone.
+  const ensure = async (kind: string, id: string, module: string, config: object) =>
+    (await stored(kind.toLowerCase(), id, "id")) ?? put(kind, { id, module, config })
+  const ensureNetwork = () =>
+    ensure("Network", "local", "evm-rpc", { chain_id: 31_337, urls: [node.url], confirmations: 0 })
+  const ensureWebhook = () => ensure("Sink", "webhook", "webhook", { url: `${receiver.origin}/old` })
+  /** The network `local`, with three dead letters each for the failing `webhook` and the paused `beeper`. */
+  const ensureDeadLetters = async () => {
+    if ((await stored("monitor", "transfers", "id")) !== null) return
+    await ensureNetwork()
+    await ensureWebhook()
+    await ensure("Sink", "beeper", "beeper", { key: "s3cret", limit: 1 })
+    receiver.always(({ path }) => respond(path === "/new" ? 200 : 403))
+    const selector = { kind: "event", event: TRANSFER }
+    await put("Monitor", { id: "transfers", network: "local", selector, sinks: ["webhook", "beeper"] })
+    await eventually(async () =>
+      assert.isNotNull((await stored("network", "local", "checkpoint { network }")).checkpoint),
+    )
+    await app.api('mutation { pauseSink(id: "beeper") { id } }')
+    await eventually(async () => {
+      chain.mine(1)
+      assert.isNotNull((await stored("monitor", "transfers", "effectiveFrom { primary }")).effectiveFrom)
+    })
+    chain.mine(3, [transfer(1, 2, 3, 100)])
+    await eventually(async () =>
+      assert.strictEqual((await stored("network", "local", "deadLetterCount")).deadLetterCount, 6),
+    )
+  }
+
   it("lead from a node's URL to a network, a destination and the first monitor", async () => {
     const page = await app.open("/new-network")
     await fill(page, "Node URL", `${receiver.origin}/no-node`)
@@ -91,6 +120,7 @@ describe("the console's networks and sinks", () => {
   })
 
   it("give a user's plugin a form, which keeps its secrets when another key is edited", async () => {
+    await ensureWebhook()
     const page = await app.open("/new-sink?module=beeper")
     await fill(page, "Name", "webhook")
     await fill(page, "Key", " s3cret\u200b")
@@ -173,22 +203,7 @@ describe("the console's networks and sinks", () => {
   })
 
   it("lead from the overview to a failing sink, its repair and the replay of its dead letters", async () => {
-    receiver.always(({ path }) => respond(path === "/new" ? 200 : 403))
-    const selector = { kind: "event", event: TRANSFER }
-    await put("Monitor", { id: "transfers", network: "local", selector, sinks: ["webhook", "beeper"] })
-    await eventually(async () =>
-      assert.isNotNull((await stored("network", "local", "checkpoint { network }")).checkpoint),
-    )
-    await app.api('mutation { pauseSink(id: "beeper") { id } }')
-    await eventually(async () => {
-      chain.mine(1)
-      assert.isNotNull((await stored("monitor", "transfers", "effectiveFrom { primary }")).effectiveFrom)
-    })
-    chain.mine(3, [transfer(1, 2, 3, 100)])
-    await eventually(async () =>
-      assert.strictEqual((await stored("network", "local", "deadLetterCount")).deadLetterCount, 6),
-    )
-
+    await ensureDeadLetters()
     const page = await app.open("/")
     await tabTo(page.getByRole("link", { name: "Sink webhook" }).first())
     await page.keyboard.press("Enter")
@@ -208,6 +223,7 @@ describe("the console's networks and sinks", () => {
   })
 
   it("pause, recheck and edit a network", async () => {
+    await ensureDeadLetters()
     const page = await app.open("/networks")
     await assertUsable(page)
     await press(page, "link", "local")
@@ -235,6 +251,7 @@ describe("the console's networks and sinks", () => {
   })
 
   it("say why a sink gets nothing, and offer to discard only after a conflict", async () => {
+    await ensureDeadLetters()
     await put("Monitor", { id: "transfers", network: "local", selector: { kind: "event", event: TRANSFER }, sinks: [] })
     const page = await app.open("/sinks/beeper")
     await press(page, "link", "Add a route")
@@ -255,6 +272,7 @@ describe("the console's networks and sinks", () => {
   })
 
   it("check and test a destination, and name the silence that holds for it", async () => {
+    receiver.always(respond(403))
     await put("Sink", { id: "chat", module: "slack", config: { url: `${receiver.origin}/revoked` } })
     await put("Silence", { id: "maintenance", match: {}, until: new Date(Date.now() + 3_600_000).toISOString() })
     const page = await app.open("/sinks/chat")
@@ -294,6 +312,8 @@ describe("the console's networks and sinks", () => {
   })
 
   it("show a token only the controls that it may use", async () => {
+    await ensureNetwork()
+    await ensureWebhook()
     const controls = async (view: string, scope: "read" | "operate") => {
       const page = await app.open(view, scope)
       await page.locator("main :is(dl, table)").first().waitFor()
