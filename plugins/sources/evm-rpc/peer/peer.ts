@@ -1,10 +1,10 @@
 import { Clock, Effect, Result, Semaphore } from "effect"
 import type { Config } from "../config.ts"
 import { Confirmations } from "../head/confirmations.ts"
-import { blockByHash, chainChanged, fetchLatestHeader, headerOrNull, lacks } from "../reading/block-reads.ts"
+import { chainChanged, fetchLatestHeader, lacks } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { servedHeader } from "../reading/details/retries.ts"
-import { isBlock } from "../reading/gaps.ts"
+import { blockOfHeight } from "../reading/gaps.ts"
 import type { Peer, PeerFailure } from "../reading/state/peers.ts"
 import { readState } from "../reading/state/reader.ts"
 import { RpcFailure } from "../rpc/errors.ts"
@@ -147,7 +147,7 @@ export class ChainPeer implements Peer {
       const [block, next] = yield* Effect.forEach(headers, (header) =>
         header === null ? Effect.succeed(null) : timed(header),
       )
-      if (block && next) return [isBlock(block) ? block : yield* blockBefore(node, block), next] as const
+      if (block && next) return [yield* Effect.flatMap(blockOfHeight(node, block), timed), next] as const
       lacking.set(node, next ?? null)
       return yield* lacks(node, number)
     })
@@ -158,8 +158,3 @@ export class ChainPeer implements Peer {
     )
   })
 }
-
-/** The block that a skipped height stands for. */
-const blockBefore = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
-  return yield* timed((yield* headerOrNull(node, blockByHash(hash), () => false)) ?? (yield* lacks(node, number)))
-})

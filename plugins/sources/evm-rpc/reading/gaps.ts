@@ -3,7 +3,7 @@ import type { Answer } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
-import { blockByHash, blockByNumber, fetchLatestHeader, headerAt, headerOrNull } from "./block-reads.ts"
+import { blockByHash, blockByNumber, fetchLatestHeader, headerAt, headerOrNull, lacks } from "./block-reads.ts"
 
 /*
  * Some chains skip block numbers. A height is skipped only if a later block names an earlier one as its parent: a node that
@@ -32,6 +32,12 @@ const skippedHeight = (number: number, { hash, timestamp }: Header): Header => (
 
 /** False for a height that the chain skipped. */
 export const isBlock = ({ hash, parentHash }: Header): boolean => hash !== parentHash
+
+/** The block that a height stands for: itself, or the last one before it if it is skipped. Only a block has state. */
+export const blockOfHeight = Effect.fnUntraced(function* (node: RpcNode, height: Header) {
+  if (isBlock(height)) return height
+  return (yield* headerOrNull(node, blockByHash(height.hash), () => false)) ?? (yield* lacks(node, height.number))
+})
 
 /** Nodes answer a skipped height with null or with an error of their own wording. */
 const mayMeanSkipped = ({ kind }: RpcFailure): boolean => kind === "missing" || kind === "refused"

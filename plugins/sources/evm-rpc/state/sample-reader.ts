@@ -4,6 +4,7 @@ import { waitAfter } from "../../../shared/json-rpc/index.ts"
 import { DEFER_AFTER_MS } from "../reading/background-reads.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
+import { blockOfHeight, isBlock } from "../reading/gaps.ts"
 import type { ReadCheck } from "../reading/state/read-check.ts"
 import { readState } from "../reading/state/reader.ts"
 import { readAnywhere } from "../reading/state/stored-reads.ts"
@@ -109,7 +110,8 @@ export class SampleReader {
       if (newest !== undefined && newest.primary >= from) return false
     }
     const probe = stateRequest("balance", ZERO_ADDRESS, "")
-    return (yield* readState(this.#nodes, end, [probe])).unread.get(probe.key)?.isGone === true
+    const block = isBlock(end) ? end : yield* this.#nodes.use((node) => blockOfHeight(node, end))
+    return (yield* readState(this.#nodes, block, [probe])).unread.get(probe.key)?.isGone === true
   })
 
   readonly #attemptOnce = Effect.fnUntraced(function* (

@@ -4,8 +4,8 @@ import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { allUnread, isOwn, type StateAnswers, type StateRequest, type Unread } from "../../selectors/reads/request.ts"
 import type { Header } from "../../wire/header.ts"
-import { blockByHash, blockByNumber, headerAt, headerOrNull, lacks } from "../block-reads.ts"
-import { heightReader, isBlock } from "../gaps.ts"
+import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
+import { blockOfHeight, heightReader } from "../gaps.ts"
 import type { BlockId } from "./block-proof.ts"
 import { type ReadBlock, readOnNode } from "./node-reader.ts"
 import { exceedsLimit, hasDropped, lacksState } from "./refusals.ts"
@@ -109,8 +109,7 @@ const earlierBlocks = Effect.fnUntraced(function* (
   const blocks = new Map<number, Header>()
   for (const [i, back] of distances.entries()) {
     const height = yield* heightAt(answers[i + 1]!, number - back)
-    const header =
-      height === null || isBlock(height) ? height : yield* headerOrNull(node, blockByHash(height.hash), () => false)
+    const header = height && (yield* blockOfHeight(node, height))
     if (header === null || (back === 1 && header.hash !== last.parentHash)) return yield* lacks(node, number - back)
     blocks.set(back, header)
   }

@@ -85,6 +85,15 @@ layer(services, { excludeTestServices: true })("the state selector", (it) => {
     }),
   )
 
+  it.effect("samples a long range that ends at a skipped height", () =>
+    Effect.gen(function* () {
+      const chain = countingChain({ skips: (number) => number === 99 || number === 100 }).mine(400)
+      const reader = yield* source(yield* simulatedNode(chain))
+      const batches = yield* scan(reader, 1, 100, watching(stateOf({ every: 30 })))
+      assert.deepStrictEqual([valuesOf(batches), skippedOf(batches)], [[30, 60, 90], []])
+    }),
+  )
+
   it.effect("skips and counts the blocks whose state is gone, without asking for each", () =>
     Effect.gen(function* () {
       const node = yield* simulatedNode(countingChain().mine(1000))
