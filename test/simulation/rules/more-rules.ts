@@ -17,7 +17,13 @@ const isConstant = ({ id, selector, keys, isReadAgain }: RuleMonitor): boolean =
   isReadAgain === undefined &&
   !Predicate.hasProperty(selector["each"], "list")
 
-const placed = ({ id, cursor, event, alert, sum }: MatchView) => JSON.stringify([id, cursor, event, alert, sum])
+/** The fields that are null in an event if its node omitted them. A backtest runs when all nodes are well. */
+const OMITTED_BY_NODES: ReadonlySet<string> = new Set(["timestamp", "transaction"])
+
+const textOf = ({ id, cursor, event, alert, sum }: MatchView, hasFaultyNodes: boolean) =>
+  JSON.stringify([id, cursor, event, alert, sum], (key, value) =>
+    hasFaultyNodes && OMITTED_BY_NODES.has(key) ? undefined : value,
+  )
 
 /**
  * Compares the feed with a backtest of the final chain, and the blocks of reminders with the oracle. The reminder of an
@@ -30,6 +36,7 @@ export const checkMoreRules = Effect.fnUntraced(function* (
 ) {
   const { history, monitors } = world.rules!
   const played = monitors.filter(isConstant)
+  const placed = (match: MatchView) => textOf(match, world.providers !== null)
   const to = world.confirmed.number
   const definitions = played.map((monitor) => ruleDefinition(monitor))
   const items = yield* Stream.runCollect(parts!.resources.backtest(definitions, { from: 1, to }))

@@ -53,6 +53,8 @@ export class Rules {
       ({ selector, gate }) =>
         !(this.readsRanges && "depth" in selector) &&
         !(world.hasLateFinds && selector.kind === "event") &&
+        // A log that a node returns without its transaction has no `logs`, and becomes a dead letter.
+        !(world.providers !== null && selector.kind === "event" && "logs" in selector) &&
         (hasTimes || (gate === undefined && typeof selector["every"] !== "string" && !readsOther(selector))),
     )
   }
