@@ -10,7 +10,7 @@ import { edit, EDIT_KINDS } from "./rules/edits.ts"
 import type { ChainEvent, Event, LetterOperation, Round } from "./schedule.ts"
 import { CHANGING, monitorDefinition, NETWORK, sinkDefinition, SINKS } from "./setup.ts"
 import { startLife } from "./start-life.ts"
-import { hasLooked, isQuiet, quietMs, unrest, waitAsItFalls, comesTrue, waitWhile } from "./waits.ts"
+import { becomesQuiet, hasLooked, isQuiet, unrest, comesTrue, waitWhile } from "./waits.ts"
 import type { World } from "./world.ts"
 
 /** The secondary after all events of a block. */
@@ -77,8 +77,7 @@ export class Driver {
     if (!settles) return
     world.moods = calm
     world.other?.catchUp()
-    const blocksLeft = () => Math.max(0, world.confirmed.number - world.minted)
-    const isDone = yield* waitAsItFalls(isQuiet(world, this.life), blocksLeft, quietMs(world))
+    const isDone = yield* becomesQuiet(world, this.life)
     if (world.providers === null) return
     if (isDone) yield* findLate(world, this.life)
     // One node is always healthy, but sinks may need longer.

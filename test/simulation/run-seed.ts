@@ -19,7 +19,7 @@ import { finishLists } from "./rules/checks.ts"
 import { killAt, killPoints } from "./rules/scripts.ts"
 import { BLOCKS, type Event, scheduleAbout, scheduleOf } from "./schedule.ts"
 import { CHANGING, CHANGING_SINK, FINALITY, NETWORK, SINKS } from "./setup.ts"
-import { isQuiet, quietMs, unrest, comesTrue } from "./waits.ts"
+import { becomesQuiet, quietMs, unrest, comesTrue } from "./waits.ts"
 import { makeWorld, type World } from "./world.ts"
 
 export interface Options {
@@ -46,7 +46,7 @@ const ABOUT_SINKS: ReadonlySet<string> = new Set(["PutSink", "PauseSink", "Lette
 const PAST = [70, 130] as const
 
 const becomeQuiet = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  if (yield* comesTrue(isQuiet(world, driver.life), quietMs(world))) return true
+  if (yield* becomesQuiet(world, driver.life)) return true
   const { parts } = driver.life
   const [network] = parts === null ? [] : yield* parts.resources.networks
   const why = yield* unrest(world, driver.life)

@@ -54,6 +54,12 @@ export const waitWhile = (condition: () => boolean, mostMs: number): Effect.Effe
 export const isQuiet = (world: World, life: Life): Effect.Effect<boolean> =>
   Effect.map(unrest(world, life), (reason) => reason === null)
 
+/** Waits until a runtime is quiet, for as long as it reads new blocks or emits deferred events that it had not before. */
+export const becomesQuiet = (world: World, life: Life): Effect.Effect<boolean> => {
+  const left = () => Math.max(0, world.confirmed.number - world.minted) - (world.rules?.released.size ?? 0)
+  return waitAsItFalls(isQuiet(world, life), left, quietMs(world))
+}
+
 /** Whether a runtime has seen the current chain: it is rolling back, or has read further. */
 export const hasLooked = (life: Life): Effect.Effect<boolean> =>
   Effect.gen(function* () {

@@ -30,6 +30,8 @@ export class Rules {
   readonly readsRanges: boolean
   /** The monitor and the block hash of each deferral. */
   readonly deferred = new Set<string>()
+  /** Those of them that were emitted late. */
+  readonly released = new Set<string>()
   /** The block of each reminder, by its id. That of an edge shows only the block in which its alert fired. */
   readonly reminders = new Map<string, { readonly block: number; readonly hash: string }>()
   readonly #hashes = new Map<number, string>()
@@ -92,6 +94,11 @@ export class Rules {
     this.#emitted = cursor.primary
     return {
       ...run,
+      late: (batch) =>
+        Effect.suspend(() => {
+          if (batch.deferral !== undefined) this.released.add(`${batch.deferral.interest} ${batch.resume[0]!.hash}`)
+          return run.late(batch)
+        }),
       emit: (batch) =>
         Effect.suspend(() => {
           this.#emitted = Math.max(this.#emitted, batch.upTo.primary)
