@@ -1,6 +1,7 @@
 import { Deferred, Effect, Fiber } from "effect"
 import { graphql } from "../support/graphql.ts"
 import { type BeforeUpgrade, CHAIN_AT_UPGRADE } from "./before-upgrade.ts"
+import { startOnCall } from "./on-call/start.ts"
 import { type Database, type Program, startProgram } from "./program.ts"
 import { isSince, type Release } from "./releases.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
@@ -94,11 +95,13 @@ export const afterUpgrade = Effect.fnUntraced(function* (
   releasedRules?: RulesDeliveries,
 ) {
   const services = isSince(release, "b9a265b") ? yield* servicesAfterUpgrade : undefined
+  const onCall = yield* startOnCall(release, "servicesAfterUpgrade")
   const start = yield* Deferred.make<void>()
   const program = yield* startProgram({
     release,
     storage,
-    secrets: services?.secrets,
+    secrets: { ...services?.secrets, ...onCall?.services.secrets },
+    plugins: onCall?.services.plugins ?? [],
     chain: CHAIN_AT_UPGRADE,
     date: "2026-01-02",
     actionsFail: false,
@@ -119,9 +122,11 @@ export const afterUpgrade = Effect.fnUntraced(function* (
 
   const stored = yield* readStored(program, before)
   const storedRules = services && (yield* readRules(program))
+  const storedOnCall = onCall && (yield* onCall.read(program))
 
   yield* Deferred.succeed(start, undefined)
   const rules = services && (yield* Effect.forkChild(continueRules(program, services, releasedRules)))
+  const resumed = onCall && (yield* Effect.forkChild(onCall.resume(program, onCall.services)))
   yield* program.untilCheckpoint("main", 8)
   yield* program.untilSent(["down"], 108)
   // Retractions that failed with a transient error may go out unasked, so they belong to this step either way.
@@ -165,6 +170,8 @@ export const afterUpgrade = Effect.fnUntraced(function* (
     feeds,
     storedRules,
     rules: rules && (yield* Fiber.join(rules)),
+    storedOnCall,
+    onCall: resumed && (yield* Fiber.join(resumed)),
     metrics: metricsOf(yield* Effect.promise(async () => (await fetch(new URL("/metrics", program.url))).text())),
   }
 }, Effect.scoped)

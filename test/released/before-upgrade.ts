@@ -1,5 +1,7 @@
-import { Effect } from "effect"
+import { Effect, Record } from "effect"
 import { respond } from "../support/receiver.ts"
+import { resources as ofOnCall } from "./on-call/resources.ts"
+import { startOnCall } from "./on-call/start.ts"
 import { type Database, startProgram } from "./program.ts"
 import { isSince, type Release } from "./releases.ts"
 import { resources, TRANSFER_SINKS } from "./resources.ts"
@@ -9,21 +11,19 @@ import { fillRules, servicesBeforeUpgrade } from "./rules/steps.ts"
 /** The chain when the release stops. Blocks 5 and 6 were replaced once. */
 export const CHAIN_AT_UPGRADE = [0, 1, 2, 3, 4, 105, 106, 107, 108]
 
-const withRules = {
-  networks: [...resources.networks, ...ofRules.networks],
-  lists: ofRules.lists,
-  monitors: [...resources.monitors, ...ofRules.monitors],
-  sinks: [...resources.sinks, ...ofRules.sinks],
-}
+const merged = (sets: ReadonlyArray<Record<string, ReadonlyArray<object>>>) =>
+  sets.reduce((all, set) => Record.union(all, set, (a, b) => a.concat(b)))
 
 /** Fills an empty database, and returns what receivers and clients hold afterwards. Only the release runs this. */
 export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, storage: Database) {
   const services = isSince(release, "b9a265b") ? yield* servicesBeforeUpgrade : undefined
+  const onCall = yield* startOnCall(release, "servicesBeforeUpgrade")
   const program = yield* startProgram({
     release,
     storage,
-    resources: services ? withRules : resources,
-    secrets: services?.secrets,
+    resources: merged([resources, services ? ofRules : {}, onCall ? ofOnCall : {}]),
+    secrets: { ...services?.secrets, ...onCall?.services.secrets },
+    plugins: onCall?.services.plugins ?? [],
     chain: [0, 1, 2, 3, 4, 5],
     date: "2026-01-01",
     actionsFail: true,
@@ -79,6 +79,7 @@ export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, stor
     cursors: { matches: cursor("matches"), deadLetters: cursor("deadLetters"), actions: cursor("actionDeliveries") },
     providerCalls: program.providerCalls,
     deliveries: program.takeDeliveries(),
+    onCall: onCall && (yield* onCall.fill(program, onCall.services)),
     rules: services && (yield* fillRules(program, services)),
   }
 }, Effect.scoped)

@@ -48,7 +48,7 @@ const heldAfter = (deliveries: ReadonlyArray<string>): Array<number> => {
   for (const delivery of deliveries) {
     const body = bodyOf(delivery)
     if (body.type === "retracted") held.delete(body.match_id)
-    else for (const { id, event } of body.matches ?? [body]) held.set(id, Number(event.args.value))
+    else for (const { id, event } of body.matches ?? [body]) held.set(id, Number((event.args ?? event).value))
   }
   return [...held.values()]
 }
@@ -138,5 +138,36 @@ describe.each(cases)("a %s of %s", (name, release) => {
   ] as const)("%s, as the release did", (_, step) => {
     assert.isNotEmpty(today.rules![step])
     assert.deepStrictEqual(today.rules![step], released.rules![step])
+  })
+
+  if (!isSince(release, "c8cbbf5")) return
+
+  it("shows the same routes, silences, open alerts, backfill and audit log, and adds to that log", () => {
+    assert.deepStrictEqual(today.storedOnCall, released.storedOnCall)
+    assert.deepStrictEqual(today.onCall!.audited, ["putSilence", "deleteSilence"])
+  })
+
+  it.each([
+    ["finishes the running backfill", "backfilled"],
+    ["sends nothing when that backfill is repeated", "backfilledAgain"],
+    ["follows a fork of Bitcoin and the next slots of Solana", "paid"],
+    ["corrects the messages and incidents of an orphaned match, and keeps the silence", "reorganised"],
+    ["sends the second reminder when it is due", "reminded"],
+    ["edits the messages and ends the incidents of a resolved alert", "resolved"],
+    ["sends the silenced alert once the silence ends", "unsilenced"],
+  ] as const)("%s, as the release did", (_, step) => {
+    assert.deepStrictEqual(today.onCall!.sent[step], released.onCall!.sent[step])
+  })
+
+  it("delivers each backfilled match and each payment on Bitcoin and Solana once", () => {
+    const steps = [before.onCall!, ...Object.values(today.onCall!.sent)]
+    const sent = (sink: string) => steps.flatMap(({ webhooks }) => webhooks[sink] ?? [])
+    assert.deepStrictEqual(heldAfter(sent("history")), [4, 8, 12, 16, 20, 24, 28, 32, 36])
+    assert.deepStrictEqual(heldAfter(sent("bitcoin")), [1, 2, 30, 40])
+    assert.deepStrictEqual(heldAfter(sent("solana")), [1e9, 2e9, 3e9, 4e9])
+    assert.deepStrictEqual(
+      ["history", "bitcoin", "solana"].map((sink) => sent(sink).length),
+      [9, 6, 4],
+    )
   })
 })

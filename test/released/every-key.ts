@@ -1,5 +1,6 @@
 import { parseAbi } from "viem"
 import { FACTORY, POOL_CREATED, RECIPIENT, SENDER, SWAP, TOKEN, TOTAL_ASSETS, TRANSFER } from "./chain.ts"
+import { onCallSeeds } from "./on-call/every-key.ts"
 import { isSince, type Release } from "./releases.ts"
 
 const FUNCTION = "function transfer(address to, uint256 value)"
@@ -154,4 +155,5 @@ export const seedsWithEveryKey = (release: Release, url: string): Record<string,
     ),
   ),
   ...(isSince(release, "b9a265b") && laterSeeds(url)),
+  ...(isSince(release, "c8cbbf5") && onCallSeeds(url)),
 })

@@ -93,6 +93,9 @@ const validVariables = (folder: string, plugins: string, collector: string): Var
   BLOCKWATCHER_EGRESS_ALLOW: "127.0.0.1/32",
   BLOCKWATCHER_JOURNAL_DEPTH: "100",
   BLOCKWATCHER_FEED_RETENTION: "1000",
+  BLOCKWATCHER_AUDIT_RETENTION_DAYS: "30",
+  BLOCKWATCHER_PUBLIC_URL: "https://watcher.example.com",
+  BLOCKWATCHER_TOKENS_FILE: join(folder, "tokens.json"),
   BLOCKWATCHER_DRAIN_TIMEOUT_MS: "5000",
   OTEL_SDK_DISABLED: "false",
   OTEL_TRACES_EXPORTER: "otlp",
@@ -163,6 +166,9 @@ const routes = Effect.fnUntraced(function* (root: string, release: Release) {
     "networks/clock.json": { id: "clock", module: "ticker", config: { interval_ms: 200 } },
     "monitors/ticks.json": { id: "ticks", network: "clock", selector: { every: 1 }, sinks: ["file"] },
     "sinks/file.json": { id: "file", module: "file", config: { path: ticks } },
+  })
+  yield* writeFiles(folder, {
+    "tokens.json": [{ name: "grafana", scope: "read", token: "a-named-token-of-the-release" }],
   })
   const env = validVariables(folder, recorded(release, "examples/plugins"), collector.origin)
   const server = yield* launch(root, ["serve"], { ...env, BLOCKWATCHER_DEVNET_URL: node.url })

@@ -1,0 +1,1 @@
+export type { default } from "blockwatcher/plugins/discord"

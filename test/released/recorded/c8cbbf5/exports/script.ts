@@ -1,0 +1,1 @@
+export type { ScriptsDirectory, default } from "blockwatcher/plugins/script"
