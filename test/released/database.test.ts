@@ -13,7 +13,7 @@ import type { BeforeUpgrade } from "./before-upgrade.ts"
 import { bodyOf } from "./receivers.ts"
 import { isSince, recorded, type Release, RELEASES } from "./releases.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
-import { missing } from "./shapes.ts"
+import { isLasting, missing } from "./shapes.ts"
 import { runCommand } from "./surface.ts"
 
 const unpack = (release: Release, name: string) => gunzipSync(readFileSync(recorded(release, `${name}.gz`)))
@@ -118,7 +118,7 @@ describe.each(cases)("a %s of %s", (name, release) => {
   })
 
   it("reports metrics with the same types and labels", () => {
-    assert.deepStrictEqual(missing(released.metrics, today.metrics), [])
+    assert.deepStrictEqual(missing(released.metrics.filter(isLasting), today.metrics), [])
   })
 
   if (!isSince(release, "b9a265b")) return

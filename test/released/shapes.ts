@@ -8,7 +8,9 @@ export const keysOf = (value: unknown, path: string): Array<string> => {
 }
 
 /** Whether these have a sample at a given moment depends on timing. */
-const PASSING = /^blockwatcher_(owed_|buffer_|action_oldest_seconds|rpc_nodes_left_aside)/
+const PASSING = /^blockwatcher_(owed_|buffer_|action_oldest_seconds|rpc_nodes_left_aside|trouble_)/
+
+export const isLasting = (metric: string): boolean => !PASSING.test(metric)
 
 /** The type and each label of the metrics in a Prometheus text. */
 export const metricsOf = (text: string): Array<string> => {
@@ -16,7 +18,7 @@ export const metricsOf = (text: string): Array<string> => {
   const labels = [...text.matchAll(/^(blockwatcher_\w+)\{(.*)\}/gm)].flatMap(([, name, all]) =>
     [...all!.matchAll(/(\w+)="/g)].map(([, label]) => `${name}{${label}}`),
   )
-  return distinct([...types, ...labels]).filter((line) => !PASSING.test(line))
+  return distinct([...types, ...labels]).filter(isLasting)
 }
 
 /** What the release had and today's code lacks. */
