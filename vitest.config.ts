@@ -1,10 +1,17 @@
+import { availableParallelism, totalmem } from "node:os"
 import { defineConfig, type TestUserConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
+import { postgresTests, programTests } from "./test/support/suites/files.ts"
+import type { Selection } from "./test/support/suites/selection.ts"
+import { sourcesIn } from "./tools/import-rule.ts"
 
 const ALL = "test/**/*.test.ts"
 
 /** Left out of `npm test`. */
 const SLOW = "test/**/*.slow.test.ts"
+
+/** Every test in them needs a program that `npm ci` does not install. */
+const INTEGRATION = "test/**/*.integration.test.ts"
 
 /** Small in `npm test`, and larger or with further cases in `test:slow`. */
 const SCALED = "test/**/*.scaled.test.ts"
@@ -30,15 +37,29 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** Two for each core, because many tests mostly wait. A worker and its servers take up to about 1.5 GB. */
+const WORKERS = Math.max(
+  2,
+  Math.min(
+    2 * availableParallelism(),
+    16,
+    Math.floor(Math.min(totalmem(), process.constrainedMemory() || Infinity) / 1.5e9),
+  ),
+)
+
+const BUNDLED_PACKAGES = "test/support/bundle/setup.ts"
+const REQUIRE_PROGRAMS = "test/support/require-programs.ts"
+const SHARED_POSTGRES = "test/support/shared-postgres.ts"
+
 /** Time savers: bundled sources and packages, and temporary files in memory. */
 const SHORTCUTS = {
-  globalSetup: ["test/support/bundle/setup-sources.ts", "test/support/temporary-files.ts"],
+  globalSetup: [BUNDLED_PACKAGES, "test/support/bundle/setup-sources.ts", "test/support/temporary-files.ts"],
   setupFiles: ["test/support/bundle/setup-worker.ts"],
 }
 
-const NO_SHORTCUTS: typeof SHORTCUTS = { globalSetup: [], setupFiles: [] }
+const WITH_PROGRAMS = { ...SHORTCUTS, globalSetup: [REQUIRE_PROGRAMS, ...SHORTCUTS.globalSetup, SHARED_POSTGRES] }
 
-const SKIP_MISSING = "test/support/skip-missing-programs.ts"
+const NO_PROGRAMS = { BLOCKWATCHER_TEST_NO_PROGRAMS: "1" }
 
 /** Tests leave no state in their process, so they share workers and load the sources once. */
 const sharing = (name: string, test: TestUserConfig) => ({
@@ -49,51 +70,53 @@ const sharing = (name: string, test: TestUserConfig) => ({
 const short = (...exclude: ReadonlyArray<string>) =>
   sharing("short", { include: [ALL], exclude: [INSTALLS, MUTANTS, ...exclude] })
 
-const long = sharing("long", { include: [SLOW, SCALED], env: { BLOCKWATCHER_TEST_LONG: "1" } })
+const long = (...include: Array<string>) => sharing("long", { include, env: { BLOCKWATCHER_TEST_LONG: "1" } })
 
 const apart = (...include: Array<string>) => ({ extends: true as const, test: { name: "apart", include } })
 
-const suite = (
-  projects: NonNullable<TestUserConfig["projects"]>,
-  { globalSetup, setupFiles } = SHORTCUTS,
-): TestUserConfig => ({
-  globalSetup: [
-    "test/support/install-programs.ts",
-    "test/support/bundle/setup.ts",
-    ...globalSetup,
-    "test/support/shared-postgres.ts",
-  ],
-  setupFiles: [...setupFiles, SKIP_MISSING],
-  // More workers than the two cores of CI, because many tests mostly wait.
-  maxWorkers: 4,
-  projects,
+const sources = sourcesIn("test")
+const files = { programTests: programTests(sources), postgresTests: postgresTests(sources) }
+
+/** Runs only those tests of its files that `isSelected` gives to the suite. */
+const selecting = (suite: Selection["suite"], include: Array<string>, exclude: Array<string>): TestUserConfig => ({
+  include,
+  exclude: [INSTALLS, MUTANTS, ...exclude],
+  isolate: false,
+  runner: "test/support/suites/runner.ts",
+  provide: { selection: { suite, ...files } },
 })
 
 /** By `--mode`. */
 const SUITES: Readonly<Record<string, TestUserConfig>> = {
-  quick: { include: QUICK, exclude: [SLOW], isolate: false, maxWorkers: 3 },
-  main: suite([short(SLOW)]),
-  slow: suite([apart(MUTANTS), long]),
-  // postgres-tests.ts names the files.
-  postgres: suite([short()]),
+  quick: { ...selecting("main", QUICK, [SLOW, INTEGRATION]), env: NO_PROGRAMS },
+  main: { ...SHORTCUTS, ...selecting("main", [ALL], [SLOW, INTEGRATION]), env: NO_PROGRAMS },
+  integration: { ...WITH_PROGRAMS, ...selecting("integration", [INTEGRATION, ...files.programTests], [SLOW]) },
+  postgres: { ...WITH_PROGRAMS, ...selecting("postgres", files.postgresTests, []) },
+  slow: { ...WITH_PROGRAMS, projects: [apart(MUTANTS), long(SLOW, SCALED)] },
   // They start dozens of programs at once, which would time out next to other tests.
-  installs: { include: [INSTALLS], setupFiles: [SKIP_MISSING] },
+  installs: { include: [INSTALLS], maxWorkers: "50%" },
   mutants: { include: [MUTANTS] },
-  soak: { ...suite([apart(INSTALLS, MUTANTS), short()], NO_SHORTCUTS), env: { BLOCKWATCHER_TEST_SOAK: "1" } },
+  soak: {
+    globalSetup: [REQUIRE_PROGRAMS, BUNDLED_PACKAGES, SHARED_POSTGRES],
+    projects: [apart(INSTALLS, MUTANTS), short()],
+    env: { BLOCKWATCHER_TEST_SOAK: "1" },
+  },
 }
 
-/** `npx vitest run FILE` runs any file, and a scaled one at its small size. */
-const ANY_FILE = suite(
-  [apart(INSTALLS, MUTANTS), short(SLOW), sharing("long", { ...long.test, include: [SLOW] })],
-  NO_SHORTCUTS,
-)
+/** `npx vitest run FILE` runs all tests of any file, and a scaled one at its small size. */
+const ANY_FILE: TestUserConfig = {
+  globalSetup: [BUNDLED_PACKAGES, SHARED_POSTGRES],
+  projects: [apart(INSTALLS, MUTANTS), short(SLOW), long(SLOW)],
+}
 
 export default defineConfig(({ mode }) => ({
   test: {
     silent: "passed-only",
     ...(process.env["RERUN_LIST"] && { reporters: ["default", "./test/support/rerun-reporter.ts"] }),
     slowTestThreshold: 60_000,
+    tags: [{ name: "integration", description: "Needs a program that npm ci does not install." }],
     pool: "forks",
+    maxWorkers: WORKERS,
     // Node runs the sources itself, as in production. That takes about a seventh less CPU time.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // A large young generation saves about a tenth of the CPU time.

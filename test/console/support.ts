@@ -1,6 +1,5 @@
 import { Effect, Exit, Scope } from "effect"
-import { afterAll, afterEach, assert, beforeAll, beforeEach } from "vitest"
-import { isMissing, programPath } from "../support/programs.ts"
+import { afterAll, afterEach, assert, beforeAll } from "vitest"
 import { type ConsoleOptions, startConsole, type TestConsole } from "./support/start.ts"
 
 export * from "./support/keyboard.ts"
@@ -17,10 +16,6 @@ export const useConsole = (
   options: ConsoleOptions | Effect.Effect<ConsoleOptions, unknown, Scope.Scope> = {},
 ): TestConsole => {
   const app = {} as TestConsole
-  if (isMissing("chromium")) {
-    beforeEach(() => void programPath("chromium"))
-    return app
-  }
   const scope = Scope.makeUnsafe()
   const start = Effect.flatMap(Effect.isEffect(options) ? options : Effect.succeed(options), startConsole)
   beforeAll(async () => void Object.assign(app, await Effect.runPromise(Scope.provide(start, scope))))

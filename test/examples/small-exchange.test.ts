@@ -104,5 +104,6 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
           [0, 0, 2],
         )
       }),
+    { tags: ["integration"] },
   )
 })

@@ -3,10 +3,10 @@ import { once } from "node:events"
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { assert, describe, expect, it, onTestFinished } from "vitest"
+import { assert, describe, expect, it, onTestFinished, type TestContext } from "vitest"
 import { parse } from "yaml"
 import { assertServesConsole } from "../support/console-files.ts"
-import { findProgram, howToInstall, MissingProgram } from "../support/programs.ts"
+import { findProgram, howToInstall } from "../support/programs.ts"
 import { buildImage } from "./dockerfile.ts"
 
 const root = join(import.meta.dirname, "../..")
@@ -18,21 +18,19 @@ const emptyFolder = (): string => {
   return folder
 }
 
-/** These are too large to install for every test run. */
-const tool = (name: string, apt: string): string => {
+/** These are too large for `test:setup`, so their tests are skipped without them. */
+const tool = ({ skip }: TestContext, name: string, apt: string): string => {
   const program = { commands: [name], apt }
-  const path = findProgram(name, program)
-  if (path === undefined) throw new MissingProgram(howToInstall(name, program))
-  return path
+  return findProgram(name, program) ?? skip(howToInstall(name, program))
 }
 
 describe("deployment", () => {
-  it("docker-compose accepts the compose file, but not without a token", () => {
+  it("docker-compose accepts the compose file, but not without a token", (test) => {
     const cwd = emptyFolder()
     cpSync(join(root, "deploy/compose.yaml"), join(cwd, "compose.yaml"))
     const config = (variables: string) => {
       writeFileSync(join(cwd, ".env"), variables)
-      return spawnSync(tool("docker-compose", "docker-compose"), ["config"], { cwd, encoding: "utf8" })
+      return spawnSync(tool(test, "docker-compose", "docker-compose"), ["config"], { cwd, encoding: "utf8" })
     }
     const { status, stdout, stderr } = config("BLOCKWATCHER_API_TOKEN=t\nPOSTGRES_PASSWORD=p\nRPC_URL=u\n")
     assert.strictEqual(status, 0, stderr)
@@ -40,14 +38,16 @@ describe("deployment", () => {
     assert.include(config("POSTGRES_PASSWORD=p\n").stderr, "set it in deploy/.env")
   })
 
-  it("systemd accepts the unit without a warning", () => {
+  it("systemd accepts the unit without a warning", (test) => {
     const unit = join(emptyFolder(), "blockwatcher.service")
     // systemd checks that the executable exists.
     writeFileSync(
       unit,
       read("deploy/blockwatcher.service").replace(/(?<=ExecStart=)\S+/, join(root, "bin/blockwatcher.js")),
     )
-    const { status, stderr } = spawnSync(tool("systemd-analyze", "systemd"), ["verify", unit], { encoding: "utf8" })
+    const { status, stderr } = spawnSync(tool(test, "systemd-analyze", "systemd"), ["verify", unit], {
+      encoding: "utf8",
+    })
     assert.deepEqual([status, stderr], [0, ""])
   })
 

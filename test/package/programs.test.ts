@@ -4,17 +4,20 @@ import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { assert, beforeEach, describe, it, vi } from "vitest"
 import manifest from "../../package.json" with { type: "json" }
-import { providePrograms } from "../support/install-programs.ts"
-import { postgresTests } from "../support/postgres-tests.ts"
-import { choosePostgres, findProgram, INSTALL_FOLDER } from "../support/programs.ts"
+import { installPrograms } from "../support/install-programs.ts"
+import { choosePostgres, findProgram, INSTALL_FOLDER, programPath } from "../support/programs.ts"
+import { requirePrograms } from "../support/require-programs.ts"
+import { postgresTests } from "../support/suites/files.ts"
+import { isSelected } from "../support/suites/selection.ts"
 
 const PATH = process.env["PATH"]
 const COMMAND = "blockwatcher-example"
+const EXAMPLE = { example: { commands: [COMMAND], conda: "example" } }
 const MISSING =
   "example is not installed: install example from conda-forge, or set BLOCKWATCHER_TEST_EXAMPLE to its path."
 
 let folder: string
-let warnings: Array<string>
+let printed: Array<string>
 
 const script = (file: string, text = ""): string => {
   const path = join(folder, file)
@@ -23,19 +26,19 @@ const script = (file: string, text = ""): string => {
   return path
 }
 
-/** Runs the set-up of the tests with a micromamba that does this. */
+/** Runs `test:setup` with a micromamba that does this, and returns its exit code. */
 const provide = (installer: string) => {
   vi.stubEnv("BLOCKWATCHER_TEST_MICROMAMBA", script("micromamba", installer))
-  providePrograms({ example: { commands: [COMMAND], conda: "example" } })
+  return installPrograms(EXAMPLE)
 }
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "blockwatcher-programs-"))
-  warnings = []
-  const warn = vi.spyOn(console, "warn").mockImplementation((line) => warnings.push(line))
-  vi.stubEnv("PATH", folder).stubEnv("BLOCKWATCHER_TEST_EXAMPLE", "").stubEnv("BLOCKWATCHER_TEST_REQUIRE_PROGRAMS", "")
+  printed = []
+  const log = vi.spyOn(console, "log").mockImplementation((line) => printed.push(line))
+  vi.stubEnv("PATH", folder).stubEnv("BLOCKWATCHER_TEST_EXAMPLE", "")
   return () => {
-    warn.mockRestore()
+    log.mockRestore()
     vi.unstubAllEnvs()
     rmSync(folder, { recursive: true })
   }
@@ -52,19 +55,62 @@ describe("a program that tests need", () => {
   })
 
   it("is installed if it is missing", () => {
-    provide(`: > "${folder}/${COMMAND}"`)
-    assert.deepStrictEqual(warnings, ["The tests need example. Installing it with micromamba."])
-    assert.strictEqual(process.env["BLOCKWATCHER_TEST_EXAMPLE"], join(folder, COMMAND))
+    assert.strictEqual(provide(`: > "${folder}/${COMMAND}"`), 0)
+    const installer = `micromamba (example, into ${INSTALL_FOLDER}/example)`
+    assert.deepStrictEqual(printed.slice(1), [
+      `  example: will be installed with ${installer}`,
+      `Installing example with ${installer}.`,
+      "All programs are installed.",
+    ])
+  })
+
+  it("is only listed if it is there", () => {
+    const path = script(COMMAND)
+    assert.strictEqual(provide("exit 1"), 0)
+    assert.deepStrictEqual(printed.slice(1), [`  example: found at ${path}`, "All programs are installed."])
   })
 
   it("is named in one line if it cannot be installed", () => {
-    provide("exit 1")
-    assert.strictEqual(warnings.at(-1), `Skipping some tests, because ${MISSING}`)
+    assert.strictEqual(provide("exit 1"), 1)
+    assert.strictEqual(printed.at(-1), MISSING)
   })
 
-  it("fails the run if it cannot be installed and programs are required", () => {
-    vi.stubEnv("BLOCKWATCHER_TEST_REQUIRE_PROGRAMS", "1")
-    assert.throws(() => provide("exit 1"), MISSING)
+  it("fails a suite that needs it, which does not install it", () => {
+    vi.stubEnv("BLOCKWATCHER_TEST_MICROMAMBA", script("micromamba", `: > "${folder}/${COMMAND}"`))
+    for (const advice of ["npm run test:setup", MISSING]) assert.throws(() => requirePrograms(EXAMPLE), advice)
+    const path = script(COMMAND)
+    requirePrograms(EXAMPLE)
+    assert.strictEqual(process.env["BLOCKWATCHER_TEST_EXAMPLE"], path)
+  })
+
+  it("is refused to npm test even if it is installed", () => {
+    vi.stubEnv("BLOCKWATCHER_TEST_NO_PROGRAMS", "1").stubEnv("BLOCKWATCHER_TEST_KCAT", script("kcat"))
+    assert.throws(() => programPath("kcat"), 'needs kcat, so it belongs in "npm run test:integration"')
+  })
+})
+
+describe("the suite of a test", () => {
+  const files = { programTests: ["both.test.ts", "mail.test.ts"], postgresTests: ["both.test.ts", "both.slow.test.ts"] }
+
+  it.each([
+    ["both.test.ts", "on SQLite", [], "main"],
+    ["both.test.ts", "on PostgreSQL", [], "integration"],
+    ["mail.test.ts", "in a browser", ["integration"], "integration"],
+    ["all.integration.test.ts", "on SQLite", [], "integration"],
+    ["plain.test.ts", "parses a PostgreSQL URL", ["integration"], "main"],
+  ])("is exactly one for %s, %s", (file, title, tags, expected) => {
+    const suites = (["main", "integration"] as const).filter((suite) =>
+      isSelected({ suite, ...files }, { file, title, tags }),
+    )
+    assert.deepStrictEqual<ReadonlyArray<string>>(suites, [expected])
+  })
+
+  it("is also that of each PostgreSQL version, unless it runs on SQLite alone", () => {
+    const titles = ["on SQLite", "from SQLite to PostgreSQL", "in a cluster"]
+    const selected = (file: string) =>
+      titles.filter((title) => isSelected({ suite: "postgres", ...files }, { file, title, tags: [] }))
+    assert.deepStrictEqual(selected("both.test.ts"), ["from SQLite to PostgreSQL"])
+    assert.deepStrictEqual(selected("both.slow.test.ts"), ["from SQLite to PostgreSQL", "in a cluster"])
   })
 })
 
@@ -96,7 +142,7 @@ describe("PostgreSQL", () => {
 
   it("is tested again on a version only if the other suites use another", () => {
     const runOn18 = (own: number) => {
-      // This stands in for Vitest, which would install the version.
+      // This stands in for Vitest.
       const standIn = script("stand-in.mjs")
       writeFileSync(
         standIn,
@@ -126,7 +172,7 @@ describe(".ci/run", () => {
     script(
       "npm",
       `echo $(env | grep ^BLOCKWATCHER_TEST_ | cut -c19- | sort) "$@" >> "${log}"
-      [ "$2" != ${failing} ]`,
+      [ "$2" != ${failing} ] || { echo a.test.ts > "\${RERUN_LIST:-/dev/null}"; exit 1; }`,
     )
     const env = {
       PATH: `${folder}:${PATH}`,
@@ -134,13 +180,27 @@ describe(".ci/run", () => {
       BLOCKWATCHER_TEST_POSTGRES_VERSION: "16",
     }
     const { status } = spawnSync(join(import.meta.dirname, "../../.ci/run"), { env })
-    return { status, runs: [...(readFileSync(log, "utf8").match(/^.* run test.*$/gm) ?? [])] }
+    return { status, runs: [...(readFileSync(log, "utf8").match(/^.*run test.*$/gm) ?? [])] }
   }
-  const PARTS = ["test", "test:installs", "test:slow", "test:postgres-15", "test:postgres-18"] as const
+  const PARTS = [
+    "test",
+    "test:integration",
+    "test:installs",
+    "test:slow",
+    "test:postgres-15",
+    "test:postgres-18",
+  ] as const
 
   it("runs npm test as a newcomer does, and then the rest of test:all", () => {
-    assert.deepStrictEqual(runCi(), { status: 0, runs: PARTS.map((part) => `REQUIRE_PROGRAMS=1 run ${part}`) })
+    assert.deepStrictEqual(runCi(), {
+      status: 0,
+      runs: ["test", "test:setup", ...PARTS.slice(1)].map((part) => `run ${part}`),
+    })
     assert.strictEqual(manifest.scripts["test:all"], PARTS.map((part) => manifest.scripts[part]).join(" && "))
+  })
+
+  it("gives npm test no second chance", () => {
+    assert.deepStrictEqual(runCi("test"), { status: 1, runs: ["run test"] })
   })
 
   it.each(["15", "18"])("fails if the tests fail only on PostgreSQL %s", (version) => {

@@ -6,7 +6,6 @@ import { layerPostgres, layerSqlite } from "blockwatcher"
 import { Effect } from "effect"
 import { nameIn } from "../support/postgres.ts"
 import { temporaryFolder } from "../support/process.ts"
-import { isMissing } from "../support/programs.ts"
 import { sharedPostgres } from "../support/shared-postgres.ts"
 import { type AfterUpgrade, afterUpgrade, FINAL_CHAIN } from "./after-upgrade.ts"
 import type { BeforeUpgrade } from "./before-upgrade.ts"
@@ -55,7 +54,7 @@ const heldAfter = (deliveries: ReadonlyArray<string>): Array<number> => {
 
 const cases = RELEASES.flatMap((release) => [
   ["sqlite database", release] as const,
-  ...(isMissing("postgres") ? [] : [["postgres database", release] as const]),
+  ["postgres database", release] as const,
   ...(isSince(release, "b9a265b") ? [["sqlite backup", release] as const] : []),
 ])
 

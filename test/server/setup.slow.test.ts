@@ -12,6 +12,7 @@ import { startChat } from "../support/destinations/chat.ts"
 import { slackWebhook } from "../support/destinations/slack.ts"
 import { freePort } from "../support/free-port.ts"
 import { launchNode, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
+import { programPath } from "../support/programs.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { BIN, contentOf, ENV, run, startProtocolChain } from "../support/setup.ts"
 
@@ -40,11 +41,14 @@ const converse = Effect.fnUntraced(function* (
   dialogue: ReadonlyArray<readonly [question: RegExp, keys: string]>,
 ) {
   const command = [process.execPath, ...fromBundle(), BIN, ...args].map(shellWord).join(" ")
-  const terminal = yield* launchProgram(["script", "-qec", `stty cols 120 rows 40; exec ${command}`, "/dev/null"], {
-    cwd,
-    env: ENV,
-    hasInput: true,
-  })
+  const terminal = yield* launchProgram(
+    [programPath("script"), "-qec", `stty cols 120 rows 40; exec ${command}`, "/dev/null"],
+    {
+      cwd,
+      env: ENV,
+      hasInput: true,
+    },
+  )
   let seen = 0
   for (const [question, keys] of dialogue) {
     yield* terminal.waitUntil(`it asks ${question}`, () => question.test(terminal.output.stdout.slice(seen)))

@@ -1,9 +1,17 @@
+// npm run test:setup
+// Lists the programs that the tests outside `npm test` need, and installs the missing ones.
 import { execFileSync } from "node:child_process"
 import { existsSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { findProgram, howToInstall, INSTALL_FOLDER, isRoot, type Program, PROGRAMS, settingOf } from "./programs.ts"
-
-const PLAYWRIGHT = join(import.meta.dirname, "../../node_modules/playwright-core/cli.js")
+import {
+  findProgram,
+  howToInstall,
+  INSTALL_FOLDER,
+  isRoot,
+  postgresProgram,
+  type Program,
+  PROGRAMS,
+} from "./programs.ts"
 
 /** Debian starts the service of a new package unless this script exits with 101. */
 const SERVICE_POLICY = "/usr/sbin/policy-rc.d"
@@ -31,44 +39,65 @@ const installWithApt = (aptGet: string, name: string): void => {
   }
 }
 
+interface Installer {
+  readonly description: string
+  readonly install: () => void
+}
+
 /** The installers that this machine has for a program. micromamba is first because it changes only one folder. */
-function* installers({ apt, conda, playwright }: Program): Generator<readonly [string, () => void]> {
+function* installers({ apt, conda }: Program): Generator<Installer> {
   const micromamba = findProgram("micromamba", { commands: ["micromamba"] })
   if (conda && micromamba) {
     const prefix = join(INSTALL_FOLDER, conda.replace("=", "-"))
     const channel = ["--override-channels", "--channel", "conda-forge"]
-    yield ["micromamba", () => run(micromamba, "create", "--yes", "--prefix", prefix, ...channel, conda)]
+    yield {
+      description: `micromamba (${conda}, into ${prefix})`,
+      install: () => run(micromamba, "create", "--yes", "--prefix", prefix, ...channel, conda),
+    }
   }
   const aptGet = findProgram("apt-get", { commands: ["apt-get"] })
-  if (apt && aptGet && isRoot) yield ["apt-get", () => installWithApt(aptGet, apt)]
-  if (playwright) yield ["playwright", () => run(process.execPath, PLAYWRIGHT, "install", playwright)]
+  if (apt && aptGet && isRoot) yield { description: `apt-get (${apt})`, install: () => installWithApt(aptGet, apt) }
 }
 
-const install = (name: string, program: Program): string | undefined => {
-  for (const [installer, runInstaller] of installers(program)) {
-    console.warn(`The tests need ${name}. Installing it with ${installer}.`)
+const planFor = (name: string, program: Program): string => {
+  const path = findProgram(name, program)
+  if (path !== undefined) return `found at ${path}`
+  const ways = Array.from(installers(program), ({ description }) => description)
+  return ways.length > 0
+    ? `will be installed with ${ways.join(", or else ")}`
+    : "missing, and you must install it yourself"
+}
+
+/** Returns whether the program is there afterwards. */
+const provide = (name: string, program: Program): boolean => {
+  const isFound = () => findProgram(name, program) !== undefined
+  for (const { description, install } of installers(program)) {
+    if (isFound()) return true
+    console.log(`Installing ${name} with ${description}.`)
     try {
-      runInstaller()
+      install()
     } catch (error) {
-      console.warn((error as Error).message.trim())
+      console.log((error as Error).message.trim())
     }
-    const path = findProgram(name, program)
-    if (path !== undefined) return path
   }
-  return undefined
+  return isFound()
 }
 
-/** Installs the missing programs where it can, and passes all paths on to the test workers. */
-export const providePrograms = (programs: Readonly<Record<string, Program>>): void => {
-  const missing: Array<string> = []
-  for (const [name, program] of Object.entries(programs)) {
-    const path = findProgram(name, program) ?? install(name, program)
-    if (path === undefined) missing.push(howToInstall(name, program))
-    else process.env[settingOf(name)] = path
-  }
-  if (missing.length > 0 && process.env["BLOCKWATCHER_TEST_REQUIRE_PROGRAMS"]) throw new Error(missing.join("\n"))
-  for (const line of missing) console.warn(`Skipping some tests, because ${line}`)
+/** Lists the programs, and then installs the missing ones. Returns the exit code. */
+export const installPrograms = (programs: Readonly<Record<string, Program>>): number => {
+  const all = Object.entries(programs)
+  console.log("The integration tests and the slow tests need these programs:")
+  for (const [name, program] of all) console.log(`  ${name}: ${planFor(name, program)}`)
+  const missing = all.filter(([name, program]) => !provide(name, program))
+  for (const [name, program] of missing) console.log(howToInstall(name, program))
+  if (missing.length > 0) return 1
+  console.log("All programs are installed.")
+  return 0
 }
 
-/** Vitest's global setup. */
-export const setup = (): void => providePrograms(PROGRAMS)
+if (import.meta.main) {
+  const { postgres: _, ...others } = PROGRAMS
+  const versions = ["15", "18", process.env["BLOCKWATCHER_TEST_POSTGRES_VERSION"]].filter(Boolean)
+  const servers = versions.map((version) => [`postgres-${version}`, postgresProgram(version)])
+  process.exitCode = installPrograms({ ...Object.fromEntries(servers), ...others })
+}

@@ -15,7 +15,7 @@ const forFile = <Server extends PostgresClient>(
   })
   afterAll(() => server && close(server))
   const running = (): Server => {
-    // Skips the test if PostgreSQL is not installed.
+    // Fails with advice if this run has no PostgreSQL.
     programPath("postgres")
     return server!
   }

@@ -34,7 +34,7 @@ const majorVersion = (path: string): number =>
   Number(/\d+/.exec(spawnSync(path, ["--version"], { encoding: "utf8" }).stdout)?.[0])
 
 /**
- * The `wanted` version, or else the machine's own before one that the tests installed, and the oldest first. So a
+ * The `wanted` version, or else the machine's own before one that `test:setup` installed, and the oldest first. So a
  * version that was installed for one run does not change what later runs test.
  */
 export const choosePostgres = (
@@ -47,18 +47,21 @@ export const choosePostgres = (
   return (fitting.find(({ path }) => !path.startsWith(INSTALL_FOLDER)) ?? fitting[0])?.path
 }
 
+/** PostgreSQL in one major version, or in any that is supported. */
+export const postgresProgram = (version: string | undefined): Program => ({
+  commands: ["postgres"],
+  folders: ["/usr/lib/postgresql/*/bin", "{/opt/homebrew,/usr/local}/opt/postgresql*/bin"],
+  choose: (paths) =>
+    choosePostgres(
+      paths.map((path) => ({ path, major: majorVersion(path) })),
+      version,
+    ),
+  apt: version ? `postgresql-${version}` : "postgresql",
+  conda: version ? `postgresql=${version}` : "postgresql",
+})
+
 export const PROGRAMS = {
-  postgres: {
-    commands: ["postgres"],
-    folders: ["/usr/lib/postgresql/*/bin", "{/opt/homebrew,/usr/local}/opt/postgresql*/bin"],
-    choose: (paths) =>
-      choosePostgres(
-        paths.map((path) => ({ path, major: majorVersion(path) })),
-        POSTGRES_VERSION,
-      ),
-    apt: POSTGRES_VERSION ? `postgresql-${POSTGRES_VERSION}` : "postgresql",
-    conda: POSTGRES_VERSION ? `postgresql=${POSTGRES_VERSION}` : "postgresql",
-  },
+  postgres: postgresProgram(POSTGRES_VERSION),
   chromium: {
     commands: [
       "chromium-headless-shell",
@@ -92,6 +95,7 @@ export const PROGRAMS = {
   },
   pgbouncer: { commands: ["pgbouncer"], apt: "pgbouncer" },
   openssl: { commands: ["openssl"], apt: "openssl", conda: "openssl" },
+  script: { commands: ["script"], apt: "bsdutils" },
 } satisfies Record<string, Program>
 
 export type ProgramName = keyof typeof PROGRAMS
@@ -124,18 +128,24 @@ export const howToInstall = (name: string, { apt, conda, playwright }: Program):
   return `${name} is not installed: ${ways.filter(Boolean).join(", ")}, or set ${settingOf(name)} to its path.`
 }
 
-/** Skips the test that it ends: see `skip-missing-programs.ts`. */
-export class MissingProgram extends Error {
-  override readonly name = "MissingProgram"
-}
+export const RUN_SETUP = 'Run "npm run test:setup" to install the programs that these tests need.'
 
-/** For `describe.skipIf`, where a `beforeAll` hook needs the program. */
-export const isMissing = (name: ProgramName): boolean => findProgram(name, PROGRAMS[name]) === undefined
+/** `npm test` uses no program even if it is installed, so it does the same on every machine. */
+const areProgramsAllowed = (): boolean => !process.env["BLOCKWATCHER_TEST_NO_PROGRAMS"]
 
-/** The path of a program. If it is missing, the calling test is skipped. */
+/** For a hook that prepares a program which only some tests of its file need. Never skip a test by it. */
+export const isMissing = (name: ProgramName): boolean =>
+  !areProgramsAllowed() || findProgram(name, PROGRAMS[name]) === undefined
+
+/** The path of a program. Fails with advice if it is missing, or if the calling test is in the wrong suite. */
 export const programPath = (name: ProgramName): string => {
+  if (!areProgramsAllowed())
+    throw new Error(
+      `This test needs ${name}, so it belongs in "npm run test:integration". ` +
+        'Give it the option { tags: ["integration"] }, or name its file *.integration.test.ts.',
+    )
   const path = findProgram(name, PROGRAMS[name])
-  if (path === undefined) throw new MissingProgram(howToInstall(name, PROGRAMS[name]))
+  if (path === undefined) throw new Error(`${RUN_SETUP}\n${howToInstall(name, PROGRAMS[name])}`)
   return path
 }
 

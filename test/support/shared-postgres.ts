@@ -18,9 +18,10 @@ export class SharedPostgres extends PostgresClient {
   readonly #made: Array<string> = []
 
   constructor() {
-    // Skips the test if PostgreSQL is not installed.
+    // Fails with advice if this run has no PostgreSQL.
     programPath("postgres")
-    if (process.env[PORT] === undefined) throw new Error("this suite starts no PostgreSQL: run the test with npm test")
+    if (process.env[PORT] === undefined)
+      throw new Error("this suite starts no PostgreSQL: run the test with npm run test:integration")
     super(Number(process.env[PORT]))
   }
 

@@ -16,7 +16,6 @@ import { graphqlData } from "../support/graphql.ts"
 import { waitForCheckpoint } from "../support/network.ts"
 import { Client } from "../support/postgres.ts"
 import { type Server, temporaryFolder, writeFiles } from "../support/process.ts"
-import { isMissing } from "../support/programs.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
@@ -71,7 +70,7 @@ const DESTINATIONS: ReadonlyArray<Effect.Effect<Destination, Error, Scope.Scope>
   chat(discord),
   chat(telegram, { chat_id: PRIVATE_CHAT }),
   pagerduty,
-  ...(isMissing("alertmanager") ? [] : [alertmanager]),
+  alertmanager,
 ]
 
 const [PAYMENTS, GAUGE] = [1, 2]

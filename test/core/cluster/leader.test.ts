@@ -90,7 +90,10 @@ describe("the leader", () => {
     }),
   )
 
-  it.effect.runIf(process.platform === "linux")("gives nothing to an exited server that still seems connected", () =>
+  // Only Linux tells when another process started.
+  if (process.platform !== "linux") return
+
+  it.effect("gives nothing to an exited server that still seems connected", () =>
     Effect.gen(function* () {
       // This pid, but another start time.
       const exited = makeHolder().split(" ").with(4, "1").join(" ")

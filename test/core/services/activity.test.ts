@@ -17,7 +17,6 @@ import { StorageError } from "../../../core/storage/error.ts"
 import { GraphqlServer } from "../../../server/http.ts"
 import { graphql, graphqlData } from "../../support/graphql.ts"
 import { refuser } from "../../support/host-sinks.ts"
-import { isMissing } from "../../support/programs.ts"
 import { databaseFile } from "../../support/runtime.ts"
 import { type ScriptedEvent, ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { newDatabase } from "../../support/shared-postgres.ts"
@@ -82,7 +81,7 @@ for (const { name, make } of databases) {
     }),
   )
 
-  describe.skipIf(name === "postgres" && isMissing("postgres"))(`activity on ${name}`, () => {
+  describe(`activity on ${name}`, () => {
     it.live("counts events, hits and matches through a reorganisation, an edit, a restart and a deletion", () =>
       Effect.gen(function* () {
         const feed = new ScriptedFeed()

@@ -4,7 +4,6 @@ import { PrometheusMetrics } from "effect/observability"
 import { layerSqlite } from "../../../core/index.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { waitForState } from "../../support/network.ts"
-import { isMissing } from "../../support/programs.ts"
 import { transfer } from "../../support/scripted-network.ts"
 import { backUp, newPath, onNewPostgres, onSqlite, sql } from "../storage/backup/databases.ts"
 import { calm, EDGE, HOUR, makeWorld } from "./world.ts"
@@ -19,7 +18,7 @@ const statesIn = (file: string) =>
   sql(file, "SELECT sink, state FROM deliveries ORDER BY sink, seq").map(({ sink, state }) => `${sink} ${state}`)
 
 for (const [name, newDatabase] of Object.entries(DATABASES)) {
-  describe.skipIf(name === "PostgreSQL" && isMissing("postgres"))(`on ${name}, a silence`, () => {
+  describe(`on ${name}, a silence`, () => {
     it.live("keeps matches and digests from destinations, and is counted, never retracted, and pruned", () =>
       Effect.gen(function* () {
         const database = yield* newDatabase

@@ -51,7 +51,7 @@ const isReachable = ({ reachable }: { reachable: boolean }) => reachable
 
 type World = Effect.Success<typeof setUp>
 
-/** The first test starts the servers, because only a test can be skipped if PostgreSQL is missing. */
+/** The first test starts the servers, and the others share them. */
 class Shared extends Context.Service<Shared, { readonly world: Effect.Effect<World, unknown> }>()("Shared") {}
 
 const shared = Effect.gen(function* () {

@@ -48,59 +48,65 @@ const setUp = Effect.gen(function* () {
 })
 
 describe("a monitor that cannot see", () => {
-  it.live("says so for each address, in its error, the log, health and metrics, and in a recheck afterwards", () =>
-    Effect.gen(function* () {
-      const { node, folder, server, put, monitor, read, get } = yield* setUp
-      const [newer, older] = yield* Effect.promise(async () => [await node.deployEmitter(), await node.deployEmitter()])
-      const safes = { kind: "event", address: [newer, older] }
-      yield* put("owners", { ...safes, event: INDEXED })
-      yield* put("both", { ...safes, event: [INDEXED, PLAIN] })
-      yield* put("waits", { kind: "state", every: 1_000_000, reads: { coin: { balance: ACCOUNT } } })
+  it.live(
+    "says so for each address, in its error, the log, health and metrics, and in a recheck afterwards",
+    () =>
+      Effect.gen(function* () {
+        const { node, folder, server, put, monitor, read, get } = yield* setUp
+        const [newer, older] = yield* Effect.promise(async () => [
+          await node.deployEmitter(),
+          await node.deployEmitter(),
+        ])
+        const safes = { kind: "event", address: [newer, older] }
+        yield* put("owners", { ...safes, event: INDEXED })
+        yield* put("both", { ...safes, event: [INDEXED, PLAIN] })
+        yield* put("waits", { kind: "state", every: 1_000_000, reads: { coin: { balance: ACCOUNT } } })
 
-      yield* read(() => node.emit(newer!, [indexedLog]))
-      yield* read(() => node.emit(older!, [plainLog, plainLog, plainLog, plainLog]))
-      const block = yield* read(() => node.emit(newer!, [indexedLog]))
+        yield* read(() => node.emit(newer!, [indexedLog]))
+        yield* read(() => node.emit(older!, [plainLog, plainLog, plainLog, plainLog]))
+        const block = yield* read(() => node.emit(newer!, [indexedLog]))
 
-      const { error } = yield* monitor("owners")
-      assert.include(error, getAddress(older!))
-      assert.include(error, `would fit: ${PLAIN}`)
-      assert.notInclude(error, getAddress(newer!))
-      assert.deepStrictEqual(yield* monitor("both"), { error: null, warning: null })
-      assert.isNotNull((yield* monitor("waits")).error)
-      yield* server.waitUntil("the error is logged", () => /ERROR.*owners.*do not decode/.test(server.output.stdout))
+        const { error } = yield* monitor("owners")
+        assert.include(error, getAddress(older!))
+        assert.include(error, `would fit: ${PLAIN}`)
+        assert.notInclude(error, getAddress(newer!))
+        assert.deepStrictEqual(yield* monitor("both"), { error: null, warning: null })
+        assert.isNotNull((yield* monitor("waits")).error)
+        yield* server.waitUntil("the error is logged", () => /ERROR.*owners.*do not decode/.test(server.output.stdout))
 
-      for (const path of ["/healthz", "/readyz"]) {
-        const { status, body } = yield* get(path)
-        assert.strictEqual(status, 200)
-        assert.deepStrictEqual(JSON.parse(body).networks[0].monitorErrors, [{ monitor: "owners", error }])
-        assert.strictEqual(JSON.parse(body).status, "degraded")
-      }
-      const { body } = yield* get("/metrics")
-      const series = (name: string) => [...samplesOf(body)].filter(([one]) => one.startsWith(`${name}{`))
-      assert.deepStrictEqual(series("blockwatcher_monitor_error"), [
-        ['blockwatcher_monitor_error{network="net",monitor="owners"}', 1],
-      ])
-      assert.deepStrictEqual(series("blockwatcher_undecodable_events_total"), [
-        ['blockwatcher_undecodable_events_total{network="net"}', 4],
-      ])
-      assert.isNull(yield* checkAlerts([body, body], ["MonitorError"]))
+        for (const path of ["/healthz", "/readyz"]) {
+          const { status, body } = yield* get(path)
+          assert.strictEqual(status, 200)
+          assert.deepStrictEqual(JSON.parse(body).networks[0].monitorErrors, [{ monitor: "owners", error }])
+          assert.strictEqual(JSON.parse(body).status, "degraded")
+        }
+        const { body } = yield* get("/metrics")
+        const series = (name: string) => [...samplesOf(body)].filter(([one]) => one.startsWith(`${name}{`))
+        assert.deepStrictEqual(series("blockwatcher_monitor_error"), [
+          ['blockwatcher_monitor_error{network="net",monitor="owners"}', 1],
+        ])
+        assert.deepStrictEqual(series("blockwatcher_undecodable_events_total"), [
+          ['blockwatcher_undecodable_events_total{network="net"}', 4],
+        ])
+        assert.isNull(yield* checkAlerts([body, body], ["MonitorError"]))
 
-      yield* put("owners", { ...safes, event: [INDEXED, PLAIN] })
-      yield* read(() => node.emit(older!, [plainLog]))
-      assert.notInclude((yield* get("/metrics")).body, "blockwatcher_monitor_error")
-      assert.strictEqual(JSON.parse((yield* get("/healthz")).body).status, "ok")
+        yield* put("owners", { ...safes, event: [INDEXED, PLAIN] })
+        yield* read(() => node.emit(older!, [plainLog]))
+        assert.notInclude((yield* get("/metrics")).body, "blockwatcher_monitor_error")
+        assert.strictEqual(JSON.parse((yield* get("/healthz")).body).status, "ok")
 
-      const args = ["recheck", "--url", server.url, "--network", "net", "--from", `${block - 1}`]
-      const recheck = yield* launchNode([BIN, ...args], { cwd: folder, env: {} })
-      yield* recheck.ended
-      assert.match(recheck.output.stdout, new RegExp(`^owners +${block + 1}$`, "m"))
-      assert.match(recheck.output.stdout, new RegExp(`^both +${block - 1}$`, "m"))
-      assert.match(recheck.output.stdout, /^waits +not checked$/m)
-      assert.include(recheck.output.stdout, "backfill")
-      const cancel = yield* launchNode([BIN, ...args.slice(0, -2), "--cancel"], { cwd: folder, env: {} })
-      yield* cancel.ended
-      assert.match(cancel.output.stdout, /^done before block \d+: 0 missed matches found$/m)
-    }),
+        const args = ["recheck", "--url", server.url, "--network", "net", "--from", `${block - 1}`]
+        const recheck = yield* launchNode([BIN, ...args], { cwd: folder, env: {} })
+        yield* recheck.ended
+        assert.match(recheck.output.stdout, new RegExp(`^owners +${block + 1}$`, "m"))
+        assert.match(recheck.output.stdout, new RegExp(`^both +${block - 1}$`, "m"))
+        assert.match(recheck.output.stdout, /^waits +not checked$/m)
+        assert.include(recheck.output.stdout, "backfill")
+        const cancel = yield* launchNode([BIN, ...args.slice(0, -2), "--cancel"], { cwd: folder, env: {} })
+        yield* cancel.ended
+        assert.match(cancel.output.stdout, /^done before block \d+: 0 missed matches found$/m)
+      }),
+    { tags: ["integration"] },
   )
 
   it.live("still says so after a restart, until a log of that contract decodes", () =>

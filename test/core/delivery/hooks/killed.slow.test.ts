@@ -2,7 +2,6 @@ import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { launchNode } from "../../../support/process.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
 import { newPath, onPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { calm, EDGE, makeWorld } from "./world.ts"
@@ -16,7 +15,7 @@ const POSTS = {
 }
 
 for (const [name, [newPlace, on]] of Object.entries(DATABASES)) {
-  describe.skipIf(name === "PostgreSQL" && isMissing("postgres"))(`on ${name}`, () => {
+  describe(`on ${name}`, () => {
     for (const [point, expected] of Object.entries(POSTS)) {
       it.live(`the next owner corrects what a process posted before its SIGKILL at ${point}`, () =>
         Effect.gen(function* () {

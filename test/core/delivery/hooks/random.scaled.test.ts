@@ -2,7 +2,6 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { RateLimited, TooLarge, Transient } from "../../../../core/index.ts"
 import { valueOf } from "../../../support/host-sinks.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { casesOf, choices } from "../../../support/seed.ts"
 import { turns } from "../../../support/test-clock.ts"
 import { calm, DATABASES, EDGE, makeWorld, type Post, range } from "./world.ts"
@@ -29,7 +28,7 @@ const heldOf = (posts: ReadonlyArray<Post>): ReadonlyArray<string> => {
 }
 
 for (const [name, newDatabase] of Object.entries(DATABASES)) {
-  describe.skipIf(name === "PostgreSQL" && isMissing("postgres"))(`on ${name}`, () => {
+  describe(`on ${name}`, () => {
     for (const stream of casesOf(name === "SQLite" ? [0, 3, 5] : [7], range(8, 15))) {
       const [areAlerts, hasRate, isDurable] = [1, 2, 4].map((bit) => (stream & bit) !== 0)
       it.live(`partial successes, kills and reorganisations lose no delivery and no receipt (${stream})`, () =>

@@ -5,7 +5,6 @@ import { endOf } from "../../../../core/model/cursor.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import { lettersIn, lettersOf, waitForLetters } from "../../../support/dead-letters.ts"
 import { waitForEnd } from "../../../support/network.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { tick, tickUntil } from "../../../support/test-clock.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { backUp } from "../../storage/backup/databases.ts"
@@ -15,7 +14,7 @@ const accept = ({ length }: ReadonlyArray<unknown>) => Effect.succeed(length)
 const refuse = () => new Permanent({ reason: "no" })
 
 for (const [name, newDatabase] of Object.entries(DATABASES)) {
-  describe.skipIf(name === "PostgreSQL" && isMissing("postgres"))(`on ${name}, a receipt`, () => {
+  describe(`on ${name}, a receipt`, () => {
     it.live("comes back with the retraction after a restart, is in backups, and goes with its sink or network", () =>
       Effect.gen(function* () {
         const database = yield* newDatabase

@@ -1,7 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Latch, Layer } from "effect"
 import { Blockwatcher, type HostSink, layerSqlite, Permanent, Transient } from "../../../../core/index.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { tick, tickUntil, turns } from "../../../support/test-clock.ts"
@@ -10,25 +9,23 @@ import { calm, DATABASES, EDGE, makeWorld, range } from "./world.ts"
 
 describe("refresh", () => {
   for (const [name, newDatabase] of Object.entries(DATABASES)) {
-    it.live.skipIf(name === "PostgreSQL" && isMissing("postgres"))(
-      `gets the firing alerts in pages soon after a start, while the network is paused, on ${name}`,
-      () =>
-        Effect.gen(function* () {
-          const pages: Array<ReadonlyArray<unknown>> = []
-          // One page that is refused must not let the other alerts expire.
-          const refresh = (receipts: ReadonlyArray<unknown>) =>
-            Effect.suspend(() => (pages.push(receipts) === 1 ? new Permanent({ reason: "no" }) : Effect.void))
-          const world = yield* makeWorld({ database: yield* newDatabase, monitor: EDGE, refresh, takesMany: true })
-          yield* world.mine(...range(1, 250), calm(1))
-          yield* world.mine(251, calm(2))
-          yield* world.reorganise(1)
-          yield* world.resources().pauseNetwork("test")
-          yield* world.stop
-          pages.length = 0
-          yield* world.start()
-          yield* waitUntil("it is refreshed", () => pages.length === 2, 30_000)
-          assert.sameMembers(pages.flat(), range(2, 250))
-        }),
+    it.live(`gets the firing alerts in pages soon after a start, while the network is paused, on ${name}`, () =>
+      Effect.gen(function* () {
+        const pages: Array<ReadonlyArray<unknown>> = []
+        // One page that is refused must not let the other alerts expire.
+        const refresh = (receipts: ReadonlyArray<unknown>) =>
+          Effect.suspend(() => (pages.push(receipts) === 1 ? new Permanent({ reason: "no" }) : Effect.void))
+        const world = yield* makeWorld({ database: yield* newDatabase, monitor: EDGE, refresh, takesMany: true })
+        yield* world.mine(...range(1, 250), calm(1))
+        yield* world.mine(251, calm(2))
+        yield* world.reorganise(1)
+        yield* world.resources().pauseNetwork("test")
+        yield* world.stop
+        pages.length = 0
+        yield* world.start()
+        yield* waitUntil("it is refreshed", () => pages.length === 2, 30_000)
+        assert.sameMembers(pages.flat(), range(2, 250))
+      }),
     )
   }
 

@@ -13,7 +13,6 @@ import { survivesFaults } from "../../../support/brokers/story.ts"
 import { makeCertificate, makeClientCertificate } from "../../../support/destinations/email.ts"
 import { freePort } from "../../../support/free-port.ts"
 import { temporaryFolder, writeFiles } from "../../../support/process.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { startReceiver } from "../../../support/receiver.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { makeSink, pluginServices } from "../sink.ts"
@@ -116,7 +115,7 @@ const isBlocked = Effect.fnUntraced(function* (sink: Sink, reason: RegExp, waiti
 
 const services = Layer.merge(Layer.effect(Rabbit, start), pluginServices({ AMQP_PASSWORD: PASSWORD }))
 
-describe.skipIf(isMissing("rabbitmq-server"))("the amqp sink", () => {
+describe("the amqp sink", () => {
   layer(services, { excludeTestServices: true })("with RabbitMQ", (it) => {
     it.effect("keeps the contract of sinks", () =>
       Effect.gen(function* () {

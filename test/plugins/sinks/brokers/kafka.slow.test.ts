@@ -10,7 +10,6 @@ import kafka from "../../../../plugins/sinks/kafka/index.ts"
 import type { Behaviour } from "../../../support/brokers/kafka-proxy.ts"
 import { startMockCluster, startTopic } from "../../../support/brokers/kafka.ts"
 import { makeCertificate } from "../../../support/destinations/email.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { aMatch, makeSink, matchDelivery, pluginServices, retractedDelivery } from "../sink.ts"
 
@@ -51,11 +50,10 @@ const listen = (server: Server, host: string) =>
     () => Effect.sync(() => server.close()),
   ).pipe(Effect.map(() => `${host}:${(server.address() as AddressInfo).port}`))
 
-describe.skipIf(isMissing("kcat"))("the kafka sink", async () => {
+describe("the kafka sink", async () => {
   const scope = Scope.makeUnsafe()
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
   // The body of a skipped suite runs too.
-  if (isMissing("kcat")) return it("needs kcat")
   const shared = <A>(effect: Effect.Effect<A, never, Scope.Scope>) => Effect.runPromise(Scope.provide(effect, scope))
   const cluster = await shared(startMockCluster)
 

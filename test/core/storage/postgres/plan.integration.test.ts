@@ -5,7 +5,6 @@ import { connection } from "../../../../core/storage/postgres/connection.ts"
 import { open } from "../../../../core/storage/postgres/open.ts"
 import { sql } from "../../../../core/storage/postgres/queries/sql.ts"
 import { sharedStatements } from "../statements.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
@@ -80,7 +79,7 @@ beforeAll(() =>
 
 const states = ["empty", "full"] as const
 
-describe.skipIf(isMissing("postgres")).each(states)("hot statements on tables that are %s", (tables) => {
+describe.each(states)("hot statements on tables that are %s", (tables) => {
   for (const name of Object.keys(statements)) {
     it(`${name} reads no whole table of rows`, () => {
       const plan = plans[tables].get(name)!

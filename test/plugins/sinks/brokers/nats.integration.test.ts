@@ -10,7 +10,6 @@ import { startNats, SUBJECT } from "../../../support/brokers/nats.ts"
 import { makeCertificate } from "../../../support/destinations/email.ts"
 import { freePort } from "../../../support/free-port.ts"
 import { temporaryFolder, writeFiles } from "../../../support/process.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { startReceiver } from "../../../support/receiver.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { aMatch, makeSink, matchDelivery, pluginServices } from "../sink.ts"
@@ -63,8 +62,7 @@ const makeOperator = () => {
   }
 }
 
-describe.skipIf(isMissing("nats-server"))("the nats sink", async () => {
-  if (isMissing("nats-server")) return it("needs nats-server")
+describe("the nats sink", async () => {
   const scope = Scope.makeUnsafe()
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
   const users = `authorization { users: [

@@ -8,7 +8,6 @@ import { type Endpoint, openEndpoint } from "../../../../core/storage/postgres/e
 import { directAddress } from "../../../../core/storage/postgres/pooler.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { parseDatabase } from "../../../../server/environment/values.ts"
-import { isMissing } from "../../../support/programs.ts"
 import { at, batch, lease, match } from "../builders.ts"
 import { pgbouncer } from "./pgbouncer.ts"
 import { ownPostgresServer } from "../../../support/postgres-server.ts"
@@ -131,7 +130,7 @@ describe("a pooler", () => {
   })
 })
 
-describe.skipIf(isMissing("postgres") || isMissing("openssl"))("with TLS on the server,", () => {
+describe("with TLS on the server,", () => {
   beforeAll(() => enableTls(postgres.server))
   const TLS_ONLY = "tls_only:hunter2@127.0.0.1:PORT/postgres"
   const UNTRUSTED = /sslrootcert=PATH/
