@@ -5,6 +5,7 @@ import { createInterface } from "node:readline"
 import { Effect, type Scope } from "effect"
 import { type Address, createTestClient, type Hex, http, publicActions, walletActions } from "viem"
 import { foundry } from "viem/chains"
+import { type AnvilProxy, startAnvilProxy } from "./anvil-proxy.ts"
 import { EMITTER_BYTECODE, emitterCall } from "./emitter.ts"
 
 const require = createRequire(import.meta.url)
@@ -37,16 +38,20 @@ export class Anvil {
   readonly url: string
   readonly client: ReturnType<typeof client>
   readonly #process: ChildProcess
+  readonly #proxy: AnvilProxy
 
-  private constructor(url: string, child: ChildProcess) {
-    this.url = url
-    this.client = client(url)
+  private constructor(proxy: AnvilProxy, child: ChildProcess) {
+    this.url = proxy.url
+    this.client = client(proxy.url)
+    this.#proxy = proxy
     this.#process = child
   }
 
   static async start(args: ReadonlyArray<string> = []): Promise<Anvil> {
-    const port = args.includes("--port") ? [] : ["--port", "0"]
-    const child = spawn(require.resolve(BINARY), ["--host", "127.0.0.1", ...port, ...args], {
+    // The proxy takes the requested port.
+    const flags = [...args]
+    const port = flags.includes("--port") ? Number(flags.splice(flags.indexOf("--port"), 2)[1]) : 0
+    const child = spawn(require.resolve(BINARY), ["--host", "127.0.0.1", "--port", "0", ...flags], {
       stdio: ["ignore", "pipe", "inherit"],
     })
     const lines = createInterface({ input: child.stdout })
@@ -54,12 +59,17 @@ export class Anvil {
       const address = /^Listening on (\S+)$/.exec(line)?.[1]
       if (address === undefined) continue
       child.stdout.resume()
-      return new Anvil(`http://${address}`, child)
+      const proxy = await startAnvilProxy(new URL(`http://${address}`), port).catch((error) => {
+        child.kill("SIGKILL")
+        throw error
+      })
+      return new Anvil(proxy, child)
     }
     throw new Error("anvil ended before it listened")
   }
 
   async stop(): Promise<void> {
+    await this.#proxy.close()
     if (this.#process.exitCode !== null || this.#process.signalCode !== null) return
     const exited = once(this.#process, "exit")
     this.#process.kill("SIGKILL")
