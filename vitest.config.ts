@@ -122,8 +122,9 @@ export default defineConfig(({ mode }) => ({
     // A large young generation saves about a tenth of the CPU time.
     execArgv: ["--conditions=blockwatcher-source", "--min-semi-space-size=32", "--max-semi-space-size=64"],
     sequence: { sequencer: LongestFirst },
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
+    // They only end a test that hangs. On a busy machine, a test can take ten times as long as usual.
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
     ...(SUITES[mode] ?? ANY_FILE),
   },
 }))

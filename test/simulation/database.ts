@@ -1,16 +1,15 @@
 import { randomUUID } from "node:crypto"
-import { existsSync } from "node:fs"
 import { mkdtemp, rm } from "node:fs/promises"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
 import { layerPostgres, layerSqlite } from "../../core/index.ts"
 import type { Postgres } from "../support/postgres.ts"
+import { fastestFolder } from "../support/temporary-files.ts"
 
 /** Opens a new connection to a world's database. */
 export type Database = () => ReturnType<typeof layerSqlite>
 
-const FOLDER = existsSync("/dev/shm") ? "/dev/shm" : tmpdir()
+const FOLDER = fastestFolder()
 
 /** An empty database that lasts as long as the scope: on the server, or else in an SQLite file. */
 export const temporaryDatabase = Effect.fnUntraced(function* (server: Postgres | undefined) {

@@ -1,4 +1,5 @@
 import { accessSync, chmodSync, constants, mkdtempSync, rmSync, statfsSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 const MEMORY = "/dev/shm"
@@ -20,10 +21,15 @@ const isUsable = (): boolean => {
   }
 }
 
-/** Before all tests: keeps temporary files in memory if possible. Tests kill processes, so they need no real disk syncs. */
-export default (): (() => void) | undefined => {
-  if (!isUsable()) return undefined
-  const folder = mkdtempSync(join(MEMORY, "tests-"))
+/** Where temporary files cost least. */
+export const fastestFolder = (): string => (isUsable() ? MEMORY : tmpdir())
+
+/**
+ * Before all tests: gives the run its own temporary folder, so that it meets no files of other runs or users.
+ * It is in memory if possible. Tests kill processes, so they need no real disk syncs.
+ */
+export default (): (() => void) => {
+  const folder = mkdtempSync(join(fastestFolder(), "tests-"))
   // PostgreSQL may run as another user.
   chmodSync(folder, 0o1777)
   process.env["TMPDIR"] = folder
