@@ -5,9 +5,11 @@ import { open } from "../../core/storage/postgres/open.ts"
 import { deadLetterCountSql, deadLettersSql, letterSql } from "../../core/storage/operations/dead-letters.ts"
 import { deliverySql } from "../../core/storage/operations/deliveries.ts"
 import { feedSql } from "../../core/storage/operations/feed.ts"
+import { matchRemovalSql } from "../../core/storage/operations/match-removal.ts"
 import { networkSql } from "../../core/storage/operations/networks.ts"
 import { owedCountSql } from "../../core/storage/operations/resources.ts"
 import { pruneSql } from "../../core/storage/operations/pruning.ts"
+import { recipientSql } from "../../core/storage/operations/recipients.ts"
 import { rollbackSql } from "../../core/storage/operations/rollback.ts"
 import { sql } from "../../core/storage/postgres/queries/sql.ts"
 import { type Postgres, postgres } from "../../test/support/postgres.ts"
@@ -188,7 +190,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     standing: [rollbackSql.standing.postgres, (i) => ["net", recent(i), 0, 100]],
     standingMembers: [rollbackSql.standingMembers.postgres, (i) => ["net", recent(i), 0, 100]],
     endMatches: [rollbackSql.endMatches.postgres, (i) => [from(recent(i)), next(i)]],
-    deliveriesOf: [rollbackSql.deliveriesOf.postgres, (i) => ["net", from(recent(i)), from(recent(i))]],
+    deliveriesOf: [recipientSql.deliveriesOf.postgres, (i) => ["net", from(recent(i)), from(recent(i))]],
     cancelOrDiscard: [rollbackSql.cancelOrDiscard.postgres, (i) => [1, owed(i)]],
     reviveDead: [letterSql.reviveDead.postgres, (i) => ["net", recent(i), 0, 100]],
     deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: letterKinds }).postgres, () => [50, 0, "net"]],
@@ -207,8 +209,8 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     holdHits: [rollbackSql.holdHits.postgres, (i) => [old(i)]],
     sweep: [pruneSql.sweep.postgres, () => ["net", 500, 0, 0, 0, 100]],
     sweepHits: [pruneSql.sweepHits.postgres, () => ["net", 500, 0, 0, 0, 100, newest]],
-    deleteDeliveries: [pruneSql.deleteDeliveries.postgres, (i) => [old(i)]],
-    deleteMatches: [pruneSql.deleteMatches.postgres, (i) => [old(i)]],
+    deleteDeliveries: [matchRemovalSql.deleteDeliveries.postgres, (i) => [old(i)]],
+    deleteMatches: [matchRemovalSql.deleteMatches.postgres, (i) => [old(i)]],
     deleteHits: [pruneSql.deleteHits.postgres, (i) => [old(i)]],
     oldestMatches: [pruneSql.oldestMatches.postgres, () => ["net", 500, 100]],
     trimMatches: [pruneSql.trimMatches.postgres, (i) => [old(i)]],

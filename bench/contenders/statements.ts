@@ -5,8 +5,10 @@ import { byPosition } from "../../core/storage/sqlite/queries/runner.ts"
 import { deadLettersSql, letterSql } from "../../core/storage/operations/dead-letters.ts"
 import { deliverySql } from "../../core/storage/operations/deliveries.ts"
 import { feedSql } from "../../core/storage/operations/feed.ts"
+import { matchRemovalSql } from "../../core/storage/operations/match-removal.ts"
 import { networkSql } from "../../core/storage/operations/networks.ts"
 import { pruneSql } from "../../core/storage/operations/pruning.ts"
+import { recipientSql } from "../../core/storage/operations/recipients.ts"
 import { rollbackSql } from "../../core/storage/operations/rollback.ts"
 import { deliveryColumns, matchColumns, sql } from "../../core/storage/sqlite/queries/sql.ts"
 import { contend } from "../contender.ts"
@@ -110,15 +112,15 @@ const statementsOf = ({
     standing: [rollbackSql.standing.sqlite, (i) => [network, recent(i), 0, 100]],
     endMatch: [rollbackSql.endMatches.sqlite, (i) => [recent(i), newest + i]],
     cancelOrDiscard: [rollbackSql.cancelOrDiscard.sqlite, (i) => [1, newest - (i % 100)]],
-    deliveriesOf: [rollbackSql.deliveriesOf.sqlite, (i) => [network, recent(i), recent(i)]],
+    deliveriesOf: [recipientSql.deliveriesOf.sqlite, (i) => [network, recent(i), recent(i)]],
     reviveDead: [letterSql.reviveDead.sqlite, () => [network, recent(0), 0, 100]],
     deadLetters: [deadLettersSql({ sink: false, monitor: false, kinds: ["match"] }).sqlite, () => [50, 0, network]],
     replayDelivered: [letterSql.replayDelivered.sqlite, (i) => [1, 1, newest - (i % 100), network]],
     requeueableRetractions: [letterSql.requeueableRetractions.sqlite, () => [network, sink, 100]],
     oldestOwed: [deliverySql.oldestOwed.sqlite, () => [network, sink]],
     sweep: [pruneSql.sweep.sqlite, () => [network, 500, 0, 0, 0, 100]],
-    deleteDelivery: [pruneSql.deleteDeliveries.sqlite, (i) => [1 + i]],
-    deleteMatch: [pruneSql.deleteMatches.sqlite, (i) => [1 + i]],
+    deleteDelivery: [matchRemovalSql.deleteDeliveries.sqlite, (i) => [1 + i]],
+    deleteMatch: [matchRemovalSql.deleteMatches.sqlite, (i) => [1 + i]],
     oldestMatches: [pruneSql.oldestMatches.sqlite, () => [network, 500, 100]],
     trimMatch: [pruneSql.trimMatches.sqlite, (i) => [1 + i]],
     newestAnchor: [pruneSql.newestAnchor.sqlite, () => [network, newest]],

@@ -128,9 +128,12 @@ function* apartFromLists({ catalog, sinks, plugins }: Resources, changes: Resour
   for (const { network, monitor } of changes.cancelRereads ?? []) {
     yield monitor === "" ? { operation: "cancelRecheck", id: network } : { operation: "cancelBackfill", id: monitor }
   }
-  for (const { monitor, from, sinks: to, recheck } of changes.startRereads ?? []) {
+  for (const { monitor, from, sinks: named, recheck, request } of changes.startRereads ?? []) {
     // The caller of a recheck waits for it, so its start is not yet its outcome.
-    if (recheck === null) yield { operation: "backfillMonitor", id: monitor, args: { from, sinks: to } }
+    if (recheck !== null) continue
+    const { to = null, sendUnknown = false } = request ?? {}
+    const args = { from, sinks: named, ...(to !== null && { to }), ...(sendUnknown && { sendUnknown }) }
+    yield { operation: "backfillMonitor", id: monitor, args }
   }
 }
 

@@ -11,6 +11,7 @@ import { type SourceError, SourceUnavailable } from "../plugin/error.ts"
 import type { Absent, Found, Subject } from "../plugin/locate.ts"
 import type { Interest, Source, SourceBatch, SourceHead } from "../plugin/source.ts"
 import type { StorageError } from "../storage/error.ts"
+import { covers } from "../storage/operations/pruned-ranges.ts"
 import { Storage, type StoredMatch } from "../storage/storage.ts"
 import { type Evaluated, evaluate, explainEvent, isMiss } from "./event.ts"
 import { type Explanation, type Finding, reasonText, refuse, sentences } from "./explanation.ts"
@@ -158,7 +159,7 @@ interface Reading {
 const explainOrphans = Effect.fnUntraced(function* (monitor: Explained, place: Place | Absent) {
   const { id, network } = monitor.definition
   const storage = yield* Storage
-  const prunedBefore = (yield* storage.prunedBefore(network)) ?? -Infinity
+  const { earlierDeliveries } = yield* storage.prunedHistory(network, id)
   // A reminder only repeats the event of its alert.
   const retracted = (yield* storage.lastRetracted(network, id, MAX_RETRACTED)).filter(
     ({ payload }) => gateFieldsOf(payload).alert?.reminder === undefined,
@@ -167,7 +168,7 @@ const explainOrphans = Effect.fnUntraced(function* (monitor: Explained, place: P
     (match) => (place._tag === "Absent" || match.cursor.primary !== place.primary) && place.includes(eventOf(match)),
   )
   return yield* Effect.forEach(orphans.slice(0, MAX_EVENTS).toReversed(), (match) =>
-    explainStored(monitor, match, match.cursor.primary < prunedBefore),
+    explainStored(monitor, match, covers(earlierDeliveries, match.cursor.primary)),
   )
 })
 

@@ -3,6 +3,7 @@ import { type Cursor, isAfter, nextOf } from "../model/cursor.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import type { CompiledMonitor } from "../pipeline/matcher.ts"
 import type { SourceHead } from "../plugin/source.ts"
+import { covers } from "../storage/operations/pruned-ranges.ts"
 import { Storage, type StoredMatch } from "../storage/storage.ts"
 import { reasonText } from "./explanation.ts"
 
@@ -51,6 +52,7 @@ export const readHistory = Effect.fnUntraced(function* (
   )
   const lives = yield* storage.matchesAt(network, id, primary)
   const prunedBefore = (yield* storage.prunedBefore(network)) ?? -Infinity
+  const pruned = yield* storage.prunedHistory(network, id)
   const [feed] = yield* storage.feedStates(network)
   const isOld = primary < Math.max(prunedBefore, (progress?.checkpoint?.primary ?? -Infinity) - journalDepth)
 
@@ -95,7 +97,7 @@ export const readHistory = Effect.fnUntraced(function* (
     mayLack: {
       // A match stays for as long as it is in the feed.
       matches: isOld && (feed?.trims.some(({ monitor }) => monitor === id) ?? false),
-      deliveries: primary < prunedBefore,
+      deliveries: covers(pruned.earlierDeliveries, primary) || covers(pruned.matches, primary),
       gateRows: isOld,
     },
   } satisfies History

@@ -54,7 +54,13 @@ export const explainStored = Effect.fnUntraced(function* (
   const missing = (): string | false => {
     if (others.length > 0 && mayBePruned)
       return `What became of it at ${names} is no longer known: finished deliveries of this block are pruned.`
-    if (others.length > 0) return `It has no delivery to ${names}, which it was not addressed to at the time.`
+    if (others.length > 0) {
+      const range = `--from ${cursor.primary} ${others.map((sink) => `--sink ${sink}`).join(" ")}`
+      return sentences(
+        `It has no delivery to ${names}, which it was not addressed to at the time.`,
+        !isRetracted && `\`blockwatcher backfill ${definition.id} ${range}\` sends what is missing.`,
+      )
+    }
     return (
       deliveries.length === 0 &&
       `It is in the feed${mayBePruned ? ", and any delivery is pruned" : " only"}. ${NO_SINK}`

@@ -81,8 +81,8 @@ const report = Effect.fnUntraced(function* (
   if (gap !== null) {
     yield* Effect.logError(
       `journal gap: rolled back to ${formatCursor(from)}, but the journal keeps only ${journalDepth} blocks before ` +
-        `the checkpoint ${gap}: earlier deliveries are not retracted. A larger journal depth ` +
-        `prevents it`,
+        `the checkpoint ${gap}: earlier matches are retracted only if they are still stored. A larger ` +
+        `journal depth prevents it`,
     )
   }
   if (!moved) {

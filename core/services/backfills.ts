@@ -2,7 +2,6 @@ import { Effect, Result } from "effect"
 import type { MonitorEntry } from "../definitions/catalog.ts"
 import { Conflict, NotFound, Refused } from "../definitions/error.ts"
 import { type Problem, problemsText } from "../model/problem.ts"
-import { couldRepeat } from "../network/rereads/backfill/reasons.ts"
 import type { StorageError } from "../storage/error.ts"
 import { type Backfill, Storage } from "../storage/storage.ts"
 import { Engine } from "./engine.ts"
@@ -11,14 +10,18 @@ import { type RereadView, viewOfReread } from "./reread-view.ts"
 export interface BackfillOptions {
   /** The first primary (block). It may be before the network's start. */
   readonly from: number
+  /** The last primary. By default it is the last that the network has read. */
+  readonly to?: number | undefined
   /** The only sinks that get its matches. Without any, they appear only in the feed. */
   readonly sinks?: ReadonlyArray<string>
+  /** Also sends the matches that a sink may have already. Only for receivers that recognise a match by its `id`. */
+  readonly sendUnknown?: boolean | undefined
 }
 
 export interface BackfillCommands {
   readonly backfills: Effect.Effect<ReadonlyArray<RereadView>, StorageError>
   /**
-   * Starts a durable job that delivers a monitor's matches from before its `effectiveFrom`, with their normal ids. Returns
+   * Starts a durable job that sends sinks the matches of a monitor that they provably lack, with their normal ids. Returns
    * once it is stored; watch `backfills` for its progress.
    */
   readonly backfillMonitor: (
@@ -29,7 +32,7 @@ export interface BackfillCommands {
   readonly cancelBackfill: (id: string) => Effect.Effect<RereadView, Conflict | NotFound | StorageError>
 }
 
-/** A backfill ends where its monitor takes effect, so it cannot begin before that. */
+/** A backfill must know where the live matches begin, so it waits until its monitor takes effect. */
 const waitOf = (job: Backfill, monitor: MonitorEntry | undefined): string | null => {
   if (job.state !== "running") return null
   if (job.to !== null || monitor?.effectiveFrom !== null) return job.findings.waitingFor
@@ -65,18 +68,22 @@ export const makeBackfillCommands = Effect.gen(function* () {
       job === undefined ? Effect.fail(new NotFound({ resource: `monitor "${id}"` })) : Effect.succeed(viewOf(job)),
     )
 
-  const problemsOf = ({ from, sinks = [] }: BackfillOptions, last: number): ReadonlyArray<Problem> => {
+  const problemsOf = ({ from, to, sinks = [] }: BackfillOptions, last: number): ReadonlyArray<Problem> => {
     const problems = sinks.flatMap((sink, i) =>
       engine.sinks.get(sink) === undefined ? [{ path: `sinks[${i}]`, message: `sink "${sink}" does not exist` }] : [],
     )
-    if (!Number.isSafeInteger(from) || from < 0) {
-      problems.push({ path: "from", message: `is ${from}; expected a whole number of at least 0` })
-    } else if (from > last) {
-      problems.push({
-        path: "from",
-        message: `is ${from}, but the monitor has watched since block ${last + 1}; give an earlier one`,
-      })
+    const check = (path: string, block: number, least: number) => {
+      if (!Number.isSafeInteger(block) || block < least) {
+        problems.push({ path, message: `is ${block}; expected a whole number of at least ${least}` })
+      } else if (block > last) {
+        problems.push({
+          path,
+          message: `is ${block}, but the network has only read up to block ${last}; give an earlier one`,
+        })
+      }
     }
+    check("from", from, 0)
+    if (to !== undefined) check("to", to, from)
     return problems
   }
 
@@ -85,7 +92,9 @@ export const makeBackfillCommands = Effect.gen(function* () {
     const { network, enabled } = monitor.definition
     const refuse = (why: string) => new Conflict({ reason: `monitor "${id}" cannot be backfilled: ${why}` })
     const progress = (yield* storage.monitorProgress([network])).find((one) => one.id === id)
-    const last = progress?.effectiveFrom?.primary ?? Number.MAX_SAFE_INTEGER
+    const position = (yield* storage.pipeline(network))?.minted ?? null
+    // Until the monitor takes effect, the network may get further.
+    const last = progress?.effectiveFrom == null || position === null ? Number.MAX_SAFE_INTEGER : position.primary
     const problems = problemsOf(options, last)
     if (problems.length > 0) return yield* new Refused({ resource: "the backfill", problems })
     if (!enabled) return yield* refuse("it is disabled; enable it first")
@@ -94,11 +103,10 @@ export const makeBackfillCommands = Effect.gen(function* () {
     if (plugins.source(module)?.resumable !== true) return yield* refuse(`${module} cannot read the past`)
     if ((yield* jobOf(network, id))?.state === "running")
       return yield* refuse("its backfill is running; cancel that first")
-    const { from } = options
+    const { from, to = null, sendUnknown = false } = options
     const sinks = [...new Set(options.sinks)]
-    const pruned = sinks.length === 0 ? null : yield* storage.prunedWithin(network, id, { from, to: last })
-    if (pruned !== null) return yield* refuse(couldRepeat(pruned))
-    const job = { network, monitor: id, revision: monitor.matchRevision, sinks, from, to: null, recheck: null }
+    const request = { to, position, sendUnknown }
+    const job = { network, monitor: id, revision: monitor.matchRevision, sinks, from, to: null, recheck: null, request }
     yield* engine.changeRereads(network, { startRereads: [job] })
     const receivers = sinks.length === 0 ? "the feed only" : sinks.join(", ")
     yield* Effect.logInfo(`monitor ${id} is backfilled from block ${from} on request, for ${receivers}`)

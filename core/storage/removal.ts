@@ -37,6 +37,7 @@ const SMALL_TABLES = [
   "feed_trims",
   "rereads",
   "pruned_ranges",
+  "pruned_matches",
   "sink_activity",
   "monitor_activity",
   "match_counts",

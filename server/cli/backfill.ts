@@ -7,7 +7,8 @@ import { common, operation, print, send } from "./client/command.ts"
 import { oneLine, table } from "./client/table.ts"
 
 const FIELDS = `network { state }
-  backfill { state sinks from to next matches waitingFor error skipped { from to reason } problems }`
+  backfill { state sinks from to next matches waitingFor error skipped { from to reason } problems
+    unknown { id block sink reason } unknownCount notes }`
 
 const Backfill = Schema.Struct({
   state: Schema.String,
@@ -20,6 +21,11 @@ const Backfill = Schema.Struct({
   error: Schema.NullOr(Schema.String),
   skipped: Schema.Array(Schema.Struct({ from: Schema.String, to: Schema.String, reason: Schema.String })),
   problems: Schema.Array(Schema.String),
+  unknown: Schema.Array(
+    Schema.Struct({ id: Schema.String, block: Schema.String, sink: Schema.String, reason: Schema.String }),
+  ),
+  unknownCount: Schema.Int,
+  notes: Schema.Array(Schema.String),
 })
 
 const Answer = Schema.Struct({
@@ -29,8 +35,8 @@ const Answer = Schema.Struct({
 })
 
 const START = operation(
-  `mutation ($id: ID!, $from: BigInt!, $sinks: [ID!]) {
-    monitor: backfillMonitor(id: $id, from: $from, sinks: $sinks) { ${FIELDS} }
+  `mutation ($id: ID!, $from: BigInt!, $to: BigInt, $sinks: [ID!], $sendUnknown: Boolean) {
+    monitor: backfillMonitor(id: $id, from: $from, to: $to, sinks: $sinks, sendUnknown: $sendUnknown) { ${FIELDS} }
   }`,
   Answer,
 )
@@ -39,12 +45,27 @@ const SHOW = operation(`query ($id: ID!) { monitor(id: $id) { ${FIELDS} } }`, An
 
 const POLL = "250 millis"
 
-const summaryOf = ({ state, sinks, from, to, next, matches, skipped, problems }: typeof Backfill.Type): string => {
+const unknownOf = ({ unknown, unknownCount }: typeof Backfill.Type): ReadonlyArray<string> => {
+  if (unknown.length === 0) return []
+  const rows = unknown.map(({ id, block, sink, reason }) => [id, block, sink, reason])
+  const more = unknownCount - unknown.length
+  return [
+    table(["NOT SENT", "BLOCK", "SINK", "REASON"], rows),
+    ...(more === 0
+      ? []
+      : [`${formatCount(more)} more are not listed; to see them, backfill from block ${unknown.at(-1)!.block}`]),
+  ]
+}
+
+const summaryOf = (job: typeof Backfill.Type): string => {
+  const { state, sinks, from, to, next, matches, skipped } = job
+  const remarks = [...job.problems, ...job.notes]
   const reach = state === "DONE" ? `blocks ${from} to ${to}` : `${state.toLowerCase()} before block ${next}`
   const rows = skipped.map((range) => [`${range.from} to ${range.to}`, range.reason])
   return [
     `${reach}: ${formatCount(matches)} matches for ${["the feed", ...sinks].join(", ")}`,
-    ...(problems.length === 0 ? [] : [problems.map(oneLine).join("\n")]),
+    ...unknownOf(job),
+    ...(remarks.length === 0 ? [] : [remarks.map(oneLine).join("\n")]),
     ...(rows.length === 0 ? [] : [table(["NOT READ", "REASON"], rows)]),
   ].join("\n\n")
 }
@@ -80,17 +101,36 @@ export const backfill = Command.make(
       Flag.withDescription("The first block. Without it, the command shows the monitor's last backfill."),
       Flag.optional,
     ),
+    to: Flag.Int("to").pipe(
+      Flag.withDescription("The last block. Defaults to the last that the network has read."),
+      Flag.optional,
+    ),
     sinks: Flag.String("sink").pipe(
       Flag.withDescription("A sink that gets the matches; repeat it for more. Without any, only the feed does."),
       Flag.atLeast(0),
     ),
+    sendUnknown: Flag.Boolean("send-unknown").pipe(
+      Flag.withDescription(
+        "Also sends the matches that a sink may have already. Only for receivers that key on a match's id.",
+      ),
+      Flag.withDefault(false),
+    ),
     cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running backfill."), Flag.withDefault(false)),
   },
-  Effect.fnUntraced(function* ({ url, json, id, from, sinks, cancel }) {
+  Effect.fnUntraced(function* ({ url, json, id, from, to, sinks, sendUnknown, cancel }) {
     if (cancel && Option.isSome(from)) return yield* new CommandFailed({ reason: "give either --from or --cancel" })
-    if (sinks.length > 0 && Option.isNone(from)) return yield* new CommandFailed({ reason: "--sink needs --from" })
+    const given = { "--sink": sinks.length > 0, "--to": Option.isSome(to), "--send-unknown": sendUnknown }
+    for (const [flag, isGiven] of Object.entries(given)) {
+      if (isGiven && Option.isNone(from)) return yield* new CommandFailed({ reason: `${flag} needs --from` })
+    }
     const first = yield* Option.isSome(from)
-      ? send(url, START, { id: Option.some(id), from, sinks: Option.some(sinks) })
+      ? send(url, START, {
+          id: Option.some(id),
+          from,
+          to,
+          sinks: Option.some(sinks),
+          sendUnknown: Option.some(sendUnknown),
+        })
       : send(url, cancel ? CANCEL : SHOW, { id: Option.some(id) })
     const ended = yield* follow(url, id, first)
     yield* print(json, ended, summaryOf(ended))
@@ -99,6 +139,6 @@ export const backfill = Command.make(
   }),
 ).pipe(
   Command.withDescription(
-    "Makes a running server deliver a monitor's past matches. It goes on if this command is interrupted.",
+    "Makes a running server send sinks the past matches that they lack. It goes on if this command is interrupted.",
   ),
 )

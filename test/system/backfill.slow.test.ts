@@ -10,7 +10,7 @@ import { news } from "../support/failpoints.ts"
 import { graphqlData } from "../support/graphql.ts"
 import { waitForCheckpoint } from "../support/network.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
-import { startReceiver } from "../support/receiver.ts"
+import { respond, startReceiver } from "../support/receiver.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
@@ -47,7 +47,7 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
       )
       const first = { point: "backfill:after", passing: 3, fate: "kill" } as const
       yield* arm(setting, server, first)
-      const lost = yield* command(url, "m", "--from", "1", "--sink", "hook")
+      const lost = yield* command(url, "m", "--from", "1", "--to", "200", "--sink", "hook")
       assert.strictEqual(lost.code, 1)
       assert.strictEqual(yield* server.ended, "SIGKILL")
       for (const point of ["backfill:before", "deliver:after"]) {
@@ -74,6 +74,28 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
     }),
   )
 
+  it.live("lists a match that the sink may have, exits with 1, and sends it with --send-unknown", () =>
+    Effect.gen(function* () {
+      const { receiver, url, command } = yield* setUp()
+      const ask = (query: string) => Effect.promise(() => graphqlData(url, query))
+      receiver.next(respond(400))
+      yield* ask(`mutation { backfillMonitor(id: "m", from: 204, to: 204, sinks: ["hook"]) { id } }`)
+      yield* waitFor(
+        "it has left a dead letter",
+        ask(`{ sink(id: "hook") { backlog } monitor(id: "m") { backfill { state } } }`),
+        ({ sink, monitor }) =>
+          receiver.requests.length === 1 && sink.backlog === 0 && monitor.backfill.state === "DONE",
+      )
+      yield* ask(`mutation { discardDeadLetters(network: "net", sink: "hook") }`)
+      const repair = ["m", "--from", "204", "--to", "204", "--sink", "hook"]
+      const listed = yield* command(url, ...repair)
+      assert.strictEqual(listed.code, 1)
+      assert.match(listed.stdout, new RegExp(`${receiver.requests[0]!.headers["webhook-id"]} +204 +hook +DISCARDED`))
+      assert.strictEqual((yield* command(url, ...repair, "--send-unknown")).code, 0)
+      yield* receiver.waitUntil(({ length }) => length === 2)
+    }),
+  )
+
   it.live("lists failures of the predicate and the blocks that no node serves, and can be cancelled", () =>
     Effect.gen(function* () {
       const { node, url, command } = yield* setUp()
@@ -84,7 +106,7 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
       node.misbehave(pruned(20, "an error"))
       const gaps = yield* command(url, "m", "--from", "1")
       assert.strictEqual(gaps.code, 1)
-      assert.match(gaps.stdout, /^blocks 1 to 200: 181 matches for the feed\n\nNOT READ +REASON\n1 to 19 /)
+      assert.match(gaps.stdout, /^blocks 1 to 205: 181 matches for the feed\n\nNOT READ +REASON\n1 to 19 /)
       assert.include(gaps.stderr, "matches may be missing: blocks 1 to 19 could not be read")
 
       const start = `mutation { pauseSink(id: "hook") { id } backfillMonitor(id: "m", from: 50, sinks: ["hook"]) { id } }`

@@ -1,5 +1,6 @@
 import { type Cursor, minCursor, startOf } from "../../model/cursor.ts"
 import { firstNumber, GENERATION, RESET_RECORD, RESTORED_RECORD } from "../generation.ts"
+import { RESTORED } from "../operations/pruned-ranges.ts"
 import { type Native, rows } from "../sqlite/native.ts"
 import { recordEndOfGeneration } from "./lineage.ts"
 import { column, raiseLastKey } from "./sqlite-file.ts"
@@ -55,6 +56,15 @@ export const markRestored = (native: Native, network: string): void => {
     .prepare(
       `UPDATE rereads SET state = 'failed', reason = 'the database was restored, and its sinks may have got later matches'
       WHERE network = ? AND state = 'running' AND (sinks <> '[]' OR recheck IS NOT NULL)`,
+    )
+    .run(network)
+  // The same holds for rereads that began after the backup, so a missing delivery no longer proves anything there.
+  native
+    .prepare(
+      `INSERT INTO pruned_ranges (network, monitor, period, from_primary, to_primary)
+      SELECT network, id, ${RESTORED}, 0, minted_primary FROM monitors JOIN pipelines USING (network)
+      WHERE network = ? AND minted_primary IS NOT NULL
+      ON CONFLICT DO UPDATE SET to_primary = max(to_primary, excluded.to_primary)`,
     )
     .run(network)
   native.prepare("DELETE FROM source_records WHERE network = ? AND record_key = ?").run(network, RESET_RECORD)

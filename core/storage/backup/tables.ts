@@ -16,6 +16,7 @@ export const NETWORK_TABLES = [
   "receipts",
   "rereads",
   "pruned_ranges",
+  "pruned_matches",
   "sink_activity",
   "monitor_activity",
   "match_counts",

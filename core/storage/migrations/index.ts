@@ -17,6 +17,7 @@ import { Audit } from "./0015-audit.ts"
 import { LetterGroups } from "./0016-letter-groups.ts"
 import { Reminders } from "./0017-reminders.ts"
 import { ChangeLog } from "./0018-resource-changes.ts"
+import { Repairs } from "./0019-repairs.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -38,10 +39,11 @@ export const migrations = [
   { name: "0016-letter-groups", class: LetterGroups },
   { name: "0017-reminders", class: Reminders },
   { name: "0018-resource-changes", class: ChangeLog },
+  { name: "0019-repairs", class: Repairs },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */
-export const RELEASED = ["0006-events", "0007-rules"]
+export const RELEASED = ["0006-events", "0007-rules", "0018-resource-changes"]
 
 /** The last of a database's migrations that this version does not know. */
 export const unknownMigration = (executed: ReadonlyArray<string>): string | undefined =>

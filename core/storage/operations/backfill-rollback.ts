@@ -1,14 +1,11 @@
 import { type Cursor, isAfter, minCursor, nextOf } from "../../model/cursor.ts"
-import type { MonitorDefinition } from "../../model/resource.ts"
-import { all, type Queries } from "../queries.ts"
-import { alertSql } from "./alerts.ts"
+import type { Queries } from "../queries.ts"
+import { liveSinksOf } from "./recipients.ts"
 import { type Backfill, readRereads, updateReread } from "./rereads.ts"
 
 /** The sinks of a monitor's backfills that may get retractions from a rollback, but not what replaces those matches. */
 function* leftBehind(job: Backfill, end: Cursor, from: Cursor, target: Cursor): Queries<ReadonlyArray<string>> {
-  const [stored] = yield* all<[definition: string]>(alertSql.monitor, job.network, job.monitor, job.revision)
-  const definition: MonitorDefinition | undefined = stored && JSON.parse(stored[0])
-  const live = (definition?.enabled && definition.sinks) || []
+  const live = yield* liveSinksOf(job.network, job.monitor)
   const readsAgain = job.state === "running" || (job.state === "done" && job.reason === null)
   const reached = readsAgain || job.next > nextOf(from) ? job.sinks : []
   const lacksBeforeStart = (sink: string) => isAfter(target, from) && !(readsAgain && job.sinks.includes(sink))
@@ -30,7 +27,7 @@ export function* rollBackBackfills(network: string, from: Cursor, target: Cursor
     const sinks = yield* leftBehind(job, job.to, from, target)
     const problem =
       `a rollback retracted the backfilled blocks from ${nextOf(from)} on, and their new matches may not reach ` +
-      `${sinks.join(", ")}; once the network has caught up, disable and enable monitor "${job.monitor}", and backfill it from there`
+      `${sinks.join(", ")}; once the network has caught up, backfill monitor "${job.monitor}" again from there`
     if (sinks.length > 0) warnings.push(problem)
     const problems = sinks.length === 0 ? job.findings.problems : [...new Set([problem, ...job.findings.problems])]
     const to = minCursor(job.to, target)

@@ -80,7 +80,7 @@ function* matchItems(page: FeedPage): Queries<ReadonlyArray<MatchItem>> {
     position,
     life,
     emission,
-    late: late === 1,
+    late: late > 0,
     matchId,
     monitor,
     cursor: { primary, secondary },

@@ -17,6 +17,18 @@ export interface StoredMatch {
   readonly payload: string
 }
 
+/** Where a page of matches ends. */
+export type MatchPlace = Pick<StoredMatch, "cursor" | "id" | "life">
+
+export interface CanonicalMatch extends Pick<StoredMatch, "id" | "cursor" | "revision" | "payload"> {
+  /** Rises in the order in which a process mints. */
+  readonly pk: number
+  readonly time: number | null
+  readonly emission: string | null
+  /** The primary of its emission's newest member, or else its own. */
+  readonly keptAt: number
+}
+
 export type DeliveryState = "WAITING" | "DELIVERED" | "DEAD" | "SILENCED" | "RETRACTED"
 
 /** What became of one event at one sink. */
@@ -55,13 +67,20 @@ export interface StoredHit extends GateHit {
 export interface LookupOperations {
   /** All lives of a monitor's matches in one primary, in cursor order. Events on which it failed are among them. */
   readonly matchesAt: (network: string, monitor: string, primary: number) => Read<ReadonlyArray<StoredMatch>>
+  /** A page of a monitor's canonical matches up to a primary, in cursor order. It may be empty although more follow. */
+  readonly canonicalMatches: (
+    network: string,
+    monitor: string,
+    after: MatchPlace,
+    to: number,
+  ) => Read<{ readonly matches: ReadonlyArray<CanonicalMatch>; readonly next: MatchPlace | null }>
   /** A monitor's retracted matches that are in the feed, the last retracted first. */
   readonly lastRetracted: (network: string, monitor: string, limit: number) => Read<ReadonlyArray<StoredMatch>>
   /** The deliveries of each match, with one query for all. Those that are pruned are left out. */
   readonly matchDeliveries: (
     matches: ReadonlyArray<MatchReference>,
   ) => Read<ReadonlyArray<ReadonlyArray<MatchDelivery>>>
-  /** Finished deliveries before this primary may be pruned; null if none ever was. */
+  /** Matches and rows of gates before this primary may be pruned; null if none ever was. */
   readonly prunedBefore: (network: string) => Read<number | null>
   /** A key's hits with event times `from` to `to`, in no order: the newest `limit` of the held and of the consumed. */
   readonly gateHits: (
@@ -74,6 +93,23 @@ export interface LookupOperations {
 const MATCH = "id, life, primary_pos, secondary_pos, revision, ended, payload"
 
 type MatchTuple = readonly [string, number, number, number, string, 0 | 1, string]
+
+/** Only the wanted matches have a payload. */
+type PageTuple = readonly [
+  primary: number,
+  secondary: number,
+  id: string,
+  life: number,
+  pk: number,
+  revision: string,
+  time: number | null,
+  emission: string | null,
+  keptAt: number,
+  payload: string | null,
+]
+
+/** It counts the matches of all monitors, which bounds the time of a page. */
+const PAGE = 500
 
 type DeliveryTuple = readonly [
   index: number,
@@ -92,6 +128,11 @@ const DELIVERY = "d.sink, d.kind, d.state, d.attempts, d.reason, d.settled_at, d
 export const lookupSql = {
   matchesAt: sql`SELECT ${MATCH} FROM matches ${indexedBy("matches_identity")}
     WHERE network = $1 AND primary_pos = $3 AND ${unindexed("monitor")} = $2 ORDER BY secondary_pos, id, life`,
+  canonicalMatches: sql`SELECT primary_pos, secondary_pos, id, life, pk, revision, event_time, emission,
+      coalesce(kept_primary, primary_pos), CASE WHEN monitor = $2 AND ended = 0 THEN payload END
+    FROM matches ${indexedBy("matches_identity")}
+    WHERE network = $1 AND (primary_pos, secondary_pos, id, life) > ($3, $4, $5, $6) AND primary_pos <= $7
+    ORDER BY primary_pos, secondary_pos, id, life LIMIT $8`,
   lastRetracted: sql`SELECT ${MATCH} FROM matches ${indexedBy("matches_monitor_ended")}
     WHERE network = $1 AND monitor = $2 AND ended_position > 0 ORDER BY ended_position DESC LIMIT $3`,
   matchDeliveries: {
@@ -153,6 +194,18 @@ export const lookupOperations = ({ read }: Database): LookupOperations => ({
   matchesAt: (network, monitor, primary) =>
     read("matchesAt", function* () {
       return (yield* all<MatchTuple>(lookupSql.matchesAt, network, monitor, primary)).map(storedMatch)
+    }),
+
+  canonicalMatches: (network, monitor, after, to) =>
+    read("canonicalMatches", function* () {
+      const place = [after.cursor.primary, after.cursor.secondary, after.id, after.life]
+      const rows = yield* all<PageTuple>(lookupSql.canonicalMatches, network, monitor, ...place, to, PAGE)
+      const matches = rows.flatMap(([primary, secondary, id, , pk, revision, time, emission, keptAt, payload]) =>
+        payload === null ? [] : [{ id, cursor: { primary, secondary }, pk, revision, time, emission, keptAt, payload }],
+      )
+      if (rows.length < PAGE) return { matches, next: null }
+      const [primary, secondary, id, life] = rows.at(-1)!
+      return { matches, next: { cursor: { primary, secondary }, id, life } }
     }),
 
   lastRetracted: (network, monitor, limit) =>

@@ -51,7 +51,7 @@ export interface MatchSearchOperations {
 const ID_SPAN = "16384"
 const TIME_SPAN = "8192"
 
-const KEY = "pk, position, monitor, event_time, ended, CAST(late = 1 OR kept_primary IS NOT NULL AS integer)"
+const KEY = "pk, position, monitor, event_time, ended, CAST(late > 0 OR kept_primary IS NOT NULL AS integer)"
 const ROW = "pk, life, ended, primary_pos, secondary_pos, event_time, payload"
 
 type KeyTuple = readonly [

@@ -1,8 +1,9 @@
 import type { Stream } from "effect"
-import { type EventTerms, type MatchState, type NewEvent, OUTBOX_SINK } from "../events.ts"
+import { deliveryId } from "../../model/sink-event.ts"
+import { ENCODING, type EventTerms, type MatchState, matchType, type NewEvent, OUTBOX_SINK } from "../events.ts"
 import type { Owner } from "../network-row.ts"
-import { all, type Database, type Read, run, type Write } from "../queries.ts"
-import { anyOf, indexedBy, JOIN, sql } from "../sql.ts"
+import { all, type Database, type Read, run, type Write, type Writes } from "../queries.ts"
+import { anyOf, indexedBy, JOIN, sql, unindexed } from "../sql.ts"
 import { type Outcome, UNDELIVERED } from "./deliveries.ts"
 
 /** A sink whose deliveries commit with the match, as events. No worker sends them. */
@@ -55,8 +56,38 @@ export const outboxSql = {
   owedToActions: sql`SELECT ${ACTION_COLUMNS} FROM ${UNDELIVERED}
     AND d.network = $1 AND d.sink = '${OUTBOX_SINK}' ORDER BY d.seq LIMIT $2`,
   emitted: sql`UPDATE deliveries SET state = 'delivered', settled_at = $1 WHERE seq ${anyOf("$2")}`,
+  withoutEvent: sql`SELECT m.pk, m.monitor, m.id, m.life FROM matches m WHERE m.pk ${anyOf("$1")}
+    AND (SELECT 1 FROM blockwatcher_events e WHERE e.match_id = m.id AND e.life = m.life LIMIT 1) IS NULL
+    AND (SELECT 1 FROM deliveries d ${indexedBy("deliveries_journal")}
+      WHERE d.network = m.network AND d.primary_pos = coalesce(m.kept_primary, m.primary_pos) AND d.match_pk = m.pk
+      AND d.kind = 'match' AND ${unindexed("d.sink")} = '${OUTBOX_SINK}' AND d.state IN ('dead', 'discarded') LIMIT 1) IS NULL`,
+  appliedBy: sql`SELECT action FROM blockwatcher_applied_matches WHERE action ${anyOf("$1", "text")} AND match_id = $2`,
+  addRetractedEvent: sql`INSERT INTO blockwatcher_events (id, type, version, encoding, traceparent, depth, created_at,
+      match_pk, match_id, life, kind, network, primary_pos, emission)
+    SELECT $2, $3, 1, ${String(ENCODING)}, $4, 0, $5, pk, id, life, 'retracted', network, coalesce(kept_primary, primary_pos), emission
+    FROM matches WHERE pk = $1 RETURNING seq`,
+  addActionDelivery: sql`INSERT INTO blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at)
+    VALUES ($1, $2, $3, 'waiting', 0, $4, $4)`,
   matchState: sql`SELECT m.ended, e.life FROM blockwatcher_events e ${indexedBy("blockwatcher_events_match")}
     ${JOIN} matches m ON m.pk = e.match_pk WHERE e.match_id = $1 ORDER BY e.life DESC LIMIT 1`,
+}
+
+/**
+ * Writes the retraction events of matches. A match may outlast its event, which names the actions that got it. Its
+ * retraction then goes to the actions that subscribe to its monitor or have applied it.
+ */
+export function* retractEvents(pks: ReadonlyArray<number>, terms: EventTerms, now: number): Writes<void> {
+  const { actions, traceparent = null } = terms
+  const known = [...new Set([...actions.values()].flat())]
+  for (const [pk, monitor, id, life] of yield* all<[number, string, string, number]>(outboxSql.withoutEvent, pks)) {
+    const event = [deliveryId(id, life, "retracted"), matchType(monitor), traceparent, now]
+    const [seq] = (yield* all<[number]>(outboxSql.addRetractedEvent, pk, ...event)).flat()
+    const applied = (yield* all<[string]>(outboxSql.appliedBy, known, id)).flat()
+    for (const action of new Set([...(actions.get(monitor) ?? []), ...applied])) {
+      yield* run(outboxSql.addActionDelivery, seq!, action, id, now)
+    }
+  }
+  yield (inserts) => inserts.retractEvents(pks, terms, now)
 }
 
 export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperations, "newEvents"> => ({
@@ -67,7 +98,7 @@ export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperatio
       const ended = found.filter(([, kind]) => kind === "retracted").map(([, , , pk]) => pk)
       const seqs = found.map(([seq]) => seq)
       yield (inserts) => inserts.addEvents(events, terms, now)
-      yield (inserts) => inserts.retractEvents(ended, terms, now)
+      yield* retractEvents(ended, terms, now)
       yield* run(outboxSql.emitted, now, seqs)
       return found.length
     }),

@@ -1,12 +1,17 @@
 /*
- * The primaries in which pruning has removed a monitor's deliveries or feed items. There, nothing shows who got a match.
+ * What is known about matches whose rows are gone. A match keeps its deliveries for as long as it is stored. So outside
+ * these ranges, a sink without a delivery has never had the match.
  *
- * A monitor has one range for each `period`, which is the `effectiveFrom` under which it matched, or -2 for what was
- * before its `effectiveFrom` when it was pruned. So a time in which it was disabled stays free. The ranges outlast the
- * monitor, because one with the same id gives its matches the same ids.
+ * `pruned_matches` has the primaries of a monitor's pruned matches, by sink. It has one row for each `period`, which is
+ * the `effectiveFrom` under which they matched, so a time in which the monitor was disabled stays free.
+ *
+ * `pruned_ranges` names no sinks. Releases up to migration 0018 write it when they prune, which they do to the deliveries
+ * of stored matches too. A restore writes it when it loses data.
+ *
+ * Both outlast the monitor, because one with the same id gives its matches the same ids.
  */
 import { all, type Queries, run } from "../queries.ts"
-import { anyOf, GREATEST, insertedRows, LEAST, sql } from "../sql.ts"
+import { anyOf, insertedRows, sql } from "../sql.ts"
 
 /** Both ends are included. */
 export interface PrimaryRange {
@@ -14,41 +19,152 @@ export interface PrimaryRange {
   readonly to: number
 }
 
+/** The period of matches that were before their monitor's `effectiveFrom` when they were pruned. */
 const BEFORE_EFFECT = -2
 
+/** The period of the range that a restore writes. */
+export const RESTORED = -5
+
+/** The most ranges of one sink and period. */
+const MAX_RANGES = 64
+
+type Ranges = ReadonlyArray<readonly [from: number, to: number]>
+
+interface Details {
+  readonly retracted: Ranges
+  readonly sinks: ReadonlyArray<readonly [sink: string, Ranges]>
+}
+
 export const prunedRangeSql = {
-  placesOfMatches: sql`SELECT m.monitor, m.primary_pos, (SELECT o.effective_primary FROM monitors o WHERE o.id = m.monitor), m.pk
-    FROM matches m WHERE m.pk ${anyOf("$1")}`,
-  widenPruned: sql`INSERT INTO pruned_ranges AS r (network, monitor, period, from_primary, to_primary)
-    ${insertedRows("text", "bigint", "bigint", "bigint")} ON CONFLICT (network, monitor, period) DO UPDATE
-    SET from_primary = ${LEAST}(r.from_primary, excluded.from_primary), to_primary = ${GREATEST}(r.to_primary, excluded.to_primary)`,
-  prunedRanges: sql`SELECT from_primary, to_primary FROM pruned_ranges WHERE network = $1 AND monitor = $2`,
+  prunedMatches: sql`SELECT from_primary, to_primary, details, period, monitor FROM pruned_matches
+    WHERE network = $1 AND monitor ${anyOf("$2", "text")}`,
+  putPrunedMatches: sql`INSERT INTO pruned_matches (network, monitor, period, from_primary, to_primary, details)
+    ${insertedRows("text", "bigint", "bigint", "bigint", "text")} ON CONFLICT (network, monitor, period) DO UPDATE
+    SET from_primary = excluded.from_primary, to_primary = excluded.to_primary, details = excluded.details`,
+  prunedRanges: sql`SELECT from_primary, to_primary, period FROM pruned_ranges WHERE network = $1 AND monitor = $2`,
+  trimmedKinds: sql`SELECT kind FROM feed_trims WHERE network = $1 AND monitor = $2`,
+  oldestLiveMatch: sql`SELECT n.at, (SELECT pruned_primary FROM pipelines WHERE network = $1)
+    FROM (SELECT coalesce(kept_primary, primary_pos) AS at, late FROM matches
+      WHERE network = $1 AND position > 0 ORDER BY position LIMIT 1000) n WHERE n.late = 0 LIMIT 1`,
 }
 
-type PlaceTuple = readonly [monitor: string, primary: number, effective: number | null, pk: number]
+type PrunedTuple = readonly [from: number, to: number, details: string, period: number, monitor: string]
 
-/** Where matches are, and where their monitors took effect. */
-export const placesOf = (pks: ReadonlyArray<number>) => all<PlaceTuple>(prunedRangeSql.placesOfMatches, pks)
-
-/** Call it before rows of these matches are removed. */
-export function* notePruned(network: string, pks: ReadonlyArray<number>): Queries<void> {
-  const ranges = new Map<string, [monitor: string, period: number, from: number, to: number]>()
-  for (const [monitor, primary, effective] of yield* placesOf(pks)) {
-    const period = effective !== null && primary > effective ? effective : BEFORE_EFFECT
-    const [, , from = primary, to = primary] = ranges.get(`${period} ${monitor}`) ?? []
-    ranges.set(`${period} ${monitor}`, [monitor, period, Math.min(from, primary), Math.max(to, primary)])
+/** Adds primaries to ranges. If that makes too many, the smallest gaps are closed. */
+export const widen = (ranges: Ranges, primaries: ReadonlyArray<number>): Ranges => {
+  const sorted = [...ranges, ...primaries.map((at) => [at, at] as const)].toSorted(([a], [b]) => a - b)
+  if (sorted.length === 0) return []
+  const gaps: Array<readonly [after: number, before: number]> = []
+  let [[first, last]] = sorted as [Ranges[number]]
+  for (const [from, to] of sorted) {
+    if (from > last + 1) gaps.push([last, from])
+    last = Math.max(last, to)
   }
-  const columns = [0, 1, 2, 3].map((i) => Array.from(ranges.values(), (range) => range[i]!))
-  yield* run(prunedRangeSql.widenPruned, network, ...columns)
+  const kept = gaps
+    .toSorted((a, b) => a[1] - a[0] - (b[1] - b[0]))
+    .slice(1 - MAX_RANGES)
+    .toSorted(([a], [b]) => a - b)
+  return [first, ...kept.map(([, before]) => before)].map((from, i) => [from, kept[i]?.[0] ?? last])
 }
 
-/** The part of a range from the first to the last primary in which rows of a monitor may be pruned; null if there is none. */
-export function* prunedWithin(network: string, monitor: string, within: PrimaryRange): Queries<PrimaryRange | null> {
-  const ranges = yield* all<[from: number, to: number]>(prunedRangeSql.prunedRanges, network, monitor)
-  const overlapping = ranges.filter(([from, to]) => from <= within.to && to >= within.from)
-  if (overlapping.length === 0) return null
+export interface PrunedMatch {
+  readonly monitor: string
+  readonly primary: number
+  /** The primary of its monitor's `effectiveFrom`. */
+  readonly effective: number | null
+  readonly isRetracted: boolean
+  /** The sinks that may hold it. */
+  readonly sinks: ReadonlyArray<string>
+}
+
+const periodOf = ({ primary, effective }: PrunedMatch): number =>
+  effective !== null && primary > effective ? effective : BEFORE_EFFECT
+
+const addTo = (details: Details, matches: ReadonlyArray<PrunedMatch>): Details => {
+  const primariesOf = (test: (match: PrunedMatch) => boolean) => matches.filter(test).map(({ primary }) => primary)
+  const sinks = new Map(details.sinks)
+  for (const sink of new Set(matches.flatMap((match) => match.sinks))) {
+    const added = primariesOf((match) => match.sinks.includes(sink))
+    sinks.set(sink, widen(sinks.get(sink) ?? [], added))
+  }
+  const retracted = primariesOf(({ isRetracted }) => isRetracted)
+  return { retracted: widen(details.retracted, retracted), sinks: [...sinks] }
+}
+
+/** Call it in the transaction that removes these matches. */
+export function* notePruned(network: string, matches: ReadonlyArray<PrunedMatch>): Queries<void> {
+  const monitors = [...new Set(matches.map(({ monitor }) => monitor))]
+  const found = yield* all<PrunedTuple>(prunedRangeSql.prunedMatches, network, monitors)
+  const stored = new Map(found.map((row) => [`${row[3]} ${row[4]}`, row]))
+  const groups = Map.groupBy(matches, (match) => `${periodOf(match)} ${match.monitor}`)
+  const rows = Array.from(groups, ([key, group]) => {
+    const [from = Infinity, to = -Infinity, text] = stored.get(key) ?? []
+    const details = addTo(text === undefined ? { retracted: [], sinks: [] } : JSON.parse(text), group)
+    const primaries = group.map(({ primary }) => primary)
+    const ends = [Math.min(from, ...primaries), Math.max(to, ...primaries)]
+    return [group[0]!.monitor, periodOf(group[0]!), ...ends, JSON.stringify(details)]
+  })
+  const columns = [0, 1, 2, 3, 4].map((i) => rows.map((row) => row[i]!))
+  yield* run(prunedRangeSql.putPrunedMatches, network, ...columns)
+}
+
+/** The primaries in which the rows of a monitor do not tell everything. */
+export interface PrunedHistory {
+  /** Where matches may be pruned, whoever had them. */
+  readonly matches: Ranges
+  /** Where a sink may hold a match that is pruned. */
+  readonly ofSink: (sink: string) => Ranges
+  /** Where a retracted life may be pruned, so that its delivery id is used up. */
+  readonly retracted: Ranges
+  /** Where an earlier release may have pruned the deliveries of matches that are still stored. */
+  readonly earlierDeliveries: Ranges
+  /** The part of that in which the matches may be gone too. */
+  readonly earlierMatches: Ranges
+  /** Where a backfill or recheck may have delivered matches that a restore has lost. */
+  readonly restored: Ranges
+}
+
+export const covers = (ranges: Ranges, primary: number): boolean =>
+  ranges.some(([from, to]) => from <= primary && primary <= to)
+
+/** From the first to the last primary of `within` that the ranges cover; null if there is none. */
+export const overlap = (ranges: Ranges, within: PrimaryRange): PrimaryRange | null => {
+  const parts = clip(ranges, within)
+  if (parts.length === 0) return null
+  return { from: Math.min(...parts.map(([from]) => from)), to: Math.max(...parts.map(([, to]) => to)) }
+}
+
+const clip = (ranges: Ranges, within: PrimaryRange): Ranges =>
+  ranges
+    .map(([from, to]) => [Math.max(from, within.from), Math.min(to, within.to)] as const)
+    .filter(([from, to]) => from <= to)
+
+/**
+ * The last primary of a canonical match that has left the feed. The feed is trimmed in order, so such a match was minted
+ * before the network reached the oldest live match in it. Only a rollback into a journal gap leaves later ones.
+ */
+function* lastTrimmed(network: string): Queries<number> {
+  const [row] = yield* all<[primary: number, gap: number | null]>(prunedRangeSql.oldestLiveMatch, network)
+  return row === undefined ? Infinity : Math.max(row[0], row[1] ?? -Infinity)
+}
+
+const rangesOf = (rows: ReadonlyArray<readonly [number, number, ...ReadonlyArray<unknown>]>): Ranges =>
+  rows.map(([from, to]) => [from, to])
+
+export function* readPrunedHistory(network: string, monitor: string): Queries<PrunedHistory> {
+  const own = yield* all<PrunedTuple>(prunedRangeSql.prunedMatches, network, [monitor])
+  const details = own.map(([, , text]): Details => JSON.parse(text))
+  const others = yield* all<[from: number, to: number, period: number]>(prunedRangeSql.prunedRanges, network, monitor)
+  const earlier = rangesOf(others.filter(([, , period]) => period !== RESTORED))
+  const trimmed =
+    earlier.length === 0 ? [] : (yield* all<[string]>(prunedRangeSql.trimmedKinds, network, monitor)).flat()
+  const earlierMatches = trimmed.includes("match") ? clip(earlier, { from: 0, to: yield* lastTrimmed(network) }) : []
   return {
-    from: Math.max(within.from, Math.min(...overlapping.map(([from]) => from))),
-    to: Math.min(within.to, Math.max(...overlapping.map(([, to]) => to))),
+    matches: [...rangesOf(own), ...earlierMatches],
+    ofSink: (sink) => details.flatMap(({ sinks }) => sinks.find(([id]) => id === sink)?.[1] ?? []),
+    retracted: [...details.flatMap(({ retracted }) => retracted), ...(trimmed.includes("retracted") ? earlier : [])],
+    earlierDeliveries: earlier,
+    earlierMatches,
+    restored: rangesOf(others.filter(([, , period]) => period === RESTORED)),
   }
 }

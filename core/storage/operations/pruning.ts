@@ -1,12 +1,11 @@
-import type { MonitorDefinition } from "../../model/resource.ts"
-import { alertSql, type ParseAddress, pruneStates } from "./alerts.ts"
+import { type ParseAddress, pruneStates } from "./alerts.ts"
 import type { NetworkRow, Owner } from "../network-row.ts"
 import { all, type Database, type Queries, run, type Write } from "../queries.ts"
 import { among, anyOf, GREATEST, indexedBy, insertedRows, ROW_ID, type Sql, sql } from "../sql.ts"
 import { matchCountSql } from "./match-counts.ts"
-import { notePruned, placesOf } from "./pruned-ranges.ts"
+import { MatchRemoval } from "./match-removal.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts } from "./receipts.ts"
-import { heldFrom, type Reread, runningRereads } from "./rereads.ts"
+import { heldFrom, runningRereads } from "./rereads.ts"
 
 export interface PruneInput {
   /** In primaries. */
@@ -19,7 +18,7 @@ export interface PruneInput {
   readonly actionRetention: number
   /** In feed items. */
   readonly feedRetention: number
-  /** The most rows that one call may touch. */
+  /** About how many rows one call may touch. A match is always removed with all its deliveries. */
   readonly limit: number
   /** Finds the alerts of receipts. Without it, addresses are taken as hex. */
   readonly parseAddress?: ParseAddress
@@ -35,14 +34,9 @@ export const pruneSql = {
   oldestRecord: sql`SELECT primary_pos FROM source_records WHERE network = $1 AND record_key = $2
     ORDER BY primary_pos + 0 LIMIT 1`,
 
-  sweep: sql`SELECT primary_pos, match_pk, seq, CAST(state IN ('delivered', 'cancelled', 'discarded', 'silenced') AS integer)
-    FROM deliveries WHERE network = $1 AND primary_pos < $2 AND (primary_pos, match_pk, seq) > ($3, $4, $5)
-    ORDER BY primary_pos, match_pk, seq LIMIT $6`,
-  deleteDeliveries: sql`DELETE FROM deliveries WHERE seq ${anyOf("$1")}`,
-  deleteMatches: sql`DELETE FROM matches AS m WHERE m.pk ${anyOf("$1")} AND coalesce(m.position, m.ended_position) IS NULL
-    AND NOT EXISTS (SELECT 1 FROM deliveries d
-      WHERE d.network = m.network AND d.primary_pos = coalesce(m.kept_primary, m.primary_pos) AND d.match_pk = m.pk)
-    AND NOT EXISTS (SELECT 1 FROM blockwatcher_events e WHERE e.match_id = m.id AND e.life = m.life)`,
+  sweep: sql`SELECT pk, CAST($4 AS bigint), CAST($5 AS bigint), CAST(coalesce(kept_primary, primary_pos) < $2 AS integer)
+    FROM matches ${indexedBy("matches_unlisted")}
+    WHERE network = $1 AND coalesce(position, ended_position) IS NULL AND pk > $3 ORDER BY pk LIMIT $6`,
 
   oldestMatches: sql`SELECT pk, position, monitor, coalesce(kept_primary, primary_pos) FROM matches
     WHERE network = $1 AND position > 0 AND position <= $2 ORDER BY position LIMIT $3`,
@@ -78,7 +72,13 @@ export const pruneSql = {
   deleteEvents: sql`DELETE FROM blockwatcher_events WHERE seq ${anyOf("$1")}`,
 }
 
-const FULL_SWEEP_MS = 60_000
+/** A match and the deliveries to two sinks. */
+const ROWS_PER_MATCH = 3
+
+const matchesIn = (rows: number): number => Math.max(1, Math.floor(rows / ROWS_PER_MATCH))
+
+/** How long a sweep waits before it scans the rows again that had to stay: a minute, or 1 ms for each. */
+const fullSweepMs = (kept: number): number => Math.max(60_000, kept)
 
 /** A row's position in the order of a sweep. */
 type Place = readonly [first: number, second: number, third: number]
@@ -126,7 +126,7 @@ const makeSweep = <Row extends SweptTuple>(statement: Sql) => {
     const last = found.at(-1)
     if (last !== undefined) sweep.place = [last[0], last[1], last[2]]
     const atEnd = found.length < limit
-    if (atEnd && (sweep.kept <= limit || now - sweep.startedAt >= FULL_SWEEP_MS)) sweeps.delete(network)
+    if (atEnd && (sweep.kept <= limit || now - sweep.startedAt >= fullSweepMs(sweep.kept))) sweeps.delete(network)
     else sweeps.set(network, sweep)
     return { over, scanned: found.length, atEnd }
   }
@@ -143,6 +143,7 @@ const FEED = [
  */
 function* trimFeed(
   network: string,
+  removal: MatchRemoval,
   { kind, oldest, trim }: (typeof FEED)[number],
   bound: number,
   upTo: number,
@@ -157,9 +158,8 @@ function* trimFeed(
   const stays = found.findIndex(([, , , primary]) => primary >= bound)
   const items = stays === -1 ? found : found.slice(0, stays)
   const pks = items.map(([pk]) => pk)
-  if (kind === "match") yield* notePruned(network, pks)
   yield* run(trim, pks)
-  yield* run(pruneSql.deleteMatches, pks)
+  yield* removal.among(pks)
   const newest = new Map(items.map(([, position, monitor]) => [monitor, position]))
   const kinds = Array.from(newest, () => kind)
   yield* run(pruneSql.putTrims, network, [...newest.keys()], kinds, [...newest.values()])
@@ -171,70 +171,45 @@ function* removeAnchors(network: string, bound: number, limit: number): Queries<
   return keep === undefined ? 0 : yield* run(pruneSql.deleteAnchors, network, keep[0], limit)
 }
 
-/** Leaves out the deliveries that show a running backfill who has got a match. They are only those of its range. */
-function* unneededByBackfills(
-  network: string,
-  jobs: ReadonlyArray<Reread>,
-  rows: ReadonlyArray<SweptTuple>,
-): Queries<ReadonlyArray<SweptTuple>> {
-  if (rows.length === 0) return rows
-  const neededFrom = new Map<string, number>()
-  for (const { monitor, revision, from, next } of jobs.filter(({ recheck }) => recheck === null)) {
-    const [stored] = yield* all<[definition: string]>(alertSql.monitor, network, monitor, revision)
-    // A gate may hold a match that the backfill has passed, and emit it later.
-    const isGated = stored !== undefined && (JSON.parse(stored[0]) as MonitorDefinition).gate != null
-    neededFrom.set(monitor, isGated ? from : next)
-  }
-  if (neededFrom.size === 0) return rows
-  const needed = new Set<number>()
-  for (const [monitor, primary, effective, pk] of yield* placesOf(rows.map(([, matchPk]) => matchPk))) {
-    if (primary >= (neededFrom.get(monitor) ?? Infinity) && primary <= (effective ?? Infinity)) needed.add(pk)
-  }
-  return rows.filter(([, matchPk]) => !needed.has(matchPk))
-}
-
 export const pruneOperations = ({ write }: Database): PruneOperations => {
-  const deliveries = makeSweep(pruneSql.sweep)
+  const matches = makeSweep(pruneSql.sweep)
   const hits = makeSweep(pruneSql.sweepHits)
   const events = makeSweep(pruneSql.sweepEvents)
   const receipts = makeSweep<SweptReceipt>(receiptSql.sweepReceipts)
 
-  /** Removes finished deliveries, and the matches that nothing else refers to. */
-  function* sweepDeliveries(
-    network: string,
-    jobs: ReadonlyArray<Reread>,
-    bound: number,
-    limit: number,
-    now: number,
-  ): Queries<Swept> {
-    const swept = yield* deliveries(network, bound, limit, now, {
-      narrow: (rows) => unneededByBackfills(network, jobs, rows),
+  /** Removes the matches that outlasted their feed items, as for a dead letter, or never had one. */
+  const sweepMatches = (network: string, removal: MatchRemoval, bound: number, limit: number, now: number) =>
+    matches(network, bound, limit, now, {
+      *narrow(rows) {
+        const removed = yield* removal.among(rows.map(([pk]) => pk))
+        return rows.filter(([pk]) => removed.has(pk))
+      },
     })
-    const seqs = swept.over.map(([, , seq]) => seq)
-    const pks = [...new Set(swept.over.map(([, matchPk]) => matchPk))]
-    yield* notePruned(network, pks)
-    yield* run(pruneSql.deleteDeliveries, seqs)
-    yield* run(pruneSql.deleteMatches, pks)
-    return swept
-  }
 
   /** Removes hits whose window has passed, measured by the newest hit that no reorganisation can remove. */
-  function* sweepHits(network: string, bound: number, limit: number, now: number): Queries<Swept> {
-    const [newest] = yield* all<[number]>(pruneSql.newestHit, network, bound)
+  function* sweepHits(network: NetworkRow, bound: number, limit: number, now: number): Queries<Swept> {
+    const [newest] = yield* all<[number]>(pruneSql.newestHit, network.id, bound)
     if (newest === undefined) return { over: [], scanned: 0, atEnd: true }
-    const swept = yield* hits(network, bound, limit, now, { others: [newest[0]] })
+    const swept = yield* hits(network.id, bound, limit, now, { others: [newest[0]] })
     const pks = swept.over.map(([, , pk]) => pk)
-    yield* run(pruneSql.deleteHits, pks)
+    if ((yield* run(pruneSql.deleteHits, pks)) > 0) network.sweep(bound)
     return swept
   }
 
   /** Removes events whose deliveries finished before `before`, and the matches that nothing else refers to. */
-  function* sweepEvents(network: string, bound: number, before: number, limit: number, now: number): Queries<Swept> {
+  function* sweepEvents(
+    network: string,
+    removal: MatchRemoval,
+    bound: number,
+    before: number,
+    limit: number,
+    now: number,
+  ): Queries<Swept> {
     const swept = yield* events(network, before, limit, now, { others: [bound] })
     const seqs = swept.over.map(([, seq]) => seq)
     yield* run(pruneSql.deleteActionDeliveries, seqs)
     yield* run(pruneSql.deleteEvents, seqs)
-    yield* run(pruneSql.deleteMatches, [...new Set(swept.over.map(([, , matchPk]) => matchPk))])
+    yield* removal.among([...new Set(swept.over.map(([, , matchPk]) => matchPk))])
     return swept
   }
 
@@ -260,25 +235,28 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     const deferred = deferralKey === undefined ? [] : yield* all<[number]>(pruneSql.oldestRecord, id, deferralKey)
     const held = [keepFrom, ...jobs.map(heldFrom), ...deferred.map(([primary]) => primary)]
     const bound = Math.min(checkpoint.primary - input.journalDepth, ...held)
-    const swept = yield* sweepDeliveries(id, jobs, bound, input.limit, now)
-    if (swept.over.length > 0) network.sweep(bound)
-    let left = input.limit - swept.scanned
+    const removal = new MatchRemoval(network, jobs, bound)
+    const swept = yield* sweepMatches(id, removal, bound, input.limit, now)
+    let left = input.limit - ROWS_PER_MATCH * swept.over.length
     let removed = swept.over.length
     const remove = (count: number) => {
       left -= count
       removed += count
     }
+    const upTo = feedPosition - input.feedRetention
     for (const kind of FEED) {
-      if (left > 0) remove(yield* trimFeed(id, kind, bound, feedPosition - input.feedRetention, left))
+      if (left > 0) remove(ROWS_PER_MATCH * (yield* trimFeed(id, removal, kind, bound, upTo, matchesIn(left))))
     }
     if (left > 0) remove(yield* removeAnchors(id, bound, left))
     if (left > 0) remove(yield* run(pruneSql.deleteAnswers, id, bound, left))
-    if (left > 0) remove(yield* pruneStates(network, bound, left))
+    const states = left > 0 ? yield* pruneStates(network, bound, left) : 0
+    if (states > 0) network.sweep(bound)
+    remove(states)
     if (left > 0) remove(yield* run(matchCountSql.deleteCounts, id, now, left))
     if (left <= 0) return true
     const others = [
-      yield* sweepHits(id, bound, left, now),
-      yield* sweepEvents(id, bound, now - input.actionRetention, left, now),
+      yield* sweepHits(network, bound, left, now),
+      yield* sweepEvents(id, removal, bound, now - input.actionRetention, left, now),
       yield* sweepReceipts(id, bound, left, now, input.parseAddress),
     ]
     return removed > 0 || !swept.atEnd || others.some(({ over, atEnd }) => over.length > 0 || !atEnd)

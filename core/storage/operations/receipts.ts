@@ -77,7 +77,7 @@ export const receiptSql = {
 
   sweepReceipts: sql`SELECT r.primary_pos, r.match_pk, r.seq, CAST((SELECT 1 FROM deliveries d ${indexedBy("deliveries_journal")}
       WHERE d.network = $1 AND d.primary_pos = r.primary_pos AND d.match_pk = r.match_pk AND d.sink = r.sink
-      ORDER BY d.seq LIMIT 1) IS NULL AS integer), r.sink, r.receipt_key, r.status, r.monitor, r.alert_key
+      AND d.state IN ('pending', 'offered', 'dead') ORDER BY d.seq LIMIT 1) IS NULL AS integer), r.sink, r.receipt_key, r.status, r.monitor, r.alert_key
     FROM receipts r ${indexedBy("receipts_journal")}
     WHERE r.network = $1 AND r.primary_pos < $2 AND (r.primary_pos, r.match_pk, r.seq) > ($3, $4, $5)
     ORDER BY r.primary_pos, r.match_pk, r.seq LIMIT $6`,

@@ -8,7 +8,8 @@ import { cursorOf, type Owner } from "../network-row.ts"
 import { execute, select } from "../orm.ts"
 import { all, type Database, type Queries, type Read, run, type Write } from "../queries.ts"
 import { amongJson, sql } from "../sql.ts"
-import { type PrimaryRange, prunedWithin } from "./pruned-ranges.ts"
+import { type PrimaryRange, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
+import { NOTHING_WITHHELD, type Withheld } from "./withheld.ts"
 
 export interface RereadId {
   readonly network: string
@@ -47,6 +48,14 @@ export interface RecheckState {
   readonly hasNewRecords: boolean
 }
 
+export interface BackfillRequest {
+  /** The last primary, if the operator gave one. */
+  readonly to: number | null
+  /** Where the network was; null if it had not started. */
+  readonly position: Cursor | null
+  readonly sendUnknown: boolean
+}
+
 export interface NewReread extends RereadId {
   /** The `matchRevision` of a backfill's monitor. */
   readonly revision: string
@@ -54,9 +63,11 @@ export interface NewReread extends RereadId {
   readonly sinks: ReadonlyArray<string>
   /** The first primary. */
   readonly from: number
-  /** Where it ends. For a backfill, that is its monitor's `effectiveFrom`, and null until its first step. */
+  /** Where it ends. For a backfill, it is null until the first step. */
   readonly to: Cursor | null
   readonly recheck: RecheckState | null
+  /** A recheck has none. Nor has a backfill of an earlier release, which ends at its monitor's `effectiveFrom`. */
+  readonly request?: BackfillRequest
 }
 
 interface StoredReread extends NewReread {
@@ -71,6 +82,7 @@ interface StoredReread extends NewReread {
   /** Holds the alerts that a backfill has opened. */
   readonly series: number | null
   readonly findings: RereadFindings
+  readonly withheld: Withheld
   /** The sinks of the backfills that it has replaced. */
   readonly earlierSinks: ReadonlyArray<string>
 }
@@ -90,18 +102,18 @@ export interface RereadOperations {
   readonly rereads: (networks: ReadonlyArray<string>) => Read<ReadonlyArray<Reread>>
   /** Stores the progress of a recheck. Returns false if it was cancelled, replaced or rolled back. */
   readonly advanceRecheck: (owner: Owner, recheck: Recheck) => Write<boolean>
-  /** The part of a range in which a monitor's deliveries or feed items may be pruned; null if none are. */
-  readonly prunedWithin: (network: string, monitor: string, range: PrimaryRange) => Read<PrimaryRange | null>
+  readonly prunedHistory: (network: string, monitor: string) => Read<PrunedHistory>
 }
 
 const NO_FINDINGS: RereadFindings = { skipped: [], problems: [], waitingFor: null }
 
 export const rereadSql = {
   rereads: sql`SELECT network, monitor, revision, sinks, from_primary, run, state, reason, next_primary,
-    to_primary, to_secondary, matches, series, findings, recheck, earlier_sinks
+    to_primary, to_secondary, matches, series, findings, recheck, earlier_sinks, request, withheld
     FROM rereads WHERE network ${amongJson("$1")}`,
   updateReread: sql`UPDATE rereads SET run = $3, state = $4, reason = $5, next_primary = $6, to_primary = $7,
-    to_secondary = $8, matches = $9, series = $10, findings = $11, recheck = $12 WHERE network = $1 AND monitor = $2`,
+    to_secondary = $8, matches = $9, series = $10, findings = $11, recheck = $12, withheld = $13
+    WHERE network = $1 AND monitor = $2`,
 }
 
 type RereadTuple = readonly [
@@ -121,14 +133,26 @@ type RereadTuple = readonly [
   findings: string,
   recheck: string | null,
   earlierSinks: string,
+  request: string | null,
+  withheld: string | null,
 ]
 
 const decode = (tuple: RereadTuple): Reread => {
   const [network, monitor, revision, sinks, from, run, state, reason, next, primary, secondary, ...rest] = tuple
-  const [matches, series, findings, recheck, earlier] = rest
+  const [matches, series, findings, recheck, earlier, request, withheld] = rest
   const progress = { run, state, reason, next, to: cursorOf(primary, secondary), matches, series }
   const parsed = { sinks: JSON.parse(sinks), findings: JSON.parse(findings), recheck: recheck && JSON.parse(recheck) }
-  return { network, monitor, revision, from, ...progress, ...parsed, earlierSinks: JSON.parse(earlier) }
+  return {
+    network,
+    monitor,
+    revision,
+    from,
+    ...progress,
+    ...parsed,
+    earlierSinks: JSON.parse(earlier),
+    withheld: withheld === null ? NOTHING_WITHHELD : JSON.parse(withheld),
+    ...(request !== null && { request: JSON.parse(request) }),
+  }
 }
 
 export function* readRereads(...networks: ReadonlyArray<string>): Queries<ReadonlyArray<Reread>> {
@@ -145,7 +169,7 @@ export function* runningBackfills(network: string): Queries<ReadonlyArray<Backfi
 
 export function* updateReread({ network, monitor, to, findings, recheck, ...job }: Reread): Queries<void> {
   const progress = [job.run, job.state, job.reason, job.next, to?.primary ?? null, to?.secondary ?? null, job.matches]
-  const texts = [JSON.stringify(findings), recheck && JSON.stringify(recheck)]
+  const texts = [JSON.stringify(findings), recheck && JSON.stringify(recheck), JSON.stringify(job.withheld)]
   yield* run(rereadSql.updateReread, network, monitor, ...progress, job.series, ...texts)
 }
 
@@ -171,7 +195,7 @@ export const rereadOperations = ({ read, write }: Database): RereadOperations =>
       if (isCurrent) yield* updateReread(job)
       return isCurrent
     }),
-  prunedWithin: (...input) => read("prunedWithin", () => prunedWithin(...input)),
+  prunedHistory: (...input) => read("prunedHistory", () => readPrunedHistory(...input)),
 })
 
 // The following run within a change of resources, which any server may make.
@@ -181,7 +205,7 @@ const OF_JOB = "network = ? AND monitor = ?"
 const OF_MONITOR = "network = (SELECT network FROM monitors WHERE id = ?) AND monitor = ?"
 
 export const startReread = async (em: EntityManager, job: NewReread, now: number): Promise<void> => {
-  const { network, monitor, revision, sinks, from, to, recheck } = job
+  const { network, monitor, revision, sinks, from, to, recheck, request } = job
   const [last] = await select(em, `SELECT run, sinks, earlier_sinks FROM rereads WHERE ${OF_JOB}`, network, monitor)
   await execute(em, `DELETE FROM rereads WHERE ${OF_JOB}`, network, monitor)
   const earlier = last === undefined ? [] : [last["earlier_sinks"], last["sinks"]].flatMap((list) => JSON.parse(list))
@@ -190,8 +214,8 @@ export const startReread = async (em: EntityManager, job: NewReread, now: number
   await execute(
     em,
     `INSERT INTO rereads (network, monitor, revision, sinks, from_primary, run, state, next_primary,
-      to_primary, to_secondary, matches, findings, recheck, earlier_sinks)
-      VALUES (?, ?, ?, ?, ?, ?, 'running', ?, ?, ?, 0, ?, ?, ?)`,
+      to_primary, to_secondary, matches, findings, recheck, earlier_sinks, request)
+      VALUES (?, ?, ?, ?, ?, ?, 'running', ?, ?, ?, 0, ?, ?, ?, ?)`,
     network,
     monitor,
     revision,
@@ -204,6 +228,7 @@ export const startReread = async (em: EntityManager, job: NewReread, now: number
     JSON.stringify(NO_FINDINGS),
     recheck && JSON.stringify(recheck),
     JSON.stringify([...new Set(earlier)]),
+    request === undefined ? null : JSON.stringify(request),
   )
 }
 

@@ -19,7 +19,10 @@ import { rollBackBackfills } from "./backfill-rollback.ts"
 import { rollBackRecheck } from "./rereads.ts"
 import { letterSql } from "./dead-letters.ts"
 import { subtractCounts } from "./match-counts.ts"
+import { retractEvents } from "./outbox.ts"
+import { covers, readPrunedHistory } from "./pruned-ranges.ts"
 import { pruneSql } from "./pruning.ts"
+import { liveSinksOf, mayHaveArrived, recipientsOf } from "./recipients.ts"
 
 /** A pending invalidation. It is stored from the first step of the rollback to the last. */
 export interface Invalidation {
@@ -77,7 +80,7 @@ export interface RollbackOperations {
   readonly rewind: (owner: Owner, journalDepth: number) => Write<RolledBack>
 }
 
-const CANONICAL_COLUMNS = "pk, primary_pos, secondary_pos, position, kept_primary, kept_secondary"
+const CANONICAL_COLUMNS = "pk, primary_pos, secondary_pos, position, kept_primary, kept_secondary, monitor"
 
 /** A canonical match. `position` is its feed position, and `kept…` is the cursor of its emission's newest member. */
 type CanonicalTuple = readonly [
@@ -87,11 +90,8 @@ type CanonicalTuple = readonly [
   position: number | null,
   keptPrimary: number | null,
   keptSecondary: number | null,
+  monitor: string,
 ]
-
-export type MatchDeliveryTuple = readonly [pk: number, seq: number, sink: string, state: string]
-
-const NEVER_SENT = new Set(["pending", "cancelled", "silenced"])
 
 export const rollbackSql = {
   invalidation: sql`SELECT from_primary, from_secondary, cause, retracted FROM invalidations WHERE network = $1`,
@@ -118,14 +118,6 @@ export const rollbackSql = {
     sqlite: `UPDATE matches SET ended = 1, ended_position = $2 WHERE pk = $1`,
     postgres: `UPDATE matches m SET ended = 1, ended_position = u.position
       FROM unnest($1::bigint[], $2::bigint[]) u(pk, position) WHERE m.pk = u.pk`,
-  },
-  deliveriesOf: {
-    sqlite: `SELECT match_pk, seq, sink, state FROM deliveries
-      WHERE network = $1 AND primary_pos = $2 AND match_pk = $3 AND kind = 'match' ORDER BY seq`,
-    postgres: `SELECT u.pk, n.seq, n.sink, n.state FROM unnest($2::bigint[], $3::bigint[]) WITH ORDINALITY u(p, pk, place)
-      CROSS JOIN LATERAL (SELECT d.seq, d.sink, d.state FROM deliveries d
-        WHERE d.network = $1 AND d.primary_pos = u.p AND d.match_pk = u.pk AND d.kind = 'match' OFFSET 0) n
-      ORDER BY u.place, n.seq`,
   },
   cancelOrDiscard: sql`UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,
     settled_at = $1 WHERE seq ${anyOf("$2")}`,
@@ -158,6 +150,25 @@ const findCanonical = (network: string, { primary, secondary }: Cursor, limit: n
   all<CanonicalTuple>(rollbackSql.standing, network, primary, secondary, limit)
 
 /**
+ * The sinks that may hold a match whose deliveries an earlier release has pruned, by its key. They are those that would
+ * get its next life: a needless retraction does no harm, but a missing one makes them count the match twice.
+ */
+function* presumedSinks(
+  { id, sweptPrimary }: NetworkRow,
+  matches: ReadonlyArray<CanonicalTuple>,
+): Queries<ReadonlyMap<number, ReadonlyArray<string>>> {
+  const presumed = new Map<number, ReadonlyArray<string>>()
+  const old = matches.filter(([, primary]) => primary < (sweptPrimary ?? -Infinity))
+  for (const [monitor, own] of Map.groupBy(old, (match) => match[6])) {
+    const { earlierDeliveries } = yield* readPrunedHistory(id, monitor)
+    if (earlierDeliveries.length === 0) continue
+    const sinks = yield* liveSinksOf(id, monitor)
+    for (const [pk, primary] of own) if (covers(earlierDeliveries, primary)) presumed.set(pk, sinks)
+  }
+  return presumed
+}
+
+/**
  * Retracts matches: drops their undelivered rows and adds a retraction for each sink that may have received them.
  * Returns the number of new feed items.
  */
@@ -185,23 +196,28 @@ function* endMatches(
       { primary: keptPrimary ?? primary, secondary: keptSecondary ?? secondary },
     ]),
   )
-  const primaries = pks.map((pk) => cursors.get(pk)!.primary)
-  const deliveries = yield* all<MatchDeliveryTuple>(rollbackSql.deliveriesOf, network.id, primaries, pks)
+  const places = pks.map((pk) => ({ pk, keptAt: cursors.get(pk)!.primary }))
+  const recipients = yield* recipientsOf(network.id, places)
   const seqsOf = (...states: ReadonlyArray<string>) =>
-    deliveries.flatMap(([, seq, , state]) => (states.includes(state) ? [seq] : []))
+    pks.flatMap(recipients).flatMap(({ seq, state }) => (states.includes(state) ? [seq] : []))
   yield* run(rollbackSql.cancelOrDiscard, now, seqsOf("pending", "offered"))
   yield* run(rollbackSql.endLetters, seqsOf("dead"))
 
-  const attempted = deliveries.filter(([, , , state]) => !NEVER_SENT.has(state))
-  const retractions = attempted.map(([pk, , sink]): NewRetraction => ({
-    sink,
-    pk,
-    cursor: cursors.get(pk)!,
-    state: goesToOutbox(sink, terms) ? "delivered" : "pending",
-  }))
+  const presumed = yield* presumedSinks(network, matches)
+  const retractions = pks.flatMap((pk) => {
+    const own = recipients(pk)
+    const unrecorded = presumed.get(pk)?.filter((sink) => !own.some((one) => one.sink === sink)) ?? []
+    const sinks = new Set([...own.filter(mayHaveArrived).map(({ sink }) => sink), ...unrecorded])
+    return Array.from(sinks, (sink): NewRetraction => ({
+      sink,
+      pk,
+      cursor: cursors.get(pk)!,
+      state: goesToOutbox(sink, terms) ? "delivered" : "pending",
+    }))
+  })
   if (retractions.length > 0) yield (inserts) => inserts.addRetractions(retractions, now)
   const toOutbox = retractions.flatMap(({ sink, pk }) => (goesToOutbox(sink, terms) ? [pk] : []))
-  if (terms !== undefined) yield (inserts) => inserts.retractEvents(toOutbox, terms, now)
+  if (terms !== undefined) yield* retractEvents(toOutbox, terms, now)
   return shown
 }
 

@@ -1,8 +1,8 @@
 import { type Emission, emissionOf, type NewMatch } from "../../gates/emission.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { all, type Queries, run } from "../queries.ts"
-import { pruneSql } from "./pruning.ts"
-import { type MatchDeliveryTuple, rollbackSql } from "./rollback.ts"
+import { matchRemovalSql } from "./match-removal.ts"
+import { recipientsOf } from "./recipients.ts"
 
 export const silencedSql = {
   newestRows: {
@@ -35,12 +35,12 @@ export function* unsilence(
   const byPk = new Map(
     matches.flatMap((match) => (canonical.has(match.id) ? [[canonical.get(match.id)!.pk, match]] : [])),
   )
-  const primaries = Array.from(byPk.values(), ({ cursor }) => cursor.primary)
-  const deliveries = yield* all<MatchDeliveryTuple>(rollbackSql.deliveriesOf, network.id, primaries, [...byPk.keys()])
-  const replaced = deliveries.flatMap(([pk, seq, sink, state]) =>
+  const places = Array.from(byPk, ([pk, { cursor }]) => ({ pk, keptAt: cursor.primary }))
+  const deliveries = [...byPk.keys()].flatMap(yield* recipientsOf(network.id, places))
+  const replaced = deliveries.flatMap(({ pk, seq, sink, state }) =>
     state === "silenced" && byPk.get(pk)!.sinks.includes(sink) ? [seq] : [],
   )
-  yield* run(pruneSql.deleteDeliveries, replaced)
+  yield* run(matchRemovalSql.deleteDeliveries, replaced)
   const unsilenced = matches.map((match) =>
     emissionOf([{ match, ...(canonical.get(match.id) ?? { life: network.highestLife }) }], false),
   )

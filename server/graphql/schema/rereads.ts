@@ -26,6 +26,26 @@ const RereadGapType = builder.objectRef<RereadView["skipped"][number]>("RereadGa
   }),
 })
 
+const UnknownReasonType = builder.enumType("UnknownReason", {
+  description: "Why it is unknown whether a sink has a match.",
+  values: {
+    PRUNED: { description: "The sink may have got matches of this block whose deliveries are pruned." },
+    RESTORED: { description: "A restore has lost what was sent after its backup." },
+    DISCARDED: { description: "Its delivery was discarded, and an attempt may have arrived." },
+    EDITED: { description: "The sink may have the same event under a different id, from a selector of another kind." },
+  } as const,
+})
+
+const UnknownMatchType = builder.objectRef<RereadView["unknown"][number]>("UnknownMatch").implement({
+  description: "A match that a backfill did not send to a sink, because the sink may have it already.",
+  fields: (t) => ({
+    id: t.exposeID("id", { description: "The match's id." }),
+    block: t.expose("block", { type: "BigInt", description: "Its block." }),
+    sink: t.exposeID("sink", { description: "The sink's id." }),
+    reason: t.expose("reason", { type: UnknownReasonType, description: "Why it is unknown." }),
+  }),
+})
+
 const RereadType = builder.objectRef<RereadView>("Reread").implement({
   description: "A durable job that reads old blocks: the backfill of a monitor, or the recheck of a network.",
   fields: (t) => ({
@@ -55,6 +75,15 @@ const RereadType = builder.objectRef<RereadView>("Reread").implement({
       description: "Other reasons why matches may be missing, such as a predicate that failed on an event.",
       resolve: ({ problems }) => [...problems],
     }),
+    unknown: t.field({
+      type: [UnknownMatchType],
+      description: "The first 1,000 matches that a backfill did not send, because a sink may have them already.",
+      resolve: ({ unknown }) => [...unknown],
+    }),
+    unknownCount: t.exposeInt("unknownCount", {
+      description: "How many there are. A match counts once for each sink.",
+    }),
+    notes: t.stringList({ description: "What it left out on purpose.", resolve: ({ notes }) => [...notes] }),
   }),
 })
 
@@ -89,21 +118,32 @@ mutation("backfillMonitor", {
   scope: "admin",
   type: MonitorType,
   description:
-    "Starts a durable job that delivers a monitor's matches from before its `effectiveFrom`, with their normal ids. " +
-    "CONFLICT while one runs, or if a sink could get a match twice because its rows are pruned.",
+    "Starts a durable job that sends sinks the matches of a monitor that they provably lack, with their normal ids. " +
+    "Running it again sends nothing. CONFLICT while one runs.",
   args: {
     id: arg.id({ description: "The monitor's id." }),
     from: arg({ type: "BigInt", description: "The first block. It may be before the network's start." }),
+    to: arg({
+      type: "BigInt",
+      required: false,
+      description: "The last block; by default the last that the network has read.",
+    }),
     sinks: arg.idList({
       required: false,
       defaultValue: [],
       description: "The only sinks that get the matches: the monitor's own and those of routes do not.",
     }),
+    sendUnknown: arg.boolean({
+      required: false,
+      description:
+        "Also sends the matches that a sink may have already. Only for receivers that key on a match's `id`.",
+    }),
   },
-  resolve: ({ id, from, sinks }) =>
-    Resources.use((resources) => resources.backfillMonitor(id, { from: Number(from), sinks: sinks ?? [] })).pipe(
-      Effect.flatMap(monitorOf),
-    ),
+  resolve: ({ id, from, to, sinks, sendUnknown }) => {
+    const range = { from: Number(from), to: to == null ? undefined : Number(to) }
+    const options = { ...range, sinks: sinks ?? [], sendUnknown: sendUnknown ?? false }
+    return Resources.use((resources) => resources.backfillMonitor(id, options)).pipe(Effect.flatMap(monitorOf))
+  },
 })
 
 mutation("cancelBackfill", {

@@ -45,7 +45,7 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
       const world = yield* makeWorld(yield* newDatabase, { sinks: [live, routed, past, later].map(({ sink }) => sink) })
       yield* world.resources().putRoute({ id: "all", match: {}, sinks: ["routed"] })
       // The owner finds what another process has stored.
-      yield* (yield* world.standby).backfillMonitor("m", { from: 11, sinks: ["past", "past"] })
+      yield* (yield* world.standby).backfillMonitor("m", { from: 11, to: 30, sinks: ["past", "past"] })
       assert.deepInclude(yield* world.ended, { state: "DONE", from: 11, to: 30, next: 31, matches: 20, error: null })
       assert.deepStrictEqual([past.words(), live.words(), routed.words()], [plus(11, 30), plus(31, 40), []])
       const { matches } = yield* backtest(world.resources(), "m", { from: 11, to: 30 })
@@ -55,7 +55,7 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
       )
 
       // A sink gets only what it lacks, and so does the feed.
-      yield* world.backfill({ from: 6, sinks: ["past", "later"] })
+      yield* world.backfill({ from: 6, to: 30, sinks: ["past", "later"] })
       assert.deepStrictEqual([past.words(), later.words()], [[...plus(11, 30), ...plus(6, 10)], plus(6, 30)])
       assert.deepStrictEqual(yield* world.shown, [...numbers(31, 40), ...numbers(11, 30), ...numbers(6, 10)])
     }),
@@ -65,7 +65,7 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), stopping("past", 3)]
       const world = yield* makeWorld(yield* newDatabase, { sinks: [live.sink, past.sink] })
-      yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* past.stopped
       world.chain.mine(5, paying)
       yield* world.isCurrent
@@ -83,21 +83,18 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
     }),
   )
 
-  it.live("refuses sinks where a pruned match could be delivered twice", () =>
+  it.live("sends no pruned match twice, also of a monitor that was disabled or deleted", () =>
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), stopping("past", 3)]
       const world = yield* makeWorld(yield* newDatabase, { sinks: [live.sink, past.sink] })
-      const start = (from: number, sinks = ["past"]) => world.resources().backfillMonitor("m", { from, sinks })
-      yield* start(1)
+      yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
       yield* past.stopped
-      const { state, next } = yield* world.resources().cancelBackfill("m")
+      const { state } = yield* world.resources().cancelBackfill("m")
       assert.strictEqual(state, "CANCELLED")
       yield* past.open
       yield* world.ended
       yield* world.prune(1000)
-      assert.match(yield* refusal(start(2)), new RegExp(`^Conflict: .* blocks 2 to ${next - 1} whose rows are pruned`))
-      // Its live matches are pruned too, but they are after the range.
-      yield* world.backfill({ from: next, sinks: ["past"] })
+      assert.isEmpty((yield* world.backfill({ from: 2, to: 30, sinks: ["past"] })).problems)
       assert.deepStrictEqual(past.words(), plus(1, 30))
 
       // What a monitor has missed while it was disabled is free, and what its earlier self has covered is not.
@@ -110,8 +107,11 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
       world.chain.mine(5, paying)
       yield* world.isCurrent
       yield* world.prune(0)
-      assert.match(yield* refusal(start(35)), /^Conflict: .* blocks 35 to 40 .* start after block 40/)
-      yield* world.backfill({ from: 41, sinks: ["live"] })
+      const { unknown } = yield* world.backfill({ from: 35, sinks: ["live"] })
+      assert.deepStrictEqual(
+        unknown.map(({ block }) => block),
+        [...numbers(35, 40), ...numbers(46, 49)],
+      )
       assert.deepStrictEqual(live.words(), [...plus(31, 40), ...plus(46, 50), ...plus(41, 45)])
       assert.strictEqual((yield* world.backfill({ from: 35 })).state, "DONE")
     }),
@@ -121,11 +121,11 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
     Effect.gen(function* () {
       const [live, past, later] = [pager("live"), pager("past"), pager("later")]
       const world = yield* makeWorld(yield* newDatabase, { monitor: EDGE, sinks: [live.sink, past.sink, later.sink] })
-      yield* world.backfill({ from: 1, sinks: ["past"] })
+      yield* world.backfill({ from: 1, to: 30, sinks: ["past"] })
       yield* waitForWords(past, ["fire 5", "ok 12", "fire 15", "ok 22", "fire 25", "backfill_ended"])
       assert.deepStrictEqual(live.words(), ["fire 31", "ok 32", "fire 35"])
       // It fires at another event, which the stored resolution at 22 does not name.
-      yield* world.backfill({ from: 17, sinks: ["later"] })
+      yield* world.backfill({ from: 17, to: 30, sinks: ["later"] })
       yield* waitForWords(later, ["fire 17", "ok 22", "fire 25", "backfill_ended"])
       assert.deepStrictEqual([past.open.size, later.open.size, live.open.size], [0, 0, 1])
       const ids = (yield* world.feed).map(({ id }) => id)
@@ -138,7 +138,7 @@ describe.each(DATABASES)("a backfill on %s", (name) => {
       const [live, past] = [receiver("live"), receiver("past")]
       const chain = new SimulatedChain().mine(31, (block) => (block === 28 || block === 29 ? [] : paying(block)))
       const world = yield* makeWorld(yield* newDatabase, { chain, sinks: [live.sink, past.sink] })
-      yield* world.backfill({ from: 26, sinks: ["past"] })
+      yield* world.backfill({ from: 26, to: 30, sinks: ["past"] })
       chain.reorg(3, { length: 4, logs: (block) => paying(100 + block) })
       yield* waitForWords(past, ["+26", "+27", "+30", "-30", "+129", "+130"])
       yield* waitForWords(live, ["+31", "-31", "+131", "+132"])
@@ -158,7 +158,7 @@ describe("a backfill", () => {
       const past = pager("past", () => latch.await)
       const monitor = { predicate: "args.value > 0", gate: { type: "edge", by: "args.value" } }
       const world = yield* makeWorld(inMemory, { monitor, sinks: [pager("live").sink, past.sink] })
-      yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       const { matches } = yield* waitFor("it has begun", world.job, (job) => job.matches > 0)
       // Only the alerts of the live blocks are open now.
       for (const filter of [{}, { monitor: "m" }]) {
@@ -182,7 +182,7 @@ describe("a backfill", () => {
       const world = yield* makeWorld(inMemory, { sinks: [receiver("live").sink, past.sink] })
       const resources = world.resources()
       yield* resources.pauseSink("past")
-      yield* resources.backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* resources.backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* waitFor("it says why it waits", world.job, ({ waitingFor }) => waitingFor === 'sink "past" is paused')
       yield* resources.pauseNetwork("net")
       yield* resources.resumeSink("past")
@@ -277,7 +277,7 @@ describe("a backfill", () => {
       const past = stopping("past", 1)
       const world = yield* makeWorld(inMemory, { sinks: [receiver("live").sink, past.sink] })
       const resources = world.resources()
-      yield* resources.backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* resources.backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* past.stopped
       const { isHeld } = holdReceipts(world.node)
       const recheck = yield* Effect.forkChild(refusal(resources.recheckNetwork("net", { from: 1 })))
@@ -305,7 +305,9 @@ describe("a backfill", () => {
       const { backfillMonitor, cancelBackfill, backfills } = world.resources()
       assert.match(yield* refusal(backfillMonitor("x", { from: 1 })), /^NotFound: .*there are "m"/)
       assert.match(yield* refusal(backfillMonitor("m", { from: -1, sinks: ["x"] })), /^Refused: .*sink "x".*is -1/)
-      assert.match(yield* refusal(backfillMonitor("m", { from: 31 })), /^Refused: .*has watched since block 31/)
+      assert.match(yield* refusal(backfillMonitor("m", { from: 41 })), /^Refused: .*only read up to block 40/)
+      assert.match(yield* refusal(backfillMonitor("m", { from: 1, to: 41 })), /^Refused: .*to.* is 41/)
+      assert.match(yield* refusal(backfillMonitor("m", { from: 5, to: 4 })), /^Refused: .*at least 5/)
       assert.match(yield* refusal(cancelBackfill("m")), /^Conflict: .*has no backfill/)
       yield* world.edit({ enabled: false })
       assert.match(yield* refusal(backfillMonitor("m", { from: 1 })), /^Conflict: .*disabled/)

@@ -14,9 +14,9 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), receiver("past")]
       const world = yield* makeWorld(yield* newDatabase, { sinks: [live.sink, past.sink] })
-      yield* world.backfill({ from: 21, sinks: ["past"] })
+      yield* world.backfill({ from: 21, to: 30, sinks: ["past"] })
       yield* world.resources().pauseSink("past")
-      yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* waitFor("it has begun", world.job, ({ to }) => to !== null)
       yield* world.prune(0)
       assert.isEmpty(yield* world.storage().payloads("net", 31, 39))
@@ -75,13 +75,13 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
       const past = receiver("past")
       const chain = new SimulatedChain().mine(31, paying)
       const world = yield* makeWorld(yield* newDatabase, { chain, sinks: [receiver("live").sink, past.sink] })
-      yield* world.backfill({ from: 29, sinks: ["past"] })
+      yield* world.backfill({ from: 29, to: 30, sinks: ["past"] })
       yield* world.edit({ predicate: "args.value > 0" })
       assert.deepInclude(yield* world.job, { state: "DONE", error: null })
       chain.reorg(2, { length: 3, logs: (block) => paying(100 + block) })
       const { error } = yield* waitFor("it has failed", world.job, ({ state }) => state === "FAILED")
       assert.match(error!, /block 30 .* the monitor was edited/)
-      yield* world.backfill({ from: 29, sinks: ["past"] })
+      yield* world.backfill({ from: 29, to: 30, sinks: ["past"] })
       yield* waitFor("it has the new fork", Effect.sync(past.words), (words) => words.includes("+130"))
       assert.deepStrictEqual(past.words().slice(0, 4), ["+29", "+30", "-30", "+130"])
     }),
@@ -91,7 +91,7 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
     Effect.gen(function* () {
       const past = stopping("past", 3)
       const world = yield* makeWorld(yield* newDatabase, { sinks: [receiver("live").sink, past.sink] })
-      yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* past.stopped
       yield* world.resources().deleteMonitor("m", { discard: true })
       assert.isEmpty(yield* world.resources().backfills)
@@ -99,13 +99,13 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
       yield* world.edit({})
       world.chain.mine(1, () => [])
       yield* world.isCurrent
-      const { problems } = yield* world.backfill({ from: 1, sinks: ["past"] })
+      const { unknown } = yield* world.backfill({ from: 1, sinks: ["past"] })
       // The fourth may have been offered, and then nothing shows that it was not sent.
       assert.deepStrictEqual(
         past.attempts,
         plus(1, 40).filter((word) => word !== "+4" || past.attempts[3] === word),
       )
-      assert.match(problems.join(), /was discarded, first in block/)
+      assert.deepInclude(unknown[0], { sink: "past", reason: "DISCARDED" })
     }),
   )
 
@@ -120,7 +120,7 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
       const past = receiver("past")
       const options = { monitor: { sinks: ["actions"] }, sinks: [past.sink], actions: [credit] }
       const world = yield* makeWorld(yield* newDatabase, options)
-      yield* world.backfill({ from: 16, sinks: ["past"] })
+      yield* world.backfill({ from: 16, to: 30, sinks: ["past"] })
       yield* world.backfill({ from: 21, sinks: ["actions"] })
       yield* world.edit({ predicate: "args.value > 0" })
       world.chain.mine(1, paying)
@@ -152,7 +152,7 @@ describe("a backfill's alerts", () => {
           { id: "live", deliver: () => count("live") },
         ],
       })
-      yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* waitFor("it is done", world.job, ({ state }) => state === "DONE", 30_000)
       world.chain.mine(1, paying)
       yield* waitUntil("the live match has arrived", () => told.live === 1)

@@ -16,7 +16,7 @@ const newSqlite = Effect.map(newPath, onSqlite)
 const interrupted = Effect.fnUntraced(function* (database: Parameters<typeof makeWorld>[0], more: object = {}) {
   const past = stopping("past", 1)
   const world = yield* makeWorld(database, { sinks: [receiver("live").sink, past.sink], ...more })
-  yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
+  yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
   yield* past.stopped
   return { world, past }
 })
@@ -88,20 +88,17 @@ describe("a backfill that is interrupted", () => {
     }),
   )
 
-  it.live.each([newSqlite, onNewPostgres])("is dropped by a downgrade, and what was pruned is still known", (made) =>
+  it.live.each([newSqlite, onNewPostgres])("is ended by a downgrade, and what was pruned is still known", (made) =>
     Effect.gen(function* () {
       const database = yield* made
       const { world, past } = yield* interrupted(database)
-      yield* world.resources().cancelBackfill("m")
-      yield* past.open
-      yield* world.ended
-      yield* world.prune(1000)
+      yield* world.prune(0)
       yield* world.stop
+      yield* past.open
       yield* database.downgrade(yield* newPath)
       yield* world.start()
-      assert.isEmpty(yield* world.resources().backfills)
-      const { message } = yield* Effect.flip(world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] }))
-      assert.include(message, "whose rows are pruned")
+      assert.deepInclude(yield* world.ended, { state: "FAILED", error: "the database was downgraded" })
+      assert.deepInclude(yield* world.backfill({ from: 31, sinks: ["live"] }), { matches: 0, unknownCount: 9 })
     }),
   )
 
@@ -109,7 +106,7 @@ describe("a backfill that is interrupted", () => {
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), stopping("past", 8)]
       const world = yield* makeWorld(yield* newSqlite, { sinks: [live.sink, past.sink] })
-      yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["past"] })
+      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* past.stopped
       yield* world.resources().rewindNetwork("net", { primary: 20, secondary: 2 ** 31 - 1 }, { moveStart: true })
       yield* waitFor("its end has moved", world.job, ({ to }) => to === 20)
@@ -128,11 +125,12 @@ describe("a backfill that is interrupted", () => {
       yield* world.backfill({ from: 38, sinks: ["past", "live"] })
       yield* world.resources().rewindNetwork("net", { primary: 38, secondary: 2 ** 31 - 1 })
       const { problems } = yield* waitFor("its end has moved", world.job, ({ to }) => to === 38)
-      assert.match(problems.join(), /from 39 on, and their new matches may not reach past; .*disable and enable/)
+      assert.match(
+        problems.join(),
+        /from 39 on, and their new matches may not reach past; .*backfill monitor "m" again/,
+      )
       yield* waitFor("the live sink has them again", Effect.sync(live.words), (words) => words.length === 7)
       yield* world.isCurrent
-      yield* world.edit({ predicate: "args.value > 0", sinks: ["live"], enabled: false })
-      yield* world.edit({ predicate: "args.value > 0", sinks: ["live"] })
       yield* world.backfill({ from: 39, sinks: ["past"] })
       assert.deepStrictEqual(past.words().slice(5), plus(39, 40))
     }),
@@ -142,8 +140,8 @@ describe("a backfill that is interrupted", () => {
     Effect.gen(function* () {
       const sinks = ["live", "first", "second"].map((id) => receiver(id).sink)
       const world = yield* makeWorld(yield* newSqlite, { chain: new SimulatedChain().mine(31, paying), sinks })
-      yield* world.backfill({ from: 29, sinks: ["first"] })
-      yield* world.backfill({ from: 29, sinks: ["second"] })
+      yield* world.backfill({ from: 29, to: 30, sinks: ["first"] })
+      yield* world.backfill({ from: 29, to: 30, sinks: ["second"] })
       world.chain.reorg(2, { length: 3, logs: (block) => paying(100 + block) })
       const { problems } = yield* waitFor("it says so", world.job, (job) => job.problems.length > 0)
       assert.match(problems.join(), /from 30 on, and their new matches may not reach first;/)

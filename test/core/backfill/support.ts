@@ -54,7 +54,7 @@ export const makeWorld = Effect.fnUntraced(function* (
     readonly chain?: SimulatedChain
     readonly config?: object
     readonly sinks: ReadonlyArray<HostSink>
-    readonly actions?: ReadonlyArray<Action<never, never>>
+    readonly actions?: ReadonlyArray<Action<unknown, never>>
   },
 ) {
   const { chain = new SimulatedChain().mine(40, paying), sinks } = options

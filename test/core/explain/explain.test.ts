@@ -73,8 +73,7 @@ describe("explain", () => {
       }, Effect.scoped)
       yield* Effect.scoped(Effect.flatMap(runOver(storage, options), (one) => waitForCheckpoint(one, "test", 20)))
 
-      for (const text of yield* afterPruning(1000))
-        assert.match(text, /^MATCHED It matched\. .*"out" is no longer known/)
+      for (const text of yield* afterPruning(1000)) assert.match(text, /^MATCHED It matched\. .*Delivered to "out"/)
       const [plain, gated] = yield* afterPruning(1)
       assert.include(plain, "MATCHED It matches, but the rows of block 2 are pruned")
       assert.include(gated, "what it did is no longer known")

@@ -5,7 +5,7 @@ import { layerSqlite } from "../../../core/index.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { waitForState } from "../../support/network.ts"
 import { transfer } from "../../support/scripted-network.ts"
-import { backUp, newPath, onNewPostgres, onSqlite, sql } from "../storage/backup/databases.ts"
+import { backUp, downgradeToRules, newPath, onNewPostgres, onSqlite, sql } from "../storage/backup/databases.ts"
 import { calm, EDGE, HOUR, makeWorld } from "./world.ts"
 
 const inMemory = { storage: layerSqlite({ path: ":memory:" }) }
@@ -105,7 +105,7 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
         yield* world.tells({ hook: ["+1"] })
         yield* world.stop
         const kept = yield* newPath
-        yield* database.downgrade(kept)
+        yield* downgradeToRules(database, kept)
         assert.deepStrictEqual(statesIn(yield* backUp(database)), [
           "chat cancelled",
           "hook delivered",

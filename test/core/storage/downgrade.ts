@@ -10,11 +10,17 @@ import { statements as audit } from "../../../core/storage/migrations/0015-audit
 import { undoing as withoutLetterGroups } from "../../../core/storage/migrations/0016-letter-groups.ts"
 import { statements as reminders } from "../../../core/storage/migrations/0017-reminders.ts"
 import { statements as changeLog } from "../../../core/storage/migrations/0018-resource-changes.ts"
+import { statements as repairs } from "../../../core/storage/migrations/0019-repairs.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
 /** The statements that turn a current database into one with the tables of the last release. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+  ...undo(repairs(dialects[database])),
+  "delete from mikro_orm_migrations where name > '0018-resource-changes'",
+]
+
+const toRules = (database: Dialect["database"]): Array<string> => [
   ...undo(changeLog(dialects[database])),
   ...undo(reminders(dialects[database])),
   ...withoutLetterGroups(dialects[database]),
@@ -32,6 +38,7 @@ export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
 /** The same for the tables of the first release. */
 export const downgrade = (database: Dialect["database"]): Array<string> => [
   ...downgradeOnce(database),
+  ...toRules(database),
   ...undo(rules(dialects[database])),
   "delete from mikro_orm_migrations where name = '0007-rules'",
 ]

@@ -71,9 +71,10 @@ export class Backfills {
     for (const job of yield* unfinished) world.violation(`a backfill is not done: ${JSON.stringify(job)}`)
   })
 
-  /** Each sink holds the matches up to `effectiveFrom`, in order. The feed has those and the live ones, each once. */
+  /** Each sink holds the matches up to the end of its backfill, in order. The feed has all, each once. */
   readonly check = Effect.fnUntraced(function* (this: Backfills, world: World, { parts }: Life) {
     const views = yield* parts!.resources.monitors
+    const jobs = yield* parts!.resources.backfills
     for (const [monitor, from] of this.#started) {
       const { id } = monitor
       const end = views.find((view) => view.id === id)!.effectiveFrom!
@@ -82,6 +83,8 @@ export class Backfills {
       const keysOf = (part: ReadonlyArray<Hit>) =>
         emissionsOf(monitor, part).flatMap((all) => all.map(({ key }) => key))
       const past = keysOf(hits.filter((hit) => hit.block >= from && !isLive(hit)))
+      const to = jobs.find((job) => job.id === id)!.to!
+      const reached = keysOf(hits.filter((hit) => isLive(hit) && hit.block <= to))
       const compare = (where: string, found: ReadonlyArray<string>, due: ReadonlyArray<string>) => {
         const differences = [
           ...due.filter((key) => !found.includes(key)).map((key) => `lost: ${key}`),
@@ -93,7 +96,7 @@ export class Backfills {
       compare(
         "its sink",
         Array.from(world.receivers.get(id)!.held.values(), ({ key }) => key),
-        past,
+        [...past, ...reached],
       )
       const { items } = yield* parts!.feed.matches({ monitor: id, first: 1000, after: null })
       const shown = items.map(

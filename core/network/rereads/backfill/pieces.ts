@@ -1,6 +1,5 @@
 import { hash } from "node:crypto"
 import { Effect } from "effect"
-import type { BacktestMatch, BacktestProgress } from "../../../backtest/items.ts"
 import { newestOf } from "../../../gates/emission.ts"
 import { type Cursor, isAfter } from "../../../model/cursor.ts"
 import { encodePayload, type Match } from "../../../model/sink-event.ts"
@@ -32,6 +31,7 @@ export class Pieces {
   #skipped: ReadonlyArray<UnreadRange>
   #problems: ReadonlyArray<string>
 
+  /** @param to where the scan ends. It reads whole blocks, so it may find more. */
   constructor(job: Backfill, to: Cursor) {
     this.#job = job
     this.#to = to
@@ -48,8 +48,7 @@ export class Pieces {
   }
 
   /** If a piece is full, returns the primary with which the next one begins. Call `take` then. */
-  add({ match: { id, cursor, time, event, alert }, payload, emission }: BacktestMatch): number | null {
-    const member = { id, cursor, time, event, payload, ...(alert && { alert }) }
+  add(member: BackfilledMatch, emission: string | null): number | null {
     if (emission !== null && emission === this.#open?.id) {
       this.#open.members.push(member)
       return null
@@ -60,7 +59,7 @@ export class Pieces {
   }
 
   /** All that was added is complete. */
-  pass({ problems }: BacktestProgress): void {
+  pass(problems: ReadonlyArray<string>): void {
     this.#close(false)
     this.#problems = [...new Set([...this.#job.findings.problems, ...problems])].slice(0, MAX_PROBLEMS)
   }
@@ -93,7 +92,7 @@ export class Pieces {
     const { members } = this.#open
     this.#open = null
     const cursor = newestOf(members)
-    if (cursor.primary < this.#job.next || isAfter(cursor, this.#to)) return null
+    if (cursor.primary < this.#job.next || (!members[0]!.isStored && isAfter(cursor, this.#to))) return null
     // Only a large block is divided, so that a cancelled backfill can be continued with a whole one.
     const isNewBlock = this.#count > 0 && cursor.primary > newestOf(this.#ready.at(-1)!).primary
     if (mayCut && this.#count >= (isNewBlock ? this.#size : MINT)) {

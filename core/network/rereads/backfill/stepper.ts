@@ -1,6 +1,5 @@
 import { Clock, Effect } from "effect"
 import { backoff } from "../../../base/backoff.ts"
-import type { Cursor } from "../../../model/cursor.ts"
 import { OwnedNetwork } from "../../../ownership/owned-network.ts"
 import type { Pipeline } from "../../../pipeline/pipeline.ts"
 import type { StorageError } from "../../../storage/error.ts"
@@ -8,6 +7,8 @@ import type { Backfill, BackfillStep } from "../../../storage/storage.ts"
 import type { NetworkCondition } from "../../network-condition.ts"
 import { SupervisedNetwork } from "../../supervised-network.ts"
 import { StepRefused } from "../steps.ts"
+
+export type Reach = Pick<BackfillStep, "to" | "effectiveFrom">
 
 /** With this many undelivered rows, a sink is busy with live matches. */
 const BUSY = 64
@@ -30,7 +31,7 @@ export const untilRunning = Effect.fnUntraced(function* (condition: NetworkCondi
 })
 
 /** Stores the steps of one attempt of a backfill, through whichever pipeline the network has at the time. */
-export const makeStepper = Effect.fnUntraced(function* (job: Backfill, to: Cursor) {
+export const makeStepper = Effect.fnUntraced(function* (job: Backfill, { to, effectiveFrom }: Reach) {
   const { network, storage, sinkHandle } = yield* OwnedNetwork
   const { condition } = yield* SupervisedNetwork
   const { monitor, run } = job
@@ -38,7 +39,7 @@ export const makeStepper = Effect.fnUntraced(function* (job: Backfill, to: Curso
 
   const store = Effect.fnUntraced(function* (changes: Partial<BackfillStep>) {
     const unchanged = { next, findings, state: "running", reason: null, emissions: [], anchors: [] } as const
-    const step: BackfillStep = { monitor, run, to, ...unchanged, ...changes }
+    const step: BackfillStep = { monitor, run, to, effectiveFrom, ...unchanged, ...changes }
     let isStored: boolean | null = null
     while (isStored === null) isStored = yield* (yield* untilRunning(condition)).backfill(step)
     if (!isStored) return yield* new StepRefused()

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Cursor } from "../../../model/cursor.ts"
 import { distinct, type Emission, emissionOf } from "../../../gates/emission.ts"
-import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
+import { countRows, latenessOf, rowsOf, type RowTerms } from "../../minted-rows.ts"
 import { keepRecords } from "../../operations/networks.ts"
 import type { LateMintInput, Minted, MintInput, NewMatch } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
@@ -10,6 +10,7 @@ import { passGates } from "./gates.ts"
 import type { Group } from "../group.ts"
 import { sql } from "./sql.ts"
 import { storeStates } from "../../operations/alerts.ts"
+import { completeBackfilled } from "../../operations/backfill-recipients.ts"
 import { advanceBackfill } from "../../operations/backfill-step.ts"
 import { type ActivityTerms, countActivity } from "../../operations/monitor-activity.ts"
 import { unsilence } from "../../operations/silenced.ts"
@@ -113,7 +114,7 @@ const insert = Effect.fnUntraced(function* (
     network.id,
     now,
     "match",
-    terms.late ? 1 : 0,
+    latenessOf(terms),
     minted.map(({ pk }) => pk),
     minted.map(({ match }) => match.id),
     minted.map(({ life }) => life),
@@ -194,9 +195,11 @@ export const mintLate = Effect.fnUntraced(function* (
   const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), mayExist: true }
   const alerts = input.alerts === undefined ? [] : yield* runQueries(session, storeStates(network.id, input.alerts))
   const { others, unsilenced } = yield* runQueries(session, unsilence(network, alerts))
-  const emissions = yield* toMint(group, [...matches.filter(isProven), ...others], terms)
+  const proven = matches.filter(isProven)
+  const completed = yield* runQueries(session, completeBackfilled(network.id, proven))
+  const emissions = yield* toMint(group, [...proven, ...others], terms)
   const backfilled =
     input.backfill === undefined ? [] : yield* runQueries(session, advanceBackfill(network, input.backfill))
-  const minted = yield* insert(group, [...unsilenced, ...emissions, ...(backfilled ?? [])], terms, now)
+  const minted = yield* insert(group, [...unsilenced, ...completed, ...emissions, ...(backfilled ?? [])], terms, now)
   return backfilled === null ? { ...minted, isRefused: true } : minted
 })

@@ -97,8 +97,8 @@ export const makeInserts = (native: Native) => {
         let seq: number | null = null
         for (const pk of pks) {
           const taken = eventOf.get(pk)?.[0]
-          if (taken === undefined) continue
           group.wroteEvents = true
+          if (taken === undefined) continue
           seq = seq === null ? next() : seq + 1
           retractEvent.run(seq, traceparent, now, taken)
           retractTo.run(seq, now, now, taken)

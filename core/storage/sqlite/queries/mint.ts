@@ -1,6 +1,6 @@
 import type { Cursor } from "../../../model/cursor.ts"
 import { distinct, type Emission, emissionOf, type OpenedMatch } from "../../../gates/emission.ts"
-import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
+import { countRows, latenessOf, rowsOf, type RowTerms } from "../../minted-rows.ts"
 import type { NetworkRow } from "../../network-row.ts"
 import { keepRecords } from "../../operations/networks.ts"
 import type { LateMintInput, Minted, MintInput, NewMatch } from "../../storage.ts"
@@ -11,6 +11,7 @@ import type { Group } from "../group.ts"
 import { type Native, rows } from "../native.ts"
 import { matchColumns, sql } from "./sql.ts"
 import { storeStates } from "../../operations/alerts.ts"
+import { completeBackfilled } from "../../operations/backfill-recipients.ts"
 import { advanceBackfill } from "../../operations/backfill-step.ts"
 import { type ActivityTerms, countActivity } from "../../operations/monitor-activity.ts"
 import { unsilence } from "../../operations/silenced.ts"
@@ -101,7 +102,7 @@ export const makeMint = (native: Native) => {
         match.cursor.secondary,
         match.time,
         position,
-        terms.late ? 1 : 0,
+        latenessOf(terms),
         0,
         emission,
         kept === null ? null : kept.primary,
@@ -163,9 +164,16 @@ export const makeMint = (native: Native) => {
       const terms = { ...input, late: true, offer: new Map(), durable: new Set<string>(), fresh: false }
       const alerts = input.alerts === undefined ? [] : runQueries(storeStates(network.id, input.alerts))
       const { others, unsilenced } = runQueries(unsilence(network, alerts))
+      const completed = runQueries(completeBackfilled(network.id, proven))
       const emissions = toMint(group, network, [...proven, ...others], terms)
       const backfilled = input.backfill === undefined ? [] : runQueries(advanceBackfill(network, input.backfill))
-      const minted = insert(group, network, [...unsilenced, ...emissions, ...(backfilled ?? [])], terms, now)
+      const minted = insert(
+        group,
+        network,
+        [...unsilenced, ...completed, ...emissions, ...(backfilled ?? [])],
+        terms,
+        now,
+      )
       return backfilled === null ? { ...minted, isRefused: true } : minted
     },
   }

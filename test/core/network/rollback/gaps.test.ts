@@ -89,7 +89,7 @@ describe("an invalidation that reaches further back than the journal", () => {
         log.lines.filter((line) => line.includes("gap")),
         [
           "Error test: journal gap: rolled back to 1, but the journal keeps only 2 blocks before the checkpoint 6: " +
-            "earlier deliveries are not retracted. A larger journal depth prevents it",
+            "earlier matches are retracted only if they are still stored. A larger journal depth prevents it",
         ],
       )
       assert.strictEqual(yield* count("blockwatcher_journal_gap_total"), 1)

@@ -31,6 +31,10 @@ export type TestDatabase = ReturnType<typeof onSqlite>
 export const backUp = (database: Database, beforeUpgrade = false) =>
   Effect.tap(newPath, (file) => database.backUp(file, { beforeUpgrade }))
 
+/** Downgrades twice, to migration 0007. `file` gets the backup of the first step. */
+export const downgradeToRules = (database: Database, file: string) =>
+  Effect.andThen(database.downgrade(file), Effect.flatMap(newPath, database.downgrade))
+
 /** Runs statements on an SQLite file, and returns the rows of the last one. */
 export const sql = (path: string, ...statements: ReadonlyArray<string>): Array<Record<string, any>> => {
   const database = new DatabaseSync(path)

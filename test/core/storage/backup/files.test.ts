@@ -15,6 +15,7 @@ import { resourcesOf } from "../../../support/runtime.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import {
   backUp,
+  downgradeToRules,
   filler,
   FROM_NEWER_VERSION,
   migrate,
@@ -243,8 +244,9 @@ describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
       yield* restore(database, source, "move")
       assert.include(yield* failure(backUp(database, true)), "no backup from before an upgrade")
       const kept = yield* newPath
-      assert.strictEqual(yield* database.downgrade(kept), "0007-rules")
+      assert.strictEqual(yield* database.downgrade(kept), "0018-resource-changes")
       assert.include(yield* failure(database.downgrade(kept)), "already has the tables of an older version")
+      assert.strictEqual(yield* database.downgrade(yield* newPath), "0007-rules")
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0006-events")
       assert.include(yield* failure(database.downgrade(yield* newPath)), "already has the tables of an older version")
       assert.deepStrictEqual(contents(kept), contents(yield* migrated))
@@ -272,7 +274,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
 
       yield* database.run(`UPDATE deliveries SET cause = 'secret:then' WHERE seq = ${restored[0]!.seq}`)
       const kept = yield* newPath
-      yield* database.downgrade(kept)
+      yield* downgradeToRules(database, kept)
       const downgraded = yield* backUp(database)
       const columns =
         "SELECT t.name AS t, c.* FROM sqlite_schema t, pragma_table_info(t.name) c WHERE t.name <> 'deposits' ORDER BY 1, 2"

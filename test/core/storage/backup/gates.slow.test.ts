@@ -5,7 +5,7 @@ import { revisionOf } from "../../../../core/model/canonical.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { TimedChain } from "../../gates/chain.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
+import { backUp, DATABASES, downgradeToRules, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
 
 describe.each(DATABASES)("gates on %s", (name) => {
   it.live("have their reminders in a backup, which come for an alert that outlasts a downgrade and an upgrade", () =>
@@ -26,7 +26,7 @@ describe.each(DATABASES)("gates on %s", (name) => {
       }, Effect.scoped)
 
       assert.deepStrictEqual(yield* run([100]), [100])
-      yield* database.downgrade(yield* newPath)
+      yield* downgradeToRules(database, yield* newPath)
       const [stored] = sql(yield* backUp(database), "SELECT definition FROM monitors")
       assert.deepStrictEqual(JSON.parse(stored!.definition).gate, { type: "edge", by: null })
       assert.deepStrictEqual(yield* run([159, 160]), [100, 160])
@@ -57,11 +57,12 @@ describe.each(DATABASES)("gates on %s", (name) => {
         yield* run({ count, total, values: { ...count, distinct: "key" } })
 
         const file = yield* newPath
+        yield* database.downgrade(yield* newPath)
         const { message } = yield* Effect.flip(database.downgrade(file))
         assert.include(message, 'first: write gate.above of "total" in digits; remove gate.distinct from "values"')
         assert.isEmpty(yield* run({ values: null, total: { ...total, above: "2" } }))
 
-        yield* database.downgrade(file)
+        yield* downgradeToRules(database, file)
         const rows = sql(yield* backUp(database), "SELECT definition, revision FROM monitors ORDER BY id")
         assert.deepStrictEqual(
           rows.map(({ definition }) => JSON.parse(definition).gate),

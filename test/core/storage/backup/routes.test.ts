@@ -7,7 +7,16 @@ import { restore } from "../../../../core/storage/backup/restore.ts"
 import log from "../../../../plugins/sinks/log/index.ts"
 import { acceptingPlugin, FAR_FUTURE } from "../../../support/routing.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+import {
+  backUp,
+  DATABASES,
+  downgradeToRules,
+  newPath,
+  onNewPostgres,
+  onSqlite,
+  sql,
+  type TestDatabase,
+} from "./databases.ts"
 
 const seed = (kind: SeedFile["kind"], ...definitions: ReadonlyArray<object>): SeedFile => ({
   kind,
@@ -78,7 +87,7 @@ describe.each(DATABASES)("routes and silences on %s", (name) => {
     Effect.gen(function* () {
       const database = yield* newDatabase
       yield* rulesIn(database)
-      yield* database.downgrade(yield* newPath)
+      yield* downgradeToRules(database, yield* newPath)
       const rows = sql(yield* backUp(database), "SELECT * FROM monitors ORDER BY id")
       assert.deepStrictEqual(
         rows.map(({ definition }) => JSON.parse(definition).sinks),
@@ -93,7 +102,7 @@ describe.each(DATABASES)("routes and silences on %s", (name) => {
     Effect.gen(function* () {
       const database = yield* newDatabase
       yield* rulesIn(database)
-      yield* database.downgrade(yield* newPath)
+      yield* downgradeToRules(database, yield* newPath)
       const file = yield* backUp(database)
       const stored = (table: string, id: string) => {
         const { definition, revision } = sql(file, `SELECT * FROM ${table} WHERE id = '${id}'`)[0]!

@@ -5,15 +5,15 @@ import { useHasScope } from "../../shell/caller.tsx"
 import { capitalised, Status } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
 import { ConfirmButton, Dialog } from "../../ui/dialog.tsx"
-import { Checkboxes, Form, TextField } from "../../ui/fields.tsx"
+import { Checkbox, Checkboxes, Form, TextField } from "../../ui/fields.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Facts, Section } from "../../ui/page.tsx"
 import { formatInteger, visible } from "../../ui/values.tsx"
 import type { Monitor, OfMonitor } from "./monitor.ts"
 
 const START = graphql(`
-  mutation StartBackfill($id: ID!, $from: BigInt!, $sinks: [ID!]) {
-    backfillMonitor(id: $id, from: $from, sinks: $sinks) {
+  mutation StartBackfill($id: ID!, $from: BigInt!, $to: BigInt, $sinks: [ID!], $sendUnknown: Boolean) {
+    backfillMonitor(id: $id, from: $from, to: $to, sinks: $sinks, sendUnknown: $sendUnknown) {
       id
     }
   }
@@ -30,7 +30,7 @@ const CANCEL = graphql(`
 const TONES = { RUNNING: "good", DONE: "good", CANCELLED: "neutral", FAILED: "bad" } as const
 
 const Progress = ({ backfill }: { readonly backfill: NonNullable<Monitor["backfill"]> }) => {
-  const { state, from, to, next, matches, error, problems, waitingFor } = backfill
+  const { state, from, to, next, matches, error, problems, notes, unknown, waitingFor } = backfill
   const percent =
     to === null ? 0 : Number((100n * (BigInt(next) - BigInt(from))) / (BigInt(to) - BigInt(from) + 1n || 1n))
   const texts = error === null ? problems : [error, ...problems]
@@ -50,44 +50,72 @@ const Progress = ({ backfill }: { readonly backfill: NonNullable<Monitor["backfi
           ["Matches", formatInteger(matches)],
           ["Waits for", waitingFor && visible(waitingFor)],
           ["Problems", texts.length > 0 && texts.map((text, i) => <p key={i}>{visible(text)}</p>)],
+          ["Notes", notes.length > 0 && notes.map((text) => <p key={text}>{text}</p>)],
         ]}
       />
+      {unknown.length > 0 && (
+        <details>
+          <summary>Matches that were not sent</summary>
+          <ul>
+            {unknown.map(({ id, block, sink, reason }) => (
+              <li key={`${id} ${sink}`}>
+                <code>{id}</code> in block {formatInteger(block)}, to {visible(sink)}: {reason}
+              </li>
+            ))}
+          </ul>
+        </details>
+      )}
     </div>
   )
 }
 
-const StartDialog = ({
-  monitor: { id, effectiveFrom, effectiveSinks },
-  onClose,
-}: OfMonitor & { readonly onClose: () => void }) => {
+/** The console shows block numbers with separators, so they are pasted that way. */
+const blockOf = (text: string) => /^#?(\d+|\d{1,3}(?:,\d{3})+)$/.exec(text.trim())?.[1]?.replaceAll(",", "")
+
+const StartDialog = ({ monitor: { id, effectiveSinks }, onClose }: OfMonitor & { readonly onClose: () => void }) => {
   const start = useChange(START)
   const [text, setText] = useState("")
   const [sinks, setSinks] = useState<ReadonlyArray<string>>([])
-  const [error, setError] = useState<string>()
+  const [lastText, setLastText] = useState("")
+  const [sendUnknown, setSendUnknown] = useState(false)
+  const [isSubmitted, setSubmitted] = useState(false)
+  const [from, to] = [blockOf(text), lastText.trim() === "" ? null : blockOf(lastText)]
+  const errorOf = (block: typeof to) => (isSubmitted && block === undefined ? "Enter a block number." : undefined)
   const submit = () => {
-    // The console shows block numbers with separators, so they are pasted that way.
-    const from = /^#?(\d+|\d{1,3}(?:,\d{3})+)$/.exec(text.trim())?.[1]?.replaceAll(",", "")
-    setError(from === undefined ? "Enter a block number." : undefined)
-    if (from !== undefined) start.mutate({ id, from, sinks: [...sinks] }, { onSuccess: onClose })
+    setSubmitted(true)
+    if (from === undefined || to === undefined) return
+    start.mutate({ id, from, to, sinks: [...sinks], sendUnknown }, { onSuccess: onClose })
   }
   return (
     <Dialog title="Backfill past blocks" onClose={onClose}>
       <Form onSubmit={() => start.isPending || submit()}>
         <TextField
           label="First block"
-          description={`It reads up to ${effectiveFrom ? `block ${formatInteger(effectiveFrom.primary)}` : "where the monitor takes effect"}, and spends the nodes' quota.`}
+          description="Reading the blocks spends the nodes' quota."
           value={text}
           onChange={setText}
-          error={error}
+          error={errorOf(from)}
+        />
+        <TextField
+          label="Last block"
+          description="If it is empty, the last that the network has read."
+          value={lastText}
+          onChange={setLastText}
+          error={errorOf(to)}
         />
         {effectiveSinks.length > 0 && (
           <Checkboxes
             label="Deliver to"
-            description="Without a sink, the matches appear only in the console and the feed."
+            description="A sink gets only the matches that it lacks. Without a sink, the matches appear only in the console and the feed."
             options={effectiveSinks.map((sink) => ({ value: sink.id, label: sink.id }))}
             values={sinks}
             onChange={setSinks}
           />
+        )}
+        {sinks.length > 0 && (
+          <Checkbox isSelected={sendUnknown} onChange={setSendUnknown}>
+            Also send matches that may have arrived before. The receiver ignores a match whose id it already has.
+          </Checkbox>
         )}
         {start.error && <Notice tone="bad">{start.error.message}</Notice>}
         <div className="row end">
@@ -116,7 +144,7 @@ export const Backfill = ({ monitor }: OfMonitor) => {
       enabled && <Button onPress={() => setAsking(true)}>Start a backfill</Button>
     )
   return (
-    <Section title="Backfill" description="Finds its matches from before it took effect." actions={isAdmin && control}>
+    <Section title="Backfill" description="Sends a sink the past matches that it lacks." actions={isAdmin && control}>
       {backfill !== null && <Progress backfill={backfill} />}
       {isAsking && <StartDialog monitor={monitor} onClose={() => setAsking(false)} />}
     </Section>

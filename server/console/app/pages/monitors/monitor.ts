@@ -64,6 +64,13 @@ export const MONITOR = graphql(
           matches
           error
           problems
+          notes
+          unknown {
+            id
+            block
+            sink
+            reason
+          }
           waitingFor
         }
       }

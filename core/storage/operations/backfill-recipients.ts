@@ -1,0 +1,234 @@
+/* Decides which sinks of a backfill provably lack a match. */
+import { type Emission, emissionOf, type NewMatch, type OpenedMatch } from "../../gates/emission.ts"
+import type { Cursor } from "../../model/cursor.ts"
+import type { Match } from "../../model/sink-event.ts"
+import { OUTBOX_SINK } from "../events.ts"
+import { LATENESS } from "../minted-rows.ts"
+import { cursorOf, type NetworkRow } from "../network-row.ts"
+import { all, type Queries, run } from "../queries.ts"
+import { anyOf, sql } from "../sql.ts"
+import { matchRemovalSql } from "./match-removal.ts"
+import { covers, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
+import { hasFailed, isUnseen, type Recipient, recipientsOf } from "./recipients.ts"
+import type { Backfill } from "./rereads.ts"
+import { type Doubt, isDoubt, type Obstacle, type WithheldMatch } from "./withheld.ts"
+
+type MatchKey = Pick<NewMatch, "id" | "cursor">
+
+/** A match that has passed the backfill's own gate, or that was stored before. */
+export interface BackfilledMatch extends MatchKey, Pick<NewMatch, "time" | "payload">, Pick<Match, "event" | "alert"> {
+  /** Set if it comes from the database, and the backfill has not found it in the chain. */
+  readonly isStored?: true
+  /** Set if it is not sent, but reported if a sink lacks it. */
+  readonly obstacle?: Obstacle
+  /** Stored matches of an earlier revision that may be the same event under another id. */
+  readonly lookalikes?: ReadonlyArray<MatchKey>
+}
+
+const COLUMNS = `m.id, m.pk, m.life, m.ended, m.late, m.primary_pos, m.kept_primary, m.kept_secondary, m.payload, m.position,
+  (SELECT e.seq FROM blockwatcher_events e WHERE e.match_id = m.id AND e.life = m.life LIMIT 1)`
+
+export const backfillRecipientSql = {
+  setPayload: sql`UPDATE matches SET payload = $2 WHERE pk = $1`,
+  markFoundLate: sql`UPDATE matches SET late = ${String(LATENESS.late)} WHERE pk ${anyOf("$1")}`,
+  storedMatches: {
+    sqlite: `SELECT ${COLUMNS} FROM matches m
+      WHERE m.network = $1 AND m.primary_pos = $2 AND m.secondary_pos = $3 AND m.id = $4 ORDER BY m.life DESC LIMIT 1`,
+    postgres: `SELECT n.* FROM unnest($2::bigint[], $3::bigint[], $4::text[]) u(p, s, id)
+      CROSS JOIN LATERAL (SELECT ${COLUMNS} FROM matches m
+        WHERE m.network = $1 AND m.primary_pos = u.p AND m.secondary_pos = u.s AND m.id = u.id
+        ORDER BY m.life DESC LIMIT 1) n`,
+  },
+}
+
+type StoredTuple = readonly [
+  id: string,
+  pk: number,
+  life: number,
+  ended: number,
+  late: number,
+  primary: number,
+  keptPrimary: number | null,
+  keptSecondary: number | null,
+  payload: string,
+  position: number | null,
+  event: number | null,
+]
+
+/** The newest stored life of a match. */
+interface Life {
+  readonly pk: number
+  readonly life: number
+  readonly isCanonical: boolean
+  readonly isBackfilled: boolean
+  readonly isInFeed: boolean
+  /** Whether the sink `actions` has turned it into an event. */
+  readonly hasEvent: boolean
+  readonly kept: Cursor | null
+  readonly payload: string
+  readonly recipients: ReadonlyArray<Recipient>
+}
+
+function* newestLives(network: string, matches: ReadonlyArray<MatchKey>): Queries<Map<string, Life>> {
+  const keys = [...new Map(matches.map((match) => [match.id, match])).values()]
+  const rows = yield* all<StoredTuple>(
+    backfillRecipientSql.storedMatches,
+    network,
+    keys.map(({ cursor }) => cursor.primary),
+    keys.map(({ cursor }) => cursor.secondary),
+    keys.map(({ id }) => id),
+  )
+  const places = rows.map(([, pk, , , , primary, kept]) => ({ pk, keptAt: kept ?? primary }))
+  const recipients = yield* recipientsOf(network, places)
+  return new Map(
+    rows.map(([id, pk, life, ended, late, , keptPrimary, keptSecondary, payload, position, event]) => [
+      id,
+      {
+        pk,
+        life,
+        isCanonical: ended === 0,
+        isBackfilled: late === LATENESS.backfilled,
+        isInFeed: position !== null,
+        hasEvent: event !== null,
+        kept: cursorOf(keptPrimary, keptSecondary),
+        payload,
+        recipients: recipients(pk),
+      },
+    ]),
+  )
+}
+
+/** "has" includes a delivery that is on its way. */
+type Verdict = "has" | "lacks" | "deadLetter" | Doubt
+
+const verdictOf = (sink: string, { primary }: Cursor, stored: Life | undefined, pruned: PrunedHistory): Verdict => {
+  const own = stored?.recipients.filter((one) => one.sink === sink) ?? []
+  // A sink keeps a retracted life until it gets the retraction.
+  const kind = stored?.isCanonical ? "match" : "retracted"
+  const hasState = (...states: ReadonlyArray<string>) =>
+    own.some((one) => one.kind === kind && states.includes(one.state))
+  if (
+    stored?.isCanonical &&
+    (hasState("pending", "offered", "delivered") || (sink === OUTBOX_SINK && stored.hasEvent))
+  ) {
+    return "has"
+  }
+  if (hasState("dead")) return "deadLetter"
+  if (hasState("discarded")) return "DISCARDED"
+  // Even a stored match may have had an earlier row, which was pruned before a backfill for another sink found it again.
+  if (covers(pruned.ofSink(sink), primary)) return "PRUNED"
+  const earlier = stored === undefined ? pruned.earlierMatches : pruned.earlierDeliveries
+  if (own.length === 0 && covers(earlier, primary)) return "PRUNED"
+  return covers(pruned.restored, primary) ? "RESTORED" : "lacks"
+}
+
+/** A match whose predicate had failed is replaced once it has no dead letters. Returns the lives of those. */
+function* replaceUnseen(
+  matches: ReadonlyArray<BackfilledMatch>,
+  lives: Map<string, Life>,
+): Queries<Map<string, number>> {
+  const replaced = new Map<string, number>()
+  for (const { id, payload, isStored } of matches) {
+    const stored = lives.get(id)
+    if (isStored || !stored?.isCanonical || stored.isInFeed || !isUnseen(stored.recipients)) continue
+    if (stored.recipients.some(({ state }) => state === "dead")) {
+      // The stored event may lack the state that no node gave at the time.
+      yield* run(backfillRecipientSql.setPayload, stored.pk, payload)
+      lives.set(id, { ...stored, payload })
+      continue
+    }
+    const seqs = stored.recipients.map(({ seq }) => seq)
+    yield* run(matchRemovalSql.deleteDeliveries, seqs)
+    yield* run(matchRemovalSql.deleteMatches, [stored.pk])
+    lives.delete(id)
+    replaced.set(id, stored.life)
+  }
+  return replaced
+}
+
+/** Whether a row may be only an event on which the predicate failed. */
+const mayBeFailure = ({ isInFeed, recipients }: Life): boolean =>
+  !isInFeed && recipients.some(({ isUnattempted }) => isUnattempted) && recipients.every(hasFailed)
+
+/** A member of an emission. `kept` is set if it has a row, and is where that keeps its deliveries. */
+interface Addressed extends OpenedMatch {
+  readonly kept?: Cursor | null
+}
+
+/** A canonical match keeps its row, its life and its place in the feed. */
+const again = (match: NewMatch, { pk, life, kept, payload }: Life): Addressed => ({
+  match: { ...match, payload, isUnsilenced: true },
+  life,
+  pk,
+  kept,
+})
+
+/** Members that are stored under different cursors, or that different sinks lack, cannot stay together. */
+const toEmissions = (members: ReadonlyArray<Addressed>): ReadonlyArray<Emission> => {
+  const groups = Map.groupBy(members, ({ kept, pk, match }) => JSON.stringify([kept ?? pk, match.sinks]))
+  return Array.from(groups.values(), (group) => {
+    const { kept } = group[0]!
+    return { ...emissionOf(group, false), ...(kept !== undefined && { kept }) }
+  })
+}
+
+/** Addresses each match to the sinks that lack it, and says why others do not get it. */
+export function* addressMatches(
+  network: NetworkRow,
+  { monitor, revision, sinks, request }: Backfill,
+  found: ReadonlyArray<ReadonlyArray<BackfilledMatch>>,
+): Queries<{ readonly emissions: ReadonlyArray<Emission>; readonly withheld: ReadonlyArray<WithheldMatch> }> {
+  const matches = found.flat()
+  if (matches.length === 0) return { emissions: [], withheld: [] }
+  const pruned = yield* readPrunedHistory(network.id, monitor)
+  const lives = yield* newestLives(network.id, [...matches, ...matches.flatMap(({ lookalikes = [] }) => lookalikes)])
+  const replaced = yield* replaceUnseen(matches, lives)
+  const withheld: Array<WithheldMatch> = []
+
+  const goesTo = (match: BackfilledMatch, sink: string): boolean => {
+    const judge = ({ id, cursor }: MatchKey) => verdictOf(sink, cursor, lives.get(id), pruned)
+    let verdict = judge(match)
+    if (verdict === "has") return false
+    if (verdict !== "deadLetter" && match.lookalikes?.some((other) => judge(other) !== "lacks")) verdict = "EDITED"
+    const reason = match.obstacle ?? verdict
+    if (reason === "lacks" || (isDoubt(reason) && request?.sendUnknown === true)) return true
+    withheld.push({ id: match.id, block: match.cursor.primary, sink, reason })
+    return false
+  }
+
+  const newLife = ({ id, cursor }: MatchKey, last: Life | undefined): number => {
+    const life = replaced.get(id) ?? (last === undefined ? network.firstLife(cursor) : network.lifeAfter(last.life))
+    // A receiver would take the delivery id of a retracted life for a repeat.
+    return covers(pruned.retracted, cursor.primary) ? Math.max(life, network.highestLife) : life
+  }
+
+  const address = (one: BackfilledMatch): ReadonlyArray<Addressed> => {
+    const { id, cursor, time, payload, isStored } = one
+    const stored = lives.get(id)
+    if (isStored && (!stored?.isCanonical || mayBeFailure(stored))) return []
+    const match = { id, monitor, revision, cursor, time, payload, sinks: sinks.filter((sink) => goesTo(one, sink)) }
+    if (stored?.isCanonical) return match.sinks.length === 0 ? [] : [again(match, stored)]
+    return match.sinks.length === 0 && sinks.length > 0 ? [] : [{ match, life: newLife(one, stored) }]
+  }
+
+  return { emissions: found.flatMap((members) => toEmissions(members.flatMap(address))), withheld }
+}
+
+/**
+ * A backfill may store a match before the network finds it late, as after a deferral. The network then skips it as
+ * canonical, so this addresses it to the monitor's sinks that the backfill did not name.
+ */
+export function* completeBackfilled(network: string, late: ReadonlyArray<NewMatch>): Queries<ReadonlyArray<Emission>> {
+  const matches = late.filter(({ gate, failure }) => gate === undefined && failure === undefined)
+  const byId = new Map(matches.map((match) => [match.id, match]))
+  const lives = [...(yield* newestLives(network, matches))].filter(([, life]) => life.isCanonical && life.isBackfilled)
+  const pks = lives.map(([, { pk }]) => pk)
+  yield* run(backfillRecipientSql.markFoundLate, pks)
+  return lives.flatMap(([id, stored]) => {
+    const { monitor, revision, cursor, time, payload, sinks: live } = byId.get(id)!
+    const sinks = live.filter((sink) => !stored.recipients.some((one) => one.sink === sink))
+    return sinks.length === 0
+      ? []
+      : toEmissions([again({ id, monitor, revision, cursor, time, payload, sinks }, stored)])
+  })
+}

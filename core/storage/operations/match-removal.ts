@@ -1,0 +1,88 @@
+/* A match and its deliveries are removed together, so the deliveries of a stored match show who has it. */
+import type { MonitorDefinition } from "../../model/resource.ts"
+import type { NetworkRow } from "../network-row.ts"
+import { all, type Queries, run } from "../queries.ts"
+import { anyOf, sql } from "../sql.ts"
+import { alertSql } from "./alerts.ts"
+import { notePruned, type PrimaryRange } from "./pruned-ranges.ts"
+import { isUnseen, mayHaveArrived, recipientsOf } from "./recipients.ts"
+import type { Reread } from "./rereads.ts"
+
+export const matchRemovalSql = {
+  placesOfMatches: sql`SELECT m.pk, m.monitor, m.primary_pos, coalesce(m.kept_primary, m.primary_pos), m.ended,
+      (SELECT o.effective_primary FROM monitors o WHERE o.id = m.monitor),
+      coalesce(m.position, m.ended_position,
+        (SELECT e.seq FROM blockwatcher_events e WHERE e.match_id = m.id AND e.life = m.life LIMIT 1))
+    FROM matches m WHERE m.pk ${anyOf("$1")}`,
+  deleteDeliveries: sql`DELETE FROM deliveries WHERE seq ${anyOf("$1")}`,
+  deleteMatches: sql`DELETE FROM matches WHERE pk ${anyOf("$1")}`,
+}
+
+type PlaceTuple = readonly [
+  pk: number,
+  monitor: string,
+  primary: number,
+  keptAt: number,
+  ended: number,
+  effective: number | null,
+  /** A feed item or an event that refers to it. */
+  reference: number | null,
+]
+
+const FINISHED = new Set(["delivered", "cancelled", "discarded", "silenced"])
+
+/** By monitor: the primaries whose matches show a running backfill who has them. */
+function* neededByBackfills(jobs: ReadonlyArray<Reread>): Queries<ReadonlyMap<string, PrimaryRange>> {
+  const needed = new Map<string, PrimaryRange>()
+  for (const { network, monitor, revision, from, next, to } of jobs.filter(({ recheck }) => recheck === null)) {
+    const [stored] = yield* all<[definition: string]>(alertSql.monitor, network, monitor, revision)
+    // A gate may hold a match that the backfill has passed, and emit it later.
+    const isGated = stored !== undefined && (JSON.parse(stored[0]) as MonitorDefinition).gate != null
+    needed.set(monitor, { from: isGated ? from : next, to: to?.primary ?? Infinity })
+  }
+  return needed
+}
+
+/** Removes the matches that nothing needs any more, and notes which sinks had them. */
+export class MatchRemoval {
+  readonly #network: NetworkRow
+  readonly #jobs: ReadonlyArray<Reread>
+  readonly #bound: number
+
+  /** @param bound the first primary of the journal */
+  constructor(network: NetworkRow, jobs: ReadonlyArray<Reread>, bound: number) {
+    this.#network = network
+    this.#jobs = jobs
+    this.#bound = bound
+  }
+
+  /** Returns the keys of those that it removed. */
+  *among(pks: ReadonlyArray<number>): Queries<ReadonlySet<number>> {
+    if (pks.length === 0) return new Set()
+    const { id } = this.#network
+    const needed = yield* neededByBackfills(this.#jobs)
+    const places = yield* all<PlaceTuple>(matchRemovalSql.placesOfMatches, pks)
+    const expired = places.flatMap(([pk, monitor, primary, keptAt, ended, effective, reference]) => {
+      const range = needed.get(monitor)
+      if (reference !== null || keptAt >= this.#bound) return []
+      if (range !== undefined && keptAt >= range.from && primary <= range.to) return []
+      return [{ pk, monitor, primary, keptAt, effective, isRetracted: ended === 1 }]
+    })
+    const recipients = yield* recipientsOf(id, expired)
+    const over = expired.filter(({ pk }) => recipients(pk).every(({ state }) => FINISHED.has(state)))
+    const noted = over.map((match) => {
+      const own = recipients(match.pk)
+      const retracted = new Set(
+        own.flatMap(({ kind, state, sink }) => (kind === "retracted" && state === "delivered" ? sink : [])),
+      )
+      const holders = isUnseen(own) ? [] : own.filter((one) => mayHaveArrived(one) && !retracted.has(one.sink))
+      return { ...match, sinks: holders.map(({ sink }) => sink) }
+    })
+    yield* notePruned(id, noted)
+    const removed = over.map(({ pk }) => pk)
+    const seqs = removed.flatMap(recipients).map(({ seq }) => seq)
+    yield* run(matchRemovalSql.deleteDeliveries, seqs)
+    if ((yield* run(matchRemovalSql.deleteMatches, removed)) > 0) this.#network.sweep(this.#bound)
+    return new Set(removed)
+  }
+}

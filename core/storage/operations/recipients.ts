@@ -1,0 +1,70 @@
+/* Which sinks have a stored match. */
+import type { MonitorDefinition } from "../../model/resource.ts"
+import { MatchIndex } from "../../model/match-index.ts"
+import { type RouteDefinition, sinksOfRoutes, withRoutedSinks } from "../../model/routing.ts"
+import { all, type Queries } from "../queries.ts"
+import { sql } from "../sql.ts"
+
+const COLUMNS = "match_pk, seq, sink, state, kind, CAST(attempts = 0 AND reason IS NOT NULL AS integer)"
+
+export const recipientSql = {
+  deliveriesOf: {
+    sqlite: `SELECT ${COLUMNS} FROM deliveries WHERE network = $1 AND primary_pos = $2 AND match_pk = $3 ORDER BY seq`,
+    postgres: `SELECT n.* FROM unnest($2::bigint[], $3::bigint[]) WITH ORDINALITY u(p, pk, place)
+      CROSS JOIN LATERAL (SELECT ${COLUMNS} FROM deliveries d
+        WHERE d.network = $1 AND d.primary_pos = u.p AND d.match_pk = u.pk OFFSET 0) n
+      ORDER BY u.place, n.seq`,
+  },
+  monitorDefinition: sql`SELECT definition FROM monitors WHERE id = $1`,
+  routeDefinitions: sql`SELECT definition FROM routes WHERE id > '' ORDER BY id`,
+}
+
+export interface Recipient {
+  readonly pk: number
+  readonly seq: number
+  readonly sink: string
+  readonly state: string
+  readonly kind: "match" | "retracted"
+  /** Whether it died without an attempt, as when the predicate fails. */
+  readonly isUnattempted: boolean
+}
+
+/**
+ * The deliveries of matches, oldest first, by the key of their match.
+ * @param matches `keptAt` is the primary of the match, or of its emission's newest member
+ */
+export function* recipientsOf(
+  network: string,
+  matches: ReadonlyArray<{ readonly pk: number; readonly keptAt: number }>,
+): Queries<(pk: number) => ReadonlyArray<Recipient>> {
+  const rows = yield* all<[number, number, string, string, Recipient["kind"], number]>(
+    recipientSql.deliveriesOf,
+    network,
+    matches.map(({ keptAt }) => keptAt),
+    matches.map(({ pk }) => pk),
+  )
+  const byMatch = Map.groupBy(
+    rows.map(([pk, seq, sink, state, kind, flag]) => ({ pk, seq, sink, state, kind, isUnattempted: flag === 1 })),
+    ({ pk }) => pk,
+  )
+  return (pk) => byMatch.get(pk) ?? []
+}
+
+export const mayHaveArrived = ({ state }: Recipient): boolean => !["pending", "cancelled", "silenced"].includes(state)
+
+export const hasFailed = ({ state }: Recipient): boolean => state === "dead" || state === "discarded"
+
+/** For a match outside the feed: whether nobody has seen it, because its predicate failed. */
+export const isUnseen = (recipients: ReadonlyArray<Recipient>): boolean =>
+  recipients.length > 0 && recipients.every((one) => hasFailed(one) && one.isUnattempted)
+
+/** The sinks that a monitor's new matches go to, with those of routes. A disabled or deleted monitor has none. */
+export function* liveSinksOf(network: string, monitor: string): Queries<ReadonlyArray<string>> {
+  const [stored] = yield* all<[string]>(recipientSql.monitorDefinition, monitor)
+  const definition: MonitorDefinition | undefined = stored && JSON.parse(stored[0])
+  if (definition?.network !== network || !definition.enabled) return []
+  const routes = (yield* all<[string]>(recipientSql.routeDefinitions)).map(([text]): RouteDefinition =>
+    JSON.parse(text),
+  )
+  return withRoutedSinks(new MatchIndex(routes, sinksOfRoutes).of(definition), definition)
+}

@@ -1,0 +1,46 @@
+/* The matches that a backfill has not sent to a sink that may lack them. */
+
+const DOUBTS = ["PRUNED", "RESTORED", "DISCARDED", "EDITED"] as const
+
+/** Why it is unknown whether a sink has a match. */
+export type Doubt = (typeof DOUBTS)[number]
+
+/** Why a match is not sent even on request. */
+export type Obstacle = "deadLetter" | "openAlert" | "earlierRevision"
+
+export const isDoubt = (reason: string): reason is Doubt => DOUBTS.some((doubt) => doubt === reason)
+
+export interface WithheldMatch<Reason = Doubt | Obstacle> {
+  readonly id: string
+  /** Its primary. */
+  readonly block: number
+  readonly sink: string
+  readonly reason: Reason
+}
+
+export type UnknownMatch = WithheldMatch<Doubt>
+
+export interface Withheld {
+  /** The first of them. A match counts once for each sink. */
+  readonly unknown: ReadonlyArray<UnknownMatch>
+  readonly unknownCount: number
+  /** The first primary with each obstacle. */
+  readonly obstacles: Readonly<Partial<Record<Obstacle, number>>>
+}
+
+export const NOTHING_WITHHELD: Withheld = { unknown: [], unknownCount: 0, obstacles: {} }
+
+const MAX_LISTED = 1000
+
+export const addWithheld = (before: Withheld, matches: ReadonlyArray<WithheldMatch>): Withheld => {
+  // A block may be read again after a restart.
+  const listed = new Set(before.unknown.map(({ id, sink }) => `${id} ${sink}`))
+  const added: Array<UnknownMatch> = []
+  const obstacles = { ...before.obstacles }
+  for (const { reason, ...match } of matches) {
+    if (!isDoubt(reason)) obstacles[reason] ??= match.block
+    else if (!listed.has(`${match.id} ${match.sink}`)) added.push({ ...match, reason })
+  }
+  const unknown = [...before.unknown, ...added].slice(0, MAX_LISTED)
+  return { unknown, unknownCount: before.unknownCount + added.length, obstacles }
+}
