@@ -31,7 +31,7 @@ describe("a backfill in a cluster", { timeout: 240_000 }, () => {
         yield* servers[0]!.resources.putMonitor(transfers)
         yield* waitUntil("the network reads", () => times.length > 0)
         const other = servers.find(({ owned }) => owned().length === 0)!
-        yield* other.resources.backfillMonitor("m", { from: 1, sinks: ["past"] })
+        yield* other.resources.backfillMonitor("m", { from: 1, to: 400, sinks: ["past"] })
         yield* waitUntil("it is under way", () => times.length > 60 && values.length > 0)
         assertWithin(30, times)
 
