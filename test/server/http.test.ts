@@ -619,7 +619,8 @@ describe("a server with a token", () => {
   })
 
   it("shows GraphiQL and health without it, and never shows it", async () => {
-    const page = await fetch(server.url, { headers: { accept: "text/html" } })
+    // Unpacking the large page can take longer than the server keeps an idle connection.
+    const page = await fetch(server.url, { headers: { accept: "text/html", connection: "close" } })
     assert.strictEqual(page.status, 200)
     assert.notInclude(await page.text(), "s3cret")
     assert.strictEqual((await fetch(`${server.origin}/healthz`)).status, 200)

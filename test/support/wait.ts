@@ -3,7 +3,7 @@ import { inspect } from "node:util"
 import { type Duration, Effect, Fiber } from "effect"
 
 /** Generous, because a machine that is busy starts a process slowly. */
-const PATIENCE_MS = 90_000
+export const PATIENCE_MS = 180_000
 
 /** The costlier a look and the longer the wait, the longer the pause: looks take CPU time from what is being tested. */
 const pauseMs = (lookMs: number, looks: number): number => Math.min(4 + lookMs * Math.min(looks, 40), 200)

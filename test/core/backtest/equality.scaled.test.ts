@@ -129,6 +129,5 @@ describe("a backtest", () => {
         }
         for (const { match, hash } of matches) assert.strictEqual(hash, chain.at(match.cursor.primary)!.hash)
       }),
-    120_000,
   )
 })

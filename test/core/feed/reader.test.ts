@@ -149,7 +149,7 @@ describe("subscriptions", () => {
         )
         return true
       }),
-    { timeout: 60_000, arbitrary: { runs: 20 } },
+    { arbitrary: { runs: 20 } },
   )
 
   it.live.prop(
@@ -164,7 +164,7 @@ describe("subscriptions", () => {
         )
         return true
       }),
-    { timeout: 60_000, arbitrary: { runs: 10 } },
+    { arbitrary: { runs: 10 } },
   )
 
   it.live("of 200 clients cost one read of each group that is written", () => {

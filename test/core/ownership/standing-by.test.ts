@@ -83,7 +83,11 @@ describe("a process that stands by", () => {
       )
       assert.strictEqual((yield* Effect.flip(deleteNetwork("test", { discard: true })))._tag, "NotOwner")
       assert.strictEqual(JSON.parse(before).networks.length, (yield* owner.storage.resources).networks.length)
-      assert.strictEqual((yield* networkNow(owner.runtime, "test")).state, "RUNNING")
+      // Deleting its monitors restarted the network.
+      yield* inTime(
+        "the network runs",
+        Effect.map(networkNow(owner.runtime, "test"), ({ state }) => state === "RUNNING"),
+      )
     }),
   )
 

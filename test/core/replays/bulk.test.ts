@@ -171,6 +171,5 @@ describe("a bulk replay", () => {
         const since = yield* Effect.scoped(stopping)
         assert.isBelow(performance.now() - since, SOON_MS, "a stop")
       }),
-    60_000,
   )
 })

@@ -31,6 +31,8 @@ const twoSeconds = advance(4)
 const start = Effect.fnUntraced(function* (options: Partial<GraphqlServerOptions>) {
   const engine = new FakeEngine()
   const logs: Array<string> = []
+  // A test clock that was never adjusted logs a warning after one real second.
+  yield* TestClock.adjust(0)
   const url = yield* serve(options).pipe(
     Effect.provideContext(yield* Layer.build(engine.layer)),
     Effect.provide(Logger.layer([Logger.make(({ message }) => logs.push(String(message)))])),

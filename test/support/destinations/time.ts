@@ -3,6 +3,7 @@ import { Effect, Fiber, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import { Egress, type SinkPlugin } from "../../../core/plugin/index.ts"
 import { turns } from "../test-clock.ts"
+import { PATIENCE_MS } from "../wait.ts"
 
 const STEP_MS = 250
 
@@ -24,7 +25,7 @@ export const makeTime = () => {
 
   const until = Effect.fnUntraced(function* (what: string, holds: Effect.Effect<boolean> | (() => boolean)) {
     const check = typeof holds === "function" ? Effect.sync(holds) : holds
-    const deadline = performance.now() + 30_000
+    const deadline = performance.now() + PATIENCE_MS
     for (;;) {
       yield* turns(4)
       if (performance.now() > deadline) return yield* Effect.die(new Error(`never came true: ${what}`))

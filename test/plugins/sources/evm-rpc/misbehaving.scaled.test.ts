@@ -17,14 +17,11 @@ const seeds =
 
 describe.concurrent("three providers of which two at most misbehave, each in its own way", () => {
   for (const seed of seeds)
-    it.live(
-      `hand over what is on the chain, and the run keeps up (BLOCKWATCHER_TEST_SEED=${seed})`,
-      () =>
-        Effect.gen(function* () {
-          const lines: Array<string> = []
-          const problems = yield* playMisbehaving(seed, (line) => void lines.push(line))
-          assert.deepStrictEqual([...problems], [], lines.join("\n"))
-        }),
-      120_000,
+    it.live(`hand over what is on the chain, and the run keeps up (BLOCKWATCHER_TEST_SEED=${seed})`, () =>
+      Effect.gen(function* () {
+        const lines: Array<string> = []
+        const problems = yield* playMisbehaving(seed, (line) => void lines.push(line))
+        assert.deepStrictEqual([...problems], [], lines.join("\n"))
+      }),
     )
 })

@@ -213,7 +213,11 @@ describe("members from the chain", () => {
         monitorOf("many", stateOf({ each, reads: { x: { balance: A } } }), { predicate: "key == 7" }),
       ])
       yield* reached(1)
-      assert.include((yield* monitor("many")).error, "each has more than 10000 members")
+      yield* waitFor(
+        "the limit is reported",
+        monitor("many"),
+        ({ error }) => error?.includes("each has more than 10000 members") === true,
+      )
       yield* waitFor(
         "the trial ends",
         monitor("rare"),

@@ -154,68 +154,64 @@ describe("contracts of a factory in a runtime on a file", () => {
           }),
         )
       }).pipe(Effect.scoped),
-    60_000,
   )
 
-  it.live(
-    "are called: that comes and goes with their creation, over forks and a restart",
-    () =>
-      Effect.gen(function* () {
-        const chain = new SimulatedChain().mine(1, [created(20)], [call(20)]).mine(90, [], [call(21), call(20)])
-        const node = yield* simulatedNode(chain)
-        const path = `${yield* temporaryFolder}/rows.db`
-        const { deliver, of, retracted } = consumer()
-        const start = startRuntime({
-          path,
-          plugins: [evmRpc],
-          resources: {
-            networks: [
-              {
-                id: "net",
-                module: "evm-rpc",
-                config: { chain_id: 1, url: node.url, confirmations: 0, start: 0, poll_interval_ms: 20 },
-              },
-            ],
-            monitors: [
-              {
-                id: "calls",
-                network: "net",
-                selector: { kind: "call", function: TRANSFER_CALL, address: selectorOf(FACTORY).address },
-                sinks: ["mine"],
-              },
-            ],
-            sinks: [{ id: "mine", deliver }],
-          },
+  it.live("are called: that comes and goes with their creation, over forks and a restart", () =>
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(1, [created(20)], [call(20)]).mine(90, [], [call(21), call(20)])
+      const node = yield* simulatedNode(chain)
+      const path = `${yield* temporaryFolder}/rows.db`
+      const { deliver, of, retracted } = consumer()
+      const start = startRuntime({
+        path,
+        plugins: [evmRpc],
+        resources: {
+          networks: [
+            {
+              id: "net",
+              module: "evm-rpc",
+              config: { chain_id: 1, url: node.url, confirmations: 0, start: 0, poll_interval_ms: 20 },
+            },
+          ],
+          monitors: [
+            {
+              id: "calls",
+              network: "net",
+              selector: { kind: "call", function: TRANSFER_CALL, address: selectorOf(FACTORY).address },
+              sinks: ["mine"],
+            },
+          ],
+          sinks: [{ id: "mine", deliver }],
+        },
+      })
+      const holds = (what: string) =>
+        waitUntil(`what is canonical is held: ${what}`, () => {
+          const [now, is] = [of("calls").toSorted(), canonicalCalls(chain).toSorted()]
+          return now.length === is.length && now.every((place, i) => place === is[i])
         })
-        const holds = (what: string) =>
-          waitUntil(`what is canonical is held: ${what}`, () => {
-            const [now, is] = [of("calls").toSorted(), canonicalCalls(chain).toSorted()]
-            return now.length === is.length && now.every((place, i) => place === is[i])
-          })
 
-        const gone = yield* Effect.scoped(
-          Effect.gen(function* () {
-            yield* start
-            yield* holds("from the start")
-            assert.lengthOf(of("calls"), 91)
-            chain.mine(1, [moved(20), created(21)], [call(21), call(21)]).mine(2, [], [call(21), call(20)])
-            yield* holds("with a new one")
-            const gone = chain.reorg(3, { transactions: [call(21), call(20)] })
-            yield* holds("without it, when the fork lacks its creation")
-            assert.strictEqual(retracted(), 5)
-            return gone
-          }),
-        )
+      const gone = yield* Effect.scoped(
+        Effect.gen(function* () {
+          yield* start
+          yield* holds("from the start")
+          assert.lengthOf(of("calls"), 91)
+          chain.mine(1, [moved(20), created(21)], [call(21), call(21)]).mine(2, [], [call(21), call(20)])
+          yield* holds("with a new one")
+          const gone = chain.reorg(3, { transactions: [call(21), call(20)] })
+          yield* holds("without it, when the fork lacks its creation")
+          assert.strictEqual(retracted(), 5)
+          return gone
+        }),
+      )
 
-        chain.restore(gone)
-        chain.mine(2, [], [call(21)])
-        yield* Effect.scoped(
-          Effect.gen(function* () {
-            yield* start
-            yield* holds("with it again, when the first fork won back while nobody looked")
-          }),
-        )
-      }).pipe(Effect.scoped),
-    60_000,
+      chain.restore(gone)
+      chain.mine(2, [], [call(21)])
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          yield* start
+          yield* holds("with it again, when the first fork won back while nobody looked")
+        }),
+      )
+    }).pipe(Effect.scoped),
   )
 })
