@@ -9,27 +9,24 @@ import { NotOwner } from "../../../core/storage/error.ts"
 
 describe("an owner that is overtaken while it writes the outcomes of a digest", () => {
   for (const size of [100, 2_000]) {
-    it.live(
-      `of ${size} matches goes on, or stands by`,
-      () =>
-        Effect.gen(function* () {
-          const feed = new ScriptedFeed()
-          feed.append(Array.from({ length: size }, (_, i) => transfer(i)))
-          const a = receiver("a", { aggregate: { windowMs: 86_400_000, maxBatch: size } })
-          let overtaken = false
-          const { runtime } = yield* startOver(
-            ({ settle }) => ({
-              settle: (owner, input) => {
-                if (overtaken || input.outcomes.length === 0) return settle(owner, input)
-                overtaken = true
-                return Effect.fail(new NotOwner({ network: owner.network }))
-              },
-            }),
-            { plugins: [scriptedSource(feed)], resources: definitions([a.sink]), settings: { drainTimeoutMs: 100 } },
-          )
-          yield* waitForCheckpoint(runtime, "test", 1)
-        }),
-      20_000,
+    it.live(`of ${size} matches goes on, or stands by`, () =>
+      Effect.gen(function* () {
+        const feed = new ScriptedFeed()
+        feed.append(Array.from({ length: size }, (_, i) => transfer(i)))
+        const a = receiver("a", { aggregate: { windowMs: 86_400_000, maxBatch: size } })
+        let overtaken = false
+        const { runtime } = yield* startOver(
+          ({ settle }) => ({
+            settle: (owner, input) => {
+              if (overtaken || input.outcomes.length === 0) return settle(owner, input)
+              overtaken = true
+              return Effect.fail(new NotOwner({ network: owner.network }))
+            },
+          }),
+          { plugins: [scriptedSource(feed)], resources: definitions([a.sink]), settings: { drainTimeoutMs: 100 } },
+        )
+        yield* waitForCheckpoint(runtime, "test", 1)
+      }),
     )
   }
 })

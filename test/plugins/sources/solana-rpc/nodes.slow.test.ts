@@ -2,7 +2,6 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { checkpointOf, waitForState } from "../../../support/network.ts"
 import { databaseFile, networkNow } from "../../../support/runtime.ts"
-import { casesOf } from "../../../support/seed.ts"
 import { addressOf, SolanaLedger, transferSol } from "../../../support/solana-ledger.ts"
 import { NodeError, type SolanaNode, solanaNode } from "../../../support/solana-node.ts"
 import { waitUntil } from "../../../support/wait.ts"
@@ -42,7 +41,7 @@ const hole =
     node.holes.set(5, code)
 
 /** Each hides slot 5, and has the error that the network must show. */
-const EVERY_FAULT: ReadonlyArray<readonly [string, Fault, RegExp]> = [
+const FAULTS: ReadonlyArray<readonly [string, Fault, RegExp]> = [
   ...[-32007, -32009, -32004, -32014, null].map(
     (code) => [`a hole with ${code}`, hole(code), /slot 5 was not skipped, because slot 6 names it/] as const,
   ),
@@ -54,29 +53,21 @@ const EVERY_FAULT: ReadonlyArray<readonly [string, Fault, RegExp]> = [
   ["another parent", inBlock(5, (block) => (block.previousBlockhash = alice)), /does not agree with slot 2/],
 ]
 
-const isCommon = ([name]: (typeof EVERY_FAULT)[number]) => /-32007|meta|hash/.test(name)
-const FAULTS = casesOf(
-  EVERY_FAULT.filter(isCommon),
-  EVERY_FAULT.filter((fault) => !isCommon(fault)),
-)
-
 describe.each([
   ["whole blocks", { whole_blocks: true }],
   ["signatures", {}],
 ])("reading by %s", (_, mode) => {
-  it.live.each(casesOf([-32007], [-32009, -32004, null]))(
-    "passes slots that were skipped, with the answer %s",
-    (code) =>
-      Effect.gen(function* () {
-        const ledger = paid()
-        ledger.skip(150)
-        const node = yield* solanaNode(ledger)
-        node.skippedCode = code
-        const watched = yield* watch({ ...node.config, ...mode }, { m: toAlice })
-        yield* watched.reached(7)
-        yield* watched.reached(payAlice(ledger, 8))
-        assert.deepStrictEqual(watched.sol(), [...ALL, 8])
-      }),
+  it.live.each([-32007, -32009, -32004, null])("passes slots that were skipped, with the answer %s", (code) =>
+    Effect.gen(function* () {
+      const ledger = paid()
+      ledger.skip(150)
+      const node = yield* solanaNode(ledger)
+      node.skippedCode = code
+      const watched = yield* watch({ ...node.config, ...mode }, { m: toAlice })
+      yield* watched.reached(7)
+      yield* watched.reached(payAlice(ledger, 8))
+      assert.deepStrictEqual(watched.sol(), [...ALL, 8])
+    }),
   )
 
   it.live.each(FAULTS.map(([name, inject]) => ({ name, inject })))(

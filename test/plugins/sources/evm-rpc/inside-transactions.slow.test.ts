@@ -13,7 +13,6 @@ import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulat
 import { backtest } from "../../../core/backtest/support.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { databaseFile, resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { casesOf } from "../../../support/seed.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { makeSource, quick, scan, watching } from "./driver.ts"
 import { live } from "./live.ts"
@@ -124,7 +123,7 @@ const play = Effect.fnUntraced(function* (seed: number) {
 })
 
 describe("other logs and inner calls", () => {
-  for (const seed of casesOf([1, 2], [3, 4, 5, 6, 7, 8]))
+  for (const seed of [1, 2, 3, 4, 5, 6, 7, 8])
     live(`match alike live, late, after a restart and in a backtest, with exact retractions (seed ${seed})`, play(seed))
 })
 

@@ -15,7 +15,6 @@ import { steadyClock } from "../../../../simulation/clock.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { waitFor, waitUntil } from "../../../../support/wait.ts"
-import { casesOf } from "../../../../support/seed.ts"
 import { quick } from "../driver.ts"
 import { DEPOSIT, TRANSFERS, WALLET } from "../traces/payments.ts"
 import { assetsOf, monitorOf, stateOf } from "./watch.ts"
@@ -257,15 +256,10 @@ const play = Effect.fnUntraced(function* (kind: Kind, firstHead: number, lastHea
   assert.isEmpty(received.filter(({ type }) => type !== "match"))
 })
 
-/** `npm test` plays these, and `test:slow` the others. */
-const MAIN = /^(?:while catching up, with (?:no archive|200 ms)|at the head, with too little gas)/
-
 describe("a network waits for no retry of a read, reports what it skips and invents nothing", () => {
   const cases = Object.entries(KINDS).flatMap(([name, kind]) => [
     [`at the head, with ${name}`, play(kind, MINED_AT_ONCE, 48)] as const,
     [`while catching up, with ${name}`, play(kind, 112, kind.isFinalized ? 128 : 120)] as const,
   ])
-  const main = cases.filter(([name]) => MAIN.test(name))
-  const further = cases.filter(([name]) => !MAIN.test(name))
-  for (const [name, played] of casesOf(main, further)) it.live(name, () => played)
+  for (const [name, played] of cases) it.live(name, () => played)
 })

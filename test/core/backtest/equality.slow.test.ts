@@ -5,7 +5,7 @@ import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
-import { casesOf, type Choices, choices, seed } from "../../support/seed.ts"
+import { type Choices, choices, seed } from "../../support/seed.ts"
 import { feedOf, sortItems, startNetwork } from "./support.ts"
 
 const PAY = "function pay(uint256 value)"
@@ -79,7 +79,7 @@ const gatesOf = ({ between, chance }: Choices, amount: string, key: string | nul
 }
 
 describe("a backtest", () => {
-  it.live.each(casesOf([0], [1, 2, 3, 4, 5, 6]))(
+  it.live.each([0, 1, 2, 3, 4, 5, 6])(
     "has the matches of a network that ran over the same blocks, for every selector and gate (case %i)",
     (stream) =>
       Effect.gen(function* () {

@@ -2,12 +2,12 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { endOf } from "../../../../../core/model/cursor.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
-import { casesOf, choices } from "../../../../support/seed.ts"
+import { choices } from "../../../../support/seed.ts"
 import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { monitorOf, type Receiver } from "../state/watch.ts"
 import { EVENTS, GENESIS, MEMBERS, one, SAMPLES, twoChains } from "./support.ts"
 
-it.live.each(casesOf([1], [2, 3, 4]))(
+it.live.each([1, 2, 3, 4])(
   "reads on another network give the same matches live, late, after restarts and in a backtest, and retract only this network's forks (%i)",
   (stream) =>
     Effect.gen(function* () {

@@ -6,6 +6,7 @@ import { layerPostgres, layerSqlite } from "blockwatcher"
 import { Effect } from "effect"
 import { nameIn } from "../support/postgres.ts"
 import { temporaryFolder } from "../support/process.ts"
+import { casesOf } from "../support/seed.ts"
 import { sharedPostgres } from "../support/shared-postgres.ts"
 import { type AfterUpgrade, afterUpgrade, FINAL_CHAIN } from "./after-upgrade.ts"
 import type { BeforeUpgrade } from "./before-upgrade.ts"
@@ -58,7 +59,12 @@ const cases = RELEASES.flatMap((release) => [
   ...(isSince(release, "b9a265b") ? [["sqlite backup", release] as const] : []),
 ])
 
-describe.each(cases)("a %s of %s", (name, release) => {
+/** `npm test` opens the newest release's database. `test:slow` opens the other SQLite files. */
+const isFirst = ([name, release]: (typeof cases)[number]) =>
+  name === "postgres database" || (name === "sqlite database" && release === RELEASES.at(-1))
+const further = cases.filter((one) => !isFirst(one))
+
+describe.each(casesOf(cases.filter(isFirst), further))("a %s of %s", (name, release) => {
   const recording = readFileSync(recorded(release, `${name.split(" ")[0]}.json`), "utf8")
   const { before, after: released }: { before: BeforeUpgrade; after: AfterUpgrade } = JSON.parse(recording)
   let today: AfterUpgrade

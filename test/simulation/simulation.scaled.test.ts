@@ -1,10 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { FAULT_KINDS } from "../../server/devnet/simulated/catalog.ts"
+import { casesOf } from "../support/seed.ts"
 import { kindsOf, lineupOf, nameOf } from "./lineup.ts"
 import { runSeed } from "./run-seed.ts"
 
-/** One node: with an action, with rules and gaps in the block numbers. Several nodes: at the head, at the finalized block. */
-const SEEDS = [13, 21, 4, 58]
+/** One node: with an action (13), with rules and gaps in the block numbers (21). Several: at the head (4), at the finalized block (58). */
+const SEEDS = casesOf([13, 4], [21, 58])
 
 describe("the whole system over a simulated chain", () => {
   for (const seed of SEEDS) {

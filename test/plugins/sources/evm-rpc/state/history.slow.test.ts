@@ -12,7 +12,7 @@ import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import type { SimulatedBlock } from "../../../../../server/devnet/simulated/view.ts"
 import { backtest, feedOf } from "../../../../core/backtest/support.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
-import { casesOf, choices, seed } from "../../../../support/seed.ts"
+import { choices, seed } from "../../../../support/seed.ts"
 import { assetsOf, countingChain, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 const REGISTRY = addressOf(0x5afe)
@@ -79,7 +79,7 @@ const problemsOf = (more: Partial<StateSelector>) => {
 }
 
 describe("members from the chain and ago", () => {
-  for (const stream of casesOf([1], [2, 3, 4, 5]))
+  for (const stream of [1, 2, 3, 4, 5])
     it.live(
       `give the same matches live, after forks, restarts and pruning, late and in a backtest (${seed}/${stream})`,
       () =>

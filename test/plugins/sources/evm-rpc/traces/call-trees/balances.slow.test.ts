@@ -2,7 +2,7 @@ import { afterAll, assert, beforeAll, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { Random } from "../../../../../../server/devnet/simulated/random.ts"
 import { Anvil } from "../../../../../support/anvil.ts"
-import { isLong, seed } from "../../../../../support/seed.ts"
+import { seed } from "../../../../../support/seed.ts"
 import { monitor, watch } from "../../reading/details/watch.ts"
 import { makeSource, quick, scan, watching } from "../../driver.ts"
 import { inRealTime } from "../../live.ts"
@@ -14,9 +14,9 @@ import { showTree } from "./trees.ts"
 
 /** Since Cancun, a self-destruct deletes only a contract that its transaction created. Each gets half of the trees. */
 const HARDFORKS = ["shanghai", "prague"]
-const TREES = (isLong ? 2000 : 50) / HARDFORKS.length
+const TREES = 2000 / HARDFORKS.length
 
-if (isLong) vi.setConfig({ testTimeout: 1_800_000, hookTimeout: 1_800_000 })
+vi.setConfig({ testTimeout: 1_800_000, hookTimeout: 1_800_000 })
 
 /** Each dialect with each method, except that ZKsync and Nitro have no `trace_block`. */
 const NODES = Object.entries({ anvil: null, ...DIALECTS }).flatMap(([name, dialect]) =>

@@ -19,7 +19,7 @@ const loadExchange = (release: Release) =>
     return Object.assign({}, ...(await Promise.all(modules)))
   })
 
-// actions.ts runs in database.test.ts, the plugins in surface.test.ts, and the small exchanges in examples/small-exchange.test.ts.
+// actions.ts runs in database.scaled.test.ts, the plugins in surface.slow.test.ts, and the small exchanges in examples/small-exchange.test.ts.
 describe.each(RELEASES)("%s's example", (release) => {
   it.live("embed.ts logs a transfer", () =>
     Effect.gen(function* () {
