@@ -1,0 +1,113 @@
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+import { once } from "node:events"
+import { text } from "node:stream/consumers"
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import { Blockwatcher, layerSqlite } from "../../core/index.ts"
+import webhook from "../../plugins/sinks/webhook/index.ts"
+import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../server/devnet/simulated/node.ts"
+import { Random } from "../../server/devnet/simulated/random.ts"
+import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
+import { type GuideReceiver, startGuideReceiver } from "../support/guide-receiver.ts"
+import { temporaryFolder } from "../support/process.ts"
+import { waitFor, waitUntil } from "../support/wait.ts"
+
+/** A proxy that holds the payments of 1 and 2 back until `release`, and answers for them with 504. */
+const startProxy = Effect.fnUntraced(function* (receiver: GuideReceiver) {
+  const held: Array<Effect.Effect<number>> = []
+  const proxy = { isHolding: true, held, release: Effect.suspend(() => Effect.all(held)) }
+  const server = createServer(async (request, response) => {
+    const body = await text(request).catch(() => null)
+    if (body === null) return
+    const forward = receiver.post(String(request.headers["webhook-id"]), body)
+    const isHeld = proxy.isHolding && /"value":"[12]"/.test(body)
+    if (isHeld) held.push(forward)
+    response.writeHead(isHeld ? 504 : await Effect.runPromise(forward)).end()
+  })
+  yield* Effect.acquireRelease(
+    Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
+    () => Effect.sync(() => server.close().closeAllConnections()),
+  )
+  return Object.assign(proxy, { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` })
+})
+
+const payments = (...values: ReadonlyArray<number>) => values.map((value) => transfer(1, 2, 3, value))
+
+const matchOf = (id: string) => JSON.stringify({ type: "match", id, monitor: "m", event: { to: "0x1", value: "5" } })
+
+describe("the receiver of the guide to deposits", () => {
+  it.live.each([
+    { what: "a match", policies: {} },
+    { what: "a digest", policies: { aggregate: { maxBatch: 2, windowMs: 60_000 } } },
+  ])("ignores $what that a proxy held until it was orphaned, and credits its second life", ({ policies }) =>
+    Effect.gen(function* () {
+      const receiver = yield* startGuideReceiver
+      const proxy = yield* startProxy(receiver)
+      const chain = new SimulatedChain()
+      chain.mine(2)
+      chain.mine(1, payments(1, 2))
+      const first = chain.fork()
+      const { url } = yield* simulatedNode(chain)
+      const config = { chain_id: 1, urls: [url], confirmations: 0, start: 1, poll_interval_ms: 20 }
+      const selector = { kind: "event", address: addressOf(1), event: TRANSFER }
+      yield* Layer.build(
+        Blockwatcher.layer({
+          storage: layerSqlite({ path: `${yield* temporaryFolder}/watcher.db` }),
+          plugins: [evmRpc, webhook],
+          resources: {
+            networks: [{ id: "net", module: "evm-rpc", config }],
+            sinks: [{ id: "ledger", module: "webhook", buffer: "DURABLE", config: { url: proxy.url }, ...policies }],
+            monitors: [{ id: "deposits", network: "net", selector, sinks: ["ledger"] }],
+          },
+        }),
+      )
+      const amounts = Effect.map(receiver.deposits, (rows) => rows.map(({ amount }) => amount).toSorted())
+      const untilCredited = (amount: string) => waitFor(`${amount} is credited`, amounts, (all) => all.includes(amount))
+
+      yield* waitUntil("the proxy holds a request", () => proxy.held.length > 0)
+      chain.reorg(1, { length: 1, logs: payments(3, 4) })
+      chain.mine(1)
+      yield* untilCredited("4")
+      yield* proxy.release
+      assert.deepStrictEqual(yield* amounts, ["3", "4"])
+
+      proxy.isHolding = false
+      chain.switchTo(first)
+      chain.mine(2)
+      assert.deepStrictEqual(yield* untilCredited("2"), ["1", "2"])
+    }),
+  )
+
+  it.live("ends with the newest state of a match, in whatever order and however often its deliveries come", () =>
+    Effect.gen(function* () {
+      const receiver = yield* startGuideReceiver
+      const random = new Random(1, "order")
+      // The last two follow a restore.
+      const history = ["", "-r", "-2", "-2-r", "-10", "-2-60000000-r", "-60000001"]
+      for (let i = 0; i < 3 * history.length; i++) {
+        const id = String(i).padStart(64, "0")
+        const sent = history.slice(0, 1 + (i % history.length))
+        for (const suffix of random.shuffle([...sent, random.pick(sent)])) {
+          const body = suffix.endsWith("-r") ? JSON.stringify({ type: "retracted", match_id: id }) : matchOf(id)
+          assert.strictEqual(yield* receiver.post(id + suffix, body), 200)
+        }
+        const isCredited = (yield* receiver.deposits).some((row) => row.id === id)
+        assert.strictEqual(isCredited, !sent.at(-1)!.endsWith("-r"), sent.join())
+      }
+    }),
+  )
+
+  it.live("refuses what is unsigned or cannot be stored, and remembers nothing of it", () =>
+    Effect.gen(function* () {
+      const receiver = yield* startGuideReceiver
+      const unsigned = yield* Effect.promise(() => fetch(receiver.url, { method: "POST", body: matchOf("a") }))
+      assert.strictEqual(unsigned.status, 401)
+      assert.strictEqual(yield* receiver.post("b", JSON.stringify({ type: "match", id: "b", event: {} })), 500)
+      assert.strictEqual(yield* receiver.post("b", matchOf("b")), 200)
+      assert.deepStrictEqual(yield* receiver.deposits, [{ id: "b", amount: "5" }])
+    }),
+  )
+})
