@@ -126,7 +126,8 @@ export const checkFeed = (world: World, life: Life) =>
       after = page.endCursor
     }
     for (const { key, block } of [...emissionsNow(world).values()].flat(2))
-      if (!shown.delete(key)) world.violation(`the feed does not show ${key} of ${block}`)
+      if (!shown.delete(key) && !world.repairs?.prunesMatches)
+        world.violation(`the feed does not show ${key} of ${block}`)
     for (const key of shown) world.violation(`the feed shows ${key}, which is not canonical`)
     if (world.rules !== null) yield* checkRules(world, life, ofRules)
     return ids

@@ -161,15 +161,7 @@ export class Driver {
         return
       }
       case "Rewind": {
-        yield* this.change("rewind", ({ resources }) =>
-          Effect.gen(function* () {
-            const checkpoint = (yield* resources.networks)[0]?.checkpoint?.cursor.primary ?? 0
-            if (checkpoint < 2) return
-            const primary = Math.max(1, checkpoint - event.depth)
-            world.takenBack.rewindBegins(primary)
-            yield* resources.rewindNetwork(NETWORK, { primary, secondary: END_OF_BLOCK })
-          }),
-        )
+        yield* this.rewind(event.depth)
         return
       }
       case "Pause": {
@@ -206,6 +198,19 @@ export class Driver {
       }
     }
   })
+
+  rewind(depth: number): Effect.Effect<void> {
+    const world = this.#world
+    return this.change("rewind", ({ resources }) =>
+      Effect.gen(function* () {
+        const checkpoint = (yield* resources.networks)[0]?.checkpoint?.cursor.primary ?? 0
+        if (checkpoint < 2) return
+        const primary = Math.max(1, checkpoint - depth)
+        world.takenBack.rewindBegins(primary)
+        yield* resources.rewindNetwork(NETWORK, { primary, secondary: END_OF_BLOCK })
+      }),
+    )
+  }
 
   readonly #chain = Effect.fnUntraced(function* (this: Driver, events: ReadonlyArray<ChainEvent>) {
     const world = this.#world

@@ -40,13 +40,31 @@ const eventSchema = Schema.Struct({
   args: Schema.Struct({ value: Schema.String }),
 })
 
+const keptMatches = ({ monitors }: World) =>
+  monitors.filter(({ sinks }) => sinks.includes(ACTIONS)).map(({ id }) => Match.of(id, eventSchema))
+
+/** In simulated time. */
+const TIMEOUT_MS = 20_000
+
+/** The action of the guide to deposits. It fails if a match is applied or reverted twice. */
+export const creditLedger = (world: World) =>
+  Action.whileStanding({
+    name: "credit",
+    on: keptMatches(world),
+    timeoutMs: TIMEOUT_MS,
+    apply: ({ em, event: { matchId, monitor, payload } }) => {
+      const place = keyOf(monitor, payload.block.hash, payload.log.index)
+      em.create(Entry, { id: matchId, place, value: payload.args.value })
+    },
+    revert: async ({ em, event }) => em.remove(await em.findOneOrFail(Entry, event.matchId)),
+  })
+
 /** Updates the table to the match's current state. */
-export const keepLedger = ({ monitors }: World) =>
+export const keepLedger = (world: World) =>
   Action.make({
     name: "keep",
-    on: monitors.filter(({ sinks }) => sinks.includes(ACTIONS)).map(({ id }) => Match.of(id, eventSchema)),
-    // In simulated time.
-    timeoutMs: 20_000,
+    on: keptMatches(world),
+    timeoutMs: TIMEOUT_MS,
     run: ({ event, em, matches }) =>
       Effect.gen(function* () {
         const { matchId, monitor, payload } = event

@@ -6,6 +6,7 @@ import type { DeliveryRow, NewMatch, Owner } from "../../core/storage/storage.ts
 import { BACKFILL_MUTANTS } from "./backfill/mutants.ts"
 import type { Life } from "./life.ts"
 import { firstNodeDown, omittedPast, orphanedCreation } from "./provider-scripts.ts"
+import { REPAIR_MUTANTS } from "./repair/mutants.ts"
 import { ROUTING_MUTANTS } from "./routing/mutants.ts"
 import { RULE_MUTANTS } from "./rules/mutants.ts"
 import type { Options } from "./run-seed.ts"
@@ -33,6 +34,8 @@ export interface Mutant {
   readonly needsRouting?: boolean
   /** Needs a world with backfills. */
   readonly needsBackfills?: boolean
+  /** Needs a world with repairs. */
+  readonly needsRepairs?: boolean
   /** Needs the monitors of `--more-rules` in a world with rules. */
   readonly needsMoreRules?: boolean
   readonly script?: Options["script"]
@@ -308,4 +311,5 @@ export const MUTANTS: ReadonlyArray<Mutant> = [
   ...RULE_MUTANTS,
   ...ROUTING_MUTANTS,
   ...BACKFILL_MUTANTS,
+  ...REPAIR_MUTANTS,
 ]

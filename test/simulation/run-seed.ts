@@ -1,6 +1,7 @@
 import { Clock, Effect, References } from "effect"
 import { isResendable } from "../../core/delivery/dead-retractions.ts"
 import type { Postgres } from "../support/postgres.ts"
+import { finishBackfills } from "./backfill/backfills.ts"
 import { checkChanging, checkFeed, checkHeld, checkTogether } from "./checks.ts"
 import { mine } from "./chain-events.ts"
 import { fastClock } from "./clock.ts"
@@ -13,11 +14,13 @@ import type { Life } from "./life.ts"
 import { calm } from "./moods.ts"
 import type { Mutant } from "./mutants.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
+import { repairAndCheck } from "./repair/checks.ts"
+import { correctMistakes, operate, rewindFar } from "./repair/operator.ts"
 import { checkRouting } from "./routing/checks.ts"
 import { endSilences, UNSILENCING } from "./routing/edits.ts"
 import { finishLists } from "./rules/checks.ts"
 import { killAt, killPoints } from "./rules/scripts.ts"
-import { BLOCKS, type Event, scheduleAbout, scheduleOf } from "./schedule.ts"
+import { BLOCKS, type Event, type Round, scheduleAbout, scheduleOf } from "./schedule.ts"
 import { CHANGING, CHANGING_SINK, FINALITY, NETWORK, SINKS } from "./setup.ts"
 import { becomesQuiet, quietMs, unrest, comesTrue } from "./waits.ts"
 import { makeWorld, type World } from "./world.ts"
@@ -30,6 +33,8 @@ export interface Options {
   readonly routing?: boolean
   /** Adds monitors that are backfilled. The seed must allow routes. */
   readonly backfills?: boolean
+  /** Adds an operator who makes mistakes and repairs them by backfill. The seed must allow routes. */
+  readonly repairs?: boolean
   /** Adds the monitors of `rules/more-rules.ts`, and the network that they read, to a seed with rules. */
   readonly moreRules?: boolean
   /** Plays rounds of these kinds only. */
@@ -58,7 +63,8 @@ const becomeQuiet = Effect.fnUntraced(function* (world: World, driver: Driver) {
 const becomeComplete = Effect.fnUntraced(function* (world: World, driver: Driver) {
   if (!(yield* becomeQuiet(world, driver))) return false
   if (world.rules !== null) yield* finishLists(world, driver.life)
-  if (world.backfills !== null) yield* world.backfills.finish(world, driver.life)
+  if (world.backfills !== null) yield* finishBackfills(world, driver.life)
+  if (world.repairs !== null) yield* repairAndCheck(world, driver)
   yield* findLate(world, driver.life)
   return yield* becomeQuiet(world, driver)
 })
@@ -134,13 +140,18 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
 const playRounds = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, about: Options["only"]) {
   yield* driver.start
   const schedule = about === undefined ? scheduleOf(world.seed) : scheduleAbout(world.seed, about)
-  const { providers, rules, routing } = world
+  const { providers, rules, routing, backfills, repairs } = world
   const kills = rules !== null && providers === null && about === undefined ? killPoints(world.seed) : []
   const endings = routing !== null && about === undefined ? routing.random.shuffle(UNSILENCING) : []
-  const playsAll = providers === null && rules === null && routing === null
+  const playsAll = providers === null && rules === null && routing === null && repairs === null
+  const prepare = (round: Round) =>
+    repairs === null
+      ? (backfills?.before(world, driver, round) ?? Effect.succeed(round))
+      : operate(world, driver, round)
+  if (repairs !== null) yield* correctMistakes(driver)
   for (const [i, round] of schedule.entries()) {
-    if (playsAll || !ABOUT_SINKS.has(round.event._tag))
-      yield* driver.round(world.backfills === null ? round : yield* world.backfills.before(world, driver, round))
+    if (playsAll || !ABOUT_SINKS.has(round.event._tag)) yield* driver.round(yield* prepare(round))
+    if (repairs !== null && i === Math.floor(schedule.length / 2)) yield* rewindFar(world, driver)
     if (i < kills.length) yield* killAt(world, driver, random, kills[i]!)
     if (i % 4 === 3 && endings.length > 0) yield* endSilences(world, driver, endings.pop()!)
   }
@@ -186,6 +197,7 @@ export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {
       database: yield* temporaryDatabase(options.postgres),
       hasRouting: options.routing === true || mutant?.needsRouting === true,
       hasBackfills: options.backfills === true || mutant?.needsBackfills === true,
+      hasRepairs: options.repairs === true || mutant?.needsRepairs === true,
       hasMoreRules: options.moreRules === true || mutant?.needsMoreRules === true,
       mutant: mutant ?? null,
       trace: trace ?? null,

@@ -14,7 +14,8 @@ import { parseKind } from "./schedule.ts"
  *
  * --mutant I breaks the rule of that mutant; --workers W uses W processes; --only A,B plays rounds of these
  * kinds only; --repeat R plays each of the --seeds R times; --rules plays only seeds with rules; --routing plays only
- * seeds that allow routes and silences, and adds them; --backfills adds backfills to the same seeds;
+ * seeds that allow routes and silences, and adds them; --backfills adds backfills to the same seeds, and
+ * --repairs an operator who makes mistakes and repairs them;
  * --more-rules plays only seeds with rules, and adds further monitors; --postgres uses PostgreSQL.
  */
 
@@ -29,6 +30,7 @@ const { values } = parseArgs({
     rules: { type: "boolean", default: false },
     routing: { type: "boolean", default: false },
     backfills: { type: "boolean", default: false },
+    repairs: { type: "boolean", default: false },
     "more-rules": { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
     workers: { type: "string" },
@@ -38,13 +40,16 @@ const { values } = parseArgs({
 const isWorker = process.env["SIMULATION_WORKER"] !== undefined
 
 const needsRules = values.rules || values["more-rules"]
-const needsPlainSeed = values.routing || values.backfills
+const needsPlainSeed = values.routing || values.backfills || values.repairs
 if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRouting(Number(values.seed)))))
-  throw new Error("--routing and --backfills need a seed with one node and no rules, such as 1, 6, 7, 8 or 12")
+  throw new Error(
+    "--routing, --backfills and --repairs need a seed with one node and no rules, such as 1, 6, 7, 8 or 12",
+  )
 
 const options = {
   routing: values.routing,
   backfills: values.backfills,
+  repairs: values.repairs,
   moreRules: values["more-rules"],
   postgres: values.postgres && (isWorker || values.seed !== undefined) ? await Postgres.start() : undefined,
   ...(values.mutant === undefined ? {} : { mutant: MUTANTS[Number(values.mutant)]! }),

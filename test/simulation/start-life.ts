@@ -19,10 +19,11 @@ import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import pagerduty from "../../plugins/sinks/pagerduty/index.ts"
 import { withTimeout } from "./clock.ts"
 import { type Reaction, makeOutages, reactionOf } from "./faults.ts"
-import { keepLedger, ledgerStore } from "./ledger.ts"
+import { creditLedger, keepLedger, ledgerStore } from "./ledger.ts"
 import { Life } from "./life.ts"
 import type { Providers } from "./providers.ts"
 import { type Content, readBody } from "./receivers.ts"
+import { GUIDE, SHORT_FEED } from "./repair/setup.ts"
 import { checkArrival } from "./routing/checks.ts"
 import { PAGER, ROUTED_MONITORS, ROUTED_SINKS } from "./routing/setup.ts"
 import { LISTS, ruleDefinition } from "./rules/monitors.ts"
@@ -135,7 +136,9 @@ const simulatedSink = (life: Life, world: World, destination = false): SinkPlugi
     config: Schema.Struct({ id: Schema.String, version: Schema.Number }),
     make: ({ id }) =>
       Effect.sync(() => {
-        const deliver = attempt(life, world, id)
+        const { repairs } = world
+        const deliver =
+          id === GUIDE ? repairs!.behindProxy(attempt(life, world, id, repairs!.send)) : attempt(life, world, id)
         return { deliver: world.mutant?.sink?.(deliver, id, world) ?? deliver, timeoutMs: 20_000 }
       }),
   })
@@ -175,8 +178,10 @@ export const startLife = (world: World): Effect.Effect<Life> =>
           simulatedPager(life, world),
         ],
         ...(life.number > 1 ? {} : { resources: definitions(world) }),
-        ...(world.hasLedger ? { actions: [keepLedger(world)], eventStore: ledgerStore } : {}),
-        settings: { drainTimeoutMs: DRAIN_MS, journalDepth: 1024 },
+        ...(world.hasLedger
+          ? { actions: [world.repairs === null ? keepLedger(world) : creditLedger(world)], eventStore: ledgerStore }
+          : {}),
+        settings: { drainTimeoutMs: DRAIN_MS, journalDepth: 1024, ...(world.repairs?.prunesMatches && SHORT_FEED) },
       }),
     ).pipe(
       Scope.provide(life.scope),

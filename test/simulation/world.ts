@@ -3,6 +3,7 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { headOf } from "../../server/devnet/simulated/methods.ts"
 import { type SimulatedNode, simulatedNode } from "../../server/devnet/simulated/node.ts"
 import type { ChainView, SimulatedBlock } from "../../server/devnet/simulated/view.ts"
+import { startGuideReceiver } from "../support/guide-receiver.ts"
 import { Backfills } from "./backfill/backfills.ts"
 import type { Database } from "./database.ts"
 import { rpcFault } from "./faults.ts"
@@ -16,6 +17,8 @@ import { Random } from "../../server/devnet/simulated/random.ts"
 import { lineupOf } from "./lineup.ts"
 import { Providers } from "./providers.ts"
 import { type Member, type LogPlace, Receiver } from "./receivers.ts"
+import { Repairs } from "./repair/repairs.ts"
+import { DEPOSITS, REPAIRED_SINKS } from "./repair/setup.ts"
 import { makeRouting, type Routing } from "./routing/routing.ts"
 import { ROUTED_PLAIN, ROUTED_SINKS } from "./routing/setup.ts"
 import { RULES_SINK } from "./rules/monitors.ts"
@@ -54,6 +57,8 @@ export class World {
   readonly routing: Routing | null
   /** Null in a world without backfills. */
   readonly backfills: Backfills | null
+  /** Null in a world without repairs. */
+  readonly repairs: Repairs | null
   /** Whether an action keeps a table of canonical matches. */
   readonly hasLedger: boolean
   /** Monitors that have a gate. */
@@ -95,6 +100,7 @@ export class World {
     readonly chain: SimulatedChain
     readonly routing: Routing | null
     readonly hasBackfills: boolean
+    readonly repairs: Repairs | null
     readonly other: OtherNetwork | null
     readonly mutant: Mutant | null
     readonly trace: ((text: string) => void) | null
@@ -107,6 +113,7 @@ export class World {
     this.routing = routing
     this.other = options.other
     this.backfills = options.hasBackfills ? new Backfills(seed) : null
+    this.repairs = options.repairs
     this.mutant = mutant
     this.#trace = trace
     const lineup = lineupOf(seed)
@@ -119,8 +126,9 @@ export class World {
       ({ id }) => (this.rules === null && routing === null && this.backfills === null) || id === "burst",
     )
     const monitors = routing === null ? own : [...own, ...ROUTED_PLAIN]
-    this.hasLedger = hasLedger(seed)
-    this.monitors = this.hasLedger ? withLedger(monitors) : monitors
+    this.hasLedger = hasLedger(seed) || this.repairs !== null
+    if (this.repairs === null) this.monitors = this.hasLedger ? withLedger(monitors) : monitors
+    else this.monitors = [DEPOSITS]
     const thresholds = this.rules?.monitors.filter(({ gate }) => gate?.type === "threshold") ?? []
     this.gated = new Set(
       [...this.monitors, ...thresholds, ...(this.backfills?.monitors ?? [])]
@@ -137,6 +145,7 @@ export class World {
         CHANGING_SINK,
         ...(this.rules === null ? [] : [RULES_SINK]),
         ...(routing === null ? [] : ROUTED_SINKS),
+        ...(this.repairs === null ? [] : REPAIRED_SINKS),
         ...(this.backfills?.sinks ?? []),
       ].map((setup) => [setup.id, new Receiver(setup, this, (text) => this.violation(text))]),
     )
@@ -259,6 +268,7 @@ export const makeWorld = (options: {
   readonly database: Database
   readonly hasRouting: boolean
   readonly hasBackfills: boolean
+  readonly hasRepairs: boolean
   readonly hasMoreRules: boolean
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null
@@ -277,5 +287,6 @@ export const makeWorld = (options: {
     const nodes = yield* Effect.forEach(Array(lineup?.nodes ?? 1).keys(), () => simulatedNode(chain))
     const routing = options.hasRouting ? yield* makeRouting(options.seed) : null
     const other = options.hasMoreRules ? yield* makeOtherNetwork(options.seed, chain) : null
-    return new World({ ...options, chain, nodes, routing, other })
+    const repairs = options.hasRepairs ? new Repairs(options.seed, yield* startGuideReceiver) : null
+    return new World({ ...options, chain, nodes, routing, repairs, other })
   })

@@ -25,6 +25,27 @@ const FIRST_LOG = 2 ** 20
 
 export const isBackfilled = (monitor: string): boolean => monitor.startsWith(PREFIX)
 
+/** Waits for as long as a backfill advances, and returns all of them. */
+export const untilBackfillsEnd = Effect.fnUntraced(function* (world: World, { parts }: Life) {
+  const backfills = Effect.orDie(parts!.resources.backfills)
+  let blocksLeft = Infinity
+  const haveEnded = Effect.map(backfills, (all) => {
+    const running = all.filter(({ state }) => state === "RUNNING")
+    blocksLeft = running.reduce((sum, { next }) => sum + 1 + world.chain.head.number - next, 0)
+    return running.length === 0
+  })
+  yield* waitAsItFalls(haveEnded, () => blocksLeft, STALL_MS)
+  return yield* backfills
+})
+
+/** Like `untilBackfillsEnd`, but each must have succeeded. */
+export const finishBackfills = Effect.fnUntraced(function* (world: World, life: Life) {
+  const all = yield* untilBackfillsEnd(world, life)
+  for (const job of all)
+    if (job.state !== "DONE" || job.error !== null) world.violation(`a backfill is not done: ${JSON.stringify(job)}`)
+  return all
+})
+
 /** Monitors that are created while the network runs, and then backfilled. Each has a sink that only its backfill names. */
 export class Backfills {
   readonly monitors: ReadonlyArray<MonitorSetup>
@@ -54,21 +75,6 @@ export class Backfills {
     )
     const trigger = { point: `mintLate:${random.pick(["before", "after"])}`, passing: random.between(1, 4) }
     return { ...round, trigger }
-  })
-
-  /** Waits until all are done. */
-  readonly finish = Effect.fnUntraced(function* (world: World, { parts }: Life) {
-    const unfinished = Effect.map(Effect.orDie(parts!.resources.backfills), (all) =>
-      all.filter(({ state, error }) => state !== "DONE" || error !== null),
-    )
-    let blocksLeft = Infinity
-    const haveEnded = Effect.map(unfinished, (left) => {
-      const running = left.filter(({ state }) => state === "RUNNING")
-      blocksLeft = running.reduce((sum, { next }) => sum + 1 + world.chain.head.number - next, 0)
-      return running.length === 0
-    })
-    yield* waitAsItFalls(haveEnded, () => blocksLeft, STALL_MS)
-    for (const job of yield* unfinished) world.violation(`a backfill is not done: ${JSON.stringify(job)}`)
   })
 
   /** Each sink holds the matches up to the end of its backfill, in order. The feed has all, each once. */

@@ -1,0 +1,69 @@
+import { Effect } from "effect"
+import { finishBackfills, untilBackfillsEnd } from "../backfill/backfills.ts"
+import { checkHeld, dueTo } from "../checks.ts"
+import type { Driver } from "../drive.ts"
+import { ACTIONS, readLedger } from "../ledger.ts"
+import { becomesQuiet } from "../waits.ts"
+import type { World } from "../world.ts"
+import { correctMistakes, leaveJournal, startRepair } from "./operator.ts"
+import { BOOKS, DEPOSITS, GUIDE } from "./setup.ts"
+
+const NO_EXCUSE = { missing: () => false, phantom: () => false }
+
+/** Backfills the whole chain, and waits until all is delivered. */
+const repair = Effect.fnUntraced(function* (
+  world: World,
+  driver: Driver,
+  input: { readonly sinks: ReadonlyArray<string>; readonly sendUnknown?: boolean },
+) {
+  yield* startRepair(driver, { from: 0, ...input })
+  const [job] = yield* finishBackfills(world, driver.life)
+  yield* becomesQuiet(world, driver.life)
+  world.log(`the repair sent ${job!.matches} matches, and left out ${job!.unknownCount} as unknown`)
+  return job!
+})
+
+/** The table of the guide's receiver, in the same form as a simulated receiver's. */
+const readGuide = ({ repairs, receivers }: World) =>
+  Effect.map(repairs!.guide.deposits, (rows) => {
+    const { known, setup } = receivers.get(GUIDE)!
+    return {
+      setup,
+      held: new Map(rows.map(({ id, amount }) => [id, { key: known.get(id)?.key ?? id, value: amount }])),
+    }
+  })
+
+/** The operator corrects everything long afterwards, and follows the guide. Each ledger must then have each payment once. */
+export const repairAndCheck = Effect.fnUntraced(function* (world: World, driver: Driver) {
+  const { releaseHeld, prunesMatches } = world.repairs!
+  const [books, guide] = [world.receivers.get(BOOKS)!, world.receivers.get(GUIDE)!]
+  const { sinks } = DEPOSITS
+  yield* untilBackfillsEnd(world, driver.life)
+  yield* leaveJournal(world, driver)
+  yield* correctMistakes(driver)
+
+  const [had, told] = [new Set(books.held.keys()), books.accepted.length]
+  const { unknown, unknownCount, problems } = yield* repair(world, driver, { sinks })
+  for (const { id } of books.accepted.slice(told))
+    if (had.has(id.split("-")[0]!)) world.violation(`the repair sent ${id} to a sink that had it`)
+  if (!prunesMatches && unknownCount > 0) world.violation(`${unknownCount} matches are unknown, but none is pruned`)
+  if (unknownCount > 0 && problems.length === 0) world.violation("the repair does not report its unknown matches")
+  for (const holder of [books, guide, yield* readLedger(driver.life.parts!.ledger!)]) {
+    const listed = new Set(unknown.filter(({ sink }) => sink === holder.setup.id).map(({ block }) => block))
+    checkHeld(world, holder, { ...NO_EXCUSE, missing: ({ block }) => listed.has(block) })
+  }
+
+  const sent = () => books.accepted.length + guide.accepted.length
+  const before = sent()
+  const again = yield* repair(world, driver, { sinks })
+  if (again.matches > 0 || sent() > before) world.violation(`a second repair sent ${again.matches} matches`)
+
+  if (unknownCount > 0) {
+    // These two key on the match's id, so a new life may come without a retraction of the old one.
+    guide.missedRetraction = true
+    yield* repair(world, driver, { sinks: [GUIDE, ACTIONS], sendUnknown: true })
+  }
+  yield* releaseHeld
+  checkHeld(world, yield* readGuide(world), NO_EXCUSE)
+  world.log(`the ledgers should hold ${dueTo(world, GUIDE).length} payments`)
+})
