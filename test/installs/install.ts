@@ -35,8 +35,9 @@ export const pack = async (): Promise<string> => {
   return destination.path(`blockwatcher-${manifest.version}.tgz`)
 }
 
+/** The program has its own version of a broker's client. */
 export const installTarball = (project: Project, tarball: string) =>
-  project.run([...NPM_INSTALL, tarball, `effect@${OLDEST_EFFECT}`])
+  project.run([...NPM_INSTALL, tarball, `effect@${OLDEST_EFFECT}`, "amqplib@0.10"])
 
 export const installFromGit = async (project: Project, repository: Project) => {
   // Refreshes the cached lists of versions, so that the newest is found.

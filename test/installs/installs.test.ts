@@ -119,10 +119,12 @@ describe("the package", () => {
   it.concurrent("says how to install the client of a broker", async () => {
     const project = new Project("missing-client")
     const sink = { id: "bus", module: "nats", config: { urls: ["nats://127.0.0.1"], subject: "matches" } }
-    project.write("seeds/sinks/bus.json", JSON.stringify(sink))
+    const queue = { id: "queue", module: "amqp", config: { urls: ["amqp://127.0.0.1"], routing_key: "matches" } }
+    project.write("seeds/sinks/bus.json", JSON.stringify([sink, queue]))
     const { exit, output } = project.start([tarball.path(COMMAND), "check"], { BLOCKWATCHER_SEEDS_DIR: "seeds" })
     assert.strictEqual(await exit, 1)
     assert.include(output(), 'run "npm install @nats-io/jetstream@3.4 @nats-io/transport-node@3.4"')
+    assert.match(output(), /another version \(amqplib 0\.10\.\d+\); run "npm install amqplib@2\.4"/)
   })
 
   it.concurrent("lists its commands", async () => {

@@ -8,8 +8,13 @@ export interface Connection {
    * Sends messages of one network in order, without waiting in between, and then waits for the answers to all. Returns how
    * many of the first the broker has stored, and fails if that is none: see `countStored`. Several calls may overlap. The
    * client must not send anything again by itself later, because it could then follow its retraction.
+   *
+   * @param unanswered takes each message that got no answer, and so may still be on its way
    */
-  readonly publish: (messages: ReadonlyArray<BrokerMessage>) => Effect.Effect<number, DeliveryError>
+  readonly publish: (
+    messages: ReadonlyArray<BrokerMessage>,
+    unanswered: (message: BrokerMessage) => void,
+  ) => Effect.Effect<number, DeliveryError>
   /** Once this is false, the connection is closed and replaced. */
   readonly isOpen: () => boolean
   /** Verifies the target without publishing. May return what it could not verify. */
@@ -105,10 +110,11 @@ export const makeConnections = Effect.fnUntraced(function* (
 
   const publishOn =
     (opened: Opened): Connection["publish"] =>
-    (messages) =>
-      Effect.suspend(() => opened.connection.publish(messages)).pipe(
+    (messages, unanswered) =>
+      Effect.suspend(() => opened.connection.publish(messages, unanswered)).pipe(
         // A server that is gone may never close its side.
         Effect.onInterrupt(() => {
+          messages.forEach(unanswered)
           if (current === opened) current = null
           return close(opened)
         }),

@@ -1,3 +1,5 @@
+import { readFile } from "node:fs/promises"
+import { findPackageJSON } from "node:module"
 import { Effect, Predicate, Schema } from "effect"
 import { errorText, PluginRefused, SinkPlugin } from "../../../core/plugin/index.ts"
 
@@ -27,7 +29,19 @@ const isMissing = (error: unknown, packages: ReadonlyArray<string>): boolean =>
   error.code === "ERR_MODULE_NOT_FOUND" &&
   packages.some((name) => String(error).includes(`'${name}'`))
 
-/** A built-in sink for a broker. Only `load` may import its client, which is an optional peer dependency. */
+const decodeManifest = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Struct({ version: Schema.String })))
+
+/** Null if the package is missing, or was bundled into a program. */
+const installedVersion = (name: string): Effect.Effect<string | null> =>
+  Effect.tryPromise(() => readFile(findPackageJSON(name, import.meta.url)!, "utf8")).pipe(
+    Effect.flatMap(decodeManifest),
+    Effect.match({ onSuccess: ({ version }) => version, onFailure: () => null }),
+  )
+
+/**
+ * A built-in sink for a broker. Only `load` may import its client, which is an optional peer dependency. Its version is
+ * checked here, because a range in package.json would keep a program with another version from installing blockwatcher.
+ */
 export const brokerPlugin = <Config>({
   name,
   config,
@@ -43,6 +57,15 @@ export const brokerPlugin = <Config>({
 }): SinkPlugin<Config> => {
   const versions = Object.entries(client).map(([name, version]) => `${name}@${version}`)
   const advice = `run "npm install ${versions.join(" ")}" where blockwatcher is installed, then restart it`
+  const checkVersions = Effect.gen(function* () {
+    for (const [needed, minor] of Object.entries(client)) {
+      const found = yield* installedVersion(needed)
+      if (found === null || found.startsWith(`${minor}.`)) continue
+      return yield* new PluginRefused({
+        reason: `the client of ${name} has another version (${needed} ${found}); ${advice}`,
+      })
+    }
+  })
   const loaded = Effect.tryPromise({
     try: load,
     catch: (cause) => {
@@ -58,6 +81,6 @@ export const brokerPlugin = <Config>({
     // A consumer relies on the order, which a replay of dead letters would not keep.
     durable: true,
     sensitive: ["urls.*", "password", "tls.key", ...sensitive],
-    make: (config) => Effect.flatMap(loaded, ({ make }) => make(config)),
+    make: (config) => Effect.flatMap(Effect.andThen(checkVersions, loaded), ({ make }) => make(config)),
   })
 }

@@ -1,7 +1,7 @@
 import { Effect, Fiber, type Scope } from "effect"
 import type { DeliveryError, Egress, Sink } from "../../../core/plugin/index.ts"
 import { checkBy } from "../destination/client.ts"
-import { type Broker, makeConnections } from "./connection.ts"
+import { type Broker, type Connection, makeConnections } from "./connection.ts"
 import { batchOf, type BrokerMessage, messageOf } from "./message.ts"
 
 /** Enough to pass over a server that hangs, and then to wait for an answer. */
@@ -9,6 +9,9 @@ const TIMEOUT_MS = 20_000
 
 /** The most messages in flight for a network. */
 const MAX_BATCH = 1_024
+
+/** By id: the messages of a network that were sent, got no answer, and have not been stored since. */
+type Unanswered = Map<string, BrokerMessage>
 
 /**
  * The sink for a broker. It has no `ready`, so core counts all that it offers as possibly sent, and retracts it after a
@@ -23,12 +26,17 @@ export const brokerSink = Effect.fnUntraced(function* (
   const abandoned = new Set<Fiber.Fiber<number, DeliveryError>>()
   /** What follows a refused message is sent again, so the batches to a full queue start small. */
   let limit = MAX_BATCH
+  const unansweredByNetwork = new Map<string, Unanswered>()
 
-  const publish = Effect.fnUntraced(function* (messages: ReadonlyArray<BrokerMessage>) {
-    // A retraction must not overtake a match that is still on its way.
-    if (abandoned.size > 0) yield* Fiber.awaitAll([...abandoned])
-    const send = yield* connections.publisher
-    const sending = yield* Effect.forkIn(send(messages), scope)
+  const store = Effect.fnUntraced(function* (
+    send: Connection["publish"],
+    messages: ReadonlyArray<BrokerMessage>,
+    unanswered: Unanswered,
+  ) {
+    const sending = yield* send(messages, (message) => unanswered.set(message.id, message)).pipe(
+      Effect.tap((stored) => Effect.sync(() => messages.slice(0, stored).forEach(({ id }) => unanswered.delete(id)))),
+      Effect.forkIn(scope),
+    )
     return yield* Fiber.join(sending).pipe(
       Effect.onInterrupt(() =>
         Effect.sync(() => {
@@ -43,6 +51,27 @@ export const brokerSink = Effect.fnUntraced(function* (
         }),
       ),
     )
+  })
+
+  /**
+   * A message without an answer can still arrive later, behind its retraction. So it is stored before any others of its
+   * network. The late one is then a duplicate, which the broker or its consumers drop.
+   */
+  const publish = Effect.fnUntraced(function* (messages: ReadonlyArray<BrokerMessage>) {
+    if (abandoned.size > 0) yield* Fiber.awaitAll([...abandoned])
+    const send = yield* connections.publisher
+    const { id, network } = messages[0]!
+    const unanswered: Unanswered = unansweredByNetwork.get(network) ?? new Map()
+    unansweredByNetwork.set(network, unanswered)
+    // A retry of the same messages needs nothing before it.
+    while (unanswered.size > 0 && !unanswered.has(id)) {
+      const earlier = [...unanswered.values().take(limit)]
+      // What the broker refuses now, it also refuses when it arrives late.
+      yield* store(send, earlier, unanswered).pipe(
+        Effect.catchTag(["TooLarge", "Permanent"], () => Effect.sync(() => unanswered.delete(earlier[0]!.id))),
+      )
+    }
+    return yield* store(send, messages, unanswered)
   })
 
   const deliver = (...delivery: Parameters<typeof messageOf>) => Effect.asVoid(publish([messageOf(...delivery)]))

@@ -40,20 +40,21 @@ export const connect = Effect.fnUntraced(function* (
     },
   })
 
-  const send = (channel: Channel, message: BrokerMessage) =>
+  const send = (channel: Channel, message: BrokerMessage, unanswered: (message: BrokerMessage) => void) =>
     new Promise<void>((resolve, reject) => {
       waiting.add(reject)
       channel.publish(message, (failure) => {
         waiting.delete(reject)
+        if (failure === "lost") unanswered(message)
         if (failure === null) resolve()
         else reject(failure)
       })
     })
 
-  const publish: Connection["publish"] = Effect.fnUntraced(function* (messages) {
+  const publish: Connection["publish"] = Effect.fnUntraced(function* (messages, unanswered) {
     if (alarm !== null) return yield* alarm
     const open = yield* channel
-    const answers = messages.map((message) => send(open, message))
+    const answers = messages.map((message) => send(open, message, unanswered))
     const first = messages[0]!
     return yield* countStored(answers, (failure) => failures.of(failure as Failure)).pipe(
       // A message that is too large closes the channel, and takes the unconfirmed ones of all networks with it.
@@ -61,7 +62,7 @@ export const connect = Effect.fnUntraced(function* (
         const limit = sizeLimitOf(error)
         if (limit === null) return Effect.fail(error)
         const bytes = Buffer.byteLength(first.body)
-        return bytes > limit ? Effect.fail(failures.tooLarge(bytes, limit)) : publish([first])
+        return bytes > limit ? Effect.fail(failures.tooLarge(bytes, limit)) : publish([first], unanswered)
       }),
     )
   })

@@ -2,12 +2,11 @@ import { Array, Effect } from "effect"
 import { type Endpoint, formatAddress } from "../../shared/broker/settings.ts"
 import { brokerSink } from "../../shared/broker/sink.ts"
 import { openCluster } from "./cluster.ts"
-import { publisherOf, type Unanswered } from "./publish.ts"
+import { publisherOf } from "./publish.ts"
 import { type Config, resolveConfig } from "./settings.ts"
 
 export const make = Effect.fnUntraced(function* (config: Config) {
   const { endpoints, ...settings } = yield* resolveConfig(config)
-  const unanswered: Unanswered = new Map()
   /** They are asked too, so that the cluster is found while the brokers in `urls` are down. */
   let named: ReadonlyArray<Endpoint> = []
 
@@ -17,7 +16,7 @@ export const make = Effect.fnUntraced(function* (config: Config) {
       Effect.map(
         openCluster(endpoint, settings, (brokers) => (named = brokers)),
         (cluster) => ({
-          publish: publisherOf(cluster, unanswered),
+          publish: publisherOf(cluster),
           isOpen: cluster.isKnown,
           check: Effect.as(cluster.check, "the permission to write to the topic is not verified"),
         }),

@@ -42,6 +42,12 @@ export const noStream = (subject: string): Transient =>
     `turn on JetStream and create one, as with "nats stream add", or correct subject`,
   )
 
+/** Whether a message is certainly not stored, and no longer on its way. */
+export const isRefusal = (error: unknown): boolean =>
+  [JetStreamApiError, errors.NoRespondersError, errors.PermissionViolationError, errors.InvalidArgumentError].some(
+    (type) => causeOf<Error>(error, type) !== undefined,
+  )
+
 export const publishFailure = (address: Address, subject: string, error: unknown): DeliveryError => {
   if (error instanceof Transient) return error
   const at = formatAddress(address)

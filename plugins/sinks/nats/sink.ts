@@ -1,32 +1,18 @@
 import { isIP } from "node:net"
-import { jetstream, JetStreamApiError, jetstreamManager, type PubAck } from "@nats-io/jetstream"
+import { JetStreamApiError, jetstreamManager } from "@nats-io/jetstream"
 import { errors } from "@nats-io/transport-node"
-import { Effect } from "effect"
-import { Transient } from "../../../core/plugin/index.ts"
+import { Effect, FiberSet } from "effect"
 import { type Connection, countStored } from "../../shared/broker/connection.ts"
 import { addressOf, formatAddress } from "../../shared/broker/settings.ts"
 import { brokerSink } from "../../shared/broker/sink.ts"
 import { type Client, connect, type Server } from "./connect.ts"
-import { causeOf, noStream, publishFailure } from "./errors.ts"
+import { causeOf, isRefusal, noStream, publishFailure } from "./errors.ts"
+import { DELIVERY_ID, Publisher, type Store } from "./publish.ts"
 import { type Config, DEFAULT_PORT, resolveConfig } from "./settings.ts"
 
-/** Ends before the shared limit does, to give a better reason. */
-const ACK_MS = 9_000
-
-const connectionOf = (client: Client, server: Server, subject: string): Connection => {
-  const stream = jetstream(client, { timeout: ACK_MS })
+const connectionOf = (client: Client, server: Server, subject: string, store: Store): Connection => {
   let isSilent = false
-
-  /** A plain subscriber can answer too, and a cluster answers a duplicate that it has yet to store with sequence 0. */
-  const confirm = ({ seq }: PubAck) => {
-    if (seq > 0) return
-    throw new Transient({ reason: `the answer from ${subject} has no sequence number; check that a stream stores it` })
-  }
-
-  const failureOf = (error: unknown) => {
-    isSilent ||= error instanceof errors.TimeoutError
-    return publishFailure(server, subject, error)
-  }
+  const failureOf = (error: unknown) => publishFailure(server, subject, error)
 
   const findStream = Effect.tryPromise({
     try: async () => void (await (await jetstreamManager(client, { checkAPI: false })).streams.find(subject)),
@@ -34,11 +20,16 @@ const connectionOf = (client: Client, server: Server, subject: string): Connecti
   })
 
   return {
-    publish: (messages) =>
-      countStored(
-        messages.map(({ id, body }) => stream.publish(subject, Buffer.from(body), { msgID: id }).then(confirm)),
-        failureOf,
-      ),
+    publish: (messages, unanswered) => {
+      const answers = messages.map((message) =>
+        store(message).catch((error) => {
+          isSilent ||= error instanceof errors.TimeoutError
+          if (!isRefusal(error)) unanswered(message)
+          throw error
+        }),
+      )
+      return countStored(answers, failureOf)
+    },
     isOpen: () => !isSilent && !client.isClosed(),
     check: findStream.pipe(
       Effect.catch((error) => {
@@ -63,17 +54,25 @@ const advertisedBy = (client: Client, server: Server): ReadonlyArray<Server> =>
     return { ...server, ...address, certifiedAs }
   })
 
+const secondIdWarning = (stream: string, subject: string): string =>
+  `the stream ${stream} already had the id of a message for ${subject}, on another subject or in a message that cannot be read. ` +
+  `Such messages are stored under a second Nats-Msg-Id, so consumers must deduplicate by the header ${DELIVERY_ID}. ` +
+  `To avoid this, give each sink its own stream, and allow its user to publish to $JS.API.STREAM.MSG.GET.${stream}`
+
 export const make = Effect.fnUntraced(function* (config: Config) {
   const { endpoints, subject, loginAt } = yield* resolveConfig(config)
   const configured = new Set(endpoints.map(formatAddress))
   let last: readonly [Client, Server] | null = null
   const advertised = () => (last === null ? [] : advertisedBy(...last))
+  const run = yield* FiberSet.makeRuntime()
+  // The subject as it was written, because the value of a reference is secret.
+  const publisher = new Publisher(subject, (stream) => run(Effect.logWarning(secondIdWarning(stream, config.subject))))
   return yield* brokerSink({
     endpoints: () => [...endpoints, ...advertised().filter((server) => !configured.has(formatAddress(server)))],
     open: (server) =>
       Effect.map(connect(server, loginAt(server)), (client) => {
         last = [client, server]
-        return connectionOf(client, server, subject)
+        return connectionOf(client, server, subject, publisher.over(client))
       }),
   })
 })

@@ -7,7 +7,7 @@ import { programPath } from "../programs.ts"
 import type { Consumed, TestBroker } from "./story.ts"
 
 export const SUBJECT = "chain.matches"
-const STREAM = "MATCHES"
+export const STREAM = "MATCHES"
 
 export interface NatsOptions {
   /** A loopback address. */

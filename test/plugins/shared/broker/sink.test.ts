@@ -7,6 +7,9 @@ import { Transient, type Waiting } from "../../../../core/plugin/index.ts"
 import { type Connection, countStored } from "../../../../plugins/shared/broker/connection.ts"
 import { brokerPlugin } from "../../../../plugins/shared/broker/plugin.ts"
 import { brokerSink } from "../../../../plugins/shared/broker/sink.ts"
+import amqp from "../../../../plugins/sinks/amqp/index.ts"
+import kafka from "../../../../plugins/sinks/kafka/index.ts"
+import nats from "../../../../plugins/sinks/nats/index.ts"
 import { makeSink, pluginServices } from "../../sinks/sink.ts"
 
 const deliveries = new Deliveries()
@@ -25,9 +28,9 @@ const sinkOn = Effect.fnUntraced(function* (publish: Connection["publish"], host
       return {
         isOpen: () => true,
         check: Effect.void,
-        publish: (messages) => {
+        publish: (messages, unanswered) => {
           log.push(messages.map(({ id }) => id.slice(63)).join(" "))
-          return publish(messages)
+          return publish(messages, unanswered)
         },
       } satisfies Connection
     }),
@@ -99,9 +102,9 @@ it.layer(pluginServices())("a broker's sink", (it) => {
 })
 
 describe("a broker's plugin", () => {
-  const refusalAfter = (failure: Error) => {
+  const refusalAfter = (failure: Error, client: Record<string, string> = { "a-client": "2.1" }) => {
     const load = () => Promise.reject(failure)
-    const plugin = brokerPlugin({ name: "bus", config: Schema.Struct({}), client: { "a-client": "2.1" }, load })
+    const plugin = brokerPlugin({ name: "bus", config: Schema.Struct({}), client, load })
     return Effect.flip(makeSink(plugin, {})).pipe(Effect.provide(pluginServices()))
   }
 
@@ -120,15 +123,27 @@ describe("a broker's plugin", () => {
     }),
   )
 
-  it("has a peer range and a command in the manual that allow only the minor version that is tested", () => {
+  it.effect("refuses another version of its client before it loads it", () =>
+    Effect.gen(function* () {
+      const { reason } = yield* refusalAfter(new Error("loaded"), { amqplib: "0.10" })
+      assert.match(reason, /has another version \(amqplib 2\.4\.\d+\); run "npm install amqplib@0\.10"/)
+    }),
+  )
+
+  it.effect("accepts the tested version of each client", () =>
+    Effect.all([
+      makeSink(amqp, { urls: ["127.0.0.1"], routing_key: "matches" }),
+      makeSink(kafka, { urls: ["127.0.0.1"], topic: "matches" }),
+      makeSink(nats, { urls: ["127.0.0.1"], subject: "matches" }),
+    ]).pipe(Effect.provide(pluginServices())),
+  )
+
+  it("lets a program have any version of a client, and names the tested one in the manual", () => {
     const read = (path: string) => readFileSync(new URL(`../../../../${path}`, import.meta.url), "utf8")
     const { devDependencies, peerDependencies, peerDependenciesMeta } = JSON.parse(read("package.json"))
-    const plugins = ["amqp", "kafka", "nats"].map((name) => read(`plugins/sinks/${name}/index.ts`)).join("")
     for (const name of Object.keys(peerDependenciesMeta)) {
-      const minor = devDependencies[name].replace(/\.\d+$/, "")
-      assert.strictEqual(peerDependencies[name], `~${devDependencies[name]}`)
-      assert.include(read("docs/reference/brokers.md"), ` ${name}@${minor}`)
-      assert.match(plugins, new RegExp(`${name}"?: "${minor}"`))
+      assert.strictEqual(peerDependencies[name], "*")
+      assert.include(read("docs/reference/brokers.md"), ` ${name}@${devDependencies[name].replace(/\.\d+$/, "")}`)
     }
   })
 })

@@ -4,17 +4,18 @@ import { type AddressInfo, createServer } from "node:net"
 import { join } from "node:path"
 import { assert, describe, layer } from "@effect/vitest"
 import { connect, type Channel, type GetMessage } from "amqplib"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Fiber, Layer } from "effect"
 import { Deliveries, matchOf } from "../../../../core/plugin/conformance/deliveries.ts"
 import { type Sink, sinkConformance, type Waiting } from "../../../../core/plugin/index.ts"
 import amqp from "../../../../plugins/sinks/amqp/index.ts"
 import { startRabbitmq } from "../../../support/brokers/rabbitmq-server.ts"
+import { startStallingPath } from "../../../support/brokers/stalling-path.ts"
 import { survivesFaults } from "../../../support/brokers/story.ts"
 import { makeCertificate, makeClientCertificate } from "../../../support/destinations/email.ts"
 import { freePort } from "../../../support/free-port.ts"
 import { temporaryFolder, writeFiles } from "../../../support/process.ts"
 import { startReceiver } from "../../../support/receiver.ts"
-import { waitFor } from "../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { makeSink, pluginServices } from "../sink.ts"
 
 const PASSWORD = "s3cret/Pä@ss%41"
@@ -262,6 +263,25 @@ describe("the amqp sink", () => {
         assert.deepStrictEqual(yield* queue.takeIds, ["a", "b", "c", "c-r"])
       }),
     )
+
+    for (const ending of ["times out", "is cut"]) {
+      it.effect(`stores a match before its retraction if a stalled connection ${ending}`, () =>
+        Effect.gen(function* () {
+          const rabbit = yield* Rabbit
+          const [queue, path] = [yield* rabbit.declare(), yield* startStallingPath(rabbit.port)]
+          const sink = yield* makeSink(amqp, { ...queue.config, urls: [path.address] })
+          yield* deliver(sink, match("a"))
+          path.stall()
+          const attempt = yield* Effect.forkChild(deliverAll(sink, [match("b"), match("c")]))
+          yield* waitUntil("the batch is on its way", () => path.holds(match("c").delivery.body))
+          if (ending === "is cut") path.cut()
+          yield* Effect.flip(Fiber.join(attempt))
+          yield* deliverAll(sink, [retraction("c"), retraction("b")])
+          yield* path.release
+          assert.deepStrictEqual([...new Set(yield* queue.takeIds)], ["a", "b", "c", "c-r", "b-r"])
+        }),
+      )
+    }
 
     it.effect("verifies the server's certificate, and logs in with a password or its own", () =>
       Effect.gen(function* () {

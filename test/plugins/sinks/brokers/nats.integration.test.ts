@@ -208,7 +208,13 @@ describe("the nats sink", async () => {
     const tryTls = (more: object) => tryWith({ ...secure.config, ...more })
     assert.strictEqual(yield* tryTls({ tls: { ...tls, ca: `file:${folder}/cert` } }), "stored")
     assert.match(yield* tryTls({}), /^blocked: .*set tls.ca/)
-    assert.match(yield* tryTls({ tls: { ca: own.cert } }), /^blocked: .*set tls.cert and tls.key/)
+    // The server's reset can overtake its alert, and then only a retry learns the reason.
+    const refusal = waitFor(
+      "the alert arrives",
+      tryTls({ tls: { ca: own.cert } }),
+      (text) => !/ECONNRESET|EPIPE/.test(text),
+    )
+    assert.match(yield* refusal, /^blocked: .*set tls.cert and tls.key/)
     assert.match(yield* tryTls({ tls, urls: [`tls://localhost:${secure.port}`] }), /^blocked: .*name that is on the/)
     assert.match((yield* Effect.flip(tryTls({ tls: { ...tls, key: own.key } }))).reason, /not the key of tls.cert/)
     assert.match(yield* tryWith({ ...config, tls: true }), /^blocked: .*offers no TLS/)
