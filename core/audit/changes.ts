@@ -1,6 +1,5 @@
 import { Clock, Effect, Predicate, Record } from "effect"
 import { inTurns } from "../base/in-turns.ts"
-import type { List } from "../lists/list.ts"
 import { revisionOf } from "../model/canonical.ts"
 import type { Json } from "../model/fields.ts"
 import { jsonSize } from "../model/json-size.ts"
@@ -77,32 +76,48 @@ function* ofKind<D extends { readonly id: string }>(
   }
 }
 
-const membersAmong = Effect.fnUntraced(function* (list: List | undefined, values: ReadonlyArray<string>) {
+/** The most values of a list in a row. */
+const MAX_VALUES = 100
+
+/** Counts the values that pass a test, and keeps the first of them. Only repeats of those are recognised. */
+const tally = Effect.fnUntraced(function* (all: ReadonlyArray<string>, test: (value: string) => boolean) {
+  const values = new Set<string>()
   let count = 0
-  if (list !== undefined)
-    yield* inTurns(values, (value) => void (count += Number(list.isMember(list.values.indexOf(value)))))
-  return count
+  yield* inTurns(all, (value) => {
+    if (test(value) && !values.has(value) && ++count <= MAX_VALUES) values.add(value)
+  })
+  return { count, values: [...values] }
 })
 
 const ofLists = Effect.fnUntraced(function* (
-  { lists: { all } }: Catalog,
+  { lists: stored }: Catalog,
   { lists = [], deleteLists = [] }: ResourceChanges,
 ) {
-  const found = deleteLists.map((id): Difference => ({
-    operation: "deleteList",
-    id,
-    before: { count: all.get(id)?.count ?? 0 },
-  }))
-  for (const { id, add, remove, isNew } of lists) {
+  const found = deleteLists.map((id): Difference => {
+    const list = stored.get(id)
+    const { count } = list
+    return {
+      operation: "deleteList",
+      id,
+      before: { count, ...(count <= MAX_VALUES && { values: [...list.members()] }) },
+    }
+  })
+  for (const { id, add, remove, heads, isNew } of lists) {
     if (!isNew && add.length + remove.length === 0) continue
-    const list = all.get(id)
-    const added = add.length - (yield* membersAmong(list, add))
-    const removed = yield* membersAmong(list, remove)
+    const list = stored.get(id)
+    const added = yield* tally(add, (value) => !list.has(value))
+    const removed = yield* tally(remove, (value) => list.has(value))
     found.push({
       operation: isNew ? "putList" : "changeList",
       id,
-      before: list === undefined ? null : { count: list.count },
-      after: { count: (list?.count ?? 0) + added - removed, added, removed },
+      before: stored.all.has(id) ? { count: list.count } : null,
+      after: {
+        count: list.count + added.count - removed.count,
+        added: added.count,
+        removed: removed.count,
+        ...(added.count + removed.count <= MAX_VALUES && { addedValues: added.values, removedValues: removed.values }),
+        ...(heads !== undefined && { heads: Object.fromEntries(heads) }),
+      },
     })
   }
   return found

@@ -47,6 +47,7 @@ const NAMES = new Set([
   "kind",
   "address",
   "to",
+  "moveTo",
 ])
 
 const isResourceId = Schema.is(ResourceId)

@@ -120,6 +120,7 @@ export const compileMonitor = (
   const read = readSelector(plugin, definition.selector)
   if (Result.isFailure(read)) return Result.fail([...read.failure, ...syntaxProblems(plugin, written)])
   const { selector, shape: described } = read.success
+  if (gate?.type === "absence") lists.countAdditionsEarly()
   for (const use of described.lists ?? []) lists.use({ ...use, path: `selector.${use.path}` })
   const sharing = {}
   const shape = sharedShape(described, sharing)

@@ -66,7 +66,7 @@ const monitorWarnings = (around: Surroundings, { stored, active }: MonitorEntry)
   if (Result.isFailure(active)) return []
   const { predicate, gate, lists, tolerated = [] } = active.success.compiled
   return [
-    ...[...tolerated, ...(lists?.misfits() ?? [])].map(problemText),
+    ...[...tolerated, ...(lists?.misfits() ?? []), ...(lists?.emptied() ?? [])].map(problemText),
     ...selectorWarnings(around, stored.definition.network, active.success.selector),
     ...(predicate?.warnings ?? []).map((text) => `predicate: ${text}`),
     ...(gate?.warnings ?? []),

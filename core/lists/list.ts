@@ -14,7 +14,7 @@ export const PRESENT: Timeline = { addsFrom: () => -Infinity, removesFrom: () =>
 
 const PAGE = 1024
 
-/** Every value that a list ever had, with the entries that added and removed it. Methods take indexes of `values`. */
+/** Every value that a list ever had, with the entries that added and removed it. Most methods take indexes of `values`. */
 export class List {
   readonly values = new ValueTable()
   /** The number of current members. */
@@ -49,6 +49,11 @@ export class List {
     this.revision = seq
   }
 
+  /** Whether a value in its normal form is a member. */
+  has(value: string): boolean {
+    return this.isMember(this.values.indexOf(value))
+  }
+
   isMember(index: number): boolean {
     return index !== -1 && this.#newest.get(index) > 0
   }
@@ -72,6 +77,13 @@ export class List {
       else if (timeline.addsFrom(seq) <= primary && (primary < until || until === Infinity)) return true
     }
     return false
+  }
+
+  /** The members after an index, in the order in which they were first added. */
+  *members(after = -1): Generator<string> {
+    for (let index = after + 1; index < this.values.size; index++) {
+      if (this.isMember(index)) yield this.values.at(index)
+    }
   }
 
   *changedAfter(seq: number): Generator<number> {

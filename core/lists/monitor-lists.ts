@@ -4,6 +4,7 @@ import type { Problem } from "../model/problem.ts"
 import type { ListViews } from "../plugin/lists.ts"
 import { type List, PRESENT, type Timeline } from "./list.ts"
 import type { Lists } from "./lists.ts"
+import type { NetworkMarks } from "./network-marks.ts"
 import { firstMisfit, someValue, viewOf } from "./view.ts"
 
 export const misfitProblem = ({ list, path, span }: ListUse, value: string, expected: string): Problem => ({
@@ -19,8 +20,10 @@ export class MonitorLists implements ListScope {
   readonly errors = new Map<string, string>()
   /** The progress of a search for the events of new members. */
   searching: string | null = null
+  /** Null if it sees the current members in every primary. */
+  readonly marks: NetworkMarks | null
   readonly #lists: Lists
-  readonly #timeline: Timeline
+  #timeline: Timeline
   readonly #fields: Array<(fields: Fields) => boolean> = []
   /** Where the event that is being matched lies. */
   #primary = 0
@@ -29,7 +32,17 @@ export class MonitorLists implements ListScope {
   /** @param network null to see the current members in every primary */
   constructor(lists: Lists, network: string | null) {
     this.#lists = lists
-    this.#timeline = this.#current = network === null ? PRESENT : lists.marksOf(network)
+    this.marks = network === null ? null : lists.marksOf(network)
+    this.#timeline = this.#current = this.marks ?? PRESENT
+  }
+
+  get timeline(): Timeline {
+    return this.#timeline
+  }
+
+  /** For the gate `absence`: the clock of an added key starts at once, so its hits must not wait for the head. */
+  countAdditionsEarly(): void {
+    this.#timeline = this.#current = this.marks?.early ?? PRESENT
   }
 
   readonly use = (use: ListUse) => {
@@ -72,6 +85,15 @@ export class MonitorLists implements ListScope {
     return this.uses.flatMap((use) => {
       const value = use.checkStrictly && firstMisfit(this.get(use), use.checkStrictly)
       return value === undefined ? [] : [misfitProblem(use, value, use.checkStrictly!(value)!)]
+    })
+  }
+
+  /** The uses of lists that have lost all their members. One that never had any is only waiting for its first. */
+  emptied(): ReadonlyArray<Problem> {
+    return this.uses.flatMap((use) => {
+      const { count, lastRemoval } = this.get(use)
+      const message = `list "${use.list}" is empty, because all its values were removed. If that was a mistake, add them again with changeList, and set 'since' to find what was missed`
+      return count === 0 && lastRemoval > 0 ? [{ path: use.path, message }] : []
     })
   }
 

@@ -40,6 +40,8 @@ export class NetworkMarks implements Timeline {
   readonly past = new Map<number, PastMark>()
   /** Opened when there may be something to do for `open` or `past`. */
   readonly due = { open: Latch.makeUnsafe(false), past: Latch.makeUnsafe(false) }
+  /** The entries that count after a head, each with its list. */
+  readonly #fixed = new Map<number, string>()
   readonly #addsFrom = new Column(Float64Array)
   readonly #removesFrom = new Column(Float64Array)
 
@@ -52,12 +54,20 @@ export class NetworkMarks implements Timeline {
     removesFrom: this.removesFrom,
   }
 
+  /** The timeline in which a value that was added after the head counts from where the network was at the time. */
+  readonly early: Timeline = {
+    addsFrom: (seq) => (this.#fixed.has(seq) ? this.removesFrom(seq) : this.addsFrom(seq)),
+    removesFrom: this.removesFrom,
+  }
+
   add({ seq, list, addsFrom, removesFrom, since, isOpen }: ListMark): void {
     this.#addsFrom.set(seq, addsFrom)
     this.#removesFrom.set(seq, removesFrom)
     this.revision = seq
+    const isFixed = addsFrom > removesFrom
+    if (isFixed) this.#fixed.set(seq, list)
     // Only `removesFrom` still tells where the change was made.
-    const from = Math.max(addsFrom, removesFrom - 1)
+    const from = isFixed ? Math.max(0, removesFrom) : Math.max(addsFrom, removesFrom - 1)
     if (isOpen) this.open.set(seq, { seq, list, from, next: from })
     if (since !== null) {
       const mayHaveMatches = this.epoch === null // of an earlier owner
@@ -80,6 +90,7 @@ export class NetworkMarks implements Timeline {
     this.epoch = null
     this.open.clear()
     this.past.clear()
+    this.#fixed.clear()
     for (; this.revision > 0; this.revision--) {
       this.#addsFrom.set(this.revision, 0)
       this.#removesFrom.set(this.revision, 0)
@@ -91,11 +102,19 @@ export class NetworkMarks implements Timeline {
     this.#addsFrom.set(seq, Math.min(primary, this.addsFrom(seq)))
   }
 
-  /** The entries whose stored marks are after this primary. */
+  /** The entries whose stored marks are after this primary, and not fixed. */
   after(primary: number): ReadonlyArray<number> {
     const found: Array<number> = []
-    for (let seq = 1; seq <= this.revision; seq++) if (this.read.addsFrom(seq) > primary) found.push(seq)
+    for (let seq = 1; seq <= this.revision; seq++) {
+      if (!this.#fixed.has(seq) && this.read.addsFrom(seq) > primary) found.push(seq)
+    }
     return found
+  }
+
+  /** Whether an entry removes values from one of these lists after a head, and they still count in this primary. */
+  removesLater(seq: number, lists: ReadonlySet<string>, primary: number): boolean {
+    const list = this.#fixed.get(seq)
+    return list !== undefined && lists.has(list) && this.removesFrom(seq) > primary
   }
 
   /** The first primary that may be read again. Pruning must keep its rows, which show what was delivered. */

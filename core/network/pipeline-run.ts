@@ -3,7 +3,8 @@ import { errorText } from "../base/error-text.ts"
 import { FeedHub } from "../feed/hub.ts"
 import type { Cursor } from "../model/cursor.ts"
 import { sourceRevisionOf } from "../model/resource.ts"
-import type { NetworkFault } from "../ownership/owned-network.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
+import { untilStored } from "../ownership/until-stored.ts"
 import type { ForkGone } from "../pipeline/alerts/block-times.ts"
 import { NetworkMonitors } from "../pipeline/monitors.ts"
 import { makePipeline, type Pipeline } from "../pipeline/pipeline.ts"
@@ -62,6 +63,9 @@ const openPipeline = Effect.gen(function* () {
   const onForkGone = ({ message }: ForkGone) =>
     Effect.andThen(Effect.logInfo(`${message}; reading them again`), mailbox.send({ _tag: "ForkGone" }))
   yield* settleDeletedSinks
+  const { owner, status } = yield* OwnedNetwork
+  // Gates need the marks before the source runs.
+  yield* catalog.lists.loadMarks(owner).pipe(untilStored(status))
   condition.pipeline = yield* makePipeline(onCheckpoint, onForkGone).pipe(
     Effect.provideService(NetworkMonitors, catalogMonitors(catalog, sinks, network, interests)),
   )

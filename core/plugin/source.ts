@@ -347,7 +347,10 @@ export interface Source<Selector> {
      */
     readonly records?: ReadonlyArray<SourceRecord>
   }) => Stream.Stream<SourceBatch, SourceError>
-  /** Where a backtest may end. Without it, that is what the network has read, or whatever the user says. */
+  /**
+   * Where a backtest may end. Without it, that is what the network has read, or whatever the user says. A change of a list
+   * with `afterHead` counts after `latest`.
+   */
   readonly head?: Effect.Effect<SourceHead, SourceError>
   /** Set this if the source limits its rate: it then shares the limit with backtests. It need not be running. */
   readonly spareRequests?: SpareRequests

@@ -196,10 +196,12 @@ const makeResources = Effect.fnUntraced(function* () {
     )
   })
 
+  const networks = Effect.suspend(() => networksOf([...catalog.networks.values()]))
+
   return Resources.of({
     ...(yield* makePutCommands(networkOf)),
     ...(yield* makeDeleteCommands(known)),
-    ...(yield* makeListCommands()),
+    ...(yield* makeListCommands(networks)),
     ...(yield* makeSeedFolderCommands),
     ...(yield* makeBackfillCommands),
     ...(yield* makeRecheckCommands),
@@ -208,7 +210,7 @@ const makeResources = Effect.fnUntraced(function* () {
     ...(yield* makeDescriptions),
     recogniseNode: yield* makeRecogniseNode,
     watchChanges: yield* makeWatchChanges(monitorQueries),
-    networks: Effect.suspend(() => networksOf([...catalog.networks.values()])),
+    networks,
     monitors: Effect.map(Clock.currentTimeMillis, (now) =>
       [...catalog.monitors.values()].map((entry) => monitorView(engine, entry, now)),
     ),

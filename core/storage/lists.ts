@@ -40,6 +40,26 @@ const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, sin
     COALESCE(p.minted_primary + 1, 0), CASE e.kind WHEN 'add' THEN CAST(? AS bigint) END, 1
   FROM networks n LEFT JOIN pipelines p ON p.network = n.id CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ?`
 
+const FIXED_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open)
+  SELECT n.id, e.seq, CAST(? AS bigint), CAST(? AS bigint), 1
+  FROM networks n CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ? AND e.kind = ?`
+
+/** Returns a function that gives fixed marks to the entries after `seq`. See `ListMark` for their numbers. */
+const fixedMarker = (em: EntityManager) => {
+  /** Read once, so that both halves of a move count from the same primary. */
+  const mintedOf = new Map<string, number>()
+  return async (network: string, head: number, seq: number) => {
+    if (!mintedOf.has(network)) {
+      const [row] = await select(em, "SELECT minted_primary FROM pipelines WHERE network = ?", network)
+      mintedOf.set(network, Number(row?.["minted_primary"] ?? -1))
+    }
+    const minted = mintedOf.get(network)!
+    const from = Math.max(head, minted) + 1
+    await execute(em, FIXED_MARK, from, minted, network, seq, "add")
+    await execute(em, FIXED_MARK, from + 1, from, network, seq, "remove")
+  }
+}
+
 /** Appends to the log. The caller holds the lock of the resources, so entries commit in the order of their numbers. */
 export const changeLists = async (em: EntityManager, { lists = [], deleteLists = [] }: ResourceChanges) => {
   if (lists.length + deleteLists.length === 0) return
@@ -62,12 +82,17 @@ export const changeLists = async (em: EntityManager, { lists = [], deleteLists =
     await execute(em, "DELETE FROM list_entries WHERE list = ?", id)
     await append(id, "delete")
   }
-  for (const { id, add, remove, networks, since = null, isNew, isSeed } of lists) {
+  const markAfterHead = fixedMarker(em)
+  for (const { id, add, remove, networks, heads, since = null, isNew, isSeed } of lists) {
     if (isNew) await append(id, "create")
     const before = seq
     await appendValues(id, isSeed ? "seed" : "add", add)
     await appendValues(id, isSeed ? "unseed" : "remove", remove)
-    for (const network of networks) await execute(em, MARK, since, network, before)
+    for (const network of networks) {
+      const head = heads?.get(network)
+      if (head === undefined) await execute(em, MARK, since, network, before)
+      else await markAfterHead(network, head, before)
+    }
   }
 }
 

@@ -104,9 +104,9 @@ describe("the audit log", () => {
         "before.config": { token: "***" },
         "after.config": { token: "***", room: "a" },
       })
-      assert.deepInclude(yield* rowOf(url, `changeList(id: "x", add: ["a", "${SECRET}"]) { id }`), {
+      assert.deepInclude(yield* rowOf(url, 'changeList(id: "x", add: ["a", "b"]) { id }'), {
         arguments: { add: 2 },
-        after: { count: 2, added: 1, removed: 0 },
+        after: { count: 2, added: 1, removed: 0, addedValues: ["b"], removedValues: [] },
       })
       assert.deepInclude(yield* rowOf(url, 'discardDeadLetters(network: "x", sink: "x", ended: true)'), {
         kind: "network",
@@ -117,6 +117,7 @@ describe("the audit log", () => {
         putSink(`module: "chat", config: { ${SECRET}: "${SECRET}", room: "${SECRET}" }`),
         putSink(`${valid}, ifRevision: "${SECRET}"`),
         putSink(valid, `https://example.com/${SECRET}`),
+        `changeList(id: "x", add: ["${SECRET}", ""]) { id }`,
         `testSink(id: "user:${SECRET}", monitor: "Bearer ${SECRET}") { result }`,
         `resolveActionDelivery(id: "runtime:1", done: true, result: { key: "${SECRET}" }) { id }`,
         `replayDeadLetters(network: "x", after: "${SECRET}") { __typename }`,

@@ -49,6 +49,8 @@ export class SolanaNode {
   first = 0
   /** It lags, and knows no later slot. */
   last = Infinity
+  /** It has processed the later slots, but not finalized them. */
+  finalized = Infinity
   /** Changes an answer, or throws a `NodeError`. */
   alter: (call: SolanaCall, result: any) => unknown = (_, result) => result
   readonly #ledger: SolanaLedger
@@ -79,12 +81,17 @@ export class SolanaNode {
     }
   }
 
+  #newestUpTo(limit: number): number {
+    return [...this.#ledger.blocks.keys()].findLast((slot) => slot <= limit)!
+  }
+
   get #head(): number {
-    return [...this.#ledger.blocks.keys()].findLast((slot) => slot <= this.last)!
+    return this.#newestUpTo(Math.min(this.last, this.finalized))
   }
 
   get #blocks(): ReadonlyArray<RecordedBlock> {
-    const has = ({ slot }: RecordedBlock) => slot >= this.first && slot <= this.last && !this.holes.has(slot)
+    const has = ({ slot }: RecordedBlock) =>
+      slot >= this.first && slot <= Math.min(this.last, this.finalized) && !this.holes.has(slot)
     return [...this.#ledger.blocks.values()].filter(has)
   }
 
@@ -95,6 +102,7 @@ export class SolanaNode {
 
   #result({ method, params }: SolanaCall): unknown {
     const options = params.at(-1)
+    if (method === "getSlot" && options?.commitment === "processed") return this.#newestUpTo(this.last)
     if (options?.commitment !== undefined && options.commitment !== "finalized") throw new NodeError(-32602)
     if (options?.minContextSlot > this.#head) throw new NodeError(-32016)
     switch (method) {

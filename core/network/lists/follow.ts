@@ -163,11 +163,11 @@ export const withLists = Effect.fnUntraced(function* <A, E, R>(
   run: SourceRun<unknown>,
   use: (run: SourceRun<unknown>) => Effect.Effect<A, E, R>,
 ) {
-  const { network, owner, status } = yield* OwnedNetwork
+  const { network, status } = yield* OwnedNetwork
   const { catalog, interests } = yield* SupervisedNetwork
   const sync = catalog.lists.sync.pipe(untilStored(status), Effect.provideService(Storage, yield* Storage))
   if (catalog.lists.all.size > 0) yield* sync
-  const marks = yield* catalog.lists.loadMarks(owner).pipe(untilStored(status))
+  const marks = catalog.lists.marksOf(network)
   yield* rollBackMarks(marks, nextOf(run.resume.cursor))
   const revisions = new Revisions(run.resume.cursor)
   const searches = new Searches(catalog, network, marks)

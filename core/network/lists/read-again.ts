@@ -38,7 +38,7 @@ export const affectedBy = Effect.fnUntraced(function* (entries: Entries) {
 })
 
 /** Where a change concerns one field of the selector, only its new values can add hits, so only they are asked for. */
-const interestsFor = (stored: Lists, network: string, entries: Entries, monitors: ReadonlyArray<Affected>) => {
+const interestsFor = (stored: Lists, entries: Entries, monitors: ReadonlyArray<Affected>) => {
   const seqs = new Set(entries.map(({ seq }) => seq))
   const ids = [...new Set(entries.map(({ list }) => list))]
   const added = new Map(ids.map((id) => [id, stored.get(id).addedBy(seqs, MAX_NEW_VALUES)]))
@@ -46,8 +46,9 @@ const interestsFor = (stored: Lists, network: string, entries: Entries, monitors
     const [use, ...others] = lists.uses.filter(({ list }) => added.has(list))
     if (others.length > 0 || use?.field === undefined) return [interestOf(active)]
     if (added.get(use.list)?.size === 0) return []
-    const marks = stored.marksOf(network)
-    return [interestOf(active, ({ list, encode }) => viewOf(() => stored.get(list), marks, encode, added.get(list)))]
+    return [
+      interestOf(active, ({ list, encode }) => viewOf(() => stored.get(list), lists.timeline, encode, added.get(list))),
+    ]
   })
 }
 
@@ -75,13 +76,13 @@ const readFor = Effect.fnUntraced(function* (
   range: Range,
   isNew: IsNew,
 ) {
-  const { network, catalog } = yield* SupervisedNetwork
+  const { catalog } = yield* SupervisedNetwork
   const skipped = yield* makeSkippedReporter
   yield* pipeline.allMinted
   const affected = (yield* affectedBy(entries)).filter((monitor) => monitor.from <= range.to && isChosen(monitor))
   const interests = {
     version: running.interests().version,
-    interests: interestsFor(catalog.lists, network, entries, affected),
+    interests: interestsFor(catalog.lists, entries, affected),
   }
   if (interests.interests.length === 0) return
   const monitors = new Map(affected.map((monitor) => [monitor.active.compiled.id, monitor]))

@@ -1,5 +1,5 @@
 import { Clock, Context, Effect, Iterable } from "effect"
-import { compareCursors, type Cursor, isAfter, minCursor } from "../../model/cursor.ts"
+import { compareCursors, type Cursor, isAfter, minCursor, nextOf } from "../../model/cursor.ts"
 import { expectsKeys, isAlertGate } from "../../model/gate.ts"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { Anchor, DeferredEvents, LateBatch } from "../../plugin/source.ts"
@@ -78,6 +78,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
   let isResolving = false
   /** The time of the last block of the batches so far, if they tell. */
   let endTime = Infinity
+  /** The first primary after the batches so far; 0 before the first. */
+  let nextPrimary = 0
 
   const gatedOf = (all: Monitors): ReadonlyArray<CompiledMonitor> => {
     if (!gated.has(all))
@@ -114,7 +116,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
         series = yield* storage.startSeries(owner, { monitor, revision, expectsKeys: expectsKeys(gate.gate) })
       }
       if (series?.revision !== revision) continue
-      const keyLists = keyListsOf(compiled)
+      const keyLists = keyListsOf(compiled, { listVersion: series.listVersion, nextPrimary: () => nextPrimary })
       next.set(monitor, {
         ...series,
         gate,
@@ -198,6 +200,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       matched: MatchReport,
     ): Effect.fn.Return<Changes, NetworkFault | ForkGone, OwnedNetwork> {
       const { batch, before } = input
+      nextPrimary = nextOf(before)
       yield* openSeries(all, (monitor) => beginOf(monitor) !== null)
       blocks.next(batch, before.primary)
       const clockStartOf = (id: string) => clockStart(input, all.get(id)!, beginOf(all.get(id)!))
@@ -225,6 +228,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
         metrics.count("gateHits", hits.length, { monitor })
       }
       yield* foldBatch(pass, matched)
+      nextPrimary = nextOf(batch.upTo)
       return fold.take()
     }, Effect.provideContext(services)),
 

@@ -1,3 +1,5 @@
+import { PRESENT, type Timeline } from "../../lists/list.ts"
+import type { NetworkMarks } from "../../lists/network-marks.ts"
 import { someValue } from "../../lists/view.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import { observesMisses } from "../../model/gate.ts"
@@ -36,14 +38,29 @@ export const isUnlisted = (
   return event !== undefined && (!keyLists.hasEvent(event) || keyLists.wasEventRemovedAfter(event, listVersion))
 }
 
-/** Gates use the current members in every primary, so that a reorganisation does not fire a removed key again. */
-const NOW = Number.MAX_SAFE_INTEGER
+/** How far a series has come. */
+interface Progress {
+  /** The last entry of the lists that it had applied when it was opened. */
+  readonly listVersion: number
+  /** The first primary that is not completely folded. */
+  readonly nextPrimary: () => number
+}
+
+/** Returns the last entry whose removals are due. Entries are applied in order, and one after a head waits for that head. */
+const dueEntries = (marks: NetworkMarks, uses: ReadonlyArray<ListUse>, { listVersion, nextPrimary }: Progress) => {
+  const ids = new Set(uses.map(({ list }) => list))
+  let last = listVersion
+  return (): number => {
+    while (last < marks.revision && !marks.removesLater(last + 1, ids, nextPrimary())) last++
+    return last < marks.revision ? last : Infinity
+  }
+}
 
 const textAt = (event: JsonObject, { field }: ListUse): string =>
   String(field!.reduce<unknown>((inner, name) => (inner as JsonObject | null)?.[name], event))
 
 /** Null if there are none. */
-export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists | null => {
+export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor, progress: Progress): KeyLists | null => {
   if (lists === undefined) return null
   const { gate } = compiled!
   const ofFields = lists.uses.filter(({ field }) => field !== undefined)
@@ -53,8 +70,14 @@ export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists
   const others = observesMisses(gate) ? ofFields.filter((use) => use !== ofKeys) : []
   const all = ofKeys === undefined ? others : [ofKeys, ...others]
   if (all.length === 0) return null
-  const views = new Map(all.map((use) => [use, lists.views(use)]))
-  const has = (use: ListUse, text: string) => views.get(use)!.has(text, NOW)
+  // An absence cannot wait: in a batch that goes beyond the head, it would fire for the hits that the list has dropped.
+  const lastDue = gate.type === "edge" && lists.marks !== null ? dueEntries(lists.marks, all, progress) : () => Infinity
+  // It is the same in every primary, so that a reorganisation does not fire a removed key again.
+  const timeline: Timeline = { ...PRESENT, removesFrom: (seq) => (seq > lastDue() ? Infinity : -Infinity) }
+  const has = (use: ListUse, text: string) => {
+    const list = lists.get(use)
+    return someValue(list, text, use.encode, (index) => list.isMemberAt(index, 0, timeline))
+  }
   // A plugin may show a member in a form that its list does not know. That must not suppress an alert.
   const wasRemoved = (use: ListUse, text: string) =>
     !has(use, text) && someValue(lists.get(use), text, use.encode, (index) => index !== -1)
@@ -62,7 +85,8 @@ export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists
     const list = lists.get(use)
     const some = (test: (index: number) => boolean) => someValue(list, text, use.encode, test)
     // Another spelling of the value may have stayed.
-    const isLeaving = (entry: number) => -entry > version && !some((index) => list.wasMemberAfter(index, -entry))
+    const isLeaving = (entry: number) =>
+      -entry > version && -entry <= lastDue() && !some((index) => list.wasMemberAfter(index, -entry))
     return list.lastRemoval > version && some((index) => index !== -1 && list.history(index).some(isLeaving))
   }
   return {
@@ -80,7 +104,7 @@ export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor): KeyLists
       const shown = others.length > 0 && (signal === "fire" || signal === "open") ? show() : null
       return shown !== null && others.some((use) => isRemovedSince(use, normalValue(textAt(shown.event, use))))
     },
-    version: () => Math.max(...all.map((use) => lists.get(use).revision)),
+    version: () => Math.min(lastDue(), Math.max(...all.map((use) => lists.get(use).revision))),
     changedKeys: (version) => {
       if (ofKeys === undefined) return []
       const list = lists.get(ofKeys)

@@ -1,6 +1,7 @@
 import { Context, Effect, Stream } from "effect"
 import { makeWatchChanges } from "../changes.ts"
 import { Engine } from "../engine.ts"
+import { makeListCommands } from "../lists.ts"
 import { makeMonitorQueries } from "../monitor-queries.ts"
 import { type PutOptions, Resources } from "../resources.ts"
 import { Seeds } from "../seeds.ts"
@@ -69,8 +70,12 @@ export const forwardResources = Effect.gen(function* () {
     complete: status.monitors,
   })
 
+  const networks = Effect.flatMap(local.networks, status.networks)
+  // Only the owner of a network knows the head that its source has reported.
+  const { changeList } = yield* makeListCommands(networks)
+
   const resources = Resources.of({
-    networks: Effect.flatMap(local.networks, status.networks),
+    networks,
     monitors: Effect.flatMap(local.monitors, status.monitors),
     ...monitorQueries,
     watchChanges: yield* makeWatchChanges({ ...monitorQueries, networks: status.networks, sinks: status.sinks }),
@@ -115,7 +120,7 @@ export const forwardResources = Effect.gen(function* () {
     pauseSink: (id) => completeSink(change(local.pauseSink(id))),
     resumeSink: (id) => completeSink(change(local.resumeSink(id), () => ({ kind: "sink", id }))),
     putList: (input, options) => change(local.putList(input, options)),
-    changeList: (id, edit) => change(local.changeList(id, edit)),
+    changeList: (id, edit) => change(changeList(id, edit)),
     applySeeds: (files, options) =>
       options?.dryRun === true ? local.applySeeds(files, options) : change(local.applySeeds(files, options)),
     exportSeeds: local.exportSeeds,

@@ -10,6 +10,8 @@ export interface ListChange {
   readonly networks: ReadonlyArray<string>
   /** The time in ms from which the added values count, if that is before the change. */
   readonly since?: number
+  /** By network: the head after which the whole change counts. Elsewhere, it counts from what is not minted. */
+  readonly heads?: ReadonlyMap<string, number>
   /** The change fails with `StaleResources` unless this is the newest entry of the list. */
   readonly revision?: number
   readonly isNew: boolean
@@ -26,7 +28,13 @@ export interface ListEntry {
   readonly lines: string
 }
 
-/** Where an entry counts on one network. An entry without a mark counts from the beginning. */
+/**
+ * Where an entry counts on one network. An entry without a mark counts from the beginning.
+ *
+ * The mark of a change after the head is *fixed*: no rollback lowers it, or a value that has moved would be in two lists.
+ * An entry only adds or only removes, so its other number is free to show that: `addsFrom` is then above `removesFrom`.
+ * For an addition, `removesFrom` is the last primary that was minted at the time.
+ */
 export interface ListMark {
   readonly network: string
   readonly seq: number

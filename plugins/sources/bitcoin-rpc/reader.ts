@@ -92,11 +92,13 @@ export class ChainReader implements BlockChain<Selector> {
     this.standstillMs = standstillMs(chain)
   }
 
-  readonly head: BlockChain<Selector>["head"] = Effect.gen({ self: this }, function* () {
+  readonly head = Effect.gen({ self: this }, function* () {
     const tip = yield* orUnavailable(this.tips.poll)
     const trouble = this.tips.syncing(tip)
     const confirmed = Math.max(-1, tip.blocks - this.#confirmations)
-    return { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble } satisfies ChainHead
+    const head: ChainHead = { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble }
+    // A node that is syncing knows of blocks that it does not have yet.
+    return { ...head, mined: Math.max(tip.blocks, tip.headers ?? 0) }
   })
 
   readonly prunedBelow = (): number => {

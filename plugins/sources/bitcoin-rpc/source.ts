@@ -40,7 +40,7 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
     run: (run) => followBlocks(nodes, reader, config.poll_interval_ms, run),
     scan: (range) => scanBlocks(reader, range),
     recheck: (request) => recheckBlocks(reader, request),
-    head: Effect.map(reader.head, ({ latest, confirmed }) => ({ latest, confirmed })),
+    head: Effect.map(reader.head, ({ mined, confirmed }) => ({ latest: mined, confirmed })),
     blockAt: reader.blockAt,
     locate: (subject, interest) => locate(reader, subject, interest),
     inspect: (address) => Effect.succeed(inspect(chain, address)),

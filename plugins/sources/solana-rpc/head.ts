@@ -1,7 +1,7 @@
 import { Effect } from "effect"
-import type { SourceError } from "../../../core/plugin/index.ts"
+import type { SourceError, SourceHead } from "../../../core/plugin/index.ts"
 import type { ChainHead } from "../../shared/blocks/chain.ts"
-import { askOthers } from "../../shared/blocks/heads.ts"
+import { askOthers, highestHead } from "../../shared/blocks/heads.ts"
 import { type Nodes, noteHead, orUnavailable, type RpcNode } from "../../shared/json-rpc/index.ts"
 import { getHeader, getSlot, LAG_SLOTS } from "./rpc.ts"
 
@@ -33,3 +33,16 @@ export const makeHead = (nodes: Nodes): Effect.Effect<ChainHead, SourceError> =>
     return { latest: newest, confirmed: newest }
   }).pipe(orUnavailable)
 }
+
+const INVALID_PARAMS = -32_602
+
+/** Adds the slots that are not finalized yet, unless the nodes serve only finalized ones. */
+export const withProcessed = (nodes: Nodes, { confirmed }: ChainHead): Effect.Effect<SourceHead, SourceError> =>
+  highestHead(nodes, ({ client }) =>
+    getSlot(client, { commitment: "processed" }).pipe(
+      Effect.catch((failure) => (failure.code === INVALID_PARAMS ? Effect.succeed(confirmed) : Effect.fail(failure))),
+    ),
+  ).pipe(
+    Effect.map((slot) => ({ latest: Math.max(slot, confirmed), confirmed })),
+    orUnavailable,
+  )

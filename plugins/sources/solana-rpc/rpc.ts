@@ -63,8 +63,10 @@ const readSlot = (answer: unknown) => readCount(answer, "a slot")
 export const getChain = (client: RpcClient): Effect.Effect<string, RpcFailure> =>
   client.getWith(GENESIS, (answer) => chainOf(readAddress(answer, "the genesis hash")))
 
-export const getSlot = (client: RpcClient): Effect.Effect<number, RpcFailure> =>
-  client.getWith({ method: "getSlot", params: [FINALIZED] }, readSlot)
+export const getSlot = (
+  client: RpcClient,
+  options: { readonly commitment: string } = FINALIZED,
+): Effect.Effect<number, RpcFailure> => client.getWith({ method: "getSlot", params: [options] }, readSlot)
 
 export const getFirstSlot = (client: RpcClient): Effect.Effect<number, RpcFailure> =>
   client.getWith({ method: "getFirstAvailableBlock", params: [] }, readSlot)

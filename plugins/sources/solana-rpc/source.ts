@@ -6,6 +6,7 @@ import { configuredStart, connectNodes, findEarliest, findStart, spareRequestsOf
 import { makeChain } from "./chain.ts"
 import { chainCheck } from "./chain-check.ts"
 import type { Config } from "./config.ts"
+import { withProcessed } from "./head.ts"
 import { inspect } from "./inspect.ts"
 import { locate } from "./locate.ts"
 import { dialect, getFirstSlot, getSlot, headerUpTo } from "./rpc.ts"
@@ -33,7 +34,7 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     scan: (range) => scanBlocks(chain, range),
     // A new chain has kept no blocks, and a recheck should find what an index has left out.
     recheck: (request) => Stream.suspend(() => recheckBlocks(makeChain(nodes, false), request)),
-    head: chain.head,
+    head: Effect.flatMap(chain.head, (head) => withProcessed(nodes, head)),
     blockAt: chain.blockAt,
     spareRequests: spareRequestsOf(nodes),
     locate: (subject, interest) => locate(nodes, subject, interest),

@@ -37,14 +37,16 @@ const AuditEntryType = builder.objectRef<AuditEntry>("AuditEntry").implement({
     before: t.expose("before", {
       type: "JSON",
       nullable: true,
-      description: "The masked definition that it replaced or deleted. For a list, its `count`.",
+      description:
+        "The masked definition that it replaced or deleted. For a list, its `count`, and the `values` of a deleted one with up to 100.",
     }),
     after: t.expose("after", {
       type: "JSON",
       nullable: true,
       description:
         "The masked definition that it stored. Above 32 KiB, large parts are replaced by their size and hash. For a " +
-        "list: `count`, `added` and `removed`. For a mutation that returns a number: `count`.",
+        "list: `count`, `added` and `removed`; `addedValues` and `removedValues` if they are 100 or fewer together; and with " +
+        "`afterHead`, the `heads` by network. For a mutation that returns a number: `count`.",
     }),
     outcome: t.expose("outcome", { type: AuditOutcomeType, description: "How it ended." }),
     error: t.exposeString("error", {

@@ -89,10 +89,26 @@ mutation("changeList", {
       required: false,
       description: "The added values also count for blocks from this time on, whose matches are delivered late.",
     }),
+    afterHead: arg.boolean({
+      required: false,
+      description:
+        "The whole change counts only after each network's current head, so a mined payment to a removed address is still " +
+        "delivered. CONFLICT if a head cannot be read.",
+    }),
+    moveTo: arg.id({
+      required: false,
+      description: "A list that the removed values join in the same block. It needs `afterHead`.",
+    }),
   },
-  resolve: ({ id, add, remove, since }) =>
+  resolve: ({ id, add, remove, since, afterHead, moveTo }) =>
     Resources.use((resources) =>
-      resources.changeList(id, { add: add ?? [], remove: remove ?? [], since: since ?? undefined }),
+      resources.changeList(id, {
+        add: add ?? [],
+        remove: remove ?? [],
+        since: since ?? undefined,
+        afterHead: afterHead ?? undefined,
+        moveTo: moveTo ?? undefined,
+      }),
     ),
 })
 

@@ -29,6 +29,27 @@ const running = (runtime: Runtime) =>
 const DOWN = new StorageError({ operation: "any", reason: "it is down", retryable: true })
 
 describe("the audit log", () => {
+  it.live("has the values that a list gains and loses, up to 100", () =>
+    Effect.gen(function* () {
+      const { runtime } = yield* startProcess(yield* databaseFile, { plugins })
+      const { putList, changeList, deleteList } = resourcesOf(runtime)
+      const many = Array.from({ length: 100 }, (_, i) => `v${i}`)
+      yield* putList({ id: "l", values: [...many, "v0"] })
+      yield* putList({ id: "l", values: ["a"] })
+      yield* changeList("l", { add: ["0xB"], remove: ["a", "absent"] })
+      yield* deleteList("l")
+      assert.deepStrictEqual(
+        (yield* entriesOf(runtime)).map(({ before, after }) => after ?? before),
+        [
+          { count: 100, added: 100, removed: 0, addedValues: many, removedValues: [] },
+          { count: 1, added: 1, removed: 100 },
+          { count: 1, added: 1, removed: 1, addedValues: ["0xb"], removedValues: ["a"] },
+          { count: 1, values: ["0xb"] },
+        ],
+      )
+    }),
+  )
+
   it.live("has a row for each seed and resource that changes something, and none for a restart", () =>
     Effect.gen(function* () {
       const path = yield* databaseFile
@@ -55,7 +76,11 @@ describe("the audit log", () => {
       assert.lengthOf(yield* entriesOf(runtime), 4)
       yield* apply(seeds({ enabled: false }, "b\nc\nd"))
       const [list, monitor] = yield* entriesOf(runtime, { last: 2 })
-      assert.deepInclude(list, { kind: "list", before: { count: 2 }, after: { count: 3, added: 2, removed: 1 } })
+      assert.deepInclude(list, {
+        kind: "list",
+        before: { count: 2 },
+        after: { count: 3, added: 2, removed: 1, addedValues: ["c", "d"], removedValues: ["a"] },
+      })
       assert.deepNestedInclude(monitor, {
         "before.enabled": true,
         "after.enabled": false,

@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { layerPostgres, layerSqlite } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
 import { newDatabase } from "../../support/shared-postgres.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
@@ -35,6 +36,30 @@ describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
       assert.deepStrictEqual((yield* second.lists).at(-1)!.values(), odd)
       yield* second.deleteList("odd")
       assert.lengthOf(yield* other.lists, 1)
+    }),
+  )
+
+  it.live("move an address after the head with each payment in one list, across a restart and a reorganisation", () =>
+    Effect.gen(function* () {
+      const { chain, start, receives } = yield* makeWorld({
+        database: yield* newStorage,
+        chain: new SimulatedChain().mine(1).mine(3, pay(1)),
+        config: { confirmations: 2 },
+        lists: { deposits: addresses(1), frozen: [] },
+        monitors: [payments, monitor("frozen", { ...TRANSFERS, args: { to: { list: "frozen" } } })],
+      })
+      const [first, other] = [yield* start(), yield* start(Effect.never)]
+      yield* receives("paid 2001")
+      const move = other.changeList("deposits", { remove: addresses(1), moveTo: "frozen", afterHead: true })
+      yield* move
+      yield* first.stop
+      chain.mine(1, pay(1)).mine(2)
+      yield* move
+      const { runtime } = yield* start()
+      yield* receives("paid 3001", "paid 4001", "frozen 5001")
+      chain.reorg(4, { length: 5, logs: pay(1) })
+      yield* waitForCheckpoint(runtime, "net", 6)
+      yield* receives("retracted", "retracted", "paid 4001", "frozen 5001", "frozen 6001")
     }),
   )
 

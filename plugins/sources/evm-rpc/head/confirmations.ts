@@ -1,10 +1,13 @@
 import { Effect } from "effect"
 import type { RecordId, SourceError, SourceHead } from "../../../../core/plugin/index.ts"
+import { highestHead } from "../../../shared/blocks/heads.ts"
 import type { Config } from "../config.ts"
+import { fetchLatestHeader } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { Head } from "../reading/head-read.ts"
 import { unavailable } from "../rpc/errors.ts"
-import type { Nodes } from "../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../rpc/nodes.ts"
+import { proveHead } from "./proven-head.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
 const DEPTH_OF = { safe: 32, finalized: 64 } as const
@@ -18,19 +21,30 @@ const EMPTY_ANSWERS = 240
 /** The key of the records that say which tags the chain is known to have. */
 export const KNOWN_TAGS = "known tags"
 
+const provenHeadOf = Effect.fnUntraced(function* (chain: Chain, node: RpcNode) {
+  const latest = yield* fetchLatestHeader(node)
+  yield* proveHead(chain, node, latest)
+  return latest.number
+})
+
 /** Asks once which blocks are confirmed. Nothing is delivered on this basis, so a missing tag is replaced at once. */
 export const readConfirmedHead = (
   chain: Chain,
   wanted: Config["confirmations"],
 ): Effect.Effect<SourceHead, SourceError> =>
-  chain.tagged(typeof wanted === "number" ? [] : [wanted]).pipe(
-    Effect.map(({ latest: { number: latest }, others: [tagged] }) => ({
-      latest,
-      confirmed:
-        typeof wanted === "number" ? latest - wanted : Math.min(latest, tagged?.number ?? latest - DEPTH_OF[wanted]),
-    })),
-    Effect.catchTag("RpcFailure", unavailable),
-  )
+  Effect.gen(function* () {
+    const { nodes } = chain
+    const head = yield* chain.tagged(typeof wanted === "number" ? [] : [wanted])
+    const latest =
+      nodes.list.length === 1 ? head.latest.number : yield* highestHead(nodes, (node) => provenHeadOf(chain, node))
+    // A scan asks the preferred node, so that must have the confirmed blocks.
+    const served = Math.min(latest, head.latest.number)
+    const confirmed =
+      typeof wanted === "number"
+        ? served - wanted
+        : Math.min(served, head.others[0]?.number ?? served - DEPTH_OF[wanted])
+    return { latest, confirmed }
+  }).pipe(Effect.catchTag("RpcFailure", unavailable))
 
 /**
  * Which blocks are confirmed. A tag is replaced by a depth only if no node ever reported it, in this run or an earlier one.

@@ -145,6 +145,21 @@ describe("bitcoin-rpc", () => {
     }),
   )
 
+  it.live("delivers the unconfirmed payment to an address that leaves its list after the head", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(extended(undefined, paying(1), paying(2, 2), paying(3)))
+      const { resources, holds } = yield* watch([node], {
+        config: { confirmations: 2 },
+        monitor: { selector: { kind: "output", to: { list: "wallets" } } },
+        lists: [{ id: "wallets", values: [WATCHED] }],
+      })
+      yield* holds(1)
+      yield* resources.changeList("wallets", { add: [addressOf(2)], remove: [WATCHED], afterHead: true })
+      node.state.chain = extended(node.state.chain, paying(4), paying(5, 2), [], [])
+      yield* holds(1, 3, 5)
+    }),
+  )
+
   it.live("times an absence by the median time past", () =>
     Effect.gen(function* () {
       const chain = extended(undefined, paying(1), ...Array.from({ length: 20 }, () => []))

@@ -80,6 +80,24 @@ describe("solana-rpc", () => {
     }),
   )
 
+  it.live("delivers a payment that was not finalized when its address left the list after the head", () =>
+    Effect.gen(function* () {
+      const ledger = new SolanaLedger()
+      const node = yield* solanaNode(ledger)
+      node.finalized = payAlice(ledger, 1)
+      payAlice(ledger, 2)
+      const monitors = { m: { ...toAlice, address: { list: "deposits" } } }
+      const { resources, reached, sol } = yield* watch(node.config, monitors, {
+        lists: [{ id: "deposits", values: [alice] }],
+      })
+      yield* reached(node.finalized)
+      yield* resources.changeList("deposits", { remove: [alice], afterHead: true })
+      node.finalized = Infinity
+      yield* reached(payAlice(ledger, 3))
+      assert.deepStrictEqual(sol(), [1, 2])
+    }),
+  )
+
   it.live("finds the start of a period although some blocks have no time", () =>
     Effect.gen(function* () {
       const ledger = new SolanaLedger()

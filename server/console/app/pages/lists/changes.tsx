@@ -12,8 +12,8 @@ import { Code, counted, formatInteger, useNow } from "../../ui/values.tsx"
 import { usePasted, ValuesField } from "./values-field.tsx"
 
 const CHANGE = graphql(`
-  mutation ChangeList($id: ID!, $add: [String!], $remove: [String!], $since: DateTime) {
-    changeList(id: $id, add: $add, remove: $remove, since: $since) {
+  mutation ChangeList($id: ID!, $add: [String!], $remove: [String!], $since: DateTime, $afterHead: Boolean) {
+    changeList(id: $id, add: $add, remove: $remove, since: $since, afterHead: $afterHead) {
       count
     }
   }
@@ -39,8 +39,9 @@ interface RemoveProps {
 
 export const RemoveButton = ({ list: { id, count }, values, onRemoved, ...props }: RemoveProps) => {
   const change = useChange(CHANGE)
+  const [afterHead, setAfterHead] = useState(true)
   const remove = async () => {
-    const { changeList } = await change.mutateAsync({ id, remove: [...values] })
+    const { changeList } = await change.mutateAsync({ id, remove: [...values], afterHead })
     toast(counts(count, changeList.count), count - changeList.count < values.length ? "warning" : "good")
     onRemoved?.()
   }
@@ -53,10 +54,10 @@ export const RemoveButton = ({ list: { id, count }, values, onRemoved, ...props 
       onConfirm={remove}
     >
       <Code>{[...values.slice(0, MAX_SHOWN), ...rest].join("\n")}</Code>
-      <p>
-        This counts from the next block, for every monitor that uses the list. A payment to a removed deposit address is
-        not seen.
-      </p>
+      <p>This counts for every monitor that uses the list. A later payment to a removed deposit address is not seen.</p>
+      <Checkbox isSelected={afterHead} onChange={setAfterHead}>
+        Keep them for blocks that are already mined, such as those that wait for confirmations
+      </Checkbox>
     </ConfirmButton>
   )
 }
