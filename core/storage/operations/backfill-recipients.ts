@@ -3,7 +3,7 @@ import { type Emission, emissionOf, type NewMatch, type OpenedMatch } from "../.
 import type { Cursor } from "../../model/cursor.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { OUTBOX_SINK } from "../events.ts"
-import { LATENESS } from "../minted-rows.ts"
+import { LATENESS } from "../lateness.ts"
 import { cursorOf, type NetworkRow } from "../network-row.ts"
 import { all, type Queries, run } from "../queries.ts"
 import { anyOf, sql } from "../sql.ts"

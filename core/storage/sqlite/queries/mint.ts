@@ -1,6 +1,7 @@
 import type { Cursor } from "../../../model/cursor.ts"
 import { distinct, type Emission, emissionOf, type OpenedMatch } from "../../../gates/emission.ts"
-import { countRows, latenessOf, rowsOf, type RowTerms } from "../../minted-rows.ts"
+import { latenessOf } from "../../lateness.ts"
+import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
 import type { NetworkRow } from "../../network-row.ts"
 import { keepRecords } from "../../operations/networks.ts"
 import type { LateMintInput, Minted, MintInput, NewMatch } from "../../storage.ts"
