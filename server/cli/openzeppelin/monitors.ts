@@ -17,7 +17,7 @@ import {
   involvingSelections,
   type Selection,
 } from "./selections.ts"
-import { fixedTitle, NAME_LABEL, readsTransaction, sentenceTemplate } from "./templates.ts"
+import { fixedTitle, listVariables, NAME_LABEL, readsTransaction, sentenceTemplate } from "./templates.ts"
 import type { ImportedSink } from "./triggers.ts"
 
 /** The ids of the networks by slug, and the sinks by the keys of their triggers. Null stands for one that is left out. */
@@ -132,6 +132,12 @@ const convert = (
   const parts = possible(selections, findings)
     .flatMap((selection) => compiled(selection, needsTransaction, findings))
     .map((part) => ({ ...part, message: messageOf(text, part.selection, findings) }))
+
+  const listsEvents = sinks.some(({ message }) => listVariables(message).includes("${events}"))
+  if (listsEvents && parts.some(({ selector }) => selector.kind === "event"))
+    notes.add(
+      "${events} shows only the first matching event of a transaction, and showed all. Remove the gate to get a message for each.",
+    )
 
   const repeats = list === null && parts.length > 1
   if (repeats) notes.add(`It has ${parts.length} parts. A transaction alerts once for each part that selects it.`)

@@ -22,10 +22,13 @@ const convert = (source: Source, network: EvmNetwork, output: Output): string | 
       isSocket: type?.toLowerCase() === "ws_rpc",
     }))
     .toSorted((a, b) => b.weight - a.weight)
-  const nodes = byWeight.filter(({ isSocket }) => !isSocket)
-  const [socket, ...otherSockets] = byWeight.filter(({ isSocket }) => isSocket)
+  for (const { index } of byWeight.filter(({ weight }) => weight <= 0))
+    notes.add(`rpc_urls.${index} is left out: its weight is 0, so it was never used.`)
+  const used = byWeight.filter(({ weight }) => weight > 0)
+  const nodes = used.filter(({ isSocket }) => !isSocket)
+  const [socket, ...otherSockets] = used.filter(({ isSocket }) => isSocket)
   if (nodes.length === 0) {
-    notes.add('Left out: rpc_urls has no URL of the type "rpc".')
+    notes.add('Left out: rpc_urls has no URL of the type "rpc" with a weight above 0.')
     return null
   }
   const unused = UNUSED.filter((key) => (network[key] ?? null) !== null)

@@ -115,6 +115,8 @@ export const translate = (text: string, parameters: ReadonlyArray<NamedParameter
     if (typeof condition === "boolean")
       remarks.add(`a comparison of ${written} is always ${condition}, because its value does not fit the type`)
     if (!field.type.optional) return all([...guards, condition])
+    if (field.type === OPTIONAL_FEE && Number(value) === 0 && operator !== ">")
+      remarks.add(`a transaction without ${written} no longer counts as having 0`)
     if (operator === "!=") return any([`!has(${field.cel})`, condition])
     if (operator.startsWith("<")) remarks.add(`a transaction without ${written} does not count as below the limit`)
     return all([`has(${field.cel})`, condition])

@@ -42,6 +42,8 @@ const filterOf = (
   parameters: ReadonlyArray<NamedParameter> | null,
   { notes, differences }: Findings,
 ): Filter => {
+  if (expression?.trim() === "")
+    notes.add(`${path}.expression is an empty text, which never matched. It now lets everything pass.`)
   try {
     const translated = translate(expression ?? "", parameters)
     for (const remark of translated.remarks) notes.add(`In ${path}.expression, ${remark}.`)
@@ -59,6 +61,10 @@ const transactionFilter = (monitor: Monitor, isOfLog: boolean, findings: Finding
     const own = filterOf(`match_conditions.transactions.${i}`, expression, null, findings)
     const wanted = status?.toLowerCase() ?? "any"
     if (wanted === "any") return own
+    if (!isOfLog)
+      findings.notes.add(
+        `match_conditions.transactions.${i} now tests the real status. Before, a reverted transaction could count as a success.`,
+      )
     const hasStatus = isOfLog
       ? filter(wanted === "success")
       : filter(`transaction.status == '${wanted === "success" ? "success" : "reverted"}'`, "transaction")

@@ -48,6 +48,19 @@ export const readsTransaction = (message: Message): boolean =>
 export const unknownVariables = (message: Message): ReadonlyArray<string> =>
   [...new Set(namesIn(textOf(message)))].filter((name) => variableOf(name) === null).map((name) => `\${${name}}`)
 
+/** `${events}` and `${functions}`, if a message has them. They list all that matched in a transaction. */
+export const listVariables = (message: Message): ReadonlyArray<string> =>
+  ["${events}", "${functions}"].filter((variable) => textOf(message).includes(variable))
+
+/** As Slack, Discord and Telegram write them. */
+const MENTION = /<(?:@|!(?!date))[^<>\n]{1,100}>|(?<![\w/])@\w+|tg:\/\/user\?id=\d+/g
+
+export const mentionsIn = (message: Message): ReadonlyArray<string> => [...new Set(textOf(message).match(MENTION))]
+
+/** Whether a message may print an address. */
+export const printsAddresses = (message: Message): boolean =>
+  namesIn(textOf(message)).some((name) => /\.args\.|^transaction\.(from|to)$/.test(name))
+
 /** Splits at variables. One without an equal becomes nothing. */
 const templateOf = (text: string, print: (variable: Variable) => string, escape = (part: string) => part): string =>
   text

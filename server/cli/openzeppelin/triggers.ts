@@ -6,7 +6,14 @@ import { AnyTrigger, type Message, type Secret, type Trigger, TRIGGERS, type Tri
 import { idOf, placeOf, plainValue, type Variables } from "./names.ts"
 import type { Output } from "./output.ts"
 import type { Source } from "./read.ts"
-import { plainLine, unknownVariables, webhookTemplate } from "./templates.ts"
+import {
+  listVariables,
+  mentionsIn,
+  plainLine,
+  printsAddresses,
+  unknownVariables,
+  webhookTemplate,
+} from "./templates.ts"
 
 /** The sink of a trigger. A destination's message moves to its monitors. */
 export interface ImportedSink {
@@ -20,7 +27,12 @@ type Config<Type extends TriggerType> = Extract<Trigger, { readonly type: Type }
 /** The sink takes the server and its login as one URL. */
 const mailUrl = (config: Config<"email">, words: string, source: Source, variables: Variables): string => {
   const port = config.port ?? 465
-  const url = (login: string) => `${port === 465 ? "smtps" : "smtp"}://${login}${config.host.trim()}:${port}`
+  const isTls = port === 465 || port === 2465
+  if (!isTls)
+    source.notes.add(
+      `Port ${port} now uses STARTTLS. If it expects TLS from the start, as before, change smtp:// to smtps:// in its URL.`,
+    )
+  const url = (login: string) => `${isTls ? "smtps" : "smtp"}://${login}${config.host.trim()}:${port}`
   const [user, password] = [plainValue(config.username), plainValue(config.password)]
   if (user === null || password === null) {
     const [userPlace, passwordPlace] = [config.username, config.password].map((one) => placeOf(one, source.file))
@@ -71,6 +83,26 @@ const configOf = (trigger: Trigger, id: string, source: Source, variables: Varia
   }
 }
 
+/** Notes how a trigger's message changes. */
+const noteMessage = (type: TriggerType, message: Message, { notes }: Source): void => {
+  const note = (parts: ReadonlyArray<string>, text: string) => {
+    if (parts.length > 0) notes.add(`${parts.join(", ")}: ${text}`)
+  }
+  note(unknownVariables(message), "left out of the message, as matches have no such field.")
+  note(listVariables(message), "now the match's text, in place of a list of signatures and arguments.")
+  if (type === "webhook") {
+    if (printsAddresses(message)) notes.add("Addresses in the message now have a checksum. They were in lower case.")
+    return
+  }
+  if ([message.title, message.body].some((text) => text && plainLine(text) !== text.trim()))
+    notes.add("The message becomes one line without markup.")
+  if (type !== "email")
+    note(
+      mentionsIn(message),
+      "a mention notifies nobody here. Turn on notifications for every message of the chat, or add a pager.",
+    )
+}
+
 const convert = (source: Source, trigger: Trigger, output: Output): ImportedSink | null => {
   const { notes } = source
   const obstacle = trigger.type === "webhook" ? webhookObstacle(trigger.config) : null
@@ -81,10 +113,7 @@ const convert = (source: Source, trigger: Trigger, output: Output): ImportedSink
   const id = output.ids.sinks.take(idOf(source.key!, trigger.type))
   const isDestination = trigger.type !== "webhook"
   const message = trigger.config.message ?? {}
-  const unknown = unknownVariables(message)
-  if (unknown.length > 0) notes.add(`${unknown.join(", ")}: left out of the message, as matches have no such field.`)
-  if (isDestination && [message.title, message.body].some((text) => text && plainLine(text) !== text.trim()))
-    notes.add("The message becomes one line without markup.")
+  noteMessage(trigger.type, message, source)
   if (trigger.config.retry_policy) notes.add("config.retry_policy is left out: sinks have their own retry policy.")
   const config = configOf(trigger, id, source, output.variables)
   output.add("sinks", source, {

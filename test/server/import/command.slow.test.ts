@@ -287,3 +287,53 @@ it.live("refuses bad input, names each cause without a secret, and writes nothin
     }
   }),
 )
+
+it.live("leaves out nodes of weight 0, and reports each meaning that it cannot keep", () =>
+  Effect.gen(function* () {
+    const node = (weight: number, type_ = "rpc") => ({
+      type_,
+      url: { type: "environment", value: `W${weight}` },
+      weight,
+    })
+    const chat = (type: string, body: string) => ({
+      trigger_type: type,
+      config: { [`${type}_url`]: plain(NODE), message: { title: "a", body } },
+    })
+    const onTransaction = (condition: object) => ({ match_conditions: { transactions: [condition] } })
+    const { code, text, out } = yield* imported({
+      "networks/one.json": network("one", NODE, { rpc_urls: [node(0), node(1), node(0, "ws_rpc")] }),
+      "networks/off.json": network("off", NODE, { rpc_urls: [node(0)] }),
+      "triggers/t.json": {
+        slack: chat("slack", "<!channel> <@U12> <!subteam^S1|ops> ${events}"),
+        discord: chat("discord", "@everyone <@&12> or ops@example.com"),
+        hook: hook({ message: { body: "${events} ${functions} <!here>" } }),
+        mail: mail({ port: 2465 }),
+        relay: mail({ port: 587 }),
+      },
+      "monitors/all.json": monitor("All", { triggers: ["slack"] }),
+      "monitors/hook.json": monitor("Hook", { triggers: ["hook"] }),
+      "monitors/empty.json": monitor("Empty", onEvent(PAID, "")),
+      "monitors/status.json": monitor("Status", onTransaction({ status: "Success" })),
+      "monitors/fee.json": monitor("Fee", onTransaction({ expression: "max_fee_per_gas == 0" })),
+    })
+    assert.strictEqual(code, 0, text)
+    const { config } = seedsIn(out).seed("networks/one")
+    assert.deepStrictEqual([config.urls, config.ws_url], [["env:W1"], undefined])
+    assert.match(readFileSync(join(out, ".env"), "utf8"), /smtps:.*:2465/)
+    for (const [name, note] of [
+      ["networks/one.json", "rpc_urls.0 is left out: its weight is 0"],
+      ["networks/off.json", "Left out"],
+      ["triggers/t.json: slack", "<!channel>, <@U12>, <!subteam^S1|ops>: a mention notifies nobody"],
+      ["triggers/t.json: discord", "@everyone, <@&12>: a mention"],
+      ["triggers/t.json: hook", "${events}, ${functions}: now the match's text"],
+      ["triggers/t.json: relay", "STARTTLS"],
+      ["monitors/all.json", "${events} shows only the first"],
+      ["monitors/hook.json", "${events} shows only the first"],
+      ["monitors/empty.json", "empty text"],
+      ["monitors/status.json", "real status"],
+      ["monitors/fee.json", "without max_fee_per_gas"],
+    ] as const)
+      assert.include(notesOf(text, name), note)
+    assert.notInclude(notesOf(text, "triggers/t.json: hook"), "mention")
+  }),
+)
