@@ -77,7 +77,7 @@ const allowed: Readonly<Record<string, ReadonlyArray<string>>> = {
   "plugins/shared/json-rpc": [PLUGIN_API, "plugins/shared/http.ts"],
   "plugins/shared": [PLUGIN_API],
   plugins: PLUGIN_BASE,
-  [CONSOLE_APP]: ["core/base/format.ts"],
+  [CONSOLE_APP]: ["core/base/format.ts", "core/base/list-text"],
   server: ["core", "plugins"],
 }
 

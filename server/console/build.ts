@@ -17,6 +17,7 @@ const APP = "server/console/app"
 const CONFIG = "server/console/vite.config.ts"
 const VITE = "node_modules/vite/bin/vite.js"
 const CACHE = "node_modules/.cache/blockwatcher-console"
+const INPUT_FOLDERS = [APP, "core/base/list-text"]
 const OTHER_INPUTS = [CONFIG, "core/base/format.ts", "package.json", "package-lock.json"]
 
 const BUILD_TIMEOUT_MS = 300_000
@@ -32,9 +33,11 @@ export const filesIn = async (folder: string): Promise<ReadonlyArray<string>> =>
     .toSorted()
 
 const hashOfInputs = async (root: string): Promise<string> => {
-  const sources = (await filesIn(join(root, APP))).filter((file) => !file.endsWith(".d.ts"))
+  const folders = INPUT_FOLDERS.filter((folder) => existsSync(join(root, folder)))
+  const files = folders.map(async (folder) => (await filesIn(join(root, folder))).map((file) => `${folder}/${file}`))
+  const sources = (await Promise.all(files)).flat().filter((file) => !file.endsWith(".d.ts"))
   const hash = createHash("sha256")
-  for (const file of [...sources.map((source) => `${APP}/${source}`), ...OTHER_INPUTS]) {
+  for (const file of [...sources, ...OTHER_INPUTS]) {
     if (existsSync(join(root, file))) hash.update(`\0${file}\0`).update(await readFile(join(root, file)))
   }
   return hash.digest("hex").slice(0, 16)

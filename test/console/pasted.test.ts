@@ -1,5 +1,7 @@
 import { assert, it } from "vitest"
-import { pastedValues, strayValues } from "../../server/console/app/pages/lists/pasted.ts"
+import { readPasted, strayValues } from "../../server/console/app/pages/lists/pasted.ts"
+
+const pastedValues = (text: string) => readPasted(text).values
 
 it("reads the same values from every way to paste them", () => {
   for (const text of [
@@ -15,7 +17,19 @@ it("reads the same values from every way to paste them", () => {
   assert.deepEqual(pastedValues(" \n,"), [])
 })
 
-it("finds a heading or a second column among hex values", () => {
-  assert.deepEqual(strayValues(pastedValues("address,name\n0xa1,Alice")), ["address", "name", "Alice"])
+it("reads a table as a seed file is read, and says what it skips", () => {
+  for (const text of ["address,label,added\n0xa1,Alice,2026-01-31", "Alice\t0xa1", 'name;address\n"A, B";0xa1']) {
+    assert.deepEqual(pastedValues(text), ["0xa1"])
+    assert.match(readPasted(text).notes.join(), /only column \d/)
+  }
+  for (const text of ["from,to\n0xa1,0xb2", "0xa1,0xb2\n0xc3,0xd4", "1,Alice\n2,Bob"]) {
+    assert.isEmpty(pastedValues(text))
+    assert.include(readPasted(text).errors[0], "several columns")
+  }
+  assert.include(readPasted("#1,0xa1\n#2,0xb2").notes[0], "numbered rows")
+})
+
+it("finds other words among hex values", () => {
+  assert.deepEqual(strayValues(pastedValues("0xa1\nAlice")), ["Alice"])
   assert.deepEqual(strayValues(["1", "USDC"]), [])
 })

@@ -115,7 +115,7 @@ describe("a text file of values", () => {
   ])("is read with %s", (_, text) => assert.deepInclude(parse(text), { values: [A, B], errors: [] }))
 
   it.each([
-    [`${A},Alice`, "several columns"],
+    ["Bob,Alice", "no address"],
     [`"${A}";"${B}"`, "several columns"],
     ["1.23457E+18", "rounded"],
     ["Z\uFFFDrich", "not UTF-8"],

@@ -68,7 +68,7 @@ export const ChangeForm = ({ list }: { readonly list: List }) => {
   const [isTried, setTried] = useState(false)
   const change = useChange(CHANGE)
   const problems = problemsOf(change.error)
-  const hasValues = pasted.values.length > 0 && !pasted.isTooLong
+  const hasValues = pasted.values.length > 0 && pasted.error === null
   const now = useNow()
   const isSinceWrong = since !== null && !(Date.parse(since) <= now)
   const clear = () => (pasted.setText(""), setSince(null), setTried(false), change.reset())

@@ -26,7 +26,7 @@ export const NewList = () => {
   const create = useChange(CREATE)
   const problems = problemsOf(create.error)
   const save = () =>
-    pasted.isTooLong ||
+    pasted.error !== null ||
     create.mutate(
       { input: { id: id.trim(), values: pasted.values, ifRevision: NEW } },
       { onSuccess: ({ putList }) => (toast(`Created the list ${putList.id}.`), navigate(paths.list(putList.id))) },

@@ -4,7 +4,7 @@ import { TextField } from "../../ui/fields.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { counted, visible } from "../../ui/values.tsx"
 import { Names } from "../routes/match.tsx"
-import { pastedValues, strayValues } from "./pasted.ts"
+import { readPasted, strayValues } from "./pasted.ts"
 
 /** What a request holds beside its query. */
 const MAX_BYTES = 990_000
@@ -12,8 +12,10 @@ const MAX_BYTES = 990_000
 export const usePasted = () => {
   const [text, setText] = useState("")
   const read = useMemo(() => {
-    const values = [...pastedValues(text)]
-    return { values, strays: strayValues(values), isTooLong: new Blob([JSON.stringify(values)]).size > MAX_BYTES }
+    const { values, errors, notes } = readPasted(text)
+    const isTooLong = new Blob([JSON.stringify(values)]).size > MAX_BYTES
+    const error = isTooLong ? TOO_LONG : errors.length > 0 ? visible(`This text: ${errors.join("; ")}`) : null
+    return { values: [...values], strays: strayValues(values), notes, error }
   }, [text])
   return { text, setText, ...read }
 }
@@ -31,20 +33,25 @@ interface Props {
   readonly problems: ReadonlyArray<Problem>
 }
 
-export const ValuesField = ({ pasted: { text, setText, values, strays, isTooLong }, problems }: Props) => (
+export const ValuesField = ({ pasted: { text, setText, values, strays, notes, error }, problems }: Props) => (
   <>
     <TextField
       label="Values"
       rows={6}
       isCode
-      description={`One per line, or separated by commas.${values.length > 0 ? ` Found ${counted(values.length, "value")}.` : ""}`}
-      error={isTooLong ? TOO_LONG : visible(problems.map(described).join("; ")) || undefined}
+      description={`One per line, separated by commas, or a table with one column of addresses.${values.length > 0 ? ` Found ${counted(values.length, "value")}.` : ""}`}
+      error={error ?? (visible(problems.map(described).join("; ")) || undefined)}
       value={text}
       onChange={setText}
     />
+    {notes.length > 0 && (
+      <Notice tone="warning" title="A part of this text is skipped">
+        {visible(notes.join("; "))}
+      </Notice>
+    )}
     {strays.length > 0 && (
       <Notice tone="warning" title="Some of these values are not hex">
-        Check <Names names={strays} />. A heading or a second column would count as values.
+        Check <Names names={strays} />. They count as values too.
       </Notice>
     )}
   </>

@@ -1,7 +1,7 @@
 import { useState } from "react"
 import { useApi } from "../../api/queries.ts"
 import { useParameters } from "../../shell/location.ts"
-import { isAddress } from "../../ui/address.ts"
+import { isAddress } from "../../../../../core/base/list-text/cells.ts"
 import { Button } from "../../ui/button.tsx"
 import { Form, Select, TextField } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"

@@ -1,4 +1,4 @@
-import { isHexOrAddress } from "../address.ts"
+import { isHexOrAddress } from "../../../../../core/base/list-text/cells.ts"
 import { type JsonSchema, namedValues } from "./schema.ts"
 
 /* Converts between what is typed and what is stored. Text that cannot be read stays text, so that it is refused. */

@@ -1,0 +1,58 @@
+import { COMMENT } from "./cells.ts"
+
+/** As many as a refusal shows. */
+const MAX_KEPT = 20
+
+/** Messages about lines. A wrong file can have a million, so all but the first are only counted. */
+export class Findings {
+  readonly first: Array<string> = []
+  omitted = 0
+
+  add(line: number, message: string): void {
+    if (this.first.length < MAX_KEPT) this.first.push(`${message} (line ${line})`)
+    else this.omitted++
+  }
+}
+
+/** What the text of a list holds. */
+export class Reading {
+  readonly values: Array<string> = []
+  /** The line of each value, counted from 1. */
+  readonly lines: Array<number> = []
+  readonly errors = new Findings()
+  /** The rows that look as if they had lost their value. */
+  readonly gaps = new Findings()
+  readonly warnings: Array<string> = []
+  /** In a table: the column of the values, counted from 1. */
+  column: number | null = null
+  comments = 0
+  readonly #numbered: Array<number> = []
+
+  addValue(line: number, value: string): void {
+    this.values.push(value)
+    this.lines.push(line)
+  }
+
+  addGap(line: number, what: string): void {
+    this.gaps.add(line, `${what}; export the file again, or delete the row`)
+  }
+
+  /** Counts a row if it is a comment. */
+  noteComment(line: number, row: string): void {
+    if (COMMENT.test(row)) this.comments++
+    if (/^#\s*\d+\.? *[,;\t|]/.test(row)) this.#numbered.push(line)
+  }
+
+  /** Reports the comments if they were probably meant as rows. */
+  reportNumberedRows(): void {
+    const [line] = this.#numbered
+    if (line === undefined || (this.values.length > 0 && this.#numbered.length < this.comments)) return
+    const message =
+      "lines that start with # are skipped as comments, but these look like numbered rows; remove the # to read them"
+    if (this.errors.first.length > 0) this.errors.add(line, message)
+    else this.warnings.push(`${message} (line ${line})`)
+  }
+}
+
+/** Work that pauses after each row, so that a server can do other things in between. */
+export type Steps<A> = Generator<void, A>

@@ -1,0 +1,154 @@
+import { COLUMN_NAME, ERROR_CELL, INVISIBLE, isAddress, isHeading, isHexOrAddress } from "./cells.ts"
+import { Reading, type Steps } from "./reading.ts"
+
+interface Row {
+  readonly line: number
+  /** None for a comment. */
+  readonly cells: ReadonlyArray<string>
+  readonly comment?: string
+}
+
+/** Splits CSV into rows. Unlike a strict parser, it takes a quote that does not enclose a whole cell as text. */
+function* rowsOf(text: string, separator: string): Generator<Row> {
+  const cell = new RegExp(
+    `(?:[ \\uFEFF]*=?"((?:[^"]|""){0,32767})" *|([^${separator}\\r\\n]*))([${separator}]|\\r*\\n|\\r|$)`,
+    "y",
+  )
+  const comment = /[ \uFEFF]*((?:#|\/\/|sep=|```|\|? *:?---+:? *\|)[^\r\n]*)(?:\r*\n|\r|$)/y
+  for (let line = 1; cell.lastIndex < text.length; line++) {
+    comment.lastIndex = cell.lastIndex
+    const skipped = comment.exec(text)?.[1]
+    if (skipped !== undefined && !ERROR_CELL.test(skipped.replace(separator, ","))) {
+      cell.lastIndex = comment.lastIndex
+      yield { line, cells: [], comment: skipped }
+      continue
+    }
+    const row = { line, cells: new Array<string>() }
+    for (let isOpen = true; isOpen;) {
+      const [, quoted, plain = "", end] = cell.exec(text)!
+      row.cells.push(quoted === undefined ? bare(plain) : quoted.replaceAll(INVISIBLE, "").trim())
+      line += quoted?.match(/\n/g)?.length ?? 0
+      isOpen = end === separator
+    }
+    if (row.cells.length > 1 || row.cells[0] !== "") yield row
+  }
+}
+
+/** Without a comment after it, and without the quotes that people type. */
+const bare = (cell: string): string =>
+  cell
+    .replaceAll(INVISIBLE, "")
+    .trim()
+    .replace(/\s#.*/, "")
+    .trim()
+    .replaceAll(/^['‘“]|['’”]$/g, "")
+
+/** A long amount or id can have the shape of base58. */
+const isAddressCell = (cell: string): boolean => isAddress(cell) && !/^[\da-f]+$/.test(cell)
+
+const SAMPLE_ROWS = 100
+
+/** The separator that sets an address apart in the most rows at the start of a text. */
+export const separatorOf = (text: string): string => {
+  const scoreOf = (separator: string) =>
+    rowsOf(text, separator)
+      .filter(({ cells }) => cells.length > 0)
+      .take(SAMPLE_ROWS)
+      .filter(({ cells }) => cells.length > 1 && cells.some(isHexOrAddress))
+      .toArray().length
+  return [",", ";", "\t"].reduce((best, next) => (scoreOf(next) > scoreOf(best) ? next : best))
+}
+
+/** A `|` can also be a part of a value, so it separates only below a heading such as `address|label`. */
+export const hasBarHeading = (row: string): boolean => {
+  const cells = row
+    .split("|")
+    .map((cell) => cell.replaceAll('"', "").trim())
+    .filter(Boolean)
+  return cells.length > 1 && cells.every(isHeading) && cells.some((cell) => COLUMN_NAME.test(cell))
+}
+
+interface Column {
+  readonly index: number
+  /** The line of its first value. */
+  readonly line: number
+  /** From there on: its values, less its other cells that are not empty. */
+  lead: number
+}
+
+/** The columns that hold mostly values of one shape. */
+function* columnsOf(rows: Iterable<Row>, isValue: (cell: string) => boolean): Steps<ReadonlyArray<Column>> {
+  const columns = new Map<number, Column>()
+  for (const { line, cells } of rows) {
+    for (const [index, cell] of cells.entries()) {
+      const column = columns.get(index)
+      if (column === undefined) {
+        if (isValue(cell)) columns.set(index, { index, line, lead: 1 })
+      } else if (isValue(cell)) column.lead++
+      else if (cell !== "" && !ERROR_CELL.test(cell)) column.lead--
+    }
+    yield
+  }
+  return [...columns.values()].filter(({ lead }) => lead >= 0 || columns.size === 1)
+}
+
+const hasSwallowedRow = (cell: string, separator: string): boolean =>
+  /[\r\n]/.test(cell) &&
+  cell.includes(separator) &&
+  cell
+    .replaceAll(/[\r\n]/g, separator)
+    .split(separator)
+    .some(isAddress)
+
+function* readColumn(
+  text: string,
+  separator: string,
+  column: Column,
+  isValue: (cell: string) => boolean,
+): Steps<Reading> {
+  const reading = new Reading()
+  reading.column = column.index + 1
+  let lastSkipped: number | null = null
+  let heading: string | null = null
+  for (const { line, cells, comment } of rowsOf(text, separator)) {
+    yield
+    const cell = cells[column.index] ?? ""
+    const isAbove = line < column.line
+    if (comment !== undefined) reading.noteComment(line, comment)
+    else if (cells.some((one) => hasSwallowedRow(one, separator)))
+      reading.errors.add(line, "has a quote that encloses further rows; close it in its own line")
+    else if (isValue(cell)) reading.addValue(line, cell)
+    else if (ERROR_CELL.test(cell)) reading.addGap(line, `has ${cell} in place of a value`)
+    else if (cells.some(isValue) || (cell !== "" && cell !== heading && !(isAbove && isTitle(cell))))
+      reading.errors.add(line, `has no address in column ${reading.column}; correct the row, or start it with #`)
+    else if (isAbove && cells.filter(Boolean).length < 2 && heading === null) continue
+    else if (cell === "" || (heading !== null && cell !== heading && COLUMN_NAME.test(heading)))
+      reading.addGap(line, `has no address in column ${reading.column}`)
+    else {
+      if (heading !== null && cell !== heading) lastSkipped = line
+      heading = cell
+    }
+  }
+  if (lastSkipped !== null) reading.warnings.push(`the rows up to line ${lastSkipped} are skipped as headings`)
+  return reading
+}
+
+/** Text above the first address that is not a mistyped one. */
+const isTitle = (cell: string): boolean => !/^0x|[\da-z]{20}|\dE\+\d|\.[a-z]+$/i.test(cell)
+
+/** Reads a table's one column of addresses, or else of hex values. Null if it has neither. */
+export function* readTable(text: string, separator: string): Steps<Reading | null> {
+  for (const isValue of [isAddressCell, (cell: string) => /^0x[\da-f]+$/i.test(cell)]) {
+    const [first, second] = yield* columnsOf(rowsOf(text, separator), isValue)
+    if (first === undefined) continue
+    if (second === undefined) return yield* readColumn(text, separator, first, isValue)
+    const refused = new Reading()
+    const which = `${first.index + 1} and ${second.index + 1}`
+    refused.errors.add(
+      second.line,
+      `has several columns of addresses (${which}); keep one, or write one address per line`,
+    )
+    return refused
+  }
+  return null
+}
