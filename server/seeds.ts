@@ -9,6 +9,7 @@ import { Resources } from "../core/services/resources.ts"
 import { type SeedFile, Seeds } from "../core/services/seeds.ts"
 import type { StorageError } from "../core/storage/error.ts"
 import { jsonPart, readDirectory, type SeedsDirectory, snapshotOf } from "./seeds/directory.ts"
+import { overlookedIn } from "./seeds/overlooked.ts"
 import { SeedStatus } from "./seeds/status.ts"
 
 const listed = (heading: string, problems: ReadonlyArray<Problem>): string =>
@@ -52,22 +53,27 @@ const read = Effect.fnUntraced(function* (directory: string, known: SeedsDirecto
   const content = yield* readDirectory(directory)
   const logged = new Set(known.map(({ message }) => message))
   for (const { message } of content.ignored) if (!logged.has(message)) yield* Effect.logWarning(message)
-  return content
+  return { ...content, overlooked: yield* overlookedIn(directory, content) }
 })
 
 /** Reads the seed files of every kind, sorted by name. */
-export const readSeeds = (directory: string) => Effect.flatMap(read(directory, []), filesOf)
+export const readSeeds = (directory: string) =>
+  Effect.flatMap(read(directory, []), (content) =>
+    filesOf({ ...content, problems: [...content.problems, ...content.overlooked] }),
+  )
 
 /** Validates the seed files on a throwaway engine. It applies them, because some warnings need the built resources. */
 export const checkSeeds = (directory: string) =>
   Effect.tap(readSeeds(directory), apply).pipe(Effect.provideService(References.MinimumLogLevel, "Warn"))
 
-const applyAll = Effect.fnUntraced(function* (content: SeedsDirectory, origin: string) {
+const applyAll = Effect.fnUntraced(function* (content: Effect.Success<ReturnType<typeof read>>, origin: string) {
   const { report } = yield* SeedStatus
   yield* Effect.flatMap(filesOf(content), apply).pipe(
     Effect.tapErrorTag("SeedsRefused", ({ problems }) => report(problems)),
   )
-  yield* report([])
+  // Earlier releases started with such a directory, so it is only reported.
+  for (const { message } of content.overlooked) yield* Effect.logWarning(message)
+  yield* report(content.overlooked)
   yield* Effect.logInfo(`applied ${content.files.length} seed files of ${origin}`)
 })
 
@@ -115,7 +121,14 @@ export const followSeeds = Effect.fnUntraced(function* (directory: string) {
     const before = content
     plugins = yield* resources.plugins
     content = yield* read(directory, content.ignored)
-    if (!isRefused && isDeepStrictEqual([content.files, content.problems], [before.files, before.problems])) return
+    if (
+      !isRefused &&
+      isDeepStrictEqual(
+        [content.files, content.problems, content.overlooked],
+        [before.files, before.problems, before.overlooked],
+      )
+    )
+      return
     isRefused = true
     yield* applyAll(content, `${directory} after a change`).pipe(
       Effect.tapError((error) =>

@@ -7,6 +7,7 @@ import { firstProblems, type Problem, problemsText } from "../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition, type ResourceKind, SinkDefinition } from "../model/resource.ts"
 import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Egress } from "../plugin/egress.ts"
+import { maskMisplaced } from "../plugin/mask.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { isDurableByDefault } from "../plugin/sink.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -79,7 +80,7 @@ const missingPlugin = (plugins: Plugins["Service"], kind: "source" | "sink", nam
     path: "module",
     message:
       report === undefined
-        ? `no ${kind} plugin is named "${name}"; there are: ${loaded.join(", ")}`
+        ? `no ${kind} plugin is named "${maskMisplaced(name)}"; there are: ${loaded.join(", ")}`
         : `the plugin "${name}" (${report.source}) did not load: ${report.error}`,
   }
 }

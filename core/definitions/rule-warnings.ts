@@ -1,4 +1,3 @@
-import { Effect } from "effect"
 import { firstFew } from "../base/text.ts"
 import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
@@ -7,7 +6,7 @@ import type { Rule } from "./routing.ts"
 
 const MAX_NAMES = 5
 
-const quoted = (ids: ReadonlyArray<string>): string => firstFew(ids, MAX_NAMES, (id) => `"${id}"`)
+export const quoted = (ids: ReadonlyArray<string>): string => firstFew(ids, MAX_NAMES, (id) => `"${id}"`)
 
 const unknown = (key: string, kind: string, ids: ReadonlyArray<string>): ReadonlyArray<string> =>
   ids.length === 0 ? [] : [`match.${key}: there is no ${kind} ${quoted(ids)}`]
@@ -49,14 +48,6 @@ export const unroutedWarning = (catalog: Catalog, monitor: MonitorDefinition): R
         "it reaches no sink, so its matches are only in the feed; give it sinks or a route, or write sinks: [] if that is meant",
       ]
     : []
-
-/** Names the monitors that a change of these routes has left without a sink. */
-export const logLostSinks = (catalog: Catalog, routes: ReadonlyArray<Rule>): Effect.Effect<void> => {
-  const lost = catalog.monitorsOfRules(routes).flatMap((monitor) => (isUnrouted(catalog, monitor) ? [monitor.id] : []))
-  return lost.length === 0
-    ? Effect.void
-    : Effect.logWarning(`after a change of routes, these monitors reach no sink: ${quoted(lost)}`)
-}
 
 const SILENCED = /it is silenced for .*? until \S+ by silence "[^"]*"(?:; |$)/g
 

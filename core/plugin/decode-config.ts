@@ -2,7 +2,7 @@ import { Predicate, Result, Schema, type SchemaAST, type SchemaIssue } from "eff
 import { shortened } from "../base/text.ts"
 import { firstProblems, MAX_PROBLEMS, moreProblems, type Problem } from "../model/problem.ts"
 import { alternatives, discriminator, expected } from "./decode-expected.ts"
-import { isSensitive, maskString } from "./mask.ts"
+import { isSensitive, maskKey, maskMisplaced } from "./mask.ts"
 import { SecretReference } from "./secrets.ts"
 
 /**
@@ -15,13 +15,14 @@ export const decodeConfig = <A>(
   sensitive: ReadonlyArray<string> = [],
 ): Result.Result<A, ReadonlyArray<Problem>> => {
   const place: Place = { input, sensitive, path: [], ast: schema.ast, hidden: false }
+  const shown = (problems: ReadonlyArray<Found>) => distinct(problems.map((one) => withoutValueInKey(one, place)))
   if (takesNoKeys(schema.ast)) {
     const problems = explainEmpty(place)
-    if (problems.length > 0) return Result.fail(distinct(problems))
+    if (problems.length > 0) return Result.fail(shown(problems))
   }
   return Result.mapError(
     Schema.decodeUnknownResult(schema)(input, { errors: "all", onExcessProperty: "error" }),
-    ({ issue }) => distinct(explain(issue, place).map((problem) => withoutValueInKey(problem, sensitive))),
+    ({ issue }) => shown(explain(issue, place)),
   )
 }
 
@@ -69,7 +70,7 @@ const editDistance = (a: string, b: string): number => {
 const explainEmpty = (place: Place): ReadonlyArray<Found> => {
   const { input, ast } = place
   return Predicate.isObject(input)
-    ? Object.keys(input).map((key) => ({ path: [key], message: unknownKey(key, ast) }))
+    ? Object.keys(input).map((key) => ({ path: [key], message: unknownKey(key, ast), isUnknownKey: true }))
     : [{ path: [], message: mustBe(place) }]
 }
 
@@ -88,6 +89,7 @@ interface Found extends Pick<Problem, "message" | "omitted"> {
   readonly path: ReadonlyArray<string>
   /** The message is the schema's own. */
   readonly own?: boolean
+  readonly isUnknownKey?: boolean
 }
 
 const explain = (issue: SchemaIssue.Issue, place: Place): ReadonlyArray<Found> => {
@@ -107,7 +109,7 @@ const explain = (issue: SchemaIssue.Issue, place: Place): ReadonlyArray<Found> =
     case "AnyOf":
       return explainUnion(issue, { ...place, ast: issue.ast })
     case "UnexpectedKey":
-      return [{ path, message: unknownKey(path.at(-1) ?? "", issue.ast) }]
+      return [{ path, message: unknownKey(path.at(-1) ?? "", issue.ast), isUnknownKey: true }]
     case "MissingKey":
       return [{ path, message: missing(expectedAt(place.ast, path.at(-1) ?? "")) }]
     case "InvalidType":
@@ -194,8 +196,7 @@ const found = (place: Place): string => {
   if (typeof value !== "string") return String(value)
   // This may be a whole config that was sent as text.
   if (/^\s*[{[]\s*["'{]/.test(value) || place.path.at(-1) === "config") return "this string (hidden)"
-  const shown = value.includes("://") ? maskString(value) : value
-  return JSON.stringify(shortened(shown, LONGEST))
+  return JSON.stringify(shortened(maskMisplaced(value), LONGEST))
 }
 
 const LONGEST = 60
@@ -225,11 +226,21 @@ const annotated = (annotations: object | undefined, key: "message" | "expected")
   return typeof value === "string" ? value : undefined
 }
 
-/** A header or variable may be written as one key, such as `Authorization: Bearer KEY`. */
-const withoutValueInKey = (problem: Found, sensitive: ReadonlyArray<string>): Found =>
-  isSensitive(problem.path, sensitive)
-    ? { ...problem, path: problem.path.map((key) => key.replace(/(?<=[:=]).+/s, "***")) }
-    : problem
+/** The start of a key, if it is an index or looks like a name, such as `chain_id`, `chainId` or `X-Api-Key`. */
+const NAME = /^(?:\d{1,6}|(?=[\w-]{1,24}(?![\w-]))[A-Za-z][a-z_]*(?:-[A-Za-z]+|[A-Z][a-z]+){0,3})(?:$|[:=\s])/
+
+/** Between braces, YAML reads any stray text as a key without a value, also a secret or its part after a comma. */
+const withoutValueInKey = (problem: Found, root: Place): Found => {
+  const { path, isUnknownKey = false } = problem
+  const [key = "", masked] = [path.at(-1), path.map(maskKey)]
+  const isStray = (isUnknownKey || isSensitive(path, root.sensitive)) && valueAt({ ...root, path }) === null
+  const [name = ""] = NAME.exec(key) ?? []
+  if (!isStray || name === key) return { ...problem, path: masked }
+  const advice = name.endsWith(":")
+    ? "put a space after the colon"
+    : 'write "key: value", and quote text that has a comma'
+  return { path: [...masked.slice(0, -1), `${name}***`], message: `is a key without a value; ${advice}` }
+}
 
 /** Removes duplicates: several checks of one value can give the same message. */
 const distinct = (problems: ReadonlyArray<Found>): ReadonlyArray<Problem> =>

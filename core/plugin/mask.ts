@@ -18,6 +18,13 @@ export const maskString = (value: string): string => {
   return bare ? value : `${url.protocol}//${url.host}/${MASK}`
 }
 
+/** Masks a value that became a part of its key, as in YAML's `{ url:https://… }` or in `Authorization: Bearer KEY`. */
+export const maskKey = (key: string): string => key.replace(/(?<=[:=]).+/s, MASK)
+
+/** Masks a value that is not sensitive itself, if it is a URL or has swallowed the next key, as in `5 token:SECRET`. */
+export const maskMisplaced = (value: string): string =>
+  value.includes("://") ? maskString(value) : value.replace(/(\s[a-z][\w-]*[:=]).+/is, `$1${MASK}`)
+
 /** Whether a text has the form of a mask. */
 const isMask = (value: unknown): boolean =>
   typeof value === "string" && (value === MASK || /^[a-z][a-z0-9+.-]*:\/\/[^/?#@]+\/\*\*\*$/i.test(value))

@@ -7,7 +7,7 @@ import type { CheckedSet } from "../definitions/check-definitions.ts"
 import type { Deleted } from "../definitions/seeds/prune.ts"
 import type { Catalog } from "../definitions/catalog.ts"
 import { Conflict, type NotFound } from "../definitions/error.ts"
-import { logLostSinks } from "../definitions/rule-warnings.ts"
+import { lostSinks } from "../definitions/lost-sinks.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import type { Stopped, Supervisors } from "../network/supervisors.ts"
 
@@ -172,9 +172,10 @@ export const makeDeletions = Effect.fnUntraced(function* (options: {
 
   const deleteRules = Effect.fnUntraced(function* (ids: RuleIds) {
     yield* change(ids)
+    const lost = lostSinks(catalog, {}, { route: new Set(ids.deleteRoutes) })
     const routes = catalog.routes.change([], ids.deleteRoutes)
     const silences = catalog.silences.change([], ids.deleteSilences)
-    yield* logLostSinks(catalog, routes)
+    for (const text of lost) yield* Effect.logWarning(`after a change of routes, ${text}`)
     yield* refresh(catalog.networksOfRules([...routes, ...silences]))
   })
 

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { Catalog } from "../definitions/catalog.ts"
 import type { CheckedSet } from "../definitions/check-definitions.ts"
-import { logLostSinks } from "../definitions/rule-warnings.ts"
+import { lostSinks } from "../definitions/lost-sinks.ts"
 import type { Deleted } from "../definitions/seeds/prune.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import { logWarnings } from "../definitions/warnings.ts"
@@ -78,6 +78,7 @@ export const makePuts = Effect.fnUntraced(function* (engine: {
         )
         concerned.push(...catalog.networksOfSink(sink.definition.id))
       }
+      const lost = lostSinks(catalog, set, deleted)
       // In the same step as the monitors, so that no batch sees a part of the set.
       const routes = catalog.routes.change(set.routes, [...deleted.route])
       const silences = catalog.silences.change(set.silences, [...deleted.silence])
@@ -98,7 +99,8 @@ export const makePuts = Effect.fnUntraced(function* (engine: {
       }
       for (const id of deleted.network) catalog.networks.delete(id)
       for (const id of deleted.sink) yield* sinks.remove(id)
-      yield* logLostSinks(catalog, routes)
+      for (const text of lost)
+        yield* Effect.logWarning(`after a change of ${routes.length > 0 ? "routes" : "monitors"}, ${text}`)
       return [...concerned, ...catalog.networksOfRules([...routes, ...silences])]
     })
     const concerned = yield* guard((closed) =>

@@ -62,7 +62,7 @@ export const makeSeedFolderCommands = Effect.gen(function* () {
     files,
     options = {},
   ) {
-    const read = yield* readSeedFiles(files)
+    const read = yield* readSeedFiles(files, { isStrict: true })
     // A plan that stores nothing would never notice that it is stale.
     yield* engine.sync
     return yield* engine.exclusively(

@@ -3,6 +3,7 @@ import { readSeedFiles, type Seed } from "../../core/definitions/seeds/read.ts"
 import { NotFound, Resources, Seeds } from "../../core/index.ts"
 import { readEnvironment } from "../environment.ts"
 import { readDirectory } from "../seeds/directory.ts"
+import { adviceFor, overlookedIn } from "../seeds/overlooked.ts"
 import { refused, refusedSeed } from "./backtest/monitor-file.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { secretsOfSeeds } from "./dot-env.ts"
@@ -47,7 +48,8 @@ export const readSeeds = Effect.fnUntraced(function* (directory: string) {
     if (problems.length > 0) return yield* refused(problems)
     return seed ?? (yield* new NotFound({ resource: `in ${directory}, ${kind} "${id}"`, known: all(kind).map(idOf) }))
   })
-  return { directory, all, unread, find, lists: content.files.filter(({ kind }) => kind === "list") }
+  const overlooked = yield* overlookedIn(directory, content)
+  return { directory, overlooked, all, unread, find, lists: content.files.filter(({ kind }) => kind === "list") }
 })
 
 export type ReadSeeds = Effect.Success<ReturnType<typeof readSeeds>>
@@ -55,10 +57,12 @@ export type ReadSeeds = Effect.Success<ReturnType<typeof readSeeds>>
 /** Like `readSeeds`, for a directory that must exist. `source` is the flag or variable that named it. */
 export const openSeeds = Effect.fnUntraced(function* (directory: string, source = "--seeds") {
   const info = yield* Effect.option((yield* FileSystem.FileSystem).stat(directory))
-  if (info._tag === "Some" && info.value.type === "Directory") return yield* readSeeds(directory)
-  return yield* new CommandFailed({
-    reason: `${source} is ${JSON.stringify(directory)}: expected a directory that exists`,
-  })
+  const failed = (why: string) => new CommandFailed({ reason: `${source} is ${JSON.stringify(directory)}: ${why}` })
+  if (info._tag === "None") return yield* failed("expected a directory that exists")
+  if (info.value.type !== "Directory")
+    return yield* failed(`expected a directory that exists, not a file; ${adviceFor(directory)}`)
+  const seeds = yield* readSeeds(directory)
+  return seeds.overlooked[0] === undefined ? seeds : yield* failed(seeds.overlooked[0].message)
 })
 
 /** An engine with only the lists and these networks, so that no other secret is needed. */

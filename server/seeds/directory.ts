@@ -6,7 +6,7 @@ import { stampOf } from "../../core/plugin/loader/stamp.ts"
 import { decodeText } from "../decode-text.ts"
 import { withAbiFiles } from "./abi-files.ts"
 
-const FOLDERS = new Map(RESOURCE_KINDS.map((kind): [string, ResourceKind] => [`${kind}s`, kind]))
+export const FOLDERS = new Map(RESOURCE_KINDS.map((kind): [string, ResourceKind] => [`${kind}s`, kind]))
 
 /** Hidden names are skipped silently, except `.json` files that are not from macOS (`._`), Kubernetes (`..`) or Emacs (`.#`). */
 const isHidden = (name: string): boolean => (isJsonSeed({ path: name }) ? /^\.[_.#]/.test(name) : name.startsWith("."))

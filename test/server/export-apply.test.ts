@@ -9,6 +9,7 @@ import type { Resources } from "../../core/index.ts"
 import slack from "../../plugins/sinks/slack/index.ts"
 import webhook from "../../plugins/sinks/webhook/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import { planLines } from "../../server/cli/apply/plan.ts"
 import { runApply } from "../../server/cli/apply/run.ts"
 import { runExport } from "../../server/cli/export/run.ts"
 import { GraphqlServer } from "../../server/http.ts"
@@ -206,7 +207,102 @@ describe("export, then apply to an empty server", () => {
   )
 })
 
+describe("export, then apply to the same server", () => {
+  const config = { url: `http://127.0.0.1:1/${SECRET}`, headers: { "x.key": SECRET } }
+  const exported = { url: "env:SINK_S__URL", headers: { "x.key": "env:SINK_S__HEADERS_X_KEY" } }
+  const applying = Effect.fnUntraced(function* (edit: object, env: Record<string, string> = {}) {
+    const [server, directory] = [yield* serve(env), yield* temporaryFolder]
+    yield* server.resources.putSink({ id: "s", module: "webhook", config })
+    yield* writeFiles(directory, { "sinks/s.json": { id: "s", module: "webhook", config: { ...exported, ...edit } } })
+    assert.notInclude(JSON.stringify(yield* server.apply(directory)), SECRET)
+    return (yield* contentOf(server)).sinks[0].config
+  })
+
+  it.live("changes nothing", () =>
+    Effect.gen(function* () {
+      const [server, directory] = [yield* serve({ SET: "set" }), yield* temporaryFolder]
+      yield* fill(server.resources, choices(0))
+      const expected = yield* contentOf(server)
+      yield* server.exportTo(directory)
+      const { changes } = yield* server.apply(directory)
+      assert.isEmpty(changes.filter(({ kind }: any) => kind !== "LIST"))
+      assert.deepStrictEqual(yield* contentOf(server), expected)
+    }),
+  )
+
+  it.live("keeps the secrets of an edited sink, unless their variables are set", () =>
+    Effect.gen(function* () {
+      assert.deepStrictEqual(yield* applying({ timeout_ms: 5 }), { ...config, timeout_ms: 5 })
+      assert.deepStrictEqual(yield* applying({}, { SINK_S__HEADERS_X_KEY: "new" }), { ...exported, url: config.url })
+    }),
+  )
+
+  it.live("carries no secret to another receiver", () =>
+    Effect.gen(function* () {
+      const url = "http://127.0.0.1:2/other"
+      for (const moved of [
+        applying({ url }),
+        applying({}, { SINK_S__URL: url }),
+        applying({ url: undefined, url_secret: "env:OTHER" }, { OTHER: url }),
+      ])
+        assert.match((yield* Effect.flip(moved)).message, /config\.headers: .*not kept, because config\.url/)
+      const copied = applying({ url, headers: { stolen: exported.url } })
+      assert.include((yield* Effect.flip(copied)).message, "SINK_S__URL is not set")
+    }),
+  )
+})
+
 describe("the commands", () => {
+  it.live("show old and new values, but no secret", () =>
+    Effect.gen(function* () {
+      const [{ apply }, directory] = [yield* serve(), yield* temporaryFolder]
+      const address = (i: number) => `0x${String(i).padStart(40, "0")}`
+      const version = (n: number) =>
+        writeFiles(directory, {
+          "networks/n.json": {
+            id: "n",
+            module: "evm-rpc",
+            config: { chain_id: 1, url: `http://127.0.0.1:${n}/${SECRET}` },
+          },
+          "lists/l.txt": `a\nb${n}`,
+          "monitors/m.json": {
+            ...monitor("m"),
+            selector: { kind: "event", event: "event T(uint8 v)", address: [3, 4, 5, 6, n, 7, 8, 9].map(address) },
+            predicate: `args.v > ${n}`,
+            message: `${"x".repeat(900)}${n}`,
+            ...(n === 2 && { severity: "info" }),
+          },
+        })
+      yield* Effect.andThen(version(1), apply(directory))
+      const plan = yield* Effect.andThen(version(2), apply(directory, { dryRun: true }))
+      assert.sameMembers(
+        planLines(plan)
+          .filter((line) => line.startsWith(" "))
+          .map((line) => line.trim().replaceAll(/x{9,}/g, "x")),
+        [
+          'config.url: "http://127.0.0.1:1/***" -> "http://127.0.0.1:2/***"',
+          `selector.address: ["${address(1)}"] and 7 unchanged -> ["${address(2)}"] and 7 unchanged`,
+          'predicate: "args.v > 1" -> "args.v > 2"',
+          'message: …x1" -> …x2"',
+          'severity: (not set) -> "info"',
+          'values: ["b1"] and 1 unchanged -> ["b2"] and 1 unchanged',
+        ],
+      )
+    }),
+  )
+
+  it.live("refuse a file, and a directory whose seeds would all be overlooked", () =>
+    Effect.gen(function* () {
+      const [{ apply }, root] = [yield* serve(), yield* temporaryFolder]
+      yield* writeFiles(root, { "seeds/monitors/m.json": monitor("m"), "empty/README.md": "" })
+      const refusal = (path: string) => Effect.map(Effect.flip(apply(join(root, path))), ({ message }) => message)
+      for (const path of ["seeds/monitors", "seeds/monitors/", ".", "seeds/monitors/m.json"])
+        assert.include(yield* refusal(path), `the seeds directory is probably ${join(root, "seeds")}`)
+      assert.include(yield* refusal("seeds/monitors/m.json"), "it is a file")
+      assert.isEmpty((yield* apply(join(root, "empty"))).changes)
+    }),
+  )
+
   it.live("write no file beside other seeds, and prune nothing because of a file that is not read", () =>
     Effect.gen(function* () {
       const [{ apply, exportTo, resources }, root] = [yield* serve(), yield* temporaryFolder]
@@ -291,6 +387,32 @@ describe("the commands", () => {
         assert.isEmpty(yield* resources.monitors)
       }),
     { tags: ["integration"] },
+  )
+})
+
+describe("a seed with a secret in the wrong place", () => {
+  it.live("is refused without quoting it", () =>
+    Effect.gen(function* () {
+      const { resources } = yield* serve()
+      const url = `http://127.0.0.1:1/${SECRET}`
+      const refusal = (text: string) =>
+        Effect.flip(resources.applySeeds([{ kind: "sink", path: "s.yaml", text: `id: s\nmodule: webhook\n${text}` }]))
+      for (const text of [
+        ...[":", "=", " "].flatMap((sign) => [`config: { url${sign}${url} }`, `config: { token${sign}${SECRET} }`]),
+        `config: { ${url} }`,
+        `config: { ${SECRET} }`,
+        `config: { url: http://127.0.0.1:1/?keys=a,${SECRET} }`,
+        `config: { headers: { Authorization Bearer ${SECRET} } }`,
+        `config: { headers: { key: a,${SECRET} } }`,
+        `config: { timeout_ms: 5 token:${SECRET} }`,
+        `config: { url: "\\U${SECRET}" }`,
+        `retry: { url:${url} }`,
+        `  url:${url}`,
+        `...\n%${SECRET}\n---`,
+      ])
+        assert.notInclude((yield* refusal(text)).message, SECRET)
+      assert.match((yield* refusal(`config: { url:${url} }`)).message, /url:\*\*\*: .*space after the colon \(line 3/)
+    }),
   )
 })
 

@@ -6,7 +6,9 @@ import { Effect, Exit, Layer, Logger, Scope } from "effect"
 import { afterEach, assert, beforeEach, describe, it } from "vitest"
 import { Seeds } from "../../core/services/seeds.ts"
 import { StorageError } from "../../core/storage/error.ts"
-import { followSeeds, readSeeds, type SeedsRefused } from "../../server/seeds.ts"
+import { openSeeds } from "../../server/cli/offline.ts"
+import { checkSeeds, followSeeds, readSeeds, type SeedsRefused } from "../../server/seeds.ts"
+import { SeedStatus, seedStatusLayer } from "../../server/seeds/status.ts"
 import { FakeEngine } from "./fake-engine.ts"
 import { waitUntilAsync } from "../support/wait.ts"
 
@@ -53,6 +55,22 @@ describe("the seeds directory", () => {
       { kind: "network", path: "networks/b.json", text: `{"id":"b"}` },
       { kind: "monitor", path: "monitors/m.json", text: `{"id":"m"}` },
     ])
+  })
+
+  it("fails the check if all its seeds are overlooked, while a server starts and reports it", async () => {
+    const [wrong, layer] = [
+      join(directory, "monitors"),
+      Layer.mergeAll(NodeServices.layer, new FakeEngine().layer, seedStatusLayer),
+    ]
+    const [checked, opened, followed] = await Effect.all([
+      Effect.flip(checkSeeds(wrong)),
+      Effect.flip(openSeeds(wrong)),
+      Effect.andThen(
+        followSeeds(wrong),
+        SeedStatus.use(({ refused }) => refused),
+      ),
+    ]).pipe(Effect.scoped, Effect.provide(layer), Effect.runPromise)
+    for (const { message } of [checked, opened, followed!.problems[0]!]) assert.include(message, "m.json is not read")
   })
 
   it("tells what lies where no seeds are read", async () => {

@@ -5,6 +5,7 @@ import { checkDefinitions, type CurrentDefinitions } from "../check-definitions.
 import { Refused } from "../error.ts"
 import { seedProblem } from "./keys.ts"
 import type { Seed } from "./read.ts"
+import { withStoredSecrets } from "./stored-secrets.ts"
 
 export const refuseSeeds = (problems: ReadonlyArray<Problem>) =>
   new Refused({ resource: "the set of seed files", problems: firstProblems(problems) })
@@ -14,16 +15,21 @@ export const idOf = ({ input }: Seed): string => String(input["id"])
 /**
  * Validates seeds as one set, whose definitions have the order of the seeds. Each problem names its file.
  *
- * @param known the problems that reading the files found, which are reported with the others
+ * @param unread the problems that reading the files found, which are reported with the others
  * @param deletedMonitors those that are deleted in the same transaction
  */
 export const checkSeeds = Effect.fnUntraced(function* (
   current: CurrentDefinitions,
   seeds: ReadonlyArray<Seed>,
-  known: ReadonlyArray<Problem>,
+  unread: ReadonlyArray<Problem>,
   deletedMonitors: ReadonlySet<string> = new Set(),
 ) {
-  const byKind = Map.groupBy(seeds, ({ kind }) => kind)
+  const completed = yield* Effect.forEach(seeds, (seed) => withStoredSecrets(current, seed))
+  const known = [...unread, ...completed.flatMap(({ problems }) => problems)]
+  const byKind = Map.groupBy(
+    completed.map(({ seed }) => seed),
+    ({ kind }) => kind,
+  )
   const ofKind = (kind: ResourceKind) => byKind.get(kind) ?? []
   const inputs = Object.fromEntries(RESOURCE_KINDS.map((kind) => [`${kind}s`, ofKind(kind).map(({ input }) => input)]))
   const checked = yield* checkDefinitions(

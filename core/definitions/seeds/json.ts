@@ -1,5 +1,6 @@
 import { findNodeAtLocation, type Node, type ParseErrorCode, parseTree, printParseErrorCode, visit } from "jsonc-parser"
 import { MAX_NESTING, tooDeep } from "../../model/nesting.ts"
+import { maskKey } from "../../plugin/mask.ts"
 import { type Diagnostic, type ParsedFile, Unreadable } from "./document.ts"
 
 /** Parses JSON that may have comments and trailing commas. It stops at the first error; later ones mostly follow from it. */
@@ -36,7 +37,7 @@ export const parse = (text: string): ParsedFile => {
           const object = open.at(-1)!
           object.key = key
           if (object.members instanceof Map && object.members.has(key))
-            warnings.push({ offset, message: `the key "${key}" is repeated; the last value is used` })
+            warnings.push({ offset, message: `the key "${maskKey(key)}" is repeated; the last value is used` })
         },
         onError: (code, offset) => {
           throw new Unreadable(offset, describe(code))

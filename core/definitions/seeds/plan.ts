@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util"
-import { Clock, Effect, Predicate, Result, type Schema } from "effect"
+import { Clock, Effect, Result, type Schema } from "effect"
 import { firstFew } from "../../base/text.ts"
 import { inTurns } from "../../base/in-turns.ts"
 import type { List } from "../../lists/list.ts"
@@ -14,14 +14,16 @@ import {
 } from "../../model/resource.ts"
 import { endOf, RouteDefinition, SilenceDefinition } from "../../model/routing.ts"
 import { decodeConfig } from "../../plugin/decode-config.ts"
+import { Plugins } from "../../plugin/registry.ts"
 import type { ListChange } from "../../storage/operations/lists.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { SeedRecord, Stored } from "../../storage/stored.ts"
 import { checkConflicts } from "../check-conflicts.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check-definitions.ts"
-import { changedKeys, DEFINED_KINDS, type DefinedKind, type Definition, storedOf } from "../stored-definitions.ts"
+import { lostSinks } from "../lost-sinks.ts"
+import { DEFINED_KINDS, type DefinedKind, type Definition, storedOf } from "../stored-definitions.ts"
 import { checkSeeds, idOf, refuseSeeds } from "./check.ts"
-import { toSeed } from "./keys.ts"
+import { changedValues, type Difference, differencesOf, itemsText } from "./differences.ts"
 import { fileOf, recordsOf } from "./origins.ts"
 import { type Deleted, ignoredWhilePruning, mayHoldSeeds, prunedBy, type PruneOptions, usesOfDeleted } from "./prune.ts"
 import type { ReadSeeds, Seed } from "./read.ts"
@@ -34,13 +36,15 @@ export interface ValueCounts {
   readonly adopted: number
 }
 
-/** What happens to one resource. It has no values, because they may be secret. */
+/** What happens to one resource. */
 export interface SeedChange {
   readonly kind: ResourceKind
   readonly id: string
   readonly action: "CREATE" | "CHANGE" | "DELETE"
   /** The keys that change, as seed files write them: `predicate`, `config.url`. */
   readonly keys: ReadonlyArray<string>
+  /** Their old and new values, with secrets masked. */
+  readonly differences: ReadonlyArray<Difference>
   /** Null unless it is a list. */
   readonly values: ValueCounts | null
 }
@@ -73,25 +77,21 @@ const isStored = (current: CurrentDefinitions, seed: Seed): boolean => {
   return Result.isSuccess(decoded) && isDeepStrictEqual(decoded.success, stored.definition)
 }
 
-/** Two levels deep. The keys further down in a config may be part of a secret. */
-const changedPaths = (before: object, after: object): ReadonlyArray<string> => {
-  const [was, is] = [toSeed(before), toSeed(after)]
-  return changedKeys(was, is).flatMap((key) => {
-    const [old, fresh] = [was[key], is[key]]
-    if (!Predicate.isObject(old) || !Predicate.isObject(fresh)) return [key]
-    return changedKeys(old, fresh).map((inner) => `${key}.${inner}`)
-  })
-}
-
-const countValues = Effect.fnUntraced(function* (list: List | undefined, { add, remove }: ListChange) {
+const compareMembers = Effect.fnUntraced(function* (list: List | undefined, { add, remove }: ListChange) {
   const isMember = (value: string) => list?.isMember(list.values.indexOf(value)) === true
-  const counts = { added: 0, removed: 0, adopted: 0 }
+  const added: Array<string> = []
+  const removed: Array<string> = []
   const seen = new Set<string>()
   yield* inTurns(add, (value) => {
-    if (seen.size < seen.add(value).size) counts[isMember(value) ? "adopted" : "added"]++
+    if (seen.size < seen.add(value).size && !isMember(value)) added.push(value)
   })
-  yield* inTurns(remove, (value) => void (counts.removed += Number(isMember(value))))
-  return counts
+  yield* inTurns(remove, (value) => {
+    if (isMember(value)) removed.push(value)
+  })
+  const values = { added: added.length, removed: removed.length, adopted: seen.size - added.length }
+  if (list === undefined || added.length + removed.length === 0) return { values, differences: [] }
+  const textOf = (items: ReadonlyArray<string>) => itemsText(items, list.count - removed.length, JSON.stringify)
+  return { values, differences: [{ key: "values", before: textOf(removed), after: textOf(added) }] }
 })
 
 /** A change, and what it is based on and leads to. */
@@ -99,30 +99,38 @@ type Step = readonly [SeedChange, unknown]
 
 const stepsOf = Effect.fnUntraced(function* (current: CurrentDefinitions, set: CheckedSet, deleted: Deleted) {
   const { lists } = current.catalog
+  const plugins = yield* Plugins
   const steps: Array<Step> = []
   const put = { ...set, monitors: set.monitors.map(({ stored }) => stored) }
   for (const kind of DEFINED_KINDS) {
     yield* inTurns<Stored<Definition>>(put[`${kind}s`], ({ definition, revision }) => {
       const { id } = definition
       const before = storedOf(current, kind, id)
-      const keys = before === undefined ? [] : changedPaths(before.definition, definition)
+      const keys = before === undefined ? [] : changedValues(before.definition, definition).map(([key]) => key)
       if (before !== undefined && keys.length === 0) return
-      steps.push([{ kind, id, action: before ? "CHANGE" : "CREATE", keys, values: null }, [before?.revision, revision]])
+      const differences = before === undefined ? [] : differencesOf(plugins, kind, before.definition, definition)
+      steps.push([
+        { kind, id, action: before ? "CHANGE" : "CREATE", keys, differences, values: null },
+        [before?.revision, revision],
+      ])
     })
   }
   for (const change of set.lists) {
     const { id, isNew, add, remove } = change
-    const values = yield* countValues(lists.all.get(id), change)
+    const { values, differences } = yield* compareMembers(lists.all.get(id), change)
     if (!isNew && values.added + values.removed + values.adopted === 0) continue
     // Not its revision: a list of deposit addresses changes all the time.
-    steps.push([{ kind: "list", id, action: isNew ? "CREATE" : "CHANGE", keys: [], values }, [add, remove]])
+    steps.push([
+      { kind: "list", id, action: isNew ? "CREATE" : "CHANGE", keys: [], differences, values },
+      [add, remove],
+    ])
   }
   for (const kind of RESOURCE_KINDS) {
     for (const id of deleted[kind]) {
       const list = kind === "list" ? lists.all.get(id)! : null
       const values = list && { added: 0, removed: list.count, adopted: 0 }
       const { revision } = kind === "list" ? list! : storedOf(current, kind, id)!
-      steps.push([{ kind, id, action: "DELETE", keys: [], values }, revision])
+      steps.push([{ kind, id, action: "DELETE", keys: [], differences: [], values }, revision])
     }
   }
   return steps
@@ -241,11 +249,16 @@ export const planSeeds = Effect.fnUntraced(function* (
 
   const steps = yield* stepsOf(current, set, deleted)
   const changes = steps.map(([change]) => change)
+  const lost = lostSinks(catalog, set, deleted)
   const plan: SeedPlan = {
     id: revisionOf(steps),
     changes,
     unchanged: seeds.length - changes.filter(({ action }) => action !== "DELETE").length,
-    warnings: [...warnings, ...followedWarnings(current, seeds, changes)],
+    warnings: [
+      ...warnings,
+      ...lost.map((text) => `after this change, ${text}`),
+      ...followedWarnings(current, seeds, changes),
+    ],
   }
   return { plan, set, deleted, records: yield* recordsFor(current, seeds, deleted) }
 })

@@ -5,6 +5,7 @@ import { canonicalJson } from "../../model/canonical.ts"
 import { firstProblems, type Problem, under } from "../../model/problem.ts"
 import { MAX_DEFINITION_BYTES, MAX_LIST_BYTES, type ResourceKind, tooLarge } from "../../model/resource.ts"
 import { type AbiFile, withAbi } from "./abi-file.ts"
+import { dataMessage, hasDataEntries, isDataText } from "./data-file.ts"
 import { type Diagnostic, type SeedDocument, positionsIn } from "./document.ts"
 import { toDefinition } from "./keys.ts"
 import { parseLines } from "./lines.ts"
@@ -56,18 +57,25 @@ export const sizeProblem = ({ kind, path }: Omit<SeedFile, "text">, bytes: numbe
   return bytes > limit ? { path, message: `${tooLarge(limit)}${advice}` } : null
 }
 
-/** Parses seed files into definitions. The definitions of a file with problems are included where possible. */
-export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>): Effect.fn.Return<ReadSeeds> {
+/**
+ * Parses seed files into definitions. The definitions of a file with problems are included where possible.
+ *
+ * @param isStrict also refuses a large file of data that may belong to another tool, as the API does
+ */
+export const readSeedFiles = Effect.fnUntraced(function* (
+  files: ReadonlyArray<SeedFile>,
+  { isStrict } = { isStrict: false },
+): Effect.fn.Return<ReadSeeds> {
   const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
   const readOne = (file: SeedFile) => {
     const large = sizeProblem(file, file.text.length)
-    if (large !== null) return Effect.succeed<ReadSeeds>({ seeds: [], problems: [large], warnings: [], ignored: [] })
+    if (large !== null) return Effect.succeed(refused(large))
     if (isLinesSeed(file)) return readLines(file)
     // Some deployments generate their JSON from YAML in the same folder.
     const generated = file.path.replace(/\.\w+$/, ".json")
     return !isJsonSeed(file) && jsonPaths.has(generated)
       ? Effect.succeed(ignored(file, `${generated} has the same name; rename or remove one of them`))
-      : readFile(file)
+      : readFile(file, isStrict)
   }
   // Thousands of files take seconds, in which deliveries and the renewal of leases must go on.
   const read = yield* Effect.forEach(files, (file) => Effect.tap(readOne(file), Effect.yieldNow))
@@ -79,6 +87,8 @@ export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<S
     ignored: read.flatMap((one) => one.ignored),
   }
 })
+
+const refused = (problem: Problem): ReadSeeds => ({ seeds: [], problems: [problem], warnings: [], ignored: [] })
 
 const ignored = ({ path }: SeedFile, reason: string): ReadSeeds => ({
   seeds: [],
@@ -114,7 +124,12 @@ const withListId = ({ kind, path }: SeedFile, document: SeedDocument): SeedDocum
     ? { value: { id: idOfFile(path), values: document.value }, offsetOf: (keys) => document.offsetOf(keys.slice(1)) }
     : document
 
-const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<ReadSeeds> {
+const readFile = Effect.fnUntraced(function* (file: SeedFile, isStrict: boolean): Effect.fn.Return<ReadSeeds> {
+  const asData = { path: file.path, message: dataMessage(file.kind) }
+  if (isDataText(file.kind, file.text)) {
+    const mustBeSeed = isStrict || (isJsonSeed(file) && !isRuleKind(file.kind))
+    return mustBeSeed ? refused(asData) : ignored(file, asData.message)
+  }
   const { parse } = yield* Effect.promise(() =>
     /\.ya?ml$/i.test(file.path) ? import("./yaml.ts") : import("./json.ts"),
   )
@@ -123,13 +138,16 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<
   const withPosition = positionsIn(text)
   const inFile = (diagnostic: Diagnostic): Problem => ({ path: file.path, message: withPosition(diagnostic) })
   const problems = errors.map(inFile)
-  const items = documents.flatMap((document) => itemsOf(withListId(file, document)))
-  const hasResources = isJsonSeed(file) ? items.length > 0 : items.some(({ value }) => resemblesResource(value))
+  const named = documents.map((document) => withListId(file, document))
+  const entries = named.flatMap(({ value }) => value)
+  const hasResources = isJsonSeed(file) ? entries.length > 0 : entries.some(resemblesResource)
   const isSeed = isRuleKind(file.kind)
-    ? definesRules(items, errors.length > 0 ? text : "")
+    ? definesRules(entries, errors.length > 0 ? text : "")
     : hasResources || errors.length > 0
   if (!isSeed) return ignored(file, `it defines no ${file.kind}`)
+  if (hasDataEntries(file.kind, entries)) return refused(asData)
 
+  const items = named.flatMap(itemsOf)
   const seeds: Array<Seed> = []
   for (const [index, item] of items.entries()) {
     const path = items.length === 1 ? file.path : `${file.path}[${index}]`
@@ -184,8 +202,8 @@ const RULE_KEYS = ["id", "match", "sinks", "until"]
  * Earlier releases did not read `routes/` and `silences/`, so any file there may belong to another tool, even one that
  * does not parse. It is ours if it has two of our keys.
  */
-const definesRules = (items: ReadonlyArray<SeedDocument>, unparsed: string): boolean =>
-  items.some(({ value }) => RULE_KEYS.filter((key) => Predicate.hasProperty(value, key)).length >= 2) ||
+const definesRules = (entries: ReadonlyArray<unknown>, unparsed: string): boolean =>
+  entries.some((value) => RULE_KEYS.filter((key) => Predicate.hasProperty(value, key)).length >= 2) ||
   RULE_KEYS.filter((key) => new RegExp(`\\b${key}["']?\\s*:`).test(unparsed)).length >= 2
 
 /** The offset of a field, or of its closest parent if it is missing. */

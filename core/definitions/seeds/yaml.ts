@@ -32,6 +32,8 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   NON_STRING_KEY: 'text that starts with "{" or "[" needs quotes',
   BLOCK_AS_IMPLICIT_KEY: 'check the indentation; text that contains ": " needs quotes',
   MULTILINE_IMPLICIT_KEY: 'expected "key: value", with an ordinary space after the colon',
+  BAD_DQ_ESCAPE: "invalid escape sequence; put text with a backslash in single quotes",
+  BAD_DIRECTIVE: 'unknown directive; text that starts with "%" needs quotes',
   UNEXPECTED_TOKEN: "unexpected text; check the quotes and the indentation",
 }
 
@@ -41,17 +43,19 @@ const MAX_EXPANSIONS = 250_000
 /** Twice what the library keeps for each word, sign and space, so that half of the heap stays free. */
 const HEAP_PER_LEXEME = 600
 
-/** Parses a text, and stops where it is too deep or too large for the steps that follow. Throws `Unreadable`. */
-function* tokensOf(text: string): Generator<CST.Token> {
-  const parser = new Parser()
+/** Counting takes a small part of the time of parsing, and no memory. Throws `Unreadable`. */
+const requireHeapFor = (text: string): void => {
   const heap = getHeapStatistics().heap_size_limit
-  let needed = 0
+  if (!new Lexer().lex(text).some((_, count) => count * HEAP_PER_LEXEME > heap)) return
+  const advice = "write it as JSON, move its addresses to a .txt list, or raise Node's --max-old-space-size"
+  throw new Unreadable(0, `it is too large for a heap of ${Math.round(heap / 2 ** 20)} MiB; ${advice}`)
+}
+
+/** Parses a text, unless it is too deep or too large for the steps that follow. Throws `Unreadable`. */
+function* tokensOf(text: string): Generator<CST.Token> {
+  requireHeapFor(text)
+  const parser = new Parser()
   for (const lexeme of new Lexer().lex(text)) {
-    needed += HEAP_PER_LEXEME
-    if (needed > heap) {
-      const advice = "write it as JSON, move its addresses to a .txt list, or raise Node's --max-old-space-size"
-      throw new Unreadable(parser.offset, `it is too large for a heap of ${Math.round(heap / 2 ** 20)} MiB; ${advice}`)
-    }
     yield* parser.next(lexeme)
     // The stack also holds the document and a scalar.
     if (parser.stack.length > MAX_NESTING + 2) throw new Unreadable(parser.offset, `it ${tooDeep()}`)

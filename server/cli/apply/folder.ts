@@ -1,8 +1,11 @@
 import { Effect, FileSystem } from "effect"
+import { dataMessage, isDataText } from "../../../core/definitions/seeds/data-file.ts"
+import { isLinesSeed } from "../../../core/definitions/seeds/read.ts"
 import { firstProblems, type Problem, problemText } from "../../../core/model/problem.ts"
 import { tooLarge } from "../../../core/model/resource.ts"
 import { MAX_UPLOAD_BYTES } from "../../http/upload.ts"
 import { readDirectory } from "../../seeds/directory.ts"
+import { adviceFor, overlookedIn } from "../../seeds/overlooked.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { oneLine } from "../client/table.ts"
 
@@ -21,14 +24,23 @@ const RESERVED_BYTES = 10_000
 export const readFolder = Effect.fnUntraced(function* (directory: string) {
   yield* (yield* FileSystem.FileSystem).readDirectory(directory).pipe(
     Effect.mapError((cause) => {
-      const why = cause.reason._tag === "NotFound" ? "it does not exist" : cause.message
+      const reasons: Partial<Record<typeof cause.reason._tag, string>> = {
+        NotFound: "it does not exist",
+        PermissionDenied: "this user may not read it",
+        BadResource: `it is a file, and apply takes a whole directory; ${adviceFor(directory)}`,
+      }
+      const why = reasons[cause.reason._tag] ?? cause.message
       return new CommandFailed({ cause, reason: `cannot read the directory ${directory}: ${why}` })
     }),
   )
-  const { files, ignored, ...read } = yield* readDirectory(directory)
-  const problems = [...read.problems]
+  const read = yield* readDirectory(directory)
+  const { files, ignored } = read
+  const problems = [...read.problems, ...(yield* overlookedIn(directory, read))]
   const abis = new Map<string, unknown>()
   for (const file of files) {
+    // The server would refuse it too, but only after the upload.
+    if (!isLinesSeed(file) && isDataText(file.kind, file.text))
+      problems.push({ path: file.path, message: dataMessage(file.kind) })
     for (const [path, abi] of Object.entries(file.abis ?? {})) {
       if ("abi" in abi) abis.set(path, abi.abi)
       else problems.push({ path: file.path, message: `its ABI file ${JSON.stringify(path)} ${abi.problem}` })

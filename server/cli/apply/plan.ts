@@ -12,6 +12,13 @@ const Plan = Schema.Struct({
       id: Schema.String,
       action: Schema.Literals(["CREATE", "CHANGE", "DELETE"]),
       keys: Schema.Array(Schema.String),
+      differences: Schema.Array(
+        Schema.Struct({
+          key: Schema.String,
+          before: Schema.NullOr(Schema.String),
+          after: Schema.NullOr(Schema.String),
+        }),
+      ),
       values: Schema.NullOr(Schema.Struct({ added: Schema.Int, removed: Schema.Int, adopted: Schema.Int })),
     }),
   ),
@@ -24,7 +31,7 @@ type Change = Plan["changes"][number]
 export const APPLY = operation(
   `mutation ($files: [SeedFileInput!]!, $abis: JSON, $prune: Boolean, $pruneLists: Boolean, $dryRun: Boolean, $ifPlan: ID) {
     applySeeds(files: $files, abis: $abis, prune: $prune, pruneLists: $pruneLists, dryRun: $dryRun, ifPlan: $ifPlan) {
-      id changes { kind id action keys values { added removed adopted } } unchanged warnings
+      id changes { kind id action keys differences { key before after } values { added removed adopted } } unchanged warnings
     }
   }`,
   Schema.Struct({ applySeeds: Plan }),
@@ -51,12 +58,17 @@ const detailsOf = ({ keys, values }: Change): ReadonlyArray<string> => {
   ]
 }
 
-/** A line for each change and each warning. */
+/** A line for each change, each changed value and each warning. */
 export const planLines = ({ changes, warnings }: Plan): ReadonlyArray<string> => [
-  ...changes.map((change) => {
+  ...changes.flatMap((change) => {
     const { sign, style } = ACTIONS[change.action]
     const details = detailsOf(change).join(", ")
-    return style(oneLine(`${sign} ${change.kind.toLowerCase()} ${change.id}`)) + (details && oneLine(`: ${details}`))
+    return [
+      style(oneLine(`${sign} ${change.kind.toLowerCase()} ${change.id}`)) + (details && oneLine(`: ${details}`)),
+      ...change.differences.map(({ key, before, after }) =>
+        oneLine(`    ${key}: ${before ?? "(not set)"} -> ${after ?? "(not set)"}`),
+      ),
+    ]
   }),
   ...warnings.map((warning) => `${colour.warning("warning")}: ${oneLine(warning)}`),
 ]

@@ -89,7 +89,9 @@ export const runExport = Effect.fnUntraced(function* (options: {
   )
   const secrets = [
     "",
-    colour.warning("Secrets were not exported. Set these variables on the server to which you apply the seeds:"),
+    colour.warning(
+      "Secrets were not exported. This server keeps them if you apply the seeds to it. On any other, set these variables:",
+    ),
     table(
       ["VARIABLE", "SECRET"].map((text) => [text, colour.heading] as const),
       variables.map(({ name, kind, id, path }) => [name, `${path} of ${kind} ${id}`]),

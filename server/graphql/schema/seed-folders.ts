@@ -1,6 +1,7 @@
 import { Context, Effect, Predicate } from "effect"
 import { Conflict, NotFound } from "../../../core/definitions/error.ts"
 import type { AbiFile } from "../../../core/definitions/seeds/abi-file.ts"
+import type { Difference } from "../../../core/definitions/seeds/differences.ts"
 import type { ExportedSeed, SecretVariable } from "../../../core/definitions/seeds/export.ts"
 import type { SeedChange, SeedPlan, ValueCounts } from "../../../core/definitions/seeds/plan.ts"
 import { revisionOf } from "../../../core/model/canonical.ts"
@@ -139,6 +140,15 @@ const SeedActionType = builder.enumType("SeedAction", {
   },
 })
 
+const DifferenceType = builder.objectRef<Difference>("SeedDifference").implement({
+  description: "The old and the new value of a key, as short text for people. Secrets are masked.",
+  fields: (t) => ({
+    key: t.exposeString("key", { description: "Such as `predicate` or `config.url`." }),
+    before: t.exposeString("before", { nullable: true, description: "Null if the key was not set." }),
+    after: t.exposeString("after", { nullable: true, description: "Null if the key is no longer set." }),
+  }),
+})
+
 const SeedChangeType = builder.objectRef<SeedChange>("SeedChange").implement({
   description: "What happens to one resource.",
   fields: (t) => ({
@@ -146,6 +156,10 @@ const SeedChangeType = builder.objectRef<SeedChange>("SeedChange").implement({
     id: t.exposeID("id", { description: "The resource's id." }),
     action: t.expose("action", { type: SeedActionType, description: "What happens to it." }),
     keys: t.exposeStringList("keys", { description: "The keys that change, such as `config.url`." }),
+    differences: t.expose("differences", {
+      type: [DifferenceType],
+      description: "The old and new values. A key is missing here if only its secret changes.",
+    }),
     values: t.expose("values", { type: ValueCountsType, nullable: true, description: "Null unless it is a list." }),
   }),
 })
@@ -156,7 +170,9 @@ const SeedPlanType = builder.objectRef<SeedPlan>("SeedPlan").implement({
     id: t.exposeID("id", { description: "Equal for the same changes to the same revisions; see `ifPlan`." }),
     changes: t.expose("changes", { type: [SeedChangeType], description: "Deletions come last." }),
     unchanged: t.exposeInt("unchanged", { description: "How many resources are as their seeds define them." }),
-    warnings: t.exposeStringList("warnings", { description: "Probable mistakes, and what pruning keeps." }),
+    warnings: t.exposeStringList("warnings", {
+      description: "Probable mistakes, the sinks that monitors lose, and what pruning keeps.",
+    }),
   }),
 })
 

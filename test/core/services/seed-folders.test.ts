@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect } from "effect"
+import { Context, Effect, Logger } from "effect"
 import { type SeedFile, Seeds } from "../../../core/index.ts"
 import type { ApplyOptions, SeedPlan } from "../../../core/services/seed-folders.ts"
 import { StorageError } from "../../../core/storage/error.ts"
@@ -100,7 +100,67 @@ describe("applying a folder", () => {
   )
 })
 
+describe("a file of data in place of definitions", () => {
+  const addresses = Array.from({ length: 30_000 }, (_, i) => `0x${String(i).padStart(40, "0")}`)
+  const rows = addresses.map((address, i) => ({ id: `c${i}`, address }))
+
+  it.live.each([
+    ["monitor", "json", addresses],
+    ["monitor", "json", addresses.slice(0, 500)],
+    ["monitor", "json", [JSON.parse(monitor("m").text), ...addresses]],
+    ["monitor", "yaml", addresses],
+    ["sink", "json", Object.fromEntries(addresses.map((address) => [address, 1]))],
+    ["network", "json", { rows }],
+    ["route", "json", addresses],
+    ["list", "json", rows],
+  ] as const)("is refused as a whole: %#", ([kind, type, data]) =>
+    Effect.gen(function* () {
+      const { refusal } = yield* start()
+      const message = yield* refusal([{ kind, path: `data.${type}`, text: JSON.stringify(data) }])
+      assert.match(message, /refused: data\.\w+: it holds data, not \w+s.* in lists\/$/)
+    }),
+  )
+
+  it.live("is ignored among a server's own seeds, where it may belong to another tool", () =>
+    Effect.gen(function* () {
+      const [{ seeds }, text] = [yield* start(), JSON.stringify(addresses)]
+      const others = [
+        { kind: "monitor", path: "a.yaml", text },
+        { kind: "route", path: "b.json", text },
+      ] as const
+      assert.strictEqual(yield* seeds.apply([...others, { kind: "list", path: "c.json", text }]), 1)
+    }),
+  )
+})
+
 describe("pruning", () => {
+  it.live("names the monitors that lose a sink, as does an edit of a route or monitor", () =>
+    Effect.gen(function* () {
+      const { apply, resources } = yield* start()
+      const route = (id: string, sinks = ["ledger"]) => file("route", { id, match: { severity: "warning" }, sinks })
+      const rest = [...base, sink("ledger"), monitor("routed", { sinks: undefined })]
+      yield* apply([...rest, route("books")])
+      const warningsOf = (files: ReadonlyArray<SeedFile>, prune = false) =>
+        Effect.map(resources.applySeeds(files, { prune, dryRun: true }), ({ warnings }) =>
+          warnings.filter((warning) => warning.includes("reach")),
+        )
+      const lose = 'after this change, these monitors no longer reach sink "ledger": "m"'
+      assert.deepStrictEqual(yield* warningsOf(rest, true), [
+        `${lose}, "routed"`,
+        'after this change, these monitors reach no sink: "routed"',
+      ])
+      assert.deepStrictEqual(yield* warningsOf([route("books", ["out"])]), [`${lose}, "routed"`])
+      assert.deepStrictEqual(yield* warningsOf([monitor("m", { severity: "info" })]), [lose])
+      assert.isEmpty(yield* warningsOf([...rest, route("renamed")], true))
+      assert.isEmpty(yield* warningsOf([network(), sink("out"), monitor("other")], true))
+
+      const log: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => void log.push(String(message)))])
+      yield* Effect.provide(resources.deleteRoute("books"), logger)
+      assert.include(log.join(), 'no longer reach sink "ledger": "m", "routed"')
+    }),
+  )
+
   it.live("deletes every kind in the transaction that puts the rest, and the matches go on", () =>
     Effect.gen(function* () {
       const state = { writes: 0, fails: false }

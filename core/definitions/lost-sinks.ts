@@ -1,0 +1,37 @@
+import type { Catalog } from "./catalog.ts"
+import type { CheckedSet } from "./check-definitions.ts"
+import { makeRoutes } from "./routing.ts"
+import { quoted } from "./rule-warnings.ts"
+
+/** Says which monitors lose which sinks by a change. Call it before the change reaches the catalog. */
+export const lostSinks = (
+  catalog: Catalog,
+  { monitors = [], routes = [] }: Partial<CheckedSet>,
+  deleted: { readonly route: ReadonlySet<string>; readonly monitor?: ReadonlySet<string> },
+): ReadonlyArray<string> => {
+  const changesRoutes = routes.length + deleted.route.size > 0
+  const future = changesRoutes ? makeRoutes() : catalog.routes
+  if (changesRoutes) future.change([...catalog.routes.all.values()])
+  const rerouted = changesRoutes ? catalog.monitorsOfRules(future.change(routes, [...deleted.route])) : []
+  const concerned = [...rerouted, ...monitors.map(({ stored }) => stored.definition)]
+
+  const losses: Array<{ readonly id: string; readonly sink: string }> = []
+  const unrouted: Array<string> = []
+  for (const [id, monitor] of new Map(concerned.map((one) => [one.id, one]))) {
+    const before = catalog.monitors.get(id)?.stored.definition
+    if (before === undefined || deleted.monitor?.has(id)) continue
+    const remaining = new Set(future.of(monitor))
+    const lost = catalog.effectiveSinks(before).filter((sink) => !remaining.has(sink))
+    // Whoever removes one of a monitor's own sinks, or writes `sinks: []`, means that.
+    const routed = lost.filter((sink) => !before.sinks?.includes(sink))
+    for (const sink of routed) losses.push({ id, sink })
+    if (remaining.size === 0 && (monitor.sinks === undefined ? lost : routed).length > 0) unrouted.push(id)
+  }
+  return [
+    ...Array.from(
+      Map.groupBy(losses, ({ sink }) => sink),
+      ([sink, same]) => `these monitors no longer reach sink "${sink}": ${quoted(same.map(({ id }) => id))}`,
+    ),
+    ...(unrouted.length === 0 ? [] : [`these monitors reach no sink: ${quoted(unrouted)}`]),
+  ]
+}

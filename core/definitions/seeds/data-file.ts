@@ -1,0 +1,37 @@
+import { Predicate } from "effect"
+import type { ResourceKind } from "../../model/resource.ts"
+
+/*
+ * Recognises data that lies among the seeds by mistake, such as a million addresses in monitors/. Checking each entry as
+ * a definition would take minutes, and more memory than a server has.
+ */
+
+/** A key that every definition of a kind has. */
+const REQUIRED_KEY: Readonly<Record<ResourceKind, string>> = {
+  network: "module",
+  sink: "module",
+  monitor: "selector",
+  list: "values",
+  route: "sinks",
+  silence: "until",
+}
+
+/** A shorter text is cheap to parse, which gives a more exact message. */
+const LONG_TEXT = 2 ** 20
+
+/** Up to this many entries without the key get a problem each. */
+const MAX_STRAYS = 100
+
+/** Whether a long text can hold no definition. It is not parsed. */
+export const isDataText = (kind: ResourceKind, text: string): boolean => {
+  if (text.length < LONG_TEXT || new RegExp(`\\b${REQUIRED_KEY[kind]}["']?\\s*:`).test(text)) return false
+  // A list may also be a plain array of its values.
+  return kind !== "list" || /^\s*(?:\{|\[\s*[[{]|- \w+: )/.test(text)
+}
+
+/** Whether many entries of a parsed file cannot be definitions. */
+export const hasDataEntries = (kind: ResourceKind, entries: ReadonlyArray<unknown>): boolean =>
+  entries.filter((entry) => !Predicate.hasProperty(entry, REQUIRED_KEY[kind])).length > MAX_STRAYS
+
+export const dataMessage = (kind: ResourceKind): string =>
+  `it holds data, not ${kind}s, each of which has the keys id and ${REQUIRED_KEY[kind]}; addresses belong in a .txt or .csv file in lists/`
