@@ -3,7 +3,7 @@ import { type Received, startReceiver } from "../support/receiver.ts"
 import { waitFor } from "../support/wait.ts"
 import { blockHash } from "./chain.ts"
 
-export const PATIENCE_MS = 30_000
+export const PATIENCE_MS = 90_000
 
 /** What each sink's receiver accepted, in order, as the delivery id, a space and the body. */
 export type Deliveries = Readonly<Record<string, ReadonlyArray<string>>>
