@@ -1,4 +1,6 @@
+import { formatTime } from "../../core/base/format.ts"
 import { nextOf } from "../../core/model/cursor.ts"
+import { endOf } from "../../core/model/routing.ts"
 import { rewindCommand } from "../../core/network/rewind-command.ts"
 import type { Restored, RestoredNetwork } from "../../core/storage/backup/restore.ts"
 
@@ -17,9 +19,30 @@ const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }:
   )
 }
 
+const CONSEQUENCES = [
+  ["revived", "Resources that the replaced database did not have are back"],
+  ["reverted", "Resources that were changed are again as they were in the backup"],
+  ["dropped", "Warning: resources that are not in the backup are gone"],
+  ["interrupted", "Warning: the backfills or rechecks of these have ended unfinished"],
+  ["unpaused", "No longer paused"],
+  ["paused", "Paused until you resume them"],
+  ["disabled", "These monitors are disabled, and match nothing until you enable them"],
+] as const
+
+function* describeConsequences(restored: Restored): Iterable<string> {
+  for (const [kind, text] of CONSEQUENCES) if (restored[kind].length > 0) yield `${text}: ${restored[kind].join(", ")}.`
+  for (const silence of restored.silences) {
+    const { id, match, sinks } = silence
+    const monitors = Object.keys(match).length === 0 ? "all monitors" : JSON.stringify(match)
+    const destinations = sinks?.join(", ") ?? "all destinations"
+    yield `Warning: silence ${id} keeps the matches of ${monitors} from ${destinations} until ${formatTime(endOf(silence))}.`
+    yield `  To end it, start the server and send \`mutation { deleteSilence(id: "${id}") }\` to the API.`
+  }
+}
+
 /** What an operator must know after a restore, as lines. */
 export function* describeRestore(restored: Restored): Iterable<string> {
-  const { networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, paused, isUnsafeMove } = restored
+  const { networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, isUnsafeMove } = restored
   if (keptAs !== null) yield `The replaced database is kept as ${keptAs}.`
   for (const network of networks) yield `Network ${network.id} ${describeNetwork(network, restored)}`
   if (takenOver !== null && takenOver.added.length > 0) {
@@ -29,7 +52,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     yield `Alerts that a change after the backup resolved fire again, with new ids. Monitors: ${takenOver.resumed.join(", ")}.`
   }
   if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
-  if (paused.length > 0) yield `Paused until you resume them: ${paused.join(", ")}.`
+  yield* describeConsequences(restored)
   for (const { network, after } of forgotten) {
     yield `Warning: a reset after an earlier restore made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
     yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, null)}`
@@ -42,8 +65,10 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   yield "What was delivered after the backup is unknown, so a new generation starts:"
   yield "  Matches that still hold are delivered again, with the same match id and a new delivery id."
   yield '  Matches that were orphaned since are not retracted. Sinks with "resets": true get a reset.'
-  if (takenOver === null)
+  if (takenOver === null) {
+    yield "  Resources, lists and the audit log are as in the backup. Repeat later changes: an address that was added since is not watched."
     yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
+  }
   yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
   yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`
   yield "  Subscribers get STALE_POSITION for their old positions."

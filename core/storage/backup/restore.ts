@@ -1,8 +1,10 @@
+import { basename } from "node:path"
 import { Clock, Effect } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import { GENERATION, generationAt, restoredAt } from "../generation.ts"
 import { unknownMigration } from "../migrations/index.ts"
 import type { Native } from "../sqlite/native.ts"
+import { auditRestore, type Consequences, readConsequences, rereadingIn } from "./consequences.ts"
 import type { Database } from "./database.ts"
 import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
 import { checksumHolds, workFile } from "./file.ts"
@@ -26,7 +28,7 @@ export interface RestoredNetwork {
   readonly isLost: boolean
 }
 
-export interface Restored {
+export interface Restored extends Consequences {
   readonly networks: ReadonlyArray<RestoredNetwork>
   readonly isNewGeneration: boolean
   readonly takenOver: TakenOver | null
@@ -34,8 +36,6 @@ export interface Restored {
   readonly isUnsafeMove: boolean
   /** Where receivers were reset to before the backup's end, because an older backup was restored first. */
   readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor }>
-  /** The paused networks and sinks. */
-  readonly paused: ReadonlyArray<string>
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
   /** An embedding program's tables that are in the backup and were not restored. */
@@ -66,14 +66,16 @@ const unpack = Effect.fnUntraced(function* (file: string, place: string) {
   return work
 })
 
+interface Request {
+  readonly file: string
+  readonly mode: RestoreMode
+  readonly fixed: FixedFields
+  readonly now: number
+}
+
 /** Turns the copy of a backup into the restored database. */
-const prepare = (
-  native: Native,
-  replaced: string | null,
-  mode: RestoreMode,
-  generation: number,
-  fixed: FixedFields,
-) => {
+const prepare = (native: Native, replaced: string | null, { file, mode, fixed, now }: Request) => {
+  const generation = generationAt(now)
   const inBackup = column(native, "SELECT id FROM networks ORDER BY id").map((id) => ({
     id,
     cursor: resumeCursor(native, id),
@@ -101,13 +103,11 @@ const prepare = (
     }
     startGeneration(native, generation)
   }
+  const rereading = rereadingIn(native, "main")
   for (const { id } of lost) markRestored(native, id)
   const hasOwners = column(native, "SELECT network FROM pipelines WHERE lease_owner IS NOT NULL").length > 0
-  const paused = column(
-    native,
-    `SELECT 'networks/' || network FROM pipelines WHERE paused = 1
-    UNION SELECT 'sinks/' || id FROM sinks WHERE paused IS NOT NULL`,
-  )
+  const consequences = readConsequences(native, replaced !== null, rereading, now)
+  auditRestore(native, { time: now, file: basename(file), mode, isNewGeneration }, consequences)
   // The owners in the backup are gone, and the next server need not wait for their leases.
   native.exec(`UPDATE pipelines SET epoch = epoch + 1, lease_owner = NULL, lease_until = 0;
     UPDATE blockwatcher_action_deliveries SET lease_until = 0 WHERE state = 'running';
@@ -117,7 +117,7 @@ const prepare = (
     isNewGeneration,
     takenOver,
     forgotten,
-    paused,
+    ...consequences,
     isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
   }
 }
@@ -138,7 +138,7 @@ export const restore = Effect.fnUntraced(function* (
   const prepared = yield* Effect.gen(function* () {
     const replaced = target.state === "readable" ? yield* unpack(keepAs, place) : null
     const { native } = yield* useFile(work)
-    return yield* attempt(`restore ${file}`, () => prepare(native, replaced, mode, generation, fixed))
+    return yield* attempt(`restore ${file}`, () => prepare(native, replaced, { file, mode, fixed, now }))
   }).pipe(Effect.scoped)
   // Another restore in the same second would start the same generation.
   if (prepared.isNewGeneration) yield* Effect.sleep(restoredAt(generation) + 1 - (yield* Clock.currentTimeMillis))

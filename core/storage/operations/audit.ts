@@ -98,14 +98,16 @@ export const auditSql = {
     WHERE actor = $1 AND no_effect = 1 ORDER BY ${SEQ} DESC LIMIT $3 OFFSET $2`)}`,
 }
 
+/** The text and the values of a statement that puts these rows. */
+export const auditStatement = (rows: ReadonlyArray<AuditRow>) =>
+  [upsert(rows.map(() => "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)").join()), ...rows.flatMap(tupleOf)] as const
+
 /** Rows per statement. */
 const BATCH = 100
 
 /** Like `putAuditRow`, in the transaction of a change. */
 export const putAuditRows = async (em: EntityManager, rows: ReadonlyArray<AuditRow>): Promise<void> => {
-  for (const some of Array.chunksOf(rows, BATCH)) {
-    await execute(em, upsert(some.map(() => "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)").join()), ...some.flatMap(tupleOf))
-  }
+  for (const some of Array.chunksOf(rows, BATCH)) await execute(em, ...auditStatement(some))
 }
 
 /** The writes belong to no network. Each is one statement, which commits by itself, so `read` can run it. */

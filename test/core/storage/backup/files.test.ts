@@ -35,12 +35,13 @@ const failure = <A, E extends { readonly message: string }, R>(effect: Effect.Ef
 const tablesIn = (path: string) =>
   sql(path, "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite_%'").map(({ name }) => name)
 
-/** All rows, without the numbers that a move raises. */
+/** All rows, without the numbers that a move raises, and its entry in the audit log. */
 const contents = (path: string) => ({
   ...Object.fromEntries(
     TABLES.filter((table) => table !== "counters" && tablesIn(path).includes(table)).map((table) => [
       table,
       sql(path, `SELECT * FROM ${table} ORDER BY 1, 2`)
+        .filter(({ operation }) => operation !== "restore")
         .map((row) => JSON.stringify({ ...row, epoch: 0 }))
         .toSorted(),
     ]),

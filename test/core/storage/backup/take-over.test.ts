@@ -64,7 +64,7 @@ describe.each(DATABASES)("taking over on %s", (name) => {
       sql(path, add("earlier"))
       const file = yield* copyOf(path)
       sql(path, add("later"), "DELETE FROM blockwatcher_audit WHERE id = 'earlier'")
-      const rows = "SELECT id FROM blockwatcher_audit ORDER BY seq"
+      const rows = "SELECT id FROM blockwatcher_audit WHERE operation <> 'restore' ORDER BY seq"
       const expected = [...sql(file, rows), ...sql(path, rows)]
       yield* restoreInto(path, file, "auto")
       assert.lengthOf(expected, 2)

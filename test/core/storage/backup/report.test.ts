@@ -1,0 +1,100 @@
+import { readFileSync, writeFileSync } from "node:fs"
+import { gunzipSync } from "node:zlib"
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { AuditLog, Blockwatcher } from "../../../../core/index.ts"
+import { restore, type RestoreMode } from "../../../../core/storage/backup/restore.ts"
+import { describeRestore } from "../../../../server/cli/restore-report.ts"
+import { recorded } from "../../../released/releases.ts"
+import { acceptingPlugin, FAR_FUTURE } from "../../../support/routing.ts"
+import { resourcesOf, type Runtime } from "../../../support/runtime.ts"
+import { allTransfers } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+
+const using = <A, E>({ storage }: TestDatabase, use: (runtime: Runtime) => Effect.Effect<A, E>, resources = {}) => {
+  const plugins = [scriptedSource(new ScriptedFeed()), acceptingPlugin("chat", true)]
+  const layer = Blockwatcher.layer({ storage, plugins, resources, startAfter: Effect.never })
+  return Effect.scoped(Effect.flatMap(Layer.build(layer), use))
+}
+
+const inBackup = {
+  networks: [{ id: "test", module: "scripted", config: {} }],
+  sinks: [{ id: "chat", module: "chat", config: {} }],
+  monitors: [allTransfers([], { enabled: false }), allTransfers(["chat"], { id: "renamed" })],
+  lists: ["retired", "same", "wallets"].map((id) => ({ id, values: ["a"] })),
+  silences: [{ id: "quiet", match: { severity: ["critical"] }, until: FAR_FUTURE }],
+}
+
+/** Returns a backup, after which the operator has undone everything in it that holds back matches. */
+const backUpAndChange = Effect.fnUntraced(function* (database: TestDatabase) {
+  yield* using(database, (runtime) => resourcesOf(runtime).pauseSink("chat"), inBackup)
+  const file = yield* backUp(database)
+  yield* using(database, (runtime) => {
+    const resources = resourcesOf(runtime)
+    return Effect.all([
+      resources.deleteSilence("quiet"),
+      resources.resumeSink("chat"),
+      resources.putMonitor(allTransfers([])),
+      resources.deleteMonitor("renamed"),
+      resources.putRoute({ id: "page", match: {}, sinks: ["chat"] }),
+      resources.putList({ id: "wallets", values: ["a", "b"] }),
+      resources.deleteList("retired"),
+    ])
+  })
+  return file
+})
+
+const restoreAndRead = Effect.fnUntraced(function* (database: TestDatabase, file: string, mode: RestoreMode) {
+  const report = [...describeRestore(yield* restore(database, file, mode))].join("\n")
+  assert.match(report, /Warning: silence quiet .*"critical".* until \d{4}-.*\n.*deleteSilence\(id: "quiet"\)/)
+  assert.match(report, /disabled.*: all\.$/m)
+  const { entries } = yield* using(database, (runtime) => Context.get(runtime, AuditLog).entries())
+  const entry = entries.at(-1)!
+  assert.deepInclude(entry, { operation: "restore", outcome: "SUCCEEDED", arguments: { file: "file", mode } })
+  assert.deepInclude(entry.after, { silences: ["quiet"], disabled: ["all"] })
+  return { report, entry }
+})
+
+describe.each(DATABASES)("a restore on %s names, also in the audit log,", (name) => {
+  const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
+  const revived = ["lists/retired", "monitors/renamed", "silences/quiet"]
+
+  it.live("what it revives and reverts when it takes over, and what holds back matches after a move", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      const file = yield* backUpAndChange(database)
+      const { report, entry } = yield* restoreAndRead(database, file, "auto")
+      assert.include(report, `are back: ${revived.join(", ")}.`)
+      assert.include(report, "as they were in the backup: monitors/all.")
+      assert.notMatch(report, /are gone|Paused/)
+      assert.deepInclude(entry.after, { revived, reverted: ["monitors/all"], dropped: [] })
+
+      const moved = yield* restoreAndRead(yield* newDatabase, file, "move")
+      assert.include(moved.report, "Paused until you resume them: sinks/chat.")
+      assert.notMatch(moved.report, /are back|are gone/)
+    }),
+  )
+
+  it.live("what a new generation drops", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      const { report, entry } = yield* restoreAndRead(database, yield* backUpAndChange(database), "new-generation")
+      assert.include(report, "are gone: routes/page.")
+      assert.include(report, "as they were in the backup: lists/wallets, monitors/all.")
+      assert.deepInclude(entry.after, { revived, dropped: ["routes/page"], paused: ["sinks/chat"] })
+    }),
+  )
+})
+
+it.live("a new generation names the backfill and the pause that it ends, but no expired silence", () =>
+  Effect.gen(function* () {
+    const [file, path] = [yield* newPath, yield* newPath]
+    for (const copy of [file, path]) writeFileSync(copy, gunzipSync(readFileSync(recorded("c8cbbf5", "sqlite.db.gz"))))
+    sql(path, "UPDATE pipelines SET paused = 1 WHERE network = 'main'", "DELETE FROM silences")
+    const report = [...describeRestore(yield* restore(onSqlite(path), file, "new-generation"))].join("\n")
+    assert.include(report, "have ended unfinished: monitors/history.")
+    assert.include(report, "No longer paused: networks/main.")
+    assert.notInclude(report, "silence")
+  }),
+)
