@@ -179,6 +179,14 @@ groups:
           summary: "{{ $labels.instance }} cannot use its tokens file, so a removed token may still be valid."
           description: "The server's log names the problem. The next start will fail."
 
+      - alert: BlockwatcherSubscriptionUnmatched
+        expr: blockwatcher_trouble_start_time_seconds{cause="subscription_unmatched"}
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A client of {{ $labels.instance }} subscribes to a monitor or network that does not exist."
+          description: "blockwatcher status names it. The client gets nothing meanwhile."
+
   # A rule that yields to other alerts waits longer than they do.
   - name: blockwatcher-consequences
     rules:

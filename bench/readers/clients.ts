@@ -33,7 +33,7 @@ export const transports: Record<Transport, Subscribe> = {
       response.setEncoding("utf8").on("data", (chunk: string) => {
         const events = (rest + chunk).split("\n\n")
         rest = events.pop()!
-        for (const event of events) if (event !== ":") onMessage(event)
+        for (const event of events) if (!event.startsWith(":")) onMessage(event)
       })
     })
     sent.on("error", onEnd).on("close", onEnd).end(JSON.stringify(payload))

@@ -12,12 +12,15 @@ import {
   itemFilter,
   newestOf,
   OLDEST,
+  type Origin,
   type Positions,
   positionsBefore,
   staleness,
 } from "./position.ts"
 import { awaitSlice } from "./time-slices.ts"
 import { matchView } from "./view.ts"
+
+type Request = MatchesRequest & Origin
 
 interface Found {
   readonly network: string
@@ -70,7 +73,7 @@ const searchesOf = (request: MatchesRequest, monitors: MonitorTable, { after, up
     })
 
 /** The oldest matches, network by network. The first page records the newest positions, and later pages stop there. */
-const firstPage = Effect.fnUntraced(function* (request: MatchesRequest, monitors: MonitorTable, extent: Extent) {
+const firstPage = Effect.fnUntraced(function* (request: Request, monitors: MonitorTable, extent: Extent) {
   const limit = clampPage(request.first)
   const found: Array<Found> = []
   for (const search of searchesOf(request, monitors, extent, limit + 1)) {
@@ -92,11 +95,11 @@ const firstPage = Effect.fnUntraced(function* (request: MatchesRequest, monitors
     for (const one of ofNetwork) {
       yield* awaitSlice
       positions.set(network, one.key.position)
-      items.push(itemOf(encodePosition(request.network, positions, extent.upTo, network), one))
+      items.push(itemOf(encodePosition(request, positions, extent.upTo, network), one))
     }
   }
   if (!hasMore) passNetworks()
-  const endCursor = (hasMore ? items.at(-1)?.cursor : undefined) ?? encodePosition(request.network, positions)
+  const endCursor = (hasMore ? items.at(-1)?.cursor : undefined) ?? encodePosition(request, positions)
   return { items, hasNextPage: hasMore, hasPreviousPage: false, endCursor } satisfies MatchPage
 })
 
@@ -110,7 +113,7 @@ const isNewer = (a: MatchKey, b: MatchKey): boolean => {
 }
 
 /** The newest matches. Each network keeps the order of its feed, and networks are merged by event time. */
-const lastPage = Effect.fnUntraced(function* (request: MatchesRequest, monitors: MonitorTable, extent: Extent) {
+const lastPage = Effect.fnUntraced(function* (request: Request, monitors: MonitorTable, extent: Extent) {
   const limit = clampPage(request.last)
   const found: Array<Found> = []
   const searches = searchesOf(request, monitors, extent, Math.ceil(limit / extent.upTo.size) + 1)
@@ -128,21 +131,22 @@ const lastPage = Effect.fnUntraced(function* (request: MatchesRequest, monitors:
   for (const one of page) {
     yield* awaitSlice
     positions.set(one.network, one.key.position)
-    items.push(itemOf(encodePosition(request.network, positions, undefined, one.network), one))
+    items.push(itemOf(encodePosition(request, positions, undefined, one.network), one))
     positions.set(one.network, one.key.position - 1)
   }
   const hasNextPage = request.before != null
-  const endCursor = (hasNextPage ? items[0]?.cursor : undefined) ?? encodePosition(request.network, extent.upTo)
+  const endCursor = (hasNextPage ? items[0]?.cursor : undefined) ?? encodePosition(request, extent.upTo)
   return { items: items.toReversed(), hasNextPage, hasPreviousPage: hasMore, endCursor } satisfies MatchPage
 })
 
 /** A page of the feed's matches. */
-export const matchesPage = Effect.fn("Feed.matches")(function* (request: MatchesRequest, monitors: MonitorTable) {
+export const matchesPage = Effect.fn("Feed.matches")(function* (given: MatchesRequest, monitors: MonitorTable) {
   const storage = yield* Storage
+  const request: Request = { ...given, database: storage.databaseId }
   const { network } = request
-  const after = decodePosition(request.after ?? OLDEST, network)
+  const after = decodePosition(request.after ?? OLDEST, request)
   if (after instanceof InvalidPosition) return yield* after
-  const before = request.before == null ? null : decodePosition(request.before, network)
+  const before = request.before == null ? null : decodePosition(request.before, request)
   if (before instanceof InvalidPosition) return yield* before
   const ends = yield* storage.feedEnds(network)
   const ahead = aheadOf(after.positions, ends) ?? (before && aheadOf(before.positions, ends))

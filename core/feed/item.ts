@@ -43,6 +43,20 @@ export interface FeedRequest {
   readonly after: string | null
 }
 
+/** Why a subscription gets nothing new: the monitor or network that it names does not exist. */
+export interface FeedWarning {
+  readonly code: "NOT_FOUND"
+  readonly message: string
+}
+
+/** What a subscriber can learn besides its items. */
+export interface FeedListener {
+  /** Gets the position after which the items start, before `open` returns. */
+  readonly onStart?: (position: string) => void
+  /** Called when the stream starts with a problem, and whenever another arises. */
+  readonly onWarning?: (warning: FeedWarning) => void
+}
+
 export interface MatchFilter {
   readonly network?: string
   readonly monitor?: string

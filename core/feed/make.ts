@@ -4,19 +4,21 @@ import { type MatchReference, Storage } from "../storage/storage.ts"
 import type { Catalog } from "../definitions/catalog.ts"
 import { type Conflict, InvalidPosition } from "../definitions/error.ts"
 import { checkpointPull } from "./checkpoints.ts"
+import { makeFilterWatch } from "./filter-watch.ts"
 import { matchesPage } from "./history.ts"
 import { FeedHub } from "./hub.ts"
-import type { AlertsRequest, FeedRequest, MatchesRequest, MatchFilter, MatchRetracted } from "./item.ts"
+import type { AlertsRequest, FeedListener, FeedRequest, MatchesRequest, MatchFilter, MatchRetracted } from "./item.ts"
 import { LiveLog } from "./live-log.ts"
 import { deliveriesOf, findMatch, silencesOf } from "./lookups.ts"
 import { alertsPage } from "./open-alerts.ts"
 import {
   aheadOf,
   decodePosition,
+  encodePosition,
   type ItemFilter,
   itemFilter,
   newestOf,
-  type Positions,
+  OLDEST,
   staleness,
 } from "./position.ts"
 import { runPoller, runReader } from "./reader.ts"
@@ -45,7 +47,8 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
   const withStorage = Effect.provideService(Storage, storage)
   const { announcements } = yield* FeedHub
   const log = new LiveLog(limits.log)
-  const shared = { withStorage, log, pages: new RecentPages(), tokens: new RecentTokens() }
+  const shared = { withStorage, log, pages: new RecentPages(), tokens: new RecentTokens(storage.databaseId) }
+  const watchFilter = yield* makeFilterWatch(catalog, Effect.ignore(sync))
   let checkpointReaders = 0
 
   for (const { network, position } of yield* storage.feedEnds()) announcements.shown(network, position)
@@ -65,25 +68,31 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
   const startOf = Effect.fnUntraced(function* (after: string | null, filter: ItemFilter) {
     const states = yield* storage.feedStates(filter.network)
     for (const { network, position } of states) announcements.shown(network, position)
-    if (after === null) return newestOf(states) as Positions
-    const token = decodePosition(after, filter.network)
+    if (after === null || after === OLDEST) {
+      const positions = newestOf(after === null ? states : [])
+      return { positions, token: encodePosition(filter, positions) }
+    }
+    const token = decodePosition(after, filter)
     if (token instanceof InvalidPosition) return yield* token
     const refusal = aheadOf(token.positions, states) ?? staleness(token.positions, filter, states)
     if (refusal !== null) return yield* refusal
-    return token.positions
+    // Checkpoints repeat the position before them, also one of an earlier release.
+    const { positions, database } = token
+    return { positions, token: encodePosition({ ...filter, database }, positions) }
   })
 
-  const open = Effect.fn("Feed.open")(function* (request: FeedRequest) {
+  const open = Effect.fn("Feed.open")(function* (request: FeedRequest, listener: FeedListener = {}) {
     yield* syncFor(request)
     const kinds = [
       ...(request.kinds.includes("MatchEmitted") ? (["match"] as const) : []),
       ...(request.kinds.includes("MatchRetracted") ? (["retracted"] as const) : []),
     ]
-    const filter = itemFilter(request, kinds, catalog.monitors)
+    const filter = itemFilter({ ...request, database: storage.databaseId }, kinds, catalog.monitors)
     const accepted: Acceptance = {
       checkpointsAfter: request.kinds.includes("CheckpointAdvanced") ? announcements.version : null,
-      positions: yield* startOf(request.after, filter),
+      ...(yield* startOf(request.after, filter)),
     }
+    listener.onStart?.(accepted.token)
     return Stream.unwrap(
       Effect.acquireRelease(
         Effect.sync(() => {
@@ -95,11 +104,11 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
           Effect.sync(() => {
             log.subscribers--
           }),
-      ),
+      ).pipe(Effect.tap(watchFilter(filter, listener))),
     )
   })
 
-  const checkpoints = (network?: string) =>
+  const checkpoints = (network?: string, listener: FeedListener = {}) =>
     Stream.unwrap(
       Effect.acquireRelease(
         Effect.sync(() => {
@@ -110,7 +119,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
           Effect.sync(() => {
             checkpointReaders--
           }),
-      ),
+      ).pipe(Effect.tap(watchFilter({ network }, listener))),
     )
 
   const retractedMatch = (item: MatchRetracted) =>

@@ -14,39 +14,62 @@ export interface Token {
   readonly bound: Positions | null
   /** The network of the item that it points at, if it says so. */
   readonly item?: string
+  readonly database?: number
+}
+
+/** What a token is valid for. */
+export interface Origin {
+  /** The request's argument. Without it, all networks. */
+  readonly network?: string | undefined
+  /** The database's id. The tokens of earlier releases lack it, and are valid for any. */
+  readonly database?: number | undefined
 }
 
 const VERSION = 1
 
+/**
+ * The database's id is written among the positions, under a name that no network can have. Earlier releases take it for a
+ * deleted network, so tokens also hold after a downgrade, and at a server of a cluster that is not upgraded yet.
+ */
+const DATABASE = "@"
+
+const START_AGAIN = 'start again from null (now) or "0" (the oldest kept)'
+
 /** The token for the oldest retained item. */
 export const OLDEST = "0"
 
-/** Encodes a token. It is valid only with the same `network` argument (undefined: all networks). */
 export const encodePosition = (
-  network: string | undefined,
+  { network, database }: Origin,
   positions: Positions,
   bound?: Positions,
   item?: string,
 ): string => {
-  const parts: Array<unknown> = [VERSION, network ?? null, Object.fromEntries(positions)]
-  if (item !== undefined && positions.size > 1) parts.push(bound === undefined ? null : Object.fromEntries(bound), item)
+  const parts: Array<unknown> = [VERSION, network ?? null, { ...Object.fromEntries(positions), [DATABASE]: database }]
+  // A token of one network points at an item of it. Next to the database's id, earlier releases must be told so.
+  const named = positions.size === 1 && database !== undefined ? positions.keys().next().value : item
+  if (named !== undefined) parts.push(bound === undefined ? null : Object.fromEntries(bound), named)
   else if (bound !== undefined) parts.push(Object.fromEntries(bound))
   return Buffer.from(JSON.stringify(parts)).toString("base64url")
 }
 
-/** Reads a token for a request with this `network` argument, or says why it cannot be used. */
-export const decodePosition = (text: string, network: string | undefined): Token | InvalidPosition => {
+/** Reads a token for a request, or says why it cannot be used. */
+export const decodePosition = (text: string, { network, database }: Origin): Token | InvalidPosition => {
   if (text === OLDEST) return { positions: new Map(), bound: null }
   const parts = parseParts(text)
   if (parts !== null && parts[0] !== VERSION)
     return new InvalidPosition({
-      reason:
-        'this position was made by another version of the feed: start again from null (now) or "0" (the oldest kept)',
+      reason: `this position was made by another version of the feed: ${START_AGAIN}`,
     })
   const token = parts === null ? null : parseToken(parts)
   if (token === null)
     return new InvalidPosition({
       reason: 'this is not a position of the feed: pass the position of an item, or "0" for the oldest kept',
+    })
+  if (token.database !== undefined && token.database !== database)
+    return new InvalidPosition({
+      reason:
+        "this position comes from another database: check the server's address and its database. If that was replaced, " +
+        'read again from "0" (the oldest kept), and skip the matches whose ids you already have',
     })
   if (token.network !== (network ?? null))
     return new InvalidPosition({
@@ -83,12 +106,15 @@ const parseToken = (parts: ReadonlyArray<unknown>): (Token & { readonly network:
   const positions = parsePositions(named)
   const bound = parsePositions(bounded)
   if (positions === null || (network !== null && typeof network !== "string")) return null
-  if (parts.length === 3 || (parts.length === 4 && bound !== null)) return { network, positions, bound }
+  const database = positions.get(DATABASE)
+  positions.delete(DATABASE)
+  const token = { network, positions, bound, ...(database !== undefined && { database }) }
+  if (parts.length === 3 || (parts.length === 4 && bound !== null)) return token
   const isOfItem = parts.length === 5 && typeof item === "string" && positions.has(item)
-  return isOfItem && (bounded === null || bound !== null) ? { network, positions, bound, item } : null
+  return isOfItem && (bounded === null || bound !== null) ? { ...token, item } : null
 }
 
-const parsePositions = (json: unknown): Positions | null => {
+const parsePositions = (json: unknown): Map<string, number> | null => {
   if (typeof json !== "object" || json === null || Array.isArray(json)) return null
   const entries = Object.entries(json)
   return entries.every((entry): entry is [string, number] => Number.isSafeInteger(entry[1]) && entry[1] >= 0)
@@ -108,13 +134,12 @@ export const aheadOf = (positions: Positions, states: ReadonlyArray<FeedEnd>): I
     : new InvalidPosition({
         reason:
           `this position is ahead of all that the feed of network '${state.network}' holds, so it comes from another ` +
-          'database: start again from null (now) or "0" (the oldest kept)',
+          `database: ${START_AGAIN}`,
       })
 }
 
 /** A request's filter, in storage's terms. */
-export interface ItemFilter {
-  readonly network?: string
+export interface ItemFilter extends Origin {
   readonly monitor?: string
   readonly kinds: ReadonlyArray<"match" | "retracted">
   readonly selects?: (network: string, monitor: string) => boolean
@@ -122,12 +147,13 @@ export interface ItemFilter {
 
 /** An unknown monitor passes every severity: it may be new on another server, or its deletion may resolve its alerts. */
 export const itemFilter = (
-  { network, monitor, severity }: MatchFilter,
+  { network, database, monitor, severity }: MatchFilter & Origin,
   kinds: ItemFilter["kinds"],
   monitors: MonitorTable,
 ): ItemFilter => ({
   kinds,
-  ...(network !== undefined && { network }),
+  network,
+  database,
   ...(monitor !== undefined && { monitor }),
   ...(severity !== undefined && {
     selects: (ofNetwork, id) => {
@@ -155,7 +181,7 @@ export const staleness = (
   if (stale.length === 0) return null
   const kept = new Map(positions)
   for (const { network } of stale) kept.delete(network)
-  return new StalePosition({ oldest: encodePosition(filter.network, kept) })
+  return new StalePosition({ oldest: encodePosition(filter, kept) })
 }
 
 /** Whether the filter shows items of this network, monitor and kind. */

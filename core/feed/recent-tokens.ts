@@ -17,12 +17,17 @@ const holds = ({ networks, numbers }: Entry, positions: Positions): boolean => {
 /** Lets subscribers of all networks share tokens, because comparing positions costs far less than encoding them. */
 export class RecentTokens {
   readonly #entries: Array<Entry | undefined> = Array.from({ length: CAPACITY })
+  readonly #database: number
+
+  constructor(database: number) {
+    this.#database = database
+  }
 
   /** @param moved the position that changed last */
   encode(positions: Positions, moved: number): string {
     const known = this.#entries[moved % CAPACITY]
     if (known !== undefined && holds(known, positions)) return known.token
-    const token = encodePosition(undefined, positions)
+    const token = encodePosition({ database: this.#database }, positions)
     this.#entries[moved % CAPACITY] = { networks: [...positions.keys()], numbers: [...positions.values()], token }
     return token
   }

@@ -16,6 +16,7 @@ import type { SharedItem } from "./view.ts"
 /** Where a subscription starts, fixed at the time it was opened. */
 export interface Acceptance {
   readonly positions: Positions
+  readonly token: string
   /** Checkpoint advances with a higher version are shown; null shows none. */
   readonly checkpointsAfter: number | null
 }
@@ -59,7 +60,7 @@ export class Subscription {
     this.#page = page
     this.#pageSize = new PageSize(page, sizeOf)
     this.#positions = new Map(accepted.positions)
-    this.#token = encodePosition(filter.network, this.#positions)
+    this.#token = accepted.token
     this.#checkpointsAfter = accepted.checkpointsAfter
   }
 
@@ -114,8 +115,8 @@ export class Subscription {
     this.#positions.set(network, position)
     if (!wouldShow(this.#filter, network, item.stored)) return
     if (this.#filter.network === undefined) this.#token = this.#shared.tokens.encode(this.#positions, position)
-    else if (this.#positions.size === 1) this.#token = item.token ??= encodePosition(network, this.#positions)
-    else this.#token = encodePosition(network, this.#positions)
+    else if (this.#positions.size === 1) this.#token = item.token ??= encodePosition(this.#filter, this.#positions)
+    else this.#token = encodePosition(this.#filter, this.#positions)
     items.push(item.show(this.#token))
   }
 

@@ -8,6 +8,7 @@ export type TroubleCause =
   | `database_${"down" | "locked" | "disk_full"}`
   | `log_${"disk_full" | "unwritable"}`
   | `${"seeds" | "tokens"}_refused`
+  | "subscription_unmatched"
 
 /**
  * Reports what is wrong with one node, sink or other part, or null if nothing is. Repeating a cause costs nothing.

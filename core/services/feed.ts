@@ -7,6 +7,7 @@ import type {
   AlertPage,
   AlertsRequest,
   FeedItem,
+  FeedListener,
   FeedRequest,
   FoundMatch,
   HoldingSilence,
@@ -30,12 +31,16 @@ export class Feed extends Context.Service<
      */
     readonly open: (
       request: FeedRequest,
+      listener?: FeedListener,
     ) => Effect.Effect<
       Stream.Stream<FeedItem, StalePosition | StorageError>,
       StalePosition | InvalidPosition | StorageError
     >
     /** The current checkpoint of each network first, then each advance (coalesced when the reader is slow). */
-    readonly checkpoints: (network?: string) => Stream.Stream<CheckpointView, StorageError>
+    readonly checkpoints: (
+      network?: string,
+      listener?: Pick<FeedListener, "onWarning">,
+    ) => Stream.Stream<CheckpointView, StorageError>
     /** The match that a retraction undid; null if it is no longer stored. */
     readonly retractedMatch: (item: MatchRetracted) => Effect.Effect<MatchView | null, StorageError>
     /**

@@ -75,6 +75,8 @@ export interface StorageOperations
   readonly cluster?: ClusterStorage
   /** 0, or the generation that the last restore started. No restore can happen while the storage is open. */
   readonly generation: number
+  /** A random number that a database shares only with its backups. */
+  readonly databaseId: number
   /**
    * Opens a MikroORM for a program's entities on this database, until the scope closes. On SQLite it shares the single
    * connection, so code inside its transactions must not wait for anything else that uses the database.

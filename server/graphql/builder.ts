@@ -1,4 +1,5 @@
 import SchemaBuilder from "@pothos/core"
+import type { FeedListener } from "../../core/feed/item.ts"
 import type { Json } from "../../core/model/fields.ts"
 import type { Session } from "../access/access.ts"
 import type { PacedItems } from "./paced.ts"
@@ -14,8 +15,13 @@ export type Authenticated = Pick<Session, "caller" | "confirm">
 export interface GraphqlContext extends WithServices, Authenticated {
   readonly views: Views
   readonly pages: PageReads
-  /** A subscription to the feed puts its items here, for `withSerialised`. */
-  readonly subscription: { readonly shared: SharedResults; items?: PacedItems<SharedEvent> }
+  readonly subscription: {
+    readonly shared: SharedResults
+    /** The transport sets it first. `resumeAfter` is the position of a client that reconnects, and overrides `after`. */
+    transport?: FeedListener & { readonly resumeAfter?: string }
+    /** A subscription to the feed puts its items here, for `withSerialised`. */
+    items?: PacedItems<SharedEvent>
+  }
 }
 
 /** The schema under construction. Output fields and arguments are non-null unless they say otherwise. */

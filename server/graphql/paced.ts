@@ -69,6 +69,11 @@ export class PacedItems<A> implements AsyncIterableIterator<A> {
     if (!this.#slices.hasTime()) return new Promise((resolve) => this.#slices.wait(resolve))
   }
 
+  /** The item that was taken last. */
+  get last(): A | undefined {
+    return this.#chunk[this.#next - 1]
+  }
+
   async next(): Promise<IteratorResult<A>> {
     if (this.#next === this.#chunk.length) await this.#untilChunk()
     await this.#untilSlice()

@@ -4,12 +4,12 @@ import { createYoga, type Plugin, type YogaServerInstance } from "graphql-yoga"
 import { spanOf } from "../../core/actions/runner/trace.ts"
 import type { Authenticated, GraphqlContext } from "./builder.ts"
 import { isExpected, maskDefect } from "./errors.ts"
+import { eventStreams } from "./event-stream.ts"
 import { hideInput, withoutInput } from "./hide-input.ts"
 import { DocumentCache, limits, shapeLimits } from "./limits.ts"
 import { recordRefused, wasRefused } from "./refused-requests.ts"
 import { PageReads } from "./run.ts"
 import { schema } from "./schema.ts"
-import { serialisedOverSse } from "./serialised.ts"
 import type { Services } from "./services.ts"
 import { SharedResults } from "./shared-results.ts"
 import { Views } from "./views.ts"
@@ -84,7 +84,7 @@ export const makeYoga = (services: Context.Context<Services>, maxBytes = MAX_MES
       shapeLimits(),
       limits(),
       hideInput,
-      serialisedOverSse,
+      eventStreams,
       auditRefused(services),
     ],
     maskedErrors: {

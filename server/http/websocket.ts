@@ -7,11 +7,11 @@ import { isAsyncIterable } from "graphql-yoga"
 import { type WebSocket, WebSocketServer } from "ws"
 import { isTooDeep, MAX_NESTING, tooDeep } from "../../core/model/nesting.ts"
 import type { Access } from "../access/access.ts"
-import type { Authenticated } from "../graphql/builder.ts"
+import type { Authenticated, GraphqlContext } from "../graphql/builder.ts"
 import { isExpected, maskDefect } from "../graphql/errors.ts"
 import { refusalOf } from "../graphql/limits.ts"
 import { recordRefused, wasRefused } from "../graphql/refused-requests.ts"
-import { withSerialised } from "../graphql/serialised.ts"
+import { type Next, withSerialised } from "../graphql/serialised.ts"
 import type { Services } from "../graphql/services.ts"
 import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
 import { guard, type GuardOptions } from "./guard.ts"
@@ -96,12 +96,22 @@ const sendingSerialised = (
 ) => {
   const prefix = `{"id":${JSON.stringify(id)},"type":"next","payload":`
   const toMessage = (json: string) => `${prefix}${json}}`
-  return withSerialised(executed, args, async (take, results) => {
+  const next: Next = async (take, results) => {
     for (let ready = await take(); ready.length > 0; ready = await take()) {
-      await send(socket, request.socket, ready.map(toMessage))
+      await send(socket, request.socket, ready)
     }
     return results.next()
-  })
+  }
+  return withSerialised(executed, args, next, toMessage)
+}
+
+/** Clients expect data in every result, and an error ends the subscription. Only a ping can carry something else. */
+const sendWarnings = (id: string, { contextValue }: ExecutionArgs, { socket, request }: Extra): void => {
+  const { subscription } = contextValue as GraphqlContext
+  subscription.transport = {
+    onWarning: (warning) =>
+      void send(socket, request.socket, [JSON.stringify({ type: "ping", payload: { id, warning } })]),
+  }
 }
 
 /** GraphQL over WebSocket by the graphql-transport-ws protocol. */
@@ -191,7 +201,7 @@ export const makeWebSocketEndpoint = (options: {
       if (Result.isFailure(caller) && caller.failure.status === 503) extra.socket.close(1013, "Try again later")
       return Result.isSuccess(caller)
     },
-    onSubscribe: async ({ extra }, _, payload) => {
+    onSubscribe: async ({ extra }, id, payload) => {
       // GraphiQL has no connection parameters: its headers come with each operation.
       const session = await authenticate(extra, extra.authorization ?? authorizationIn(headersOf(payload)))
       if (Result.isFailure(session)) {
@@ -199,6 +209,7 @@ export const makeWebSocketEndpoint = (options: {
       }
       const prepared = await prepare(session.success, payload)
       if (Array.isArray(prepared)) await recordRefused({ services }, session.success.caller, payload)
+      else sendWarnings(id, prepared, extra)
       return prepared
     },
   })

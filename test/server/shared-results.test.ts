@@ -50,7 +50,7 @@ const publish = Effect.fnUntraced(function* (readers: ReadonlyArray<Array<string
 })
 
 const resultOf = (message: string) => {
-  const parsed = JSON.parse(message.slice(message.indexOf("{")))
+  const parsed = JSON.parse(message.slice(message.indexOf("{"), message.lastIndexOf("}") + 1))
   return parsed.payload ?? parsed
 }
 
@@ -71,7 +71,7 @@ layer(server, { excludeTestServices: true })("subscribers", (it) => {
       assert.deepStrictEqual([executed.mock.calls.length, toJSON.mock.calls.length], [3, 3])
       const results = received[0]!.map((message) => JSON.stringify(resultOf(message)))
       const overWebSocket = results.map((json) => `{"id":"s","type":"next","payload":${json}}`)
-      const overSse = results.map((json) => `event: next\ndata: ${json}`)
+      const overSse = results.map((json) => `event: next\ndata: ${json}\nid: ${JSON.parse(json).data.matches.position}`)
       assert.deepStrictEqual(received, [overWebSocket, overSse, overWebSocket, overSse])
     }),
   )

@@ -75,6 +75,10 @@ const TROUBLES: Readonly<Record<TroubleCause, Wording>> = {
     text: "its tokens are not as intended",
     remedy: "Correct the tokens file. The server reads it again by itself.",
   },
+  subscription_unmatched: {
+    text: "an open subscription gets nothing",
+    remedy: "Correct the monitor or network in the client's subscription, or create what it names.",
+  },
   seeds_refused: {
     text: "changed seed files were refused, so none of their changes is applied",
     remedy: "Correct the files before the next start. `blockwatcher check` lists all their problems.",

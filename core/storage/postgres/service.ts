@@ -1,6 +1,6 @@
 import { Clock, Effect, Exit, Layer, PubSub, Redacted, Result, type Scope, Stream } from "effect"
 import type { Held } from "../error.ts"
-import { GENERATION } from "../generation.ts"
+import { DATABASE_ID, GENERATION } from "../generation.ts"
 import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
 import type { OpenError } from "../open-error.ts"
@@ -60,12 +60,14 @@ const make = Effect.fnUntraced(function* (
     PubSub.publishUnsafe(newEvents, undefined)
   })
   const { read } = connection
-  const generation = yield* read("open", (session) => session.all<readonly [number]>(sql.counter, [GENERATION])).pipe(
-    Effect.mapBoth({
-      onSuccess: ([row]) => row?.[0] ?? 0,
-      onFailure: ({ cause }) => unusable(Redacted.value(url), cause),
-    }),
-  )
+  const counter = (name: string) =>
+    read("open", (session) => session.all<readonly [number]>(sql.counter, [name])).pipe(
+      Effect.mapBoth({
+        onSuccess: ([row]) => row?.[0] ?? 0,
+        onFailure: ({ cause }) => unusable(Redacted.value(url), cause),
+      }),
+    )
+  const generation = yield* counter(GENERATION)
 
   const shared = sharedOperations({
     generation,
@@ -80,6 +82,7 @@ const make = Effect.fnUntraced(function* (
     ...makeResources(connection, rowChanges),
     ...makeListOperations(connection.unit, "FOR SHARE"),
     database: "postgres",
+    databaseId: yield* counter(DATABASE_ID),
     generation,
     orm: (options) => openOrm(opened, options),
     cluster: {

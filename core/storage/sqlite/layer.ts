@@ -1,6 +1,6 @@
 import { statSync } from "node:fs"
 import { Clock, Effect, Layer, PubSub, type Scope, Stream } from "effect"
-import { GENERATION } from "../generation.ts"
+import { DATABASE_ID, GENERATION } from "../generation.ts"
 import { makeListOperations } from "../lists.ts"
 import { withMetrics } from "../metrics.ts"
 import type { OpenError } from "../open-error.ts"
@@ -51,7 +51,8 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
   const { native, run } = connection
   const newEvents = yield* PubSub.sliding<void>(1)
   const { write, writeAs } = yield* makeWriter(connection, () => void PubSub.publishUnsafe(newEvents, undefined))
-  const generation = rows<readonly [number]>(native, sql.counter).get(GENERATION)?.[0] ?? 0
+  const counter = (name: string) => rows<readonly [number]>(native, sql.counter).get(name)?.[0] ?? 0
+  const generation = counter(GENERATION)
   const { mint, mintLate } = makeMint(native)
   const settle = makeSettle(native)
   const reclaim = makeReclaim(native)
@@ -76,6 +77,7 @@ const make = Effect.fnUntraced(function* (path: string): Effect.fn.Return<Storag
     ...makeResources({ snapshot: connection.unit, unit: connection.erasingUnit }, rowChanges),
     ...makeListOperations(connection.unit, ""),
     database: "sqlite",
+    databaseId: counter(DATABASE_ID),
     generation,
     orm: (options) => openOrm(connection, path, options),
     claim: (network, lease) =>

@@ -94,6 +94,7 @@ const subscribeToFeed = async <A extends SharedEvent>(
 ): Promise<AsyncIterable<A>> => (context.subscription.items = await subscribe(context, open))
 
 const openFeed = (
+  { subscription: { transport } }: GraphqlContext,
   {
     network,
     monitor,
@@ -105,7 +106,7 @@ const openFeed = (
   kinds: ReadonlyArray<FeedItem["_tag"]>,
 ) => {
   const filter = defined({ network, monitor, severity: severities(severity) })
-  return Feed.use((feed) => feed.open({ ...filter, kinds, after: after ?? null }))
+  return Feed.use((feed) => feed.open({ ...filter, kinds, after: transport?.resumeAfter ?? after ?? null }, transport))
 }
 
 builder.subscriptionFields((t) => {
@@ -125,7 +126,7 @@ builder.subscriptionFields((t) => {
       description: "Each match, as it is found.",
       args: filter,
       subscribe: (_, args, context) =>
-        subscribeToFeed(context, Effect.map(openFeed(args, ["MatchEmitted"]), Stream.filter(isMatchEmitted))),
+        subscribeToFeed(context, Effect.map(openFeed(context, args, ["MatchEmitted"]), Stream.filter(isMatchEmitted))),
       resolve: (item) => item,
     }),
     retractions: t.field({
@@ -133,7 +134,10 @@ builder.subscriptionFields((t) => {
       description: "Each retraction, as it happens.",
       args: filter,
       subscribe: (_, args, context) =>
-        subscribeToFeed(context, Effect.map(openFeed(args, ["MatchRetracted"]), Stream.filter(isMatchRetracted))),
+        subscribeToFeed(
+          context,
+          Effect.map(openFeed(context, args, ["MatchRetracted"]), Stream.filter(isMatchRetracted)),
+        ),
       resolve: (item) => item,
     }),
     checkpoints: t.field({
@@ -143,7 +147,7 @@ builder.subscriptionFields((t) => {
       subscribe: (_, { network }, context) =>
         subscribeToFeed(
           context,
-          Feed.useSync((feed) => feed.checkpoints(network ?? undefined)),
+          Feed.useSync((feed) => feed.checkpoints(network ?? undefined, context.subscription.transport)),
         ),
       resolve: (checkpoint) => checkpoint,
     }),
@@ -162,7 +166,7 @@ builder.subscriptionFields((t) => {
         const kinds = ["MatchEmitted", "MatchRetracted"] as const
         return subscribeToFeed(
           context,
-          openFeed(args, args.checkpoints === false ? kinds : [...kinds, "CheckpointAdvanced"]),
+          openFeed(context, args, args.checkpoints === false ? kinds : [...kinds, "CheckpointAdvanced"]),
         )
       },
       resolve: (item) => item,

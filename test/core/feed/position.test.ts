@@ -15,24 +15,30 @@ describe("a position token", () => {
       ["a", 5],
       ["b", 2 ** 40],
     ])
-    assert.deepStrictEqual(decodePosition(encodePosition(undefined, positions), undefined), { positions, bound: null })
+    assert.deepStrictEqual(decodePosition(encodePosition({}, positions), {}), { positions, bound: null })
     const bound = new Map([["a", 9]])
-    assert.deepStrictEqual(decodePosition(encodePosition("a", positions, bound), "a"), { positions, bound })
-    assert.match(encodePosition("a", positions, bound), /^[A-Za-z0-9_-]+$/)
+    assert.deepStrictEqual(decodePosition(encodePosition({ network: "a" }, positions, bound), { network: "a" }), {
+      positions,
+      bound,
+    })
+    assert.match(encodePosition({ network: "a" }, positions, bound), /^[A-Za-z0-9_-]+$/)
   })
 
   it("that is 0 stands for the oldest, under any network argument", () => {
     const oldest = { positions: new Map(), bound: null }
-    assert.deepStrictEqual(decodePosition("0", undefined), oldest)
-    assert.deepStrictEqual(decodePosition("0", "a"), oldest)
+    assert.deepStrictEqual(decodePosition("0", {}), oldest)
+    assert.deepStrictEqual(decodePosition("0", { network: "a" }), oldest)
   })
 
   it("is refused under another network argument, and the reason names both", () => {
-    const a = encodePosition("a", new Map([["a", 1]]))
-    const all = encodePosition(undefined, new Map([["a", 1]]))
-    assert.match(reason(decodePosition(a, "b")), /made for network 'a', but the request names network 'b'/)
-    assert.match(reason(decodePosition(a, undefined)), /made for network 'a', but the request names all networks/)
-    assert.match(reason(decodePosition(all, "a")), /made for all networks, but the request names network 'a'/)
+    const a = encodePosition({ network: "a" }, new Map([["a", 1]]))
+    const all = encodePosition({}, new Map([["a", 1]]))
+    assert.match(reason(decodePosition(a, { network: "b" })), /made for network 'a', but the request names network 'b'/)
+    assert.match(reason(decodePosition(a, {})), /made for network 'a', but the request names all networks/)
+    assert.match(
+      reason(decodePosition(all, { network: "a" })),
+      /made for all networks, but the request names network 'a'/,
+    )
   })
 
   it("is refused when the feed did not make it", () => {
@@ -55,9 +61,27 @@ describe("a position token", () => {
       json([1, null, {}, { a: null }]),
       json([1, null, {}, {}, {}]),
     ]
-    for (const token of bad)
-      assert.match(reason(decodePosition(token, undefined)), /this is not a position of the feed/)
-    assert.match(reason(decodePosition(json([2, { future: true }]), undefined)), /another version/)
+    for (const token of bad) assert.match(reason(decodePosition(token, {})), /this is not a position of the feed/)
+    assert.match(reason(decodePosition(json([2, { future: true }]), {})), /another version/)
+  })
+
+  it("of an earlier release is valid in any database, and is written as it was", () => {
+    const positions = new Map([["a", 5]])
+    const released = json([1, "a", { a: 5 }])
+    assert.deepStrictEqual(decodePosition(released, { network: "a", database: 7 }), { positions, bound: null })
+    assert.strictEqual(encodePosition({ network: "a" }, positions), released)
+  })
+
+  it("names its database in a form that earlier releases read and pass on", () => {
+    const origin = { network: "a", database: 7 }
+    assert.strictEqual(encodePosition(origin, new Map([["a", 5]])), json([1, "a", { a: 5, "@": 7 }, null, "a"]))
+    const passedOn = json([1, "a", { a: 6, "@": 7 }])
+    assert.deepStrictEqual(decodePosition(passedOn, origin), {
+      positions: new Map([["a", 6]]),
+      bound: null,
+      database: 7,
+    })
+    assert.match(reason(decodePosition(passedOn, { ...origin, database: 8 })), /another database/)
   })
 
   it("survives network ids that are names of object properties", () => {
@@ -65,7 +89,7 @@ describe("a position token", () => {
       ["constructor", 1],
       ["toString", 2],
     ])
-    assert.deepStrictEqual(decodePosition(encodePosition(undefined, positions), undefined), { positions, bound: null })
+    assert.deepStrictEqual(decodePosition(encodePosition({}, positions), {}), { positions, bound: null })
   })
 
   it("is refused when it is ahead of the feed", () => {
@@ -119,7 +143,7 @@ describe("staleness", () => {
       { kinds: ["match"] },
       states,
     )
-    const token = decodePosition(stale!.oldest, undefined)
+    const token = decodePosition(stale!.oldest, {})
     assert.notInstanceOf(token, InvalidPosition)
     assert.deepStrictEqual(token, {
       positions: new Map([

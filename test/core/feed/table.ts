@@ -72,6 +72,7 @@ export class FeedTable implements Written {
 
   readonly layer: Layer.Layer<Storage> = Layer.mock(Storage, {
     database: "sqlite",
+    databaseId: 1,
     generation: 0,
     feedPage: ({ network, monitor, kinds, after, upTo, limit }) =>
       this.#read(() => {

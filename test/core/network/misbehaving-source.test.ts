@@ -99,6 +99,7 @@ describe("a source", () => {
       const minting = Layer.mock(Storage, {
         alertSeries: () => Effect.succeed([]),
         database: "sqlite",
+        databaseId: 1,
         generation: 0,
         mint: () => Effect.succeed({ rows: [], silenced: [], feedPosition: 0, shown: 0 }),
       })

@@ -53,6 +53,7 @@ describe("the storage of an owned network", () => {
       const answer = <A>(value: A) => Effect.suspend(() => (isAway ? Effect.fail(away(true)) : Effect.succeed(value)))
       const plain = Layer.mock(Storage, {
         database: "sqlite",
+        databaseId: 1,
         generation: 7,
         owedSinks: (network) => answer([network]),
         outbox: { sink: "actions", deliverBacklog: (_, limit) => answer(limit), replayed: () => answer(true) },

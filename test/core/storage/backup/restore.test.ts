@@ -46,6 +46,18 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
     }),
   )
 
+  it.live("with --move keeps the positions that another database refuses", () =>
+    Effect.gen(function* () {
+      const { chain, run } = yield* makeWorld
+      const [from, to] = [yield* EMPTY.SQLite, yield* EMPTY[name]]
+      const position = yield* run(from, newestPosition)
+      chain.mine(2, logs)
+      assert.strictEqual((yield* Effect.flip(run(to, pageAfter(position))))._tag, "InvalidPosition")
+      yield* restore(to, yield* backUp(from), "move")
+      assert.lengthOf((yield* run(to, pageAfter(position))).items, 2)
+    }),
+  )
+
   it.live("of a lost database reuses no id or position, even when the same backup is restored twice", () =>
     Effect.gen(function* () {
       const { chain, run, catchUp, messages, receiver } = yield* makeWorld
