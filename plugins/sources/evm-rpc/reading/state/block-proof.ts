@@ -1,8 +1,8 @@
 import { Effect, Result } from "effect"
 import type { Answer, Call } from "../../rpc/client.ts"
-import type { RpcFailure } from "../../rpc/errors.ts"
+import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
+import { isCall, type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
 import type { Header } from "../../wire/header.ts"
 import { optionalQuantity, toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
 import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
@@ -19,7 +19,7 @@ import {
   wordOf,
 } from "./calls.ts"
 import type { Convention, Learned, OnUnknownBlock } from "./learned.ts"
-import { lacksState, servesOnlyHead } from "./refusals.ts"
+import { lacksState, mayRefuseHashes, servesOnlyHead } from "./refusals.ts"
 import { sharedOutput, type Witness } from "./shared-call.ts"
 
 export type BlockId = Pick<Header, "number" | "hash"> & Partial<Pick<Header, "timestamp">>
@@ -43,6 +43,9 @@ const OTHER_BLOCK =
 const UNPROVEN_ZERO =
   "it answers zero also for blocks that it lacks, and runs no call that could tell; add another node to urls"
 const FALSE_ZERO = "it answers zero for a block whose state it lacks"
+
+const balanceCall = ({ address }: StateRequest, at: BlockParameter): Call =>
+  singleCall(stateRequest("balance", address, ""), at)
 
 const areZero = (reads: Reads): boolean => reads.every(([request, answer]) => isZero(request, answer))
 
@@ -69,6 +72,8 @@ export class BlockProof {
   readonly #learned: Learned
   readonly #byHash: boolean
   #wrong: Witness | null = null
+  /** The answer that `checkState` needs, if an earlier request has brought it. */
+  #balance: Answer | undefined
 
   constructor(node: RpcNode, block: BlockId, learned: Learned, byHash: boolean) {
     this.#node = node
@@ -121,7 +126,10 @@ export class BlockProof {
     })
     const plans = yield* Effect.forEach(this.#byMethod(words), plan, { concurrency: "unbounded" })
     const asked = plans.flatMap(({ compared }) => compared.map(([request]) => request))
-    const answers = yield* this.#tryBatch(asked.map((request) => evmRead(request, this.at)))
+    const zero = asked.find((request) => request.kind !== "balance" && isZero(request, singles.get(request)!))
+    const calls = asked.map((request) => evmRead(request, this.at))
+    const answers = yield* this.#tryBatch(zero === undefined ? calls : [...calls, balanceCall(zero, this.at)])
+    if (zero !== undefined) this.#balance = answers.pop()
     const failures = new Map<StateRequest, RpcFailure>()
     for (const { method, reads, behaviour, isDoubted, compared } of plans) {
       const inEvm = answers.splice(0, compared.length)
@@ -154,6 +162,23 @@ export class BlockProof {
           failures.set(request, this.#node.client.failure("refused", UNPROVEN_ZERO))
     }
     return failures
+  })
+
+  /**
+   * Fails if the node gives no balance for the block. Some nodes admit only there that they have pruned it, and answer
+   * other reads as if every account were empty.
+   */
+  readonly checkState = Effect.fnUntraced(function* (this: BlockProof, request: StateRequest) {
+    const { client } = this.#node
+    const balance = this.#balance ?? (yield* Effect.result(client.call(balanceCall(request, this.at))))
+    if (Result.isSuccess(balance) || balance.failure.kind === "unsupported") return
+    const { failure } = balance
+    // It may refuse only block hashes, or the method for any block.
+    const others = [toQuantity(this.#block.number), "latest"].map((at) => balanceCall(request, at))
+    const [byNumber, atHead] = (yield* client.batch(others)).map(Result.isSuccess)
+    if (byNumber && mayRefuseHashes(failure)) return
+    if (lacksState(failure) || isTransient(failure)) return yield* failure
+    if (atHead) return yield* client.failure("missing", FALSE_ZERO)
   })
 
   #byMethod(reads: Reads): ReadonlyMap<string, Reads> {

@@ -107,7 +107,23 @@ class Attempt {
       const round = yield* Effect.result(this.#round(open))
       if (Result.isFailure(round)) this.#fail(open, round.failure)
     }
+    const doubted = this.#doubted(requests)
+    if (doubted.length === 0) return
+    const checked = yield* Effect.result(this.#proof.checkState(doubted[0]!))
+    if (Result.isFailure(checked)) for (const { key } of doubted) this.answers.set(key, Result.fail(checked.failure))
   })
+
+  /** The reads whose answers would be the same if the node had pruned the block without saying so. */
+  #doubted(requests: Requests): Requests {
+    const valueOf = ({ key }: StateRequest) => Result.getOrNull(this.answers.get(key)!)
+    const byKind = Map.groupBy(requests.filter(valueOf), ({ kind }) => kind)
+    if (byKind.has("balance") || this.#block.orLater === true) return []
+    // Functions often return zero, so that is worth a request only for old blocks at such nodes.
+    const doubtsCalls = !this.traits.overrides && this.#block.number !== this.#node.head
+    const isEmpty = (one: StateRequest) =>
+      isCall(one) && !doubtsCalls ? valueOf(one) === "0x" : /^0x0*$/.test(valueOf(one)!)
+    return [...byKind.values()].filter((same) => same.every(isEmpty)).flat()
+  }
 
   readonly #round = Effect.fnUntraced(function* (this: Attempt, open: Requests) {
     const { at } = this.#proof

@@ -72,6 +72,34 @@ const reads = {
 
 describe("a read", () => {
   live(
+    "takes no empty value of a block for which the node has no balances",
+    Effect.gen(function* () {
+      const chain = new SimulatedChain({ state: () => 0n }).mine(5)
+      const isPruned = (at: any) => (chain.byHash(at.blockHash)?.number ?? Number(at)) <= 2
+      for (const message of ["missing trie node", "failed to load version"])
+        for (const fault of [faults.noStateOverrides("ignores"), faults.onlyPlainCalls()]) {
+          const node = yield* nodeWith(chain, fault)
+          node.fault = (method, [, at]) =>
+            method === "eth_getBalance" && isPruned(at) ? { error: { code: -32_000, message } } : undefined
+          const read = yield* reader(node)
+          assert.deepStrictEqual(
+            [yield* read(3), yield* read(2)],
+            [all(0), all("unknown")],
+            `${fault.name}: ${message}`,
+          )
+          const source = yield* makeSource({ ...quick, url: node.url })
+          if (message !== "missing trie node") continue
+          const [batch] = yield* scan(source, 2, 3, watching(stateOf({ reads: { x: reads.slot } })))
+          assert.deepStrictEqual([batch!.events.length, batch!.skipped!.map(({ to }) => to)], [1, [2]])
+        }
+      const node = yield* simulatedNode(chain)
+      node.fault = (method) =>
+        method === "eth_getBalance" ? { error: { code: -32_601, message: "method not found" } } : undefined
+      assert.deepStrictEqual(yield* (yield* reader(node))(2, ["storage"]), [0], "the method is not required")
+    }),
+  )
+
+  live(
     "goes by number, however a node refuses block hashes and for whichever methods",
     Effect.gen(function* () {
       const chain = countingChain().mine(3)
