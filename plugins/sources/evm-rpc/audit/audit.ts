@@ -8,7 +8,7 @@ import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
-import { timestampsOf } from "../reading/logs/log-reads.ts"
+import { verifyBlocks } from "../reading/logs/same-fork.ts"
 import { withFactories } from "../routing/listed-factory.ts"
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
@@ -242,12 +242,18 @@ export class Audit {
     return this.#nodes.use(
       Effect.fnUntraced(function* (node) {
         const logs = yield* logsOfReceipts(node, blocks)
+        // Inside a range, the receipts had no hash to be compared with.
+        const isUnverified = ({ block }: Log) => !piece.hashes.has(block)
+        const end = { number: piece.to, hash: piece.hashes.get(piece.to)! }
+        const creations = logs.filter((log) => isUnverified(log) && routing.logs.creations?.isCreation(log))
+        yield* verifyBlocks(node, creations, end)
         note(logs)
         const missed = unseen(
           piece,
           logs.filter((log) => isWanted(log, routing)),
         )
-        return { missed, timestamps: yield* timestampsOf(node, missed, []) }
+        const needHeaders = missed.filter((log) => isUnverified(log) || log.timestamp === null)
+        return { missed, timestamps: yield* verifyBlocks(node, needHeaders, end) }
       }),
       { from, ...(by === null || !others ? {} : { avoid: new Set([by]) }) },
     )

@@ -60,6 +60,10 @@ export class Creations {
     return records
   }
 
+  isCreation(log: Log): boolean {
+    return this.#matcher.routes(log.topics[0]?.toLowerCase(), log).length > 0
+  }
+
   /** The children that the logs announce. `child` is null for a log without a usable address. */
   *#childrenIn(logs: ReadonlyArray<Log>): Iterable<{ readonly children: Children; readonly child: Child | null }> {
     const aligned = new Set<string>()

@@ -29,8 +29,8 @@ const readAnswer = Effect.fnUntraced(function* (node: RpcNode, raw: unknown, fro
   return read.logs
 })
 
-/** Reads and merges the answers for one range, one per filter. */
-export const readAnswers = Effect.fnUntraced(function* (
+/** Reads and merges the answers for one range, one per filter. `lasts` has the last log of each answer. */
+export const readEachAnswer = Effect.fnUntraced(function* (
   node: RpcNode,
   answers: ReadonlyArray<Answer>,
   from: number,
@@ -42,5 +42,9 @@ export const readAnswers = Effect.fnUntraced(function* (
       return yield* from === to ? withRemedy(answer.failure, `the logs of block ${from}`) : answer.failure
     lists.push(yield* readAnswer(node, answer.success, from, to))
   }
-  return lists.length === 1 ? lists[0]! : yield* node.client.read(() => joinAnswers(lists))
+  const logs = lists.length === 1 ? lists[0]! : yield* node.client.read(() => joinAnswers(lists))
+  return { logs, lasts: lists.flatMap((list) => list.slice(-1)) }
 })
+
+export const readAnswers = (node: RpcNode, answers: ReadonlyArray<Answer>, from: number, to: number) =>
+  Effect.map(readEachAnswer(node, answers, from, to), ({ logs }) => logs)

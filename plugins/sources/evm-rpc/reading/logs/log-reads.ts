@@ -9,9 +9,10 @@ import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { blockByNumber, changed, headerAt, lacks } from "../block-reads.ts"
 import { heightReader } from "../gaps.ts"
-import { getLogs, readAnswers } from "./get-logs.ts"
+import { getLogs, readAnswers, readEachAnswer } from "./get-logs.ts"
 import { renumber } from "./numbering.ts"
 import { checkNotPruned, witnessCheck } from "./pruned.ts"
+import { type BlockOfLog, checkHash, logsToVerify, verifyBlocks } from "./same-fork.ts"
 
 /** A requested piece of a range. */
 interface Asked {
@@ -29,6 +30,8 @@ interface Piece {
   readonly from: number
   readonly to: number
   readonly logs: ReadonlyArray<Log>
+  /** The last log of the answer to each filter. */
+  readonly lasts: ReadonlyArray<Log>
   readonly extra: ReadonlyArray<Answer>
 }
 
@@ -82,19 +85,14 @@ export const logsInPieces = Effect.fnUntraced(function* (
       return yield* blocks === 1 ? withRemedy(failure, `the logs of block ${at}`) : failure
     }
     const answers = result.success
-    const logs = yield* readAnswers(node, answers.slice(0, filters.length), at, end)
+    const { logs, lasts } = yield* readEachAnswer(node, answers.slice(0, filters.length), at, end)
     node.range.answered(at, blocks, logs.length, retry)
     retry = null
-    pieces.push({ from: at, to: end, logs, extra: answers.slice(filters.length) })
+    pieces.push({ from: at, to: end, logs, lasts, extra: answers.slice(filters.length) })
     at = end + 1
   }
   return pieces
 })
-
-const checkHash = (node: RpcNode, log: Log, block: Pick<Header, "number" | "hash">): Effect.Effect<void, RpcFailure> =>
-  log.blockHash === block.hash
-    ? Effect.void
-    : Effect.fail(changed(node, `the logs of block ${log.block} belong to another block of that number`))
 
 /** The calls for the logs of one block. */
 export const callsForBlock = (hash: string, filters: ReadonlyArray<LogFilter>): ReadonlyArray<Call> =>
@@ -196,10 +194,10 @@ export interface RangeOfLogs {
 /** The calls for the last and the first header of a range, which are sent with the calls for its logs. */
 const endsOf = (from: number, to: number): ReadonlyArray<Call> => (from === to ? [to] : [to, from]).map(blockByNumber)
 
-/** Each piece has its own witness, because each request may reach another machine. The last piece also has the ends. */
+/** Each request may reach another machine, so each piece has its own witness and last header. The last piece has both ends. */
 const extraCalls =
   (node: RpcNode, from: number, to: number): ExtraCalls =>
-  (start, end) => [...(end === to ? endsOf(from, to) : []), ...witnessCheck(node, start)]
+  (start, end) => [...(end === to ? endsOf(from, to) : [blockByNumber(end)]), ...witnessCheck(node, start)]
 
 /** Sends the first request of `logsOfRange` ahead of time. */
 export const askForRange = (
@@ -249,33 +247,13 @@ export const logsOfRange = Effect.fnUntraced(function* (
       filters,
       first: piece.logs[0],
       headers: [begin, end].filter(({ number }) => number >= piece.from && number <= piece.to),
-      check: piece.extra[piece.to === to ? ends.length : 0],
+      check: piece.extra[piece.to === to ? ends.length : 1],
     })
-  const timestamps = yield* timestampsOf(node, logs, [begin, end])
+  const blocks: Array<BlockOfLog> = [...logsToVerify(logs), ...pieces.flatMap(({ lasts }) => lasts)]
+  for (const piece of pieces.slice(0, -1)) {
+    const header = (yield* heightAt(piece.extra[0]!, piece.to)) ?? (yield* lacks(node, piece.to))
+    blocks.push({ block: piece.to, blockHash: header.hash })
+  }
+  const timestamps = yield* verifyBlocks(node, blocks, end, [begin, end])
   return { logs: yield* renumber(node, logs), timestamps, begin, end }
-})
-
-/** Fetches the timestamps of blocks whose logs have none, unless their headers are `known`. */
-export const timestampsOf = Effect.fnUntraced(function* (
-  node: RpcNode,
-  logs: ReadonlyArray<Log>,
-  known: ReadonlyArray<Header>,
-) {
-  const untimed = new Map<number, Log>()
-  for (const log of logs) if (log.timestamp === null) untimed.set(log.block, log)
-  const timestamps = new Map<number, number | null>()
-  const headers = new Map(known.map((header) => [header.number, header]))
-  const numbers = [...untimed.keys()].filter((number) => !headers.has(number))
-  const answers = yield* node.client.batch(numbers.map(blockByNumber))
-  for (const [i, number] of numbers.entries()) {
-    const block = yield* headerAt(node, answers[i]!, number)
-    if (block === null) return yield* lacks(node, number)
-    headers.set(number, block)
-  }
-  for (const [number, log] of untimed) {
-    const block = headers.get(number)!
-    yield* checkHash(node, log, block)
-    timestamps.set(number, block.timestamp)
-  }
-  return timestamps
 })
