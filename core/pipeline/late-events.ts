@@ -1,11 +1,28 @@
+import { isDeepStrictEqual } from "node:util"
 import { Effect } from "effect"
-import { isAfter } from "../model/cursor.ts"
+import { isAfter, startOf } from "../model/cursor.ts"
 import type { Match } from "../model/sink-event.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { LateBatch, Skipped, SourceEvent } from "../plugin/source.ts"
 import type { NewMatch } from "../storage/storage.ts"
 import type { CompiledMonitor } from "./matcher.ts"
 import type { NetworkMonitors } from "./monitors.ts"
+
+/** The monitors that judge a late batch, and the cursor after which each does. */
+export const judgesOf = (
+  { interests: version, deferral, selector }: LateBatch,
+  { interests, effectiveFrom }: Pick<NetworkMonitors["Service"], "interests" | "effectiveFrom">,
+) => {
+  if (deferral === undefined || selector === undefined) return { monitors: interests.peek(version), effectiveFrom }
+  const { current } = interests
+  const fits = isDeepStrictEqual(current.interests.find(({ id }) => id === deferral.interest)?.selector, selector)
+  // An edit moves `effectiveFrom` past the events that still wait.
+  const from = fits ? startOf(deferral.next ?? deferral.from) : null
+  return {
+    monitors: interests.peek(current.version),
+    effectiveFrom: (monitor: CompiledMonitor) => (monitor.id === deferral.interest ? from : effectiveFrom(monitor)),
+  }
+}
 
 /**
  * Limits late events to the monitors that are unchanged, and were in effect at their cursor.

@@ -14,7 +14,7 @@ import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks, LARGE_BATCH, matchInSteps } from "./chunks.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { noteDecoding } from "./findings.ts"
-import { limitToEffective, withoutDuplicates } from "./late-events.ts"
+import { judgesOf, limitToEffective, withoutDuplicates } from "./late-events.ts"
 import { type CompiledMonitor, emptyReport, matchEvents, missesOf } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, type Effective, isAmong, type Progress, splitAt } from "./progress.ts"
@@ -350,9 +350,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     // it.
     const isMinted = ({ cursor }: { readonly cursor: Cursor }) => minted !== null && compareCursors(cursor, minted) <= 0
     checkRecords(batch.records)
-    const monitors = interests.peek(batch.interests)
-    if (batch.deferral !== undefined) yield* remindLate(monitors, batch.deferral, batch)
-    const seen = limitToEffective(batch.events.filter(isMinted), monitors, effectiveFrom, batch.reasonIfIgnored)
+    if (batch.deferral !== undefined) yield* remindLate(interests.peek(batch.interests), batch.deferral, batch)
+    const { monitors, effectiveFrom: judgesFrom } = judgesOf(batch, { interests, effectiveFrom })
+    const seen = limitToEffective(batch.events.filter(isMinted), monitors, judgesFrom, batch.reasonIfIgnored)
     yield* skipped.note({ get: currentOf }, seen.skipped)
     const matched = matchEvents(network, monitors, sinksOf, seen.events, null)
     activity.noteLate(matched.sightings, clock.currentTimeMillisUnsafe())

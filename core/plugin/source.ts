@@ -170,6 +170,11 @@ export interface LateBatch {
   readonly reasonIfIgnored?: string
   /** Set it if the events were held back. They must be of the primary `next`, and may be none. */
   readonly deferral?: DeferredEvents
+  /**
+   * With `deferral`: the selector for which the events were read. If their monitor has it, the monitor judges them as it is
+   * defined now, even if it was edited after their primary.
+   */
+  readonly selector?: unknown
 }
 
 export interface Interest<Selector> {
@@ -180,7 +185,7 @@ export interface Interest<Selector> {
    * means absent. If it returns false, the source can drop the event. The runtime always sets it.
    */
   readonly mayMatch?: (fields: Fields) => boolean
-  /** Changes with the monitor's selector, predicate or gate. `late` ignores the events from before such a change. */
+  /** Changes with the monitor's selector, predicate or gate. `late` ignores the events from before such a change, unless it is given their `selector`. */
   readonly revision?: string
   /** True if an event that is held back and emitted late can cause a false alert, as with the gate `absence`. */
   readonly mustBeOnTime?: boolean
@@ -335,6 +340,8 @@ export interface Source<Selector> {
     readonly to: number
     readonly interests: InterestSet<Selector>
     readonly start?: Cursor
+    /** Where the network really started, if `start` was moved back to reach older primaries. Name in `caveats` what its runs miss. */
+    readonly networkStart?: Cursor
     /** What runs have stored. Its `put` stores nothing. */
     readonly answers?: Answers
     /** Set by a monitor test: a selector that takes samples takes one at `to`, whatever its interval. */

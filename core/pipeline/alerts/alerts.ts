@@ -151,8 +151,10 @@ export const makeAlerts = Effect.fnUntraced(function* (
     yield* sendWithheld
   })
 
-  const beginLate = Effect.fnUntraced(function* (all: Monitors) {
-    yield* openSeries(all, (monitor) => monitors.effectiveFrom(monitor) !== null)
+  const beginLate = Effect.fnUntraced(function* (all: Monitors, observations: ReadonlyArray<Observation> = []) {
+    // An edited monitor may judge deferred events before its first batch.
+    const observed = new Set(observations.map(({ monitor }) => monitor))
+    yield* openSeries(all, (monitor) => observed.has(monitor.id) || monitors.effectiveFrom(monitor) !== null)
     // A key that is back in its list must be forgotten before it is observed again.
     yield* updateKeys
   })
@@ -261,7 +263,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       anchors: ReadonlyArray<Anchor>,
       onFound?: (matches: number) => void,
     ) {
-      yield* beginLate(all)
+      yield* beginLate(all, observations)
       const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]

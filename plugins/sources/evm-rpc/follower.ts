@@ -12,6 +12,7 @@ import { compareCursors, endOf, minCursor, nextOf, startOf, within } from "../..
 import { Audit } from "./audit/audit.ts"
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./config.ts"
 import { Deferrals } from "./deferred/deferrals.ts"
+import { DeferralReader } from "./deferred/reader.ts"
 import { DEFERRED } from "./deferred/stored.ts"
 import { Agreement } from "./forks/agreement.ts"
 import { ForkDetector } from "./forks/detector.ts"
@@ -138,7 +139,8 @@ export class Follower {
     this.#watch = watch
     this.#ahead = ahead
     this.#code = code
-    this.deferrals = new Deferrals(chain, run, this.#routing, this.#sampler, background)
+    const reader = new DeferralReader(chain, this.#sampler, this.#factories)
+    this.deferrals = new Deferrals(chain, run, this.#routing, reader, background)
     this.audit = config.audit === undefined ? null : new Audit(chain, config, run, this.#routing, this.deferrals)
     this.#cursor = run.resume.cursor
   }
@@ -176,21 +178,18 @@ export class Follower {
     this.#lastSeen = latest
     this.#sampler.track(yield* this.#routing)
     this.#past.followScanned(this.#cursor)
-    this.deferrals.dropOutdated(yield* this.#routing)
-    yield* this.deferrals.warnIfCrowded(yield* this.#routing)
+    yield* this.deferrals.track
     // Not while catching up: the ranges that were read ahead may have an older version of the interests.
-    if (this.deferrals.hasFinished && !this.#isDeep) yield* this.#emitRecords([])
+    if (this.deferrals.hasChanges && !this.#isDeep) yield* this.#emitRecords([])
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
     if (this.#next > target && this.#ahead.isEmpty) yield* this.#emitForAwaited()
     const deepEnd = Math.min(target, latest.number - nearBlocks(this.#config))
     const read: Reading<Step> =
       this.#next > target
         ? this.#waiting
-        : this.#next > this.deferrals.limit(yield* this.#routing)
-          ? this.#waitingForReads
-          : this.#next <= deepEnd && poll.prefetched.logs === null
-            ? this.#readDeep(deepEnd)
-            : this.#readNear(poll, prove)
+        : this.#next <= deepEnd && poll.prefetched.logs === null
+          ? this.#readDeep(deepEnd)
+          : this.#readNear(poll, prove)
     const taken = yield* this.#firstSeen
       .around({ latest, next: this.#next, target }, yield* this.#routing, read)
       .pipe(
@@ -237,12 +236,6 @@ export class Follower {
   get #waiting(): Effect.Effect<Step> {
     return Effect.map(this.#watch.error, (stall) => ({ _tag: "Idle", error: this.#confirmations.error ?? stall }))
   }
-
-  /** The reads never end if their block is orphaned. */
-  readonly #waitingForReads: Reading<Step> = Effect.gen({ self: this }, function* () {
-    if (yield* this.deferrals.awaitAll) return advanced
-    return (yield* this.#forks.check) ?? { _tag: "Idle", error: this.deferrals.errorOf(yield* this.#routing) }
-  })
 
   /** Stores a fact about the chain. Its cursor is the network's start, so that no reorganisation removes it. */
   #record(id: RecordId): Effect.Effect<void> {
@@ -317,13 +310,13 @@ export class Follower {
   /** Emits a batch together with the waiting records of factories and deferrals. */
   #emit(batch: SourceBatch, how: "all" | "some"): Effect.Effect<void> {
     const { records, forget } = this.#factories.takeRecords(how)
-    const finished = this.deferrals.takeFinished()
+    const deferrals = this.deferrals.takeChanges()
     const whole = {
       ...batch,
-      records: [...records, ...(batch.records ?? [])],
-      forget: [...forget, ...finished.forget],
-      skipped: [...finished.skipped, ...(batch.skipped ?? [])],
-      deferred: finished.deferred,
+      records: [...records, ...deferrals.records, ...(batch.records ?? [])],
+      forget: [...forget, ...deferrals.forget],
+      skipped: [...deferrals.skipped, ...(batch.skipped ?? [])],
+      deferred: deferrals.deferred,
       pending: this.#sampler.withPending(this.#past.explain(batch.pending)),
       // A search has ended only when all its records are stored.
       ...(how === "all" && { searching: this.#past.searching }),
@@ -380,8 +373,7 @@ export class Follower {
       this.#isRecheckDue = this.#known.newest !== undefined
     }
     this.#factories.forgetAfter(this.#cursor)
-    for (let i = 0; i < ROUND_RANGES; i++) {
-      if (this.#next > Math.min(deepEnd, this.deferrals.limit(yield* this.#routing))) break
+    for (let i = 0; i < ROUND_RANGES && this.#next <= deepEnd; i++) {
       if (this.audit !== null) yield* this.audit.room
       const invalidated = yield* this.#emitNextRange(this.#limit(deepEnd, yield* this.#routing))
       if (invalidated !== null) return invalidated

@@ -30,7 +30,7 @@ export const runChain = Effect.fnUntraced(function* (
   const background = new BackgroundReads(chain, fibers)
   const follower = new Follower({ chain, config, announcements, watch, ahead, background, code, run })
   yield* follower.deferrals.resume
-  yield* Effect.addFinalizer(() => follower.deferrals.endWarning)
+  yield* Effect.addFinalizer(() => follower.deferrals.endFindings)
   yield* rereads.follow(follower.deferrals)
   let reported: string | null = null
   const report = (own: string | null) =>

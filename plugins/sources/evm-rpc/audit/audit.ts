@@ -6,7 +6,6 @@ import type { Config } from "../config.ts"
 import type { Deferrals } from "../deferred/deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain } from "../reading/chain.ts"
-import { withDetails } from "../reading/details/complete.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { verifyBlocks } from "../reading/logs/same-fork.ts"
 import { withFactories } from "../routing/listed-factory.ts"
@@ -205,17 +204,15 @@ export class Audit {
     const hashes = new Map(missed.map(({ block, blockHash }) => [block, blockHash]))
     for (const { anchor } of made) hashes.set(anchor.primary, anchor.hash)
     const events = toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after)
-    // A gate ignores what is older than an event that it has seen.
-    yield* this.#deferrals.passed(due.to)
-    const late = yield* withDetails(this.#chain, routing.details, {
+    const late = {
       events: withFactories(routing.listed, events),
       resume: [...hashes].map(([primary, hash]) => ({ primary, hash })),
       interests: routing.version,
       // An earlier run may have emitted them with the indexes of another node.
       ...(piece.seen === null ? { fingerprint } : {}),
       records: made.map(({ record }) => record),
-    })
-    yield* this.#run.late(late)
+    }
+    yield* this.#deferrals.emitAudited(late, routing)
     this.#made = []
     // The node was not asked for the logs of values that joined a list later.
     const wasAsked = !routing.logs.hasLists || (yield* this.#routing).version === routing.version

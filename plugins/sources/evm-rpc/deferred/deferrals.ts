@@ -1,84 +1,72 @@
-import { Clock, Deferred, Effect, Latch, Option, type Scope, Stream } from "effect"
+import { Clock, Deferred, Effect, Latch, Option, type Scope, Semaphore, Stream } from "effect"
 import type {
-  Finding,
+  Cursor,
   InterestSet,
+  LateBatch,
   Skipped,
   SourceBatch,
   SourceError,
   SourceRecord,
   SourceRun,
+  StoredAnswer,
 } from "../../../../core/plugin/index.ts"
-import { compareCursors, formatCount, SourceUnavailable } from "../../../../core/plugin/index.ts"
+import { compareCursors, formatCount, nextOf, SourceUnavailable } from "../../../../core/plugin/index.ts"
 import { retryRpc } from "../../../shared/json-rpc/index.ts"
 import { type BackgroundReads, DEFER_AFTER_MS, SLOW_PERIOD_MS } from "../reading/background-reads.ts"
 import { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
-import { eventOf } from "../reading/details/draft.ts"
+import { type Draft, eventOf } from "../reading/details/draft.ts"
 import { servedHeader } from "../reading/details/retries.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { BlockId } from "../reading/state/block-proof.ts"
+import { PeerWait } from "../reading/state/peers.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { sampleCursor } from "../state/due-sample.ts"
-import type { Sampler } from "../state/sampler.ts"
+import { fingerprint } from "../wire/log-identity.ts"
+import { Backlog, RecordChanges, sizeOf } from "./backlog.ts"
+import { type LagFinding, lagFinding, NO_LAG } from "./lag.ts"
 import { PeerWaits } from "./peer-waits.ts"
-import { decodeEvents, type Deferral, deferralOf, DEFERRED, encodeEvents, eventsKey, recordOf } from "./stored.ts"
+import { DeferralQueue, type Entry } from "./queue.ts"
+import { type DeferralReader, EDITED } from "./reader.ts"
+import { AUDITED, blockOf, type Deferral, deferralOf, DEFERRED, encodeEvents, recordOf } from "./stored.ts"
 
-/** With this many deferred events and samples, the network waits. */
-const CAPACITY = 10_000
+/** How many deferred events and samples have their turn at a time. Beyond that, each monitor still gets one block. */
+const AT_ONCE = { monitor: 500, network: 10_000 }
 
-/** A warning begins with the first number and ends below the second, so that it does not flicker. */
-const [WARN_FROM, WARN_UNTIL] = [CAPACITY / 2, CAPACITY * 0.4]
-
-/** For how many blocks a read may wait for another network before this one waits too: hours, even on a fast chain. */
-const PEER_WAIT_BLOCKS = 100_000
-
-const LOST =
-  "the monitor or journal_depth changed while they waited for their reads; rewind the network to read them again"
-
-interface Entry extends Deferral {
-  /** Opens when it is emitted or dropped. */
-  readonly done: Latch.Latch
+/** A new deferral, with its events if it is no sample. */
+interface Added {
+  readonly deferral: Deferral
+  readonly answer?: StoredAnswer
 }
 
-type Found = Pick<SourceBatch, "events" | "skipped">
-
-const blockOf = ({ cursor, hash }: Deferral): BlockId => ({ number: cursor.primary, hash })
-
-const revisionIn = (routing: Routing, interest: string) => routing.interests.get(interest)?.revision ?? null
-
-const isCurrent = ({ interest, revision }: Deferral, routing: Routing): boolean =>
-  routing.interests.has(interest) && revisionIn(routing, interest) === revision
-
-const interestOf = ({ interest: id, revision }: Deferral): Finding["interest"] => ({
-  id,
-  ...(revision !== null && { revision }),
+const deferralIn = (routing: Routing, interest: string, { hash }: BlockId, cursor: Cursor, size: number): Deferral => ({
+  interest,
+  revision: routing.interests.get(interest)?.revision ?? null,
+  cursor,
+  hash,
+  size,
 })
 
-const crowded = (readsPeers: boolean): string =>
-  `the events and samples that wait for their reads have reached ${formatCount(WARN_FROM)}, and this monitor has the most; at ${formatCount(CAPACITY)}, the whole network waits; ${
-    readsPeers
-      ? "check the nodes and confirmations of the other networks that it reads, narrow its selector or raise its every"
-      : "add a node that answers them to urls"
-  }`
-
-const lost = ({ interest, cursor: { primary } }: Deferral): Found => ({
-  events: [],
-  skipped: [{ interest, from: primary, to: primary, count: 1, reason: LOST }],
-})
+/** @param position in their block; by default that of the first event */
+const deferEvents = (all: ReadonlyArray<Draft>, routing: Routing, position?: number): ReadonlyArray<Added> =>
+  Array.from(Map.groupBy(all, ({ interest, block }) => `${interest.id} ${block.number}`).values(), (drafts) => {
+    const { interest, block, event } = drafts[0]!
+    const cursor = { primary: block.number, secondary: position ?? event.cursor.secondary }
+    const deferral = deferralIn(routing, interest.id, block, cursor, drafts.length)
+    return { deferral, answer: encodeEvents(deferral, interest.selector, drafts.map(eventOf)) }
+  })
 
 const untilDone = (entries: ReadonlyArray<Entry>) =>
   Effect.forEach(entries, ({ done }) => done.await, { discard: true })
-
-const ready = (found: Found): Reading<Found> => Effect.succeed(found)
 
 /** The follower reports an outage, and ends the run if the block is orphaned. */
 const untilRead = <A>(read: Reading<A>) => retryRpc(read, () => Effect.void)
 
 /**
  * The events and samples that were deferred because their reads failed or hung. They are read in the background,
- * with the usual retries, and emitted late: in order for each monitor.
+ * with the usual retries, and emitted late: in order for each monitor. The network never waits for them.
  *
  * The record of a deferral commits with the batch that passes it, and a rollback deletes it. It is forgotten with a
  * batch that follows its late events, so a crash can only repeat them, and storage recognises that.
@@ -87,119 +75,107 @@ export class Deferrals {
   readonly #chain: Chain
   readonly #run: SourceRun<Selector>
   readonly #routing: Effect.Effect<Routing>
-  readonly #sampler: Sampler
+  readonly #reader: DeferralReader
   readonly #background: BackgroundReads
   readonly #peerWaits: PeerWaits
-  /** By interest, oldest first. None is empty. */
-  readonly #queues = new Map<string, Array<Entry>>()
-  readonly #forget: Array<Deferral> = []
+  /** By interest. */
+  readonly #queues = new Map<string, DeferralQueue>()
+  /** Held while a queue changes. So a deferral is neither read nor paged before the batch with its record is emitted. */
+  readonly #changing = Semaphore.makeUnsafe(1)
+  /** Is released when deferrals have ended. */
+  readonly #progress = Latch.makeUnsafe(false)
+  readonly #changes = new RecordChanges()
+  /** By interest: the block of the first deferral that has ended since the last batch. */
+  readonly #finished = new Map<string, number>()
   readonly #skipped: Array<Skipped> = []
   /** The interests that finished a deferral since the last batch near the head. */
   readonly #advanced = new Set<string>()
   #nextCatchUp = 0
-  #size = 0
-  /** A deferral of the monitor that has the warning. */
-  #warned: Deferral | undefined
-  /** The last block of the batches so far. */
-  #emitted: number
+  /** The size of all entries. */
+  #started = 0
+  /** The end of the batches so far. */
+  #emitted: Cursor
 
   constructor(
     chain: Chain,
     run: SourceRun<Selector>,
     routing: Effect.Effect<Routing>,
-    sampler: Sampler,
+    reader: DeferralReader,
     background: BackgroundReads,
   ) {
     this.#chain = chain
     this.#run = run
     this.#routing = routing
-    this.#sampler = sampler
+    this.#reader = reader
     this.#background = background
     this.#peerWaits = new PeerWaits(chain.peers, run.report)
-    this.#emitted = run.resume.cursor.primary
+    this.#emitted = run.resume.cursor
   }
 
   /** Continues with what earlier runs deferred. */
-  get resume(): Effect.Effect<void> {
-    const stored = this.#run.resume.records.filter(({ key }) => key === DEFERRED).map(deferralOf)
-    return this.#enqueue(stored.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))
-  }
+  readonly resume: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    const { records, cursor } = this.#run.resume
+    const queues = this.#enqueue(records.filter(({ key }) => key === DEFERRED).map(deferralOf))
+    for (const queue of queues) {
+      yield* queue.backlog.cutAt(cursor)
+      yield* this.#advance(queue, new Set(queue.backlog.items))
+    }
+  }).pipe(this.#changing.withPermits(1))
 
-  /**
-   * The last block that may be emitted now. A deferred block stays in the journal, which holds its events, its hash and the
-   * state of its gate, so this bounds the journal.
-   */
-  limit(routing: Routing): number {
-    return this.#size >= CAPACITY ? -1 : (this.#mostUrgent(routing)?.limit ?? Number.POSITIVE_INFINITY)
-  }
-
-  /** The last block of a batch that begins with `from`. Reads on other networks are always deferred, so it must fit the journal. */
+  /** The last block of a batch that begins with `from`. A batch that must defer has to fit the journal. */
   limitFor(from: number, routing: Routing): number {
-    const fitting = routing.readingPeers.size === 0 ? Number.POSITIVE_INFINITY : from + this.#run.resume.depth
-    return Math.min(this.limit(routing), fitting)
+    return routing.readingPeers.size + this.#queues.size === 0
+      ? Number.POSITIVE_INFINITY
+      : from + this.#run.resume.depth
   }
 
-  /** Waits briefly for all that is deferred, and returns whether it is emitted. */
-  get awaitAll(): Effect.Effect<boolean> {
-    return Effect.map(Effect.timeoutOption(this.passed(Number.POSITIVE_INFINITY), DEFER_AFTER_MS), Option.isSome)
-  }
-
-  /** Why the network waits at its `limit`. */
-  errorOf(routing: Routing): string | null {
-    const entry = this.#size >= CAPACITY ? this.#firstOfLargest : this.#mostUrgent(routing)?.entry
-    if (entry === undefined) return null
-    const advice = !routing.readingPeers.has(entry.interest)
-      ? "add a node that answers them to urls"
-      : this.#size >= CAPACITY
-        ? `${formatCount(CAPACITY)} events and samples are waiting, so check the other networks that it reads, narrow its selector or raise its every`
-        : "check the other networks that it reads"
-    return `waits for the reads of monitor "${entry.interest}" in block ${entry.cursor.primary}; ${advice}, or disable the monitor`
-  }
-
-  /** Warns the monitor with the most events and samples, well before the network has to wait. */
-  warnIfCrowded({ readingPeers }: Routing): Effect.Effect<void> {
-    const entry = this.#size >= (this.#warned === undefined ? WARN_FROM : WARN_UNTIL) ? this.#firstOfLargest : undefined
-    if (entry?.interest === this.#warned?.interest && entry?.revision === this.#warned?.revision) return Effect.void
-    return Effect.andThen(this.endWarning, () => {
-      this.#warned = entry
-      return this.#showWarning(entry, entry === undefined ? null : crowded(readingPeers.has(entry.interest)))
-    })
-  }
+  /** Follows the edits and removals of monitors, and shows how far behind each one is. */
+  readonly track: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    const { interests, readingPeers } = yield* this.#routing
+    for (const [id, queue] of this.#queues) {
+      const interest = interests.get(id)
+      if (interest === undefined) {
+        yield* this.#drop(id, queue)
+        continue
+      }
+      if (interest !== queue.interest) {
+        yield* this.#show(queue, NO_LAG)
+        queue.interest = interest
+        yield* queue.edited.release
+      }
+      const oldestBlock = queue.first!.cursor.primary
+      const isOld = this.#emitted.primary > oldestBlock + this.#run.resume.depth
+      const lag = { size: queue.size, oldestBlock, isOld, readsPeers: readingPeers.has(id) }
+      yield* this.#show(queue, lagFinding(lag, queue.shown))
+    }
+  }).pipe(this.#changing.withPermits(1))
 
   /** A finding would outlast the run. */
-  readonly endWarning: Effect.Effect<void> = Effect.suspend(() => this.#showWarning(this.#warned, null))
+  readonly endFindings: Effect.Effect<void> = Effect.suspend(() =>
+    Effect.forEach(this.#queues.values(), (queue) => this.#show(queue, NO_LAG), { discard: true }),
+  )
 
-  #showWarning(entry: Deferral | undefined, problem: string | null): Effect.Effect<void> {
-    if (entry === undefined || this.#run.report === undefined) return Effect.void
-    return this.#run.report({ interest: interestOf(entry), subject: "waiting reads", level: "warning", problem })
-  }
-
-  /** Whether `takeFinished` has anything. */
-  get hasFinished(): boolean {
-    return this.#forget.length > 0
+  /** Whether `takeChanges` has records to store or forget. */
+  get hasChanges(): boolean {
+    return !this.#changes.isEmpty
   }
 
   /** Takes what the next batch must report about deferrals. */
-  takeFinished(): Required<Pick<SourceBatch, "forget" | "skipped" | "deferred">> {
-    const finished = this.#forget.splice(0)
-    const ofInterest = Map.groupBy(finished, ({ interest }) => interest)
-    const deferred = Array.from(new Set([...ofInterest.keys(), ...this.#queues.keys()]), (interest) => {
-      const next = this.#queues.get(interest)?.[0]!.cursor.primary ?? null
-      return { interest, from: ofInterest.get(interest)?.[0]!.cursor.primary ?? next!, next }
+  takeChanges(): Required<Pick<SourceBatch, "records" | "forget" | "skipped" | "deferred">> {
+    const deferred = Array.from(new Set([...this.#finished.keys(), ...this.#queues.keys()]), (interest) => {
+      const next = this.#queues.get(interest)?.first!.cursor.primary ?? null
+      return { interest, from: this.#finished.get(interest) ?? next!, next }
     })
-    return { forget: finished.map(recordOf), skipped: this.#skipped.splice(0), deferred }
+    this.#finished.clear()
+    return { ...this.#changes.take(), skipped: this.#skipped.splice(0), deferred }
   }
 
-  /** Drops the deferrals of monitors that were edited or removed. The runtime would ignore their events. */
-  dropOutdated(routing: Routing): void {
-    for (const queue of this.#queues.values())
-      for (const entry of queue.filter((one) => !isCurrent(one, routing))) this.#finish(entry, lost(entry))
-  }
-
-  /** Completes when what is deferred up to this block is emitted, for some interests or all. */
-  passed(block: number, interests: Iterable<string> = this.#queues.keys()): Effect.Effect<void> {
-    const entries = [...interests].flatMap((id) => this.#queues.get(id) ?? [])
-    return untilDone(entries.filter(({ cursor }) => cursor.primary <= block))
+  /** Completes when what these interests have deferred up to this block is emitted. */
+  passed(block: number, interests: ReadonlySet<string>): Effect.Effect<void> {
+    const waits = ([id, { first }]: [string, DeferralQueue]) => interests.has(id) && first!.cursor.primary <= block
+    return Effect.gen({ self: this }, function* () {
+      while (this.#queues.entries().some(waits)) yield* this.#progress.await
+    })
   }
 
   /**
@@ -209,7 +185,7 @@ export class Deferrals {
   readonly awaitCatchUp: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     const { readingPeers } = yield* this.#routing
     const newest = [...this.#advanced].flatMap((id) =>
-      this.#background.isSlow(id) || readingPeers.has(id) ? [] : (this.#queues.get(id)?.at(-1) ?? []),
+      this.#background.isSlow(id) || readingPeers.has(id) ? [] : (this.#queues.get(id)?.last ?? []),
     )
     this.#advanced.clear()
     const now = yield* Clock.currentTimeMillis
@@ -238,109 +214,166 @@ export class Deferrals {
     routing: Routing,
     emit: (batch: SourceBatch) => Effect.Effect<void>,
   ) {
-    this.#emitted = batch.upTo.primary
-    if (deferred.drafts.length + deferred.samples.length === 0) return emit(batch)
-    const of = (interest: string, { hash }: BlockId) => ({ interest, revision: revisionIn(routing, interest), hash })
-    const groups = Map.groupBy(deferred.drafts, ({ interest, block }) => `${interest.id} ${block.number}`)
-    const events = Array.from(groups.values(), (drafts) => {
-      const { interest, block, event } = drafts[0]!
-      const deferral: Deferral = { ...of(interest.id, block), cursor: event.cursor, size: drafts.length }
-      return { deferral, answer: encodeEvents(deferral, drafts.map(eventOf)) }
-    })
-    const deferrals = [
-      ...events.map(({ deferral }) => deferral),
-      ...deferred.samples.map(({ interest, block }) => ({
-        ...of(interest, block),
-        cursor: sampleCursor(block),
-        size: 1,
-      })),
-    ]
-    // Before the batch, so that `passed` knows every deferral whose record is stored.
-    const start = this.#enqueue(deferrals)
-    return this.#chain.answers.put(events.map(({ answer }) => answer)).pipe(
-      Effect.andThen(() => emit({ ...batch, records: [...(batch.records ?? []), ...deferrals.map(recordOf)] })),
-      Effect.andThen(start),
+    this.#emitted = batch.upTo
+    const samples = deferred.samples.map(({ interest, block }) => ({
+      deferral: deferralIn(routing, interest, block, sampleCursor(block), 1),
+    }))
+    return this.#emitWith(batch, [...deferEvents(deferred.drafts, routing), ...samples], emit)
+  }
+
+  /** Adds the details to what the audit found, and emits it. The events of monitors that have to wait are deferred. */
+  readonly emitAudited = Effect.fnUntraced(function* (this: Deferrals, batch: LateBatch, routing: Routing) {
+    const waits = (id: string) => this.#queues.has(id) || routing.readingPeers.has(id)
+    const deferred = new BatchDeferrals(waits, () => false)
+    const late = yield* withDetails(deferred.applyTo(this.#chain), routing.details, batch)
+    // The record lies at the end of its block, which an earlier run may not have reached.
+    const drafts = deferred.drafts.filter(({ block }) => block.number < nextOf(this.#emitted))
+    const position = batch.fingerprint === undefined ? AUDITED.omitted : AUDITED.repeated
+    yield* this.#emitWith(late, deferEvents(drafts, routing, position), this.#run.late)
+  })
+
+  #emitWith<Batch extends SourceBatch | LateBatch>(
+    batch: Batch,
+    added: ReadonlyArray<Added>,
+    emit: (batch: Batch) => Effect.Effect<void>,
+  ): Effect.Effect<void> {
+    if (added.length === 0) return emit(batch)
+    return Effect.gen({ self: this }, function* () {
+      const deferrals = added.map(({ deferral }) => deferral)
+      // Before the batch, so that `passed` knows every deferral whose record is stored.
+      const queues = this.#enqueue(deferrals)
+      yield* this.#chain.answers.put(added.flatMap(({ answer }) => answer ?? []))
+      yield* emit({ ...batch, records: [...(batch.records ?? []), ...deferrals.map(recordOf)] })
+      const fresh = new Set(deferrals)
+      for (const queue of queues) yield* this.#advance(queue, fresh)
+    }).pipe(this.#changing.withPermits(1))
+  }
+
+  /** Returns the queues that have grown. */
+  #enqueue(deferrals: ReadonlyArray<Deferral>): ReadonlyArray<DeferralQueue> {
+    return Array.from(
+      Map.groupBy(deferrals, ({ interest }) => interest),
+      ([id, own]) => {
+        const queue = this.#queues.get(id) ?? new DeferralQueue(new Backlog(this.#chain.answers, this.#changes))
+        this.#queues.set(id, queue)
+        queue.backlog.add(own)
+        return queue
+      },
     )
   }
 
-  /** The deferral that lets the network advance least, with the last block that it allows. */
-  #mostUrgent({ readingPeers }: Routing) {
-    const { depth } = this.#run.resume
-    let urgent: { readonly entry: Entry; readonly limit: number } | undefined
-    for (const [id, [entry]] of this.#queues) {
-      const limit = entry!.cursor.primary + (readingPeers.has(id) ? Math.max(depth, PEER_WAIT_BLOCKS) : depth)
-      if (urgent === undefined || limit < urgent.limit) urgent = { entry: entry!, limit }
+  /** Starts the deferrals whose turn has come. The others of those `added` are read ahead, because nodes drop old state. */
+  readonly #advance = Effect.fnUntraced(function* (
+    this: Deferrals,
+    queue: DeferralQueue,
+    added?: ReadonlySet<Deferral>,
+  ) {
+    const { entries, backlog } = queue
+    const hasRoom = () => entries.length === 0 || (sizeOf(entries) < AT_ONCE.monitor && this.#started < AT_ONCE.network)
+    while (backlog.items.length > 0 && hasRoom()) {
+      yield* backlog.loadFirst
+      const [before, entry] = [queue.last, queue.start()]
+      this.#started += entry.size
+      const delivered = Effect.raceFirst(this.#deliver(queue, entry, before), Effect.as(entry.done.await, []))
+      yield* this.#background.fork(Effect.flatMap(delivered, (skipped) => this.#finish(queue, entry, skipped)))
     }
-    return urgent
+    if (added === undefined) return
+    const readAhead = (deferral: Deferral) =>
+      Effect.ignore(retryRpc(this.#read(deferral), (why) => (why instanceof PeerWait ? Effect.fail(why) : Effect.void)))
+    for (const read of queue.readAhead(added, readAhead)) yield* this.#background.fork(read)
+    yield* backlog.storePages
+  })
+
+  #read(deferral: Deferral) {
+    const reach = () => this.#emitted.primary + this.#run.resume.depth
+    const read = Effect.flatMap(this.#routing, (routing) => this.#reader.read(deferral, routing, reach))
+    return this.#background.read(deferral.interest, read)
   }
 
-  /** The oldest deferral of the monitor with the most events and samples. */
-  get #firstOfLargest(): Entry | undefined {
-    const sizeOf = (queue: ReadonlyArray<Entry>) => queue.reduce((sum, { size }) => sum + size, 0)
-    return [...this.#queues.values()].toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]?.[0]
-  }
+  /** Reads at once, and returns after the monitor's earlier blocks. If the monitor is edited meanwhile, it starts again. */
+  readonly #readInTurn = Effect.fnUntraced(function* (
+    this: Deferrals,
+    queue: DeferralQueue,
+    entry: Entry,
+    before: Entry | undefined,
+  ) {
+    const current = Effect.map(this.#routing, ({ interests }) => interests.get(entry.interest))
+    for (;;) {
+      const interest = yield* current
+      const isEdited = Effect.map(current, (now) => now !== interest)
+      const edited = Effect.as(Effect.repeat(queue.edited.await, { until: () => isEdited }), null)
+      if (interest === undefined) {
+        yield* edited
+        continue
+      }
+      const complete = yield* untilRead(this.#peerWaits.until(interest, this.#read(entry))).pipe(
+        // The follower may not have seen a reorganisation yet.
+        Effect.tap(() => untilRead(servedHeader(this.#chain.nodes, blockOf(entry)))),
+        Effect.tap(before?.done.await ?? Effect.void),
+        Effect.raceFirst(edited),
+      )
+      if (complete !== null && !(yield* isEdited))
+        return { ...(yield* untilRead(complete)), selector: interest.selector }
+    }
+  })
 
-  /** Returns the effect that starts their reads. */
-  #enqueue(deferrals: ReadonlyArray<Deferral>): Effect.Effect<void> {
-    const deliveries = deferrals.map((deferral) => {
-      const entry = { ...deferral, done: Latch.makeUnsafe(false) }
-      const queue = this.#queues.get(entry.interest) ?? []
-      const before = queue.at(-1)
-      queue.push(entry)
-      this.#queues.set(entry.interest, queue)
-      this.#size += entry.size
-      return Effect.raceFirst(this.#deliver(entry, before), entry.done.await)
-    })
-    return Effect.forEach(deliveries, (delivery) => this.#background.fork(delivery), { discard: true })
-  }
-
-  /** Reads at once, because nodes drop old state, but emits only after the monitor's earlier blocks. */
-  readonly #deliver = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, before: Entry | undefined) {
-    const read = Effect.flatMap(this.#routing, (routing) => this.#read(entry, routing))
-    const interest = interestOf(entry)
-    const complete = yield* untilRead(this.#peerWaits.until(interest, this.#background.read(entry.interest, read)))
-    // The follower may not have seen a reorganisation yet.
-    yield* untilRead(servedHeader(this.#chain.nodes, blockOf(entry)))
-    yield* before?.done.await ?? Effect.void
-    const found = yield* untilRead(complete)
-    const routing = yield* this.#routing
-    if (!isCurrent(entry, routing)) return this.#finish(entry, lost(entry))
-    const { primary } = entry.cursor
+  /** Emits a deferral, and returns what it skipped. */
+  readonly #deliver = Effect.fnUntraced(function* (
+    this: Deferrals,
+    queue: DeferralQueue,
+    entry: Entry,
+    before: Entry | undefined,
+  ) {
+    const { events, skipped = [], selector } = yield* this.#readInTurn(queue, entry, before)
+    const { version } = yield* this.#routing
+    const { primary, secondary } = entry.cursor
+    // Those may have been delivered already, or be older than their monitor.
+    const isRepeated = secondary === AUDITED.repeated
     yield* this.#run.late({
-      events: found.events,
+      events,
       resume: [{ primary, hash: entry.hash }],
-      interests: routing.version,
-      reasonIfIgnored: LOST,
-      deferral: { interest: entry.interest, from: before?.cursor.primary ?? primary, next: primary },
+      interests: version,
+      ...(isRepeated ? { fingerprint } : { selector, reasonIfIgnored: EDITED }),
+      deferral: { interest: entry.interest, from: Math.min(before?.cursor.primary ?? primary, primary), next: primary },
     })
-    this.#finish(entry, found)
+    return isRepeated ? [] : skipped
   })
 
-  /** Returns the last step, which must run in order. */
-  readonly #read = Effect.fnUntraced(function* (this: Deferrals, entry: Entry, routing: Routing) {
-    const chain = this.#chain
-    const block = blockOf(entry)
-    if (!isCurrent(entry, routing)) return ready(lost(entry))
-    const route = routing.states.find(({ id }) => id === entry.interest)
-    const reach = () => this.#emitted + this.#run.resume.depth
-    if (route !== undefined) return yield* this.#sampler.readLate(route, yield* servedHeader(chain.nodes, block), reach)
-    const rows = yield* chain.answers.get([eventsKey(entry)], block.number, block.number)
-    const stored = rows.find(({ hash }) => hash === block.hash)
-    if (stored === undefined) return ready(lost(entry))
-    return ready(yield* withDetails(chain, routing.details, { events: decodeEvents(entry, stored) }))
+  #finish(queue: DeferralQueue, entry: Entry, skipped: ReadonlyArray<Skipped>): Effect.Effect<void> {
+    const { interest, cursor, size } = entry
+    return Effect.gen({ self: this }, function* () {
+      if (this.#queues.get(interest) !== queue) return
+      queue.entries.shift()
+      this.#started -= size
+      this.#advanced.add(interest)
+      this.#changes.replace([entry], [])
+      this.#skipped.push(...skipped)
+      this.#finished.set(interest, Math.min(cursor.primary, this.#finished.get(interest) ?? cursor.primary))
+      if (queue.first === undefined) {
+        this.#queues.delete(interest)
+        yield* this.#show(queue, NO_LAG)
+      }
+      yield* this.#advance(queue)
+      entry.done.openUnsafe()
+      yield* this.#progress.release
+    }).pipe(this.#changing.withPermits(1))
+  }
+
+  readonly #drop = Effect.fnUntraced(function* (this: Deferrals, id: string, queue: DeferralQueue) {
+    this.#queues.delete(id)
+    this.#started -= sizeOf(queue.entries)
+    this.#changes.replace(queue.close(), [])
+    yield* this.#progress.release
+    yield* Effect.logWarning(
+      `monitor "${id}" was disabled or removed while ${formatCount(queue.size)} of its events and samples waited for their reads; if you need their matches, enable it and run a backfill from block ${queue.first!.cursor.primary}`,
+    )
   })
 
-  #finish(entry: Entry, { skipped = [] }: Found): void {
-    const queue = this.#queues.get(entry.interest) ?? []
-    const at = queue.indexOf(entry)
-    if (at === -1) return
-    queue.splice(at, 1)
-    if (queue.length === 0) this.#queues.delete(entry.interest)
-    this.#size -= entry.size
-    this.#advanced.add(entry.interest)
-    this.#forget.push(entry)
-    this.#skipped.push(...skipped)
-    entry.done.openUnsafe()
+  #show(queue: DeferralQueue, finding: LagFinding): Effect.Effect<void> {
+    const { interest, shown } = queue
+    if (interest === undefined || finding.problem === shown.problem) return Effect.void
+    queue.shown = finding
+    return this.#run.report?.({ interest, subject: "waiting reads", ...finding }) ?? Effect.void
   }
 }
 

@@ -1,4 +1,6 @@
+import { createHash } from "node:crypto"
 import { Result } from "effect"
+import { stringify } from "viem/utils"
 import type {
   Cursor,
   Fields,
@@ -7,7 +9,9 @@ import type {
   SourceRecord,
   StoredAnswer,
 } from "../../../../core/plugin/index.ts"
-import { FORM } from "../../../../core/plugin/index.ts"
+import { endOf, FORM, oncePerObject } from "../../../../core/plugin/index.ts"
+import type { BlockId } from "../reading/state/block-proof.ts"
+import type { Selector } from "../selectors/selector.ts"
 
 /** The key of the records of deferrals. */
 export const DEFERRED = "deferred"
@@ -22,6 +26,18 @@ export interface Deferral {
   /** The number of events. */
   readonly size: number
 }
+
+/**
+ * The positions in their block of what the audit defers: logs that were omitted, and all logs of a block that an earlier
+ * run emitted. Both follow the block's other deferrals.
+ */
+export const AUDITED = { omitted: endOf(0).secondary - 1, repeated: endOf(0).secondary }
+
+export const blockOf = ({ cursor, hash }: Deferral): BlockId => ({ number: cursor.primary, hash })
+
+export const checksumOf = oncePerObject((selector: Selector) =>
+  createHash("sha256").update(stringify(selector)).digest("base64url"),
+)
 
 export const recordOf = (deferral: Deferral): SourceRecord => {
   const { interest, revision, cursor, hash, size } = deferral
@@ -66,20 +82,26 @@ const decode = (value: Encoded): FieldValue => {
   return record
 }
 
-/** `fields` is null if they do not decode. */
-type StoredEvent = readonly [secondary: number, index: number, time: number | null, fields: Encoded]
+/** `fields` is null if they do not decode. The first event has the checksum of its selector. */
+type StoredEvent = readonly [secondary: number, index: number, time: number | null, fields: Encoded, checksum?: string]
 
 /** The events themselves are stored, because a second read could miss one or give it another id. */
-export const encodeEvents = (deferral: Deferral, events: ReadonlyArray<SourceEvent>): StoredAnswer => {
-  const stored = events.map(({ cursor, index, time, fields }): StoredEvent => {
-    return [cursor.secondary, index, time, Result.getOrNull(Result.try(() => encode(fields())))]
+export const encodeEvents = (
+  deferral: Deferral,
+  selector: Selector,
+  events: ReadonlyArray<SourceEvent>,
+): StoredAnswer => {
+  const stored = events.map(({ cursor, index, time, fields }, i): StoredEvent => {
+    const event = [cursor.secondary, index, time, Result.getOrNull(Result.try(() => encode(fields())))] as const
+    return i === 0 ? [...event, checksumOf(selector)] : event
   })
   const { cursor, hash } = deferral
   return { primary: cursor.primary, hash, key: eventsKey(deferral), value: JSON.stringify(stored) }
 }
 
-export const decodeEvents = ({ interest }: Deferral, { primary, value }: StoredAnswer): ReadonlyArray<SourceEvent> =>
-  (JSON.parse(value) as ReadonlyArray<StoredEvent>).map(([secondary, index, time, encoded]) => ({
+export const decodeEvents = ({ interest }: Deferral, { primary, value }: StoredAnswer) => {
+  const stored: ReadonlyArray<StoredEvent> = JSON.parse(value)
+  const events = stored.map(([secondary, index, time, encoded]): SourceEvent => ({
     cursor: { primary, secondary },
     index,
     time,
@@ -89,3 +111,5 @@ export const decodeEvents = ({ interest }: Deferral, { primary, value }: StoredA
       return decode(encoded) as Fields
     },
   }))
+  return { events, checksum: stored[0]![4] }
+}

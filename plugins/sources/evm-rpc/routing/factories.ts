@@ -92,6 +92,17 @@ export class Factories {
     }
   }
 
+  /** The known children, for a read that must not change what the run records. */
+  copy(): Factories {
+    const copy = new Factories()
+    for (const { key, list, followed } of this.used) {
+      const children = copy.#of(key)
+      children.followed = followed
+      for (const child of list) copy.#insert(children, child)
+    }
+    return copy
+  }
+
   /** Sets the factories that the current interests name, and stops following all others. */
   use(factories: Iterable<WatchedFactory>): void {
     const used = new Map<string, WatchedFactory>()

@@ -82,11 +82,22 @@ describe("deferred reads", () => {
   )
 
   live(
-    "are reported as skipped if their monitor is edited while they wait to be matched",
+    "are judged by a predicate that is edited while they wait to be matched",
+    Effect.gen(function* () {
+      const released = Latch.makeUnsafe(false)
+      const { resources, events } = yield* setUp(monitor("reads", reading), released.whenOpen)
+      yield* resources.putMonitor(monitor("reads", reading, "reads.x > 0"))
+      yield* released.open
+      yield* waitUntil("block 2 matches", () => events("reads").some(({ block }) => block.number === 2))
+    }),
+  )
+
+  live(
+    "are reported as skipped if their selector is edited while they wait to be matched",
     Effect.gen(function* () {
       const queued: Array<Effect.Effect<void>> = []
       const { resources } = yield* setUp(monitor("reads", reading), (late) => Effect.sync(() => queued.push(late)))
-      yield* resources.putMonitor(monitor("reads", reading, "reads.x > 0"))
+      yield* resources.putMonitor(monitor("reads", { ...reading, include: ["token"] }))
       yield* queued[0]!
       yield* waitUntil(
         "the monitor says so",

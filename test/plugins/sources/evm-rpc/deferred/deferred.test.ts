@@ -177,7 +177,7 @@ describe("reads that nodes do not answer", () => {
   )
 
   live(
-    "are forgotten with their orphaned block, also while the network waits for them",
+    "are forgotten with their orphaned block, also when their monitor has fallen behind",
     Effect.gen(function* () {
       const { chain, node, breakReads } = yield* setUp
       const { reach, events, retracted, deadReasons, resources } = yield* watch(
@@ -187,11 +187,11 @@ describe("reads that nodes do not answer", () => {
       )
       breakReads(BUSY)
       yield* reach(chain.mine(2, one).head.number)
-      chain.mine(1, one)
+      yield* reach(chain.mine(1, one).head.number)
       yield* waitUntil(
-        "the network waits before block 1 leaves the journal",
-        resources.networks.pipe(
-          Effect.map(([network]) => network!.error?.includes('monitor "reads" in block 1') === true),
+        "the monitor says that block 1 is older than the journal",
+        resources.monitors.pipe(
+          Effect.map(([late]) => /has fallen behind: .* block 1;/.test(late!.error ?? "")),
           Effect.orDie,
         ),
       )
@@ -207,7 +207,7 @@ describe("reads that nodes do not answer", () => {
   )
 
   live(
-    "are reported as skipped if their monitor is edited meanwhile",
+    "are made as their monitor is defined now, if it is edited meanwhile",
     Effect.gen(function* () {
       const { chain, node, breakReads } = yield* setUp
       breakReads(BUSY)
@@ -215,16 +215,9 @@ describe("reads that nodes do not answer", () => {
       yield* resources.putMonitor(monitor("reads", reading(BROKEN)))
       yield* reach(1)
       yield* resources.putMonitor(monitor("reads", reading(addressOf(1))))
-      yield* waitUntil(
-        "the monitor says so",
-        resources.monitors.pipe(
-          Effect.map(([edited]) => edited!.error?.includes("block 1 was skipped") === true),
-          Effect.orDie,
-        ),
-      )
       chain.mine(1, one)
-      yield* waitUntil("the new revision matches", () => events("reads").length > 0)
-      assert.deepStrictEqual(valuesOf(events("reads")), [2])
+      yield* waitUntil("the new revision matches", () => events("reads").length > 1)
+      assert.deepStrictEqual(valuesOf(events("reads")), [1, 2])
     }),
   )
 

@@ -2,11 +2,10 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { connectFile } from "../../../../../core/storage/sqlite/connect.ts"
 import { TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
-import { waitForNetwork } from "../../../../support/network.ts"
 import { databaseFile } from "../../../../support/runtime.ts"
 import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { monitorOf } from "../state/watch.ts"
-import { EVENTS, one, SAMPLES, twoChains } from "./support.ts"
+import { EVENTS, GENESIS, one, SAMPLES, twoChains } from "./support.ts"
 
 const plain = monitorOf("plain", { kind: "event", event: TRANSFER })
 
@@ -46,7 +45,7 @@ it.live("a wait for another network outlasts journal_depth, pruning and a restar
   }),
 )
 
-it.live("the monitor with the most waiting events has a warning from half the limit, until they are read", () =>
+it.live("a monitor has a warning from 5,000 waiting events, until they are read", () =>
   Effect.gen(function* () {
     const { net, base, start } = yield* twoChains()
     const { resources, reached } = yield* start([monitorOf("few", SAMPLES), monitorOf("many", EVENTS)])
@@ -59,19 +58,47 @@ it.live("the monitor with the most waiting events has a warning from half the li
     assert.isEmpty(yield* warned)
     yield* mine(100)
     const shown = yield* waitFor("it is warned", warned, ({ length }) => length > 0)
-    assert.match(shown.join("\n"), /^many: .*5,000, .* at 10,000, the whole network waits; .*confirmations.* every$/)
+    assert.match(shown.join("\n"), /^many: 5,000 events and samples wait .*confirmations.* every$/)
     base.mine(30)
     yield* waitFor("the warning ends", warned, ({ length }) => length === 0)
   }),
 )
 
-it.live("a network waits once 10,000 events do, and names the monitor with the most", () =>
+it.live("a long backlog has few records, and arrives in order after a restart and a fork into it", () =>
   Effect.gen(function* () {
-    const { net, start } = yield* twoChains()
-    const { runtime, reached } = yield* start([monitorOf("few", SAMPLES), monitorOf("many", EVENTS)])
-    yield* reached(net.mine(5, () => Array.from({ length: 2000 }, () => one(1)).flat()).head.number)
-    net.mine(1)
-    const advice = /monitor "many" in block 1; 10,000 events and samples are waiting/
-    yield* waitForNetwork(runtime, "it waits", ({ error }) => advice.test(error ?? ""), "net")
+    const { net, base, netNode, receiver, start } = yield* twoChains({ timestampOf: (n) => GENESIS + 6000 * n })
+    const path = yield* databaseFile
+    const started = start([monitorOf("events", EVENTS)], { path })
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        const { reached } = yield* started
+        for (const blocks of [1000, 1010, 1]) yield* reached(net.mine(blocks, one).head.number)
+      }),
+    )
+    const { native, orm } = yield* Effect.promise(() => connectFile(path, {}))
+    yield* Effect.addFinalizer(() => Effect.promise(() => orm.close(true)))
+    const records = () => native.prepare("SELECT 1 FROM source_records WHERE record_key = 'deferred'").all().length
+    assert.isBelow(records(), 1100)
+
+    net.reorg(30, { length: 31, logs: (block) => one(10 * block) })
+    const { reached, errorOf } = yield* started
+    yield* reached(2012)
+    const stored = native.prepare(
+      "SELECT 1 FROM source_answers WHERE answer_key = 'event-reads' AND primary_pos = 2012",
+    )
+    yield* waitUntil("the newest block is read ahead", () => stored.get() !== undefined)
+    netNode.fault = (method, [, at]) =>
+      method === "eth_call" && at.blockHash === net.head.hash
+        ? { error: { code: -32000, message: "missing trie node" } }
+        : undefined
+    base.mine(10)
+    for (let count = 212; count <= 2012; count += 200)
+      yield* waitUntil("they arrive", () => receiver.held.size >= count)
+    assert.deepStrictEqual(
+      receiver.of("events").map(({ args }) => Number(args.value)),
+      Array.from({ length: 2012 }, (_, i) => (i + 1) * (i < 1981 ? 1 : 10)),
+    )
+    yield* waitUntil("they are forgotten", () => records() === 0)
+    assert.isNull(yield* errorOf("events"))
   }),
 )

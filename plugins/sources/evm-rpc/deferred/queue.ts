@@ -1,0 +1,79 @@
+import { Effect, Latch } from "effect"
+import type { Interest } from "../../../../core/plugin/index.ts"
+import type { Selector } from "../selectors/selector.ts"
+import { type Backlog, sizeOf } from "./backlog.ts"
+import { NO_LAG } from "./lag.ts"
+import type { Deferral } from "./stored.ts"
+
+/** Of the deferrals that wait for their turn, this many are read ahead. Nodes have dropped the state of older ones. */
+const READ_AHEAD = 256
+
+/** A deferral whose turn has come. */
+export interface Entry extends Deferral {
+  /** Opens when it is emitted or dropped. */
+  readonly done: Latch.Latch
+}
+
+/** The deferrals of one monitor. */
+export class DeferralQueue {
+  /** In the order in which they are emitted. The backlog follows them. */
+  readonly entries: Array<Entry> = []
+  readonly backlog: Backlog
+  /** The last entry that was started. */
+  last: Entry | undefined
+  /** The monitor as the follower last saw it, and what that one says about its lag. */
+  interest: Interest<Selector> | undefined
+  shown = NO_LAG
+  /** Is released when the monitor is edited. */
+  readonly edited = Latch.makeUnsafe(false)
+  /** Opening a latch ends that read. Oldest first. */
+  readonly #ahead = new Map<Deferral, Latch.Latch>()
+
+  constructor(backlog: Backlog) {
+    this.backlog = backlog
+  }
+
+  get first(): Deferral | undefined {
+    return this.entries[0] ?? this.backlog.items[0]
+  }
+
+  /** The number of events and samples. */
+  get size(): number {
+    return sizeOf(this.entries) + sizeOf(this.backlog.items)
+  }
+
+  /** Gives the oldest of the backlog its turn. */
+  start(): Entry {
+    const deferral = this.backlog.shift()
+    this.#ahead.get(deferral)?.openUnsafe()
+    this.last = { ...deferral, done: Latch.makeUnsafe(false) }
+    this.entries.push(this.last)
+    return this.last
+  }
+
+  /** Makes reads for the newest of these deferrals that are in the backlog. Each ends when its turn comes. */
+  readAhead(added: ReadonlySet<Deferral>, read: (deferral: Deferral) => Effect.Effect<void>) {
+    const newest = this.backlog.items.slice(-READ_AHEAD).filter((deferral) => added.has(deferral))
+    return newest.map((deferral) => {
+      const end = Latch.makeUnsafe(false)
+      this.#ahead.set(deferral, end)
+      this.#keepAhead(READ_AHEAD)
+      return Effect.raceFirst(read(deferral), end.await)
+    })
+  }
+
+  /** Ends all reads, and returns what was waiting. */
+  close(): ReadonlyArray<Deferral> {
+    this.#keepAhead(0)
+    for (const { done } of this.entries) done.openUnsafe()
+    return [...this.entries, ...this.backlog.items]
+  }
+
+  #keepAhead(count: number): void {
+    for (const [deferral, end] of this.#ahead) {
+      if (this.#ahead.size <= count) return
+      this.#ahead.delete(deferral)
+      end.openUnsafe()
+    }
+  }
+}

@@ -1,0 +1,113 @@
+import { Effect, Result } from "effect"
+import type { Fields, Interest, SourceBatch, SourceEvent } from "../../../../core/plugin/index.ts"
+import { startOf } from "../../../../core/plugin/index.ts"
+import { nearBatch } from "../reading/batches.ts"
+import type { Chain, Reading } from "../reading/chain.ts"
+import { withDetails } from "../reading/details/complete.ts"
+import { servedHeader } from "../reading/details/retries.ts"
+import type { Factories } from "../routing/factories.ts"
+import { Routing } from "../routing/routing.ts"
+import { RpcFailure } from "../rpc/errors.ts"
+import type { DetailedSelector } from "../selectors/details.ts"
+import type { Selector } from "../selectors/selector.ts"
+import { sampleCursor } from "../state/due-sample.ts"
+import type { Sampler } from "../state/sampler.ts"
+import { isPage, lastBlockOf } from "./backlog.ts"
+import { blockOf, checksumOf, decodeEvents, type Deferral, eventsKey } from "./stored.ts"
+
+export const EDITED =
+  "the monitor was edited while they waited for their reads, and no longer applies to all that waited; if you need those matches, undo the edit and run a backfill"
+
+const MISSING = "the database no longer has what waited for its reads; run a recheck of these blocks"
+
+export type Found = Pick<SourceBatch, "events" | "skipped">
+
+const lost = (deferral: Deferral, reason: string): Found => {
+  const [from, to] = [deferral.cursor.primary, lastBlockOf(deferral)]
+  return { events: [], skipped: [{ interest: deferral.interest, from, to, count: to - from + 1, reason }] }
+}
+
+const ready = (found: Found): Reading<Found> => Effect.succeed(found)
+
+/** Unlike the index of a log, this is the same at every node. */
+const transactionOf = (event: SourceEvent) =>
+  Result.getOrNull(Result.try(() => (event.fields()["transaction"] as Fields | null)?.["hash"]))
+
+/** Reads a deferral for its monitor as that is defined now. */
+export class DeferralReader {
+  readonly #chain: Chain
+  readonly #sampler: Sampler
+  readonly #factories: Factories
+  readonly #alone = new WeakMap<Routing, Map<string, Routing>>()
+
+  constructor(chain: Chain, sampler: Sampler, factories: Factories) {
+    this.#chain = chain
+    this.#sampler = sampler
+    this.#factories = factories
+  }
+
+  /**
+   * Returns the last step, which must run once and in order.
+   *
+   * @param reach see `Sampler.readLate`
+   */
+  readonly read = Effect.fnUntraced(function* (
+    this: DeferralReader,
+    deferral: Deferral,
+    routing: Routing,
+    reach: () => number,
+  ) {
+    const chain = this.#chain
+    const block = blockOf(deferral)
+    const interest = routing.interests.get(deferral.interest)
+    const isSample = deferral.cursor.secondary === sampleCursor(block).secondary
+    if (isPage(deferral)) return ready(lost(deferral, MISSING))
+    if (interest === undefined || interest.mustBeOnTime || isSample !== (interest.selector.kind === "state"))
+      return ready(lost(deferral, EDITED))
+    const isEdited = (interest.revision ?? null) !== deferral.revision
+    const searching = routing.pending.get(interest.id)
+    const route = routing.states.find(({ id }) => id === interest.id)
+    if (searching !== undefined && (isEdited || (isSample && route === undefined)))
+      return yield* new RpcFailure({ kind: "missing", reason: searching })
+    if (route !== undefined) return yield* this.#sampler.readLate(route, yield* servedHeader(chain.nodes, block), reach)
+    const rows = yield* chain.answers.get([eventsKey(deferral)], block.number, block.number)
+    const row = rows.find(({ hash }) => hash === block.hash)
+    if (row === undefined) return ready(lost(deferral, MISSING))
+    const { events, checksum } = decodeEvents(deferral, row)
+    const found =
+      isEdited && checksum !== checksumOf(interest.selector)
+        ? yield* this.#selectAgain(deferral, events, this.#routingOf(interest, routing))
+        : { events }
+    return ready(yield* withDetails(chain, routing.details, found))
+  })
+
+  /** What an edited selector finds in the transactions of the events that waited. Their stored fields may not fit it. */
+  readonly #selectAgain = Effect.fnUntraced(function* (
+    this: DeferralReader,
+    deferral: Deferral,
+    waited: ReadonlyArray<SourceEvent>,
+    routing: Routing,
+  ) {
+    const header = yield* servedHeader(this.#chain.nodes, blockOf(deferral))
+    const { batch } = yield* nearBatch(this.#chain, [header], routing, startOf(header.number))
+    const before = Map.groupBy(waited, transactionOf)
+    const events = batch.events.filter((event) => before.has(transactionOf(event)))
+    const after = Map.groupBy(events, transactionOf)
+    const hasAll = before
+      .entries()
+      .every(([transaction, { length }]) => (after.get(transaction)?.length ?? 0) >= length)
+    return { ...(!hasAll && lost(deferral, EDITED)), events } satisfies Found
+  })
+
+  /** A routing that selects the events of one interest, and fetches no details. */
+  #routingOf({ id, selector, lists }: Interest<Selector>, routing: Routing): Routing {
+    const known = this.#alone.get(routing) ?? new Map<string, Routing>()
+    this.#alone.set(routing, known)
+    if (!known.has(id)) {
+      const { include: _include, logs: _logs, reads: _reads, ...plain }: DetailedSelector = selector
+      const interests = [{ id, selector: plain as Selector, ...(lists && { lists }) }]
+      known.set(id, Routing.of({ version: routing.version, interests }, this.#factories.copy()))
+    }
+    return known.get(id)!
+  }
+}
