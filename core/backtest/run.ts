@@ -2,7 +2,7 @@ import { Effect, Metric, Queue, References, type Scope, Stream } from "effect"
 import type { Conflict, Refused } from "../definitions/error.ts"
 import { awaitSlice } from "../feed/time-slices.ts"
 import type { Messages } from "../message/messages.ts"
-import { endOf, minCursor, nextOf, startOf } from "../model/cursor.ts"
+import { endOf, isAfter, minCursor, nextOf, startOf } from "../model/cursor.ts"
 import { isAlertGate } from "../model/gate.ts"
 import { problemsText } from "../model/problem.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
@@ -163,9 +163,10 @@ const run = Effect.fnUntraced(function* (
   const { interests } = scratch
   // A resumed scan must find the contracts that a factory made since the network's start, or else since `from`.
   const begun = minCursor(row?.start ?? source.configuredStart?.cursor ?? start, startOf(backtest.since ?? from))
+  const later = row?.start != null && isAfter(row.start, begun) && { networkStart: row.start }
   yield* scanAll(
     source,
-    { from, to, interests, start: begun, answers: combine(stored, scratch.answers), waiting: report },
+    { from, to, interests, start: begun, ...later, answers: combine(stored, scratch.answers), waiting: report },
     {
       onBatch,
       onRetry: report,

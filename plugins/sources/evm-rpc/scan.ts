@@ -4,6 +4,7 @@ import { backoffSchedule, SourceUnavailable, startOf } from "../../../core/plugi
 import { readStart, waitAfter } from "../../shared/json-rpc/index.ts"
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./config.ts"
 import { FactoryPast } from "./past/factory-past.ts"
+import { unwatchedContracts } from "./past/unwatched.ts"
 import { deepBatch, nearBatch } from "./reading/batches.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
 import { checkLink } from "./reading/range-reads.ts"
@@ -23,8 +24,10 @@ interface Range {
   readonly from: number
   readonly to: number
   readonly interests: InterestSet<Selector>
-  /** Where the network began. */
+  /** Where the search for the contracts of factories begins. */
   readonly start?: Cursor
+  /** Where the network began, if that is later. */
+  readonly networkStart?: Cursor
   /** Set if the range was emitted before. Its late events need the hashes of their blocks. */
   readonly records?: ReadonlyArray<SourceRecord>
   readonly sampleEnd?: boolean
@@ -58,6 +61,12 @@ const scanOnce = (
     Effect.map(sampler.addTo(read, after, headers), (batch) => ({
       ...batch,
       pending: sampler.withPending(read.routing.pending),
+      ...(range.networkStart && {
+        caveats: new Map([
+          ...(batch.caveats ?? []),
+          ...unwatchedContracts(read.routing, factories, range.networkStart),
+        ]),
+      }),
     }))
 
   /** Blocks that a reorganisation may replace are yielded together, once all are known to be on one fork. */

@@ -76,6 +76,8 @@ export class Routing {
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
   readonly listed: ListedFactories
+  /** The factories of each interest. */
+  readonly factories: ReadonlyArray<{ readonly id: string; readonly factory: WatchedFactory }>
   /**
    * Interests that are left out until the past of their factory is known, with what they wait for. Of a list of
    * factories, only the unknown ones are left out.
@@ -108,6 +110,7 @@ export class Routing {
     const made = ofContracts.flatMap(({ id, watched }) =>
       partsOf(id, watched.factory).map((factory) => ({ id, factory })),
     )
+    this.factories = made
     factories.use(made.map(({ factory }) => factory))
     const isFollowed = (factory: WatchedFactory) => factories.of(factory).followed
     this.pending = new Map(made.flatMap(({ id, factory }) => (isFollowed(factory) ? [] : [[id, waitsFor(factory)]])))
