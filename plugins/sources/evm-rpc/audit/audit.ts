@@ -57,7 +57,6 @@ export class Audit {
   readonly #chain: Chain
   readonly #nodes: Nodes
   readonly #config: Config
-  readonly #run: SourceRun<Selector>
   readonly #routing: Effect.Effect<Routing>
   readonly #deferrals: Deferrals
   readonly #queue = new AuditQueue()
@@ -79,7 +78,6 @@ export class Audit {
     this.#chain = chain
     this.#nodes = chain.nodes
     this.#config = config
-    this.#run = run
     this.#routing = routing
     this.#deferrals = deferrals
     const before = emittedByEarlierRun(run.resume.anchors)

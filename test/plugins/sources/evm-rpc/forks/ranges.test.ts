@@ -61,7 +61,7 @@ describe("logs of an orphaned fork inside a range", () => {
     "are found in one filter's answer, with a few headers for many blocks",
     Effect.gen(function* () {
       const busy: Logs = (block) => (block === 30 ? [] : [transfer(7, 8, 9, 1)])
-      const { node, seen, scanned } = yield* setUp(at(30, deposit), busy, ({ address }) => address === undefined)
+      const { node, seen, scanned } = yield* setUp(at(30, deposit), busy, (filter: any) => !filter.address)
       const event = { kind: "event", event: TRANSFER } as const
       const interests = [
         { id: "busy", selector: { ...event, address: addressOf(7) } },

@@ -68,7 +68,7 @@ it.live("a long backlog has few records, and arrives in order after a restart an
   Effect.gen(function* () {
     const { net, base, netNode, receiver, start } = yield* twoChains({ timestampOf: (n) => GENESIS + 6000 * n })
     const path = yield* databaseFile
-    const started = start([monitorOf("events", EVENTS)], { path })
+    const started = start([monitorOf("events", EVENTS)], { path, base: { poll_interval_ms: 2000 } })
     yield* Effect.scoped(
       Effect.gen(function* () {
         const { reached } = yield* started
