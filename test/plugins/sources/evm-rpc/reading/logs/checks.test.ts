@@ -126,8 +126,8 @@ describe("pruned logs", () => {
     Effect.gen(function* () {
       const { node, complete } = yield* follow(new SimulatedChain().mine(2063, sparse), [[]])
       yield* complete
-      // 40 ranges, and about 10 requests for the chain id and the blocks near the head
-      assert.isAtMost(node.requests, 40 + 10 + 8)
+      // 40 ranges with one check of their hashes each, and about 10 requests for the chain id and the blocks near the head
+      assert.isAtMost(node.requests, 2 * 40 + 10 + 8)
     }),
   )
 
