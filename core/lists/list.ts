@@ -6,7 +6,8 @@ import { ValueTable } from "./value-table.ts"
 /** The first primary in which each entry of the log counts. */
 export interface Timeline {
   readonly addsFrom: (seq: number) => number
-  readonly removesFrom: (seq: number) => number
+  /** @param primary where the membership is asked for */
+  readonly removesFrom: (seq: number, primary: number) => number
 }
 
 /** Every change counts everywhere, so the members are the current ones. */
@@ -73,7 +74,7 @@ export class List {
     if (index === -1) return false
     let until = Infinity
     for (const seq of this.history(index)) {
-      if (seq < 0) until = timeline.removesFrom(-seq)
+      if (seq < 0) until = timeline.removesFrom(-seq, primary)
       else if (timeline.addsFrom(seq) <= primary && (primary < until || until === Infinity)) return true
     }
     return false

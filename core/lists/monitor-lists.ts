@@ -20,7 +20,7 @@ export class MonitorLists implements ListScope {
   readonly errors = new Map<string, string>()
   /** The progress of a search for the events of new members. */
   searching: string | null = null
-  /** Null if it sees the current members in every primary. */
+  /** Null if it does not run on a network. */
   readonly marks: NetworkMarks | null
   readonly #lists: Lists
   #timeline: Timeline
@@ -29,11 +29,11 @@ export class MonitorLists implements ListScope {
   #primary = 0
   #current: Timeline
 
-  /** @param network null to see the current members in every primary */
-  constructor(lists: Lists, network: string | null) {
+  /** @param network null to follow `timeline`, which by default has the current members in every primary */
+  constructor(lists: Lists, network: string | null, timeline = PRESENT) {
     this.#lists = lists
     this.marks = network === null ? null : lists.marksOf(network)
-    this.#timeline = this.#current = this.marks ?? PRESENT
+    this.#timeline = this.#current = this.marks ?? timeline
   }
 
   get timeline(): Timeline {

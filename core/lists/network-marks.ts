@@ -60,6 +60,18 @@ export class NetworkMarks implements Timeline {
     removesFrom: this.removesFrom,
   }
 
+  /**
+   * The timeline of a backfill: the current members count, except that a change after the head keeps its boundary, and so
+   * does every removal in the primaries that the monitor has seen live. Otherwise a repair would find the payments of a
+   * moved address again, and take those of a retired address for a stranger's.
+   */
+  forBackfill(firstLive: number): Timeline {
+    return {
+      addsFrom: (seq) => (this.#fixed.has(seq) ? this.addsFrom(seq) : -Infinity),
+      removesFrom: (seq, primary) => (this.#fixed.has(seq) || primary >= firstLive ? this.removesFrom(seq) : -Infinity),
+    }
+  }
+
   add({ seq, list, addsFrom, removesFrom, since, isOpen }: ListMark): void {
     this.#addsFrom.set(seq, addsFrom)
     this.#removesFrom.set(seq, removesFrom)

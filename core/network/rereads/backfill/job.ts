@@ -2,6 +2,7 @@ import { Clock, Effect, Metric, Result, Stream } from "effect"
 import { runBacktest } from "../../../backtest/run.ts"
 import { compileMonitor } from "../../../definitions/compile-monitor.ts"
 import { Conflict } from "../../../definitions/error.ts"
+import { PRESENT } from "../../../lists/list.ts"
 import { MonitorLists } from "../../../lists/monitor-lists.ts"
 import { type Cursor, endOf, formatCursor, isAfter, maxCursor, minCursor, nextOf } from "../../../model/cursor.ts"
 import { problemsText } from "../../../model/problem.ts"
@@ -22,7 +23,7 @@ import { makeStepper, type Reach, type Stepper, untilRunning } from "./stepper.t
 import { emitLive, withStored } from "./stored-matches.ts"
 
 /** The monitor as the backfill runs it. This process may not have applied the change that stored it. */
-const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }: Backfill) {
+const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }: Backfill, { effectiveFrom }: Reach) {
   const { catalog } = yield* SupervisedNetwork
   const network = catalog.networks.get(id)?.definition
   const stored = catalog.monitors.get(monitor)?.stored
@@ -31,8 +32,9 @@ const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }:
     return yield* new Conflict({ reason: "its monitor is not loaded" })
   }
   const { definition } = stored
-  // Old blocks are matched with the members that lists have now.
-  const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, null))
+  // A gate takes its keys from the current members.
+  const timeline = definition.gate ? PRESENT : catalog.lists.marksOf(id).forBackfill(nextOf(effectiveFrom))
+  const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, null, timeline))
   if (Result.isFailure(active)) return yield* new Conflict({ reason: problemsText(active.failure) })
   // A reminder of the past tells nothing, and could reach a sink after an earlier backfill has resolved its alert.
   const withoutReminders = { ...definition, gate: definition.gate && resolveGate(definition.gate) }
@@ -68,7 +70,7 @@ const lostLive = Effect.fnUntraced(function* ({ network, monitor, from }: Backfi
 /** Reads from the stored position to `to` with a backtest, and mints what that finds and what is stored. */
 const read = Effect.fnUntraced(function* (job: Backfill, reach: Reach, stepper: Stepper) {
   const { messages } = yield* SupervisedNetwork
-  const { network, tested } = yield* compile(job)
+  const { network, tested } = yield* compile(job, reach)
   const { to, effectiveFrom } = reach
   // What a gate holds, and what a sample is compared with, is known only to a run from the first block. From
   // `effectiveFrom` on, that run is the network's: another one would emit other matches.
