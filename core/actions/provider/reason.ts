@@ -1,5 +1,6 @@
 import { Cause, Predicate } from "effect"
 import { maskString } from "../../plugin/mask.ts"
+import { nestedFields, statusesAmong } from "./error-fields.ts"
 
 const MAX_CAUSES = 8
 
@@ -16,11 +17,17 @@ export const causeChain = (error: unknown): ReadonlyArray<unknown> => {
 const textOf = (error: unknown, field: "message" | "_tag" | "name" | "code"): string =>
   Predicate.hasProperty(error, field) && typeof error[field] === "string" ? error[field] : ""
 
+/** Of an object only the status is shown, because its other fields may be secret. */
+const describeValue = (error: unknown): string => {
+  if (!Predicate.isObject(error)) return String(error)
+  return statusesAmong(nestedFields(error))[0]?.join(" ") ?? "an error without a message"
+}
+
 const messageOf = (error: unknown): string => {
   const message = textOf(error, "message")
   // MikroORM prefixes the database's message with the statement and its values.
   if (Predicate.hasProperty(error, "query")) return message.split(" - ").at(-1)!
-  return message || textOf(error, "_tag") || textOf(error, "code") || textOf(error, "name") || String(error)
+  return message || textOf(error, "_tag") || textOf(error, "code") || textOf(error, "name") || describeValue(error)
 }
 
 /** Describes an error and its causes for an operator. URLs keep only their origin, because the rest may hold a key. */

@@ -1,6 +1,10 @@
-/* Recognises the errors of HTTP clients after which a request may have taken effect. */
+/*
+ * Judges the errors of an operation without a `refusal` schema. Clients shape their errors in countless ways, so theirs
+ * leave the outcome unknown unless they show a refusal.
+ */
 import { STATUS_CODES } from "node:http"
 import { Cause, Predicate } from "effect"
+import { nestedFields, STATUS_NAME, statusesAmong } from "./error-fields.ts"
 import { NothingDone } from "./error.ts"
 import { causeChain } from "./reason.ts"
 
@@ -8,9 +12,14 @@ import { causeChain } from "./reason.ts"
 const NO_ANSWER =
   /^(\w*(Timeout|Connection)Error|(Abort|Syntax|Schema|Decode)Error|ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/
 
-/** Those of errors that say nothing about an earlier request with the same key. */
-const NOT_PROCESSED =
-  /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT|TransportError|HTTP (401|403|404|408|409|429))$/
+/** Those of requests that never left. */
+const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT)$/
+
+/** Statuses that say nothing about an earlier request with the same key. */
+const NOT_PROCESSED = new Set([401, 403, 404, 409, 429])
+
+/** Statuses with which clients and proxies report that they stopped waiting. */
+const GAVE_UP = new Set([408, 499])
 
 /** Not a part of a longer number or of an id, and without a currency. */
 const STATUS = String.raw`5\d\d(?!\w|[.,-]\d|\s?(?:[$€£%]|(?:usd[ct]?|eur|gbp|cents|dollars|euros)\b))`
@@ -37,30 +46,62 @@ const BARE_STATUS = new RegExp(
 /** Words with which a bare number is more likely an amount, or the provider's code for a refusal. */
 const OF_REFUSAL = /funds|balance|amount|limit|insufficient|exceed|minimum|maximum|declin|\b4\d\d\b/i
 
-const fieldsOf = (value: unknown, ...names: ReadonlyArray<string>): ReadonlyArray<unknown> =>
-  names.flatMap((name) => (Predicate.hasProperty(value, name) ? [value[name]] : []))
+/** The fields in which an error describes itself. Others may quote the request. */
+const DESCRIBING = /^(_tag|cause|status(Text)?|error|(error|result)?_?(name|type|code|message|reason))$/i
 
-/** How common HTTP clients identify an error. */
-const labelsOf = (error: unknown): ReadonlyArray<string> => [
-  ...fieldsOf(error, "name", "_tag", "type", "code").filter(Predicate.isString),
-  ...[error, ...fieldsOf(error, "response")]
-    .flatMap((value) => fieldsOf(value, "status", "statusCode", "status_code", "httpStatus", "statusText"))
-    .filter((status) => Predicate.isNumber(status) || Predicate.isString(status))
-    .map((status) => `HTTP ${status}`),
-]
+const SAYS_REFUSED =
+  /declin|refus|reject|denied|insufficient|fraud|honou?r|no such|card.?(error|expired)|(expired|stolen|lost).?card|account.{0,12}(closed|frozen)|limit.?exceeded|invalid.?(argument|request|card|account|amount)|failed.?precondition|(http|status|code)\W{1,3}(400|402|422)\b/i
 
-const namesServerError = (error: unknown): boolean =>
-  [error, ...fieldsOf(error, "message", "reason"), ...labelsOf(error)]
-    .filter(Predicate.isString)
-    .some((text) => SERVER_ERROR.test(text) || (BARE_STATUS.test(text) && !OF_REFUSAL.test(text)))
+const SAYS_BROKEN =
+  /time[d _-]{0,2}out|deadline|unavailable|internal|abort|socket|connection|network.?(error|fail)|fetch failed|terminated|json|(no|empty|invalid|unexpected) (answer|response)|unknown (error|outcome)/i
+
+const textsOf = (error: unknown, ...names: ReadonlyArray<string>): ReadonlyArray<string> =>
+  names.flatMap((name) => (Predicate.hasProperty(error, name) && Predicate.isString(error[name]) ? [error[name]] : []))
+
+const namesServerError = (text: string): boolean =>
+  SERVER_ERROR.test(text) || (BARE_STATUS.test(text) && !OF_REFUSAL.test(text))
+
+const hasNoAnswer = (error: unknown): boolean => {
+  const labels = textsOf(error, "name", "_tag", "type", "code")
+  const texts = Predicate.isString(error) ? [error] : [...labels, ...textsOf(error, "message", "reason")]
+  return error instanceof NothingDone || labels.some((label) => NO_ANSWER.test(label)) || texts.some(namesServerError)
+}
+
+/** Whether a field of a tagged error cannot be a client's error or status. */
+const isPlainField = ([name, value]: readonly [string, unknown]): boolean =>
+  (typeof value !== "object" || value === null) &&
+  !(STATUS_NAME.test(name) && Predicate.isNumber(value)) &&
+  (!namesServerError(String(value)) || OF_REFUSAL.test(name) || /id$/i.test(name))
+
+/** Whether the program itself has worded the error: a text, an `Error` with only a message, or a flat tagged error. */
+const isProgramsOwn = (error: unknown): boolean => {
+  if (!Predicate.isObject(error)) return Predicate.isString(error)
+  if (Cause.isUnknownError(error)) return error.cause !== undefined
+  const fields = Object.entries(error).filter(([name]) => !["name", "message", "stack", "cause"].includes(name))
+  if ("_tag" in error) return fields.every(isPlainField)
+  const isBug = [TypeError, RangeError, ReferenceError].some((type) => error instanceof type)
+  return error instanceof Error && !isBug && fields.length === 0
+}
+
+const showsRefusal = (error: unknown, repeated: boolean): boolean => {
+  const chain = causeChain(error)
+  if (chain.some(hasNoAnswer)) return false
+  const fields = nestedFields(error)
+  const statuses = statusesAmong(fields)
+  // Inside a 4xx, a `code` of 530 is the provider's own.
+  if (statuses.some(([name, status], i) => status >= 500 && (i === 0 || /status/i.test(name)))) return false
+  const status = statuses[0]?.[1]
+  if (status !== undefined) return !GAVE_UP.has(status) && !(repeated && NOT_PROCESSED.has(status))
+  const texts = fields.flatMap(([name, value]) => (DESCRIBING.test(name) ? [`${value}`] : []))
+  if (texts.some((text) => NOT_SENT.test(text))) return !repeated
+  if (texts.some((text) => NO_ANSWER.test(text) || SAYS_BROKEN.test(text) || namesServerError(text))) return false
+  if (repeated && texts.includes("TransportError")) return false
+  return texts.some((text) => SAYS_REFUSED.test(text)) || chain.every(isProgramsOwn)
+}
 
 /** @param repeated whether an earlier request with the same key may have taken effect */
-export const mayBeRefusal = (cause: Cause.Cause<unknown>, repeated: boolean): boolean =>
-  !causeChain(Cause.squash(cause))
-    .flatMap((error) => (error instanceof AggregateError ? [error, ...error.errors.flatMap(causeChain)] : [error]))
-    .some(
-      (error) =>
-        error instanceof NothingDone ||
-        namesServerError(error) ||
-        labelsOf(error).some((label) => NO_ANSWER.test(label) || (repeated && NOT_PROCESSED.test(label))),
-    )
+export const mayBeRefusal = (cause: Cause.Cause<unknown>, repeated: boolean): boolean => {
+  const error = Cause.squash(cause)
+  const parts = causeChain(error).flatMap((link) => (link instanceof AggregateError ? link.errors : []))
+  return [error, ...parts].every((one) => showsRefusal(one, repeated))
+}

@@ -53,7 +53,9 @@ const blockedBy = (open: OpenCall): Verdict => {
   const detail = open.cause === null ? "it returned no result" : describeError(Cause.squash(open.cause))
   if (needsOperator(open)) return unknownOutcome(open.call, detail)
   const reason = `call ${open.operation.name} may have taken effect, so the action cannot continue without its outcome (${detail})`
-  return { kind: "retry", reason }
+  const isUndeclared = open.cause !== null && trustsAction(open.operation)
+  const advice = '; if the provider declines calls with this error, declare it in the "refusal" of the operation'
+  return { kind: "retry", reason: isUndeclared ? reason + advice : reason }
 }
 
 /** The calls of one run. They run one at a time, are recorded, and are replayed in a rerun. */

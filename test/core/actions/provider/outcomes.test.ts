@@ -1,3 +1,4 @@
+import { inspect } from "node:util"
 import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
 import { Action, type Calls } from "../../../../core/actions/action.ts"
@@ -210,6 +211,55 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
       const isUnknown = unknown.includes(error)
       if (isUnknown) yield* retry
       assert.strictEqual(sent(), isUnknown ? "plain 0, plain 0 paid" : "plain 0, bank 1 paid", String(error))
+    }
+  })
+
+  test("a client's error allows a fallback only if it shows a refusal, whatever its shape", function* ({ order }) {
+    const loop: Record<string, unknown> = { ok: false }
+    loop["self"] = loop
+    const unknown = [
+      { code: 502 },
+      { error: { status: 502 } },
+      { status: 400, upstream: { status: 502 } },
+      { code: 503, message: "the request was rejected" },
+      { $metadata: { httpStatusCode: 500 } },
+      { errors: [{ extensions: { code: "INTERNAL" } }] },
+      { code: 14, details: "connection dropped" },
+      { code: -32603, message: "try later" },
+      { type: "invalid-json", message: "invalid json response body" },
+      { config: { data: "refund of a declined order" }, address: { postal_code: 402 } },
+      { _tag: "GatewayError", http: 502 },
+      { _tag: "GatewayError", cause: { ergebnis: "kaputt" } },
+      new AggregateError([{ status: 402 }, { code: 13 }]),
+      new Response(null, { status: 502 }),
+      new TypeError("Cannot read properties of undefined (reading 'id')"),
+      new Error("socket hang up"),
+      new Error("the request timed out"),
+      loop,
+      502,
+      null,
+    ]
+    const refusals = [
+      { code: 402 },
+      { error: { status: "422" } },
+      { $metadata: { httpStatusCode: 400 } },
+      { statusCode: 402, headers: { "content-length": "512" }, raw: { code: 530, amount: 500 } },
+      { error: { code: "card_declined" } },
+      { code: 9, message: "9 FAILED_PRECONDITION: the account is frozen" },
+      { _tag: "TooMuch", amount: 500 },
+      new Response(null, { status: 402 }),
+      new TypeError("fetch failed", { cause: { code: "ENOTFOUND" } }),
+    ]
+    for (const thrown of [...unknown, ...refusals]) {
+      const wrapped = yield* Effect.flip(Effect.tryPromise(() => Promise.reject(thrown)))
+      for (const error of [thrown, wrapped]) {
+        const { sent, reason } = yield* order([[{ error }]], ({ call }) =>
+          call("plain", 0).pipe(Effect.catch(() => call("bank", 1))),
+        )
+        const isUnknown = unknown.some((one) => one === thrown)
+        assert.strictEqual(sent(), isUnknown ? "plain 0" : "plain 0, bank 1 paid", inspect(error))
+        if (isUnknown) assert.match((yield* reason)!, /^(?!.*\[object).*may have taken effect.*"refusal"/)
+      }
     }
   })
 
