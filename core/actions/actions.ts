@@ -1,6 +1,6 @@
 import { Context, Effect, Layer, Option, PubSub, type Scope, Stream } from "effect"
 import { repeatForever } from "../base/repeat-forever.ts"
-import type { StorageError } from "../storage/error.ts"
+import { StorageError } from "../storage/error.ts"
 import { makeHolder } from "../storage/holder.ts"
 import { Storage } from "../storage/storage.ts"
 import type { Action, Requirements } from "./action.ts"
@@ -9,6 +9,7 @@ import { MatchStateUnavailable } from "./context.ts"
 import { type Emit, makeEmit } from "./emit.ts"
 import type { DefinitionInvalid } from "./error.ts"
 import { EventStore } from "./event-store.ts"
+import { findFormerMonitors } from "./former-monitors.ts"
 import { trustsAction } from "./provider/rules.ts"
 import { makeRegistry } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
@@ -81,7 +82,6 @@ const make = Effect.fnUntraced(function* ({
 > {
   const storage = yield* Storage
   const services = yield* Effect.context<never>()
-  const registry = yield* makeRegistry(actions)
   yield* Effect.forEach(actions, warnOfMissingRefusals)
   const own = yield* Effect.serviceOption(EventStore)
   const runtime = Option.match(own, {
@@ -98,6 +98,17 @@ const make = Effect.fnUntraced(function* ({
   const ofProgram = Option.isSome(own) && own.value.name !== RUNTIME ? [yield* makeStore(own.value)] : []
   const stores = [ofRuntime, ...ofProgram]
   const written = stores.at(-1)!
+  const former = yield* Effect.mapError(
+    findFormerMonitors(ofRuntime, actions),
+    (cause) =>
+      new StorageError({
+        operation: "start the actions",
+        reason: cause.message,
+        retryable: cause.failure !== "refused",
+        cause,
+      }),
+  )
+  const registry = yield* makeRegistry(actions, former)
 
   const { unknownTimeoutMs = UNKNOWN_TIMEOUT_MS } = settings
   for (const store of actions.length === 0 ? [] : stores) {

@@ -1,14 +1,16 @@
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
 import { matchType } from "../storage/events.ts"
 import type { Action, Subscription } from "./action.ts"
 import { DefinitionInvalid } from "./error.ts"
+import type { FormerMonitor } from "./former-monitors.ts"
 import { type Reader, readerOf } from "./payload.ts"
-import type { Subscriber } from "./store/known.ts"
+import { retractionsOf, type Subscriber } from "./store/known.ts"
 
 /** How an action reads events of one type. */
 export interface Subscribed {
   readonly subscription: Subscription
   readonly read: Reader
+  readonly onlyRetractions?: boolean
 }
 
 /** A program's actions and their subscriptions. */
@@ -30,8 +32,21 @@ const add = (map: Map<string, Array<string>>, key: string, name: string): void =
   map.set(key, [...(map.get(key) ?? []), name])
 }
 
+/** A former monitor's payload is read by the first of the action's schemas that fits it. */
+const subscribedToFormer = ({ action, monitor, renamedTo }: FormerMonitor): Subscribed => {
+  const current = action.on.filter((one) => one.kind === "match" && one.monitor === (renamedTo ?? one.monitor))
+  const subscription: Subscription = {
+    kind: "match",
+    monitor,
+    version: Math.max(...current.map(({ version }) => version)),
+    schema: Schema.Union(current.map(({ schema }) => schema)),
+  }
+  return { subscription, read: readerOf(subscription), onlyRetractions: renamedTo === undefined }
+}
+
 export const makeRegistry = Effect.fnUntraced(function* (
   all: ReadonlyArray<Action>,
+  former: ReadonlyArray<FormerMonitor>,
 ): Effect.fn.Return<Registry, DefinitionInvalid> {
   const names = all.map(({ name }) => name)
   const twice = names.filter((name, i) => names.indexOf(name) < i)
@@ -44,12 +59,23 @@ export const makeRegistry = Effect.fnUntraced(function* (
       })),
     })
   }
-  const read = new Map(
+  const read = new Map<string, Map<string, Subscribed>>(
     all.map(({ name, on }) => [
       name,
       new Map(on.map((subscription) => [typeOf(subscription), { subscription, read: readerOf(subscription) }])),
     ]),
   )
+  const actions = new Map(all.map((action) => [action.name, action]))
+  for (const one of former) {
+    const { name } = one.action
+    actions.set(name, one.action)
+    read.set(
+      name,
+      (read.get(name) ?? new Map<string, Subscribed>()).set(matchType(one.monitor), subscribedToFormer(one)),
+    )
+  }
+  const typesOf = (action: string) =>
+    Array.from(read.get(action)!, ([type, { onlyRetractions }]) => (onlyRetractions ? retractionsOf(type) : type))
   const subscribers = new Map<string, Array<string>>()
   for (const { name, on } of all) {
     for (const subscription of on) {
@@ -57,10 +83,12 @@ export const makeRegistry = Effect.fnUntraced(function* (
     }
   }
   return {
-    actions: new Map(all.map((action) => [action.name, action])),
-    known: names
-      .toSorted()
-      .flatMap((action) => [...read.get(action)!.keys()].toSorted().map((type) => ({ action, type }))),
+    actions,
+    known: [...actions.keys()].toSorted().flatMap((action) =>
+      typesOf(action)
+        .toSorted()
+        .map((type) => ({ action, type })),
+    ),
     subscribers: (type) => subscribers.get(type) ?? [],
     subscribed: (action, type) => read.get(action)?.get(type),
   }

@@ -5,6 +5,7 @@ import type { Json } from "../model/fields.ts"
 import { jsonSize } from "../model/json-size.ts"
 import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../model/resource.ts"
 import type { Catalog } from "../definitions/catalog.ts"
+import { isFile } from "../definitions/seeds/origins.ts"
 import type { SinkRegistry } from "../definitions/sink-registry.ts"
 import { shownConfig } from "../plugin/mask.ts"
 import type { Plugins } from "../plugin/registry.ts"
@@ -160,7 +161,9 @@ export const rowsOfChange = Effect.fnUntraced(function* (
 ) {
   const now = yield* Clock.currentTimeMillis
   const rows: Array<AuditRow> = []
-  const files = new Map(changes.seeds?.map(({ kind, id, path }) => [`${kind} ${id}`, path]))
+  const files = new Map(
+    changes.seeds?.filter(({ path }) => isFile(path)).map(({ kind, id, path }) => [`${kind} ${id}`, path]),
+  )
   const add = ({ operation, id, args, ...definitions }: Difference) => {
     const own = makeRequest(now, files.size > 0 && actor === ACTORS.program ? ACTORS.seeds : actor, operation, {
       ...args,

@@ -1,31 +1,22 @@
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
-import { Cause, Context, Effect, Layer, Metric, Result, type Scope } from "effect"
+import { Cause, Context, Effect, Layer, Metric, type Scope } from "effect"
 import type { Action, Requirements } from "../actions/action.ts"
 import { Actions } from "../actions/actions.ts"
 import type { DefinitionInvalid } from "../actions/error.ts"
 import { EventStore } from "../actions/event-store.ts"
+import { RenamedMonitors } from "../actions/former-monitors.ts"
 import { slotsFor } from "../actions/runner/slots.ts"
-import {
-  actionsDefinition,
-  actionsPlugin,
-  idConflicts,
-  subscriptions,
-  warnOfUnreachableActions,
-  withOutbox,
-} from "../actions/sink.ts"
+import { actionsPlugin, subscriptions, warnOfUnreachableActions, withOutbox } from "../actions/sink.ts"
 import { type Started, startLayer } from "../actions/started.ts"
 import { closingWithin } from "../base/shutdown.ts"
 import { Placement } from "../cluster/advice.ts"
 import { Cluster, standalone } from "../cluster/cluster.ts"
 import type { ClusterOptions } from "../cluster/options.ts"
-import { checkConflicts } from "../definitions/check-conflicts.ts"
-import { checkDefinitions } from "../definitions/check-definitions.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
-import { hostDefinition, hostPlugin, isHostSink } from "../definitions/host-sink.ts"
+import { hostPlugin, isHostSink } from "../definitions/host-sink.ts"
 import type { ResourceInputs, SinkServices } from "../definitions/inputs.ts"
 import { FeedHub } from "../feed/hub.ts"
 import { parsePublicUrl } from "../message/console-links.ts"
-import { firstProblems, under } from "../model/problem.ts"
 import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
@@ -41,6 +32,7 @@ import { Engine } from "./engine.ts"
 import { Feed } from "./feed.ts"
 import { health, type Health } from "./health.ts"
 import { runHeartbeat } from "./heartbeat-schedule.ts"
+import { applyProgram } from "./program-resources.ts"
 import { resendRefusedLetters } from "./refused-letters.ts"
 import { Resources } from "./resources.ts"
 import { type SeedFile, Seeds } from "./seeds.ts"
@@ -57,8 +49,13 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   readonly pluginDirectories?: ReadonlyArray<string | URL>
   /** Whether to load new and changed plugins from those folders while running. Default: false. */
   readonly reloadPlugins?: boolean
-  /** Definitions in camelCase, stored in one transaction at start-up. Other stored resources are left alone. */
+  /** Definitions in camelCase, stored in one transaction at start-up. */
   readonly resources?: ResourceInputs<S>
+  /**
+   * Deletes what `resources` defined at an earlier start and defines no longer. Without it, such a resource stays, with a
+   * warning and a fault. What the API or a seed file made is never deleted. Default: false.
+   */
+  readonly prune?: boolean
   /** Seed files, applied at the start before anything runs. */
   readonly seeds?: ReadonlyArray<SeedFile>
   /** The addresses that sources and sinks may connect to. Default: public and loopback. */
@@ -158,7 +155,7 @@ export class Blockwatcher extends Context.Service<
       Activity.layer,
       layerAuditLog,
     )
-    const started = Layer.effect(Blockwatcher, start(options)).pipe(Layer.provideMerge(services), Layer.provide(engine))
+    const started = Layer.effectContext(start(options)).pipe(Layer.provideMerge(services), Layer.provide(engine))
     const actions = Actions.layer<A>({
       actions: options.actions ?? [],
       settings: {
@@ -218,35 +215,13 @@ const exposed = Layer.effectContext(
 const start = Effect.fnUntraced(function* <S>(
   options: Pick<
     RuntimeOptions<unknown, Action, never, never, S>,
-    "resources" | "seeds" | "startAfter" | "actions" | "heartbeat"
+    "resources" | "prune" | "seeds" | "startAfter" | "actions" | "heartbeat"
   >,
 ) {
   const engine = yield* Engine
   const storage = yield* Storage
-  const { networks = [], monitors = [], sinks = [], lists = [], routes = [], silences = [] } = options.resources ?? {}
   const subscribed = subscriptions(options.actions ?? [])
-  const builtIn = subscribed === undefined ? [] : [actionsDefinition]
-  const described = sinks.map((sink) => (isHostSink(sink) ? hostDefinition(sink) : sink))
-  const set = { networks, lists, monitors, routes, silences, sinks: [...described, ...builtIn] }
-  yield* engine.exclusively(
-    Effect.gen(function* () {
-      const conflicts = builtIn.flatMap(({ id }) => idConflicts(engine.sinks.get(id)?.definition))
-      if (conflicts.length > 0) return yield* new Refused({ resource: "the set of actions", problems: conflicts })
-      const checked = yield* checkDefinitions(engine, set, { isStrict: false })
-      if (Result.isSuccess(checked)) {
-        yield* checkConflicts(engine, checked.success)
-        yield* engine.put(checked.success, [])
-        // It may have been paused while no program with actions ran.
-        for (const { id } of builtIn) {
-          if (engine.sinks.handle(id).paused !== null) yield* engine.pauseSink(id, null)
-        }
-        return
-      }
-      const problems = checked.failure.flatMap(({ kind, index, problems: own }) => under(`${kind}s.${index}`, own))
-      return yield* new Refused({ resource: "the set of resources", problems: firstProblems(problems) })
-    }),
-  )
-  if (options.seeds !== undefined) yield* (yield* Seeds).apply(options.seeds)
+  const renamed = yield* applyProgram(options)
   if (subscribed !== undefined) {
     yield* warnOfUnreachableActions(subscribed, (id) => {
       const monitor = engine.catalog.monitors.get(id)?.stored.definition
@@ -268,8 +243,8 @@ const start = Effect.fnUntraced(function* <S>(
   if (options.heartbeat !== undefined) {
     yield* Effect.forkScoped(Effect.andThen(options.startAfter ?? Effect.void, runHeartbeat(options.heartbeat)))
   }
-  return Blockwatcher.of({
+  return Context.make(Blockwatcher, {
     health: health.pipe(Effect.provideService(Engine, engine), Effect.provideService(Storage, storage)),
     troubles: Effect.provideService(currentTroubles, Metric.MetricRegistry, yield* Metric.MetricRegistry),
-  })
+  }).pipe(Context.add(RenamedMonitors, renamed))
 })

@@ -82,7 +82,7 @@ export class Engine extends Context.Service<
     readonly requireDeletable: Deletions["requireDeletable"]
     /** Stores changes of lists, and applies them. Call it within `exclusively`. */
     readonly changeLists: (
-      changes: Pick<ResourceChanges, "lists" | "deleteLists">,
+      changes: Pick<ResourceChanges, "lists" | "deleteLists" | "seeds">,
     ) => Effect.Effect<unknown, StaleResources | StorageError>
     /** Stores the start or cancellation of a reread of a network. Call it within `exclusively`. */
     readonly changeRereads: (

@@ -193,6 +193,11 @@ export const makeListCommands = Effect.fnUntraced(function* (
     return yield* engine.exclusively(Effect.flatMap(changesOf(id, edit), (changes) => store(...changes)))
   })
 
+  const takeOver = ({ id }: ListSummary) => {
+    const seeds = catalog.seeds.takeOver("list", id)
+    return seeds.length === 0 ? Effect.void : engine.changeLists({ seeds })
+  }
+
   const deleteList = Effect.fn("Resources.deleteList")(function* (id: string) {
     yield* known(id)
     const { monitors } = usersAmong(catalog.monitors.values())(id)
@@ -206,7 +211,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
 
   return {
     lists: Effect.map(sync, () => [...all].map(([id, list]) => summaryOf(id, list))),
-    putList: (input, options) => engine.exclusively(putList(input, options?.ifRevision)),
+    putList: (input, options) => engine.exclusively(Effect.tap(putList(input, options?.ifRevision), takeOver)),
     changeList,
     deleteList: (id) => engine.exclusively(deleteList(id)),
   }

@@ -79,7 +79,10 @@ export const makePutCommands = Effect.fnUntraced(function* (
         }
         yield* Effect.provideContext(checkConflicts(engine, checked), context)
         if (options.validateOnly === true) return taken.view
-        yield* taken.revision === stored ? engine.retry(kind, taken.id) : engine.put(checked, [])
+        const records = catalog.seeds.takeOver(kind, taken.id)
+        yield* taken.revision === stored && records.length === 0
+          ? engine.retry(kind, taken.id)
+          : engine.put(checked, records)
         return taken.view
       }),
     )

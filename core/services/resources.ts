@@ -6,6 +6,7 @@ import type { BacktestError } from "../backtest/run.ts"
 import { compileMonitor } from "../definitions/compile-monitor.ts"
 import { Conflict, NotFound, type Refused } from "../definitions/error.ts"
 import { pluginOfNetwork } from "../definitions/network-plugin.ts"
+import { describeLeftover, type Leftover } from "../definitions/seeds/leftovers.ts"
 import type { MatchView, MonitorView, NetworkView, RouteView, SilenceView, SinkView } from "../definitions/views.ts"
 import { MonitorLists } from "../lists/monitor-lists.ts"
 import type { Cursor } from "../model/cursor.ts"
@@ -81,6 +82,8 @@ export class Resources extends Context.Service<
       readonly exportSeeds: SeedFolderCommands["exportSeeds"]
       readonly exportSeed: SeedFolderCommands["exportSeed"]
       readonly seedFileOf: SeedFolderCommands["seedFileOf"]
+      /** What the program's `resources` or this process's seed files defined once, and define no longer. */
+      readonly leftovers: Effect.Effect<ReadonlyArray<Leftover>>
       readonly checkSink: SinkTrials["checkSink"]
       readonly testSink: SinkTrials["testSink"]
       readonly backfills: BackfillCommands["backfills"]
@@ -217,6 +220,7 @@ const makeResources = Effect.fnUntraced(function* () {
     routes: Effect.sync(() => ruleViews(catalog, [...catalog.routes.all.values()])),
     silences: Effect.map(Clock.currentTimeMillis, (now) => ruleViews(catalog, catalog.silencesAt(now))),
     sinks: Effect.sync(() => sinks.all().map(sinkOf)),
+    leftovers: Effect.sync(() => catalog.seeds.left.map((record) => describeLeftover(engine, record))),
     plugins: Effect.sync(() => plugins.reports),
     pauseSink: Effect.fn("Resources.pauseSink")((id: string) =>
       isBuiltInSink(plugins, id)

@@ -2,7 +2,8 @@ import { Clock, Context, Effect, Layer } from "effect"
 import { checkConflicts } from "../definitions/check-conflicts.ts"
 import type { Conflict, Refused } from "../definitions/error.ts"
 import { checkSeeds, idOf } from "../definitions/seeds/check.ts"
-import { fileOf, recordsOf } from "../definitions/seeds/origins.ts"
+import { reportLeftovers } from "../definitions/seeds/leftovers.ts"
+import { fileOf, isFile, recordsOf } from "../definitions/seeds/origins.ts"
 import { readSeedFiles, type Seed, type SeedFile } from "../definitions/seeds/read.ts"
 import { changedKeys, DEFINED_KINDS, type DefinedKind, storedOf } from "../definitions/stored-definitions.ts"
 import { endOf } from "../model/routing.ts"
@@ -18,7 +19,7 @@ export type { SeedFile } from "../definitions/seeds/read.ts"
 
 /**
  * Applies seed files, which define resources as JSON or YAML. A changed seed overrides the stored resource; an unchanged one
- * leaves API edits and deletions alone. Deleting a file deletes nothing.
+ * leaves API edits and deletions alone. Deleting a file deletes nothing: its resources become faults.
  */
 export class Seeds extends Context.Service<
   Seeds,
@@ -80,9 +81,16 @@ const makeSeeds = Effect.fnUntraced(function* () {
         `${ofKind("list")[i]!.path}: adds ${add.length} and removes ${remove.length} values of the list ${id}`,
       )
     }
-    const hasMoved = (seed: Seed) => ![null, fileOf(seed.path)].includes(origins.fileOf(seed.kind, idOf(seed)))
+    const hasMoved = (seed: Seed) =>
+      !["", fileOf(seed.path)].includes(fileOf(origins.recordOf(seed.kind, idOf(seed))?.path ?? ""))
     yield* engine.put(set, [...new Set([...changed, ...seeds.filter(hasMoved)])].map(recordOf))
     origins.followed = recordsOf(seeds.map(recordOf))
+    // A server without seeds says nothing about those of another. A record without a hash comes from `applySeeds`.
+    const once = seeds.length === 0 ? [] : origins.records.filter(({ path, hash }) => isFile(path) && hash !== "")
+    yield* reportLeftovers(
+      engine,
+      once.filter(({ kind, id }) => !origins.followed(kind, id)),
+    )
     return changed.length
   })
 

@@ -301,6 +301,7 @@ export class FakeEngine {
         applySeeds: () => Effect.die("a plan needs a real engine"),
         exportSeeds: Effect.succeed([]),
         exportSeed: () => Effect.die("an export needs a real engine"),
+        leftovers: Effect.succeed([]),
         seedFileOf: () => null,
         checkSink: () => Effect.die("a check needs a real sink"),
         testSink: () => Effect.die("a test needs a real sink"),

@@ -37,9 +37,10 @@ export const makeFailUnknown = (
     const before = Math.floor(now - timeoutMs)
     const page = yield* store.read("read overdue deliveries", (session) => readOverdue(session, after, before, PAGE))
     after = page[PAGE - 1] ?? START
-    const unknown = page.filter(
-      ({ action, type, knownUntil }) => knownUntil <= now && registry.subscribed(action, type) === undefined,
-    )
+    const unknown = page.filter(({ action, type, kind, knownUntil }) => {
+      const subscribed = registry.subscribed(action, type)
+      return knownUntil <= now && (subscribed === undefined || (subscribed.onlyRetractions && kind !== "retracted"))
+    })
     for (const [what, deliveries] of Map.groupBy(unknown, ({ action, type }) => `action ${action} on ${type}`)) {
       const reason = `no process has had ${what} for ${Duration.format(Duration.millis(timeoutMs))}; add it and retry, or cancel`
       const pks = deliveries.map(({ pk }) => pk)

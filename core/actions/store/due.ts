@@ -1,5 +1,5 @@
 import type { Claimed } from "./claim.ts"
-import type { Subscriber } from "./known.ts"
+import { retractionsOf, type Subscriber } from "./known.ts"
 import { type Database, numberOf, places, type Session } from "./session.ts"
 
 /** A delivery that could be claimed. */
@@ -38,7 +38,8 @@ const oldest = (database: Database, awaited: string): string => `
   select w.pk from ${WAITING[database]}
   where w.state = 'waiting' and w.action = q.action and w.awaited_key ${awaited} and w.due <= ?
     and (select 1 from known k ${lookUp(database, "blockwatcher_events", "t", "seq", "w.event_seq")}
-      where k.action = w.action and k.type = t.type) = 1
+      where k.action = w.action
+        and (k.type = t.type or (t.kind = 'retracted' and k.type = '${retractionsOf("")}' || t.type))) = 1
     and (w.match_id is null or (select 1 from blockwatcher_action_deliveries r
       where r.match_id = w.match_id and r.state = 'running') is null)
   order by w.awaited_key, w.due, w.pk`

@@ -1,9 +1,29 @@
+import { matchType } from "../../storage/events.ts"
 import { places, type Session } from "./session.ts"
 
 /** An action and one of the event types that it subscribes to. */
 export interface Subscriber {
   readonly action: string
   readonly type: string
+}
+
+/** The type of a subscriber that gets only the retractions among the events of a type. */
+export const retractionsOf = (type: string): string => `retracted ${type}`
+
+/** Every monitor that an action has subscribed to. The first release announced none, so there its deliveries tell. */
+export const readPastSubscribers = async (
+  session: Session,
+): Promise<ReadonlyArray<{ readonly action: string; readonly monitor: string }>> => {
+  const announced = await session.all<Subscriber>("select action, type from blockwatcher_known_actions")
+  const subscribers =
+    announced.length > 0
+      ? announced
+      : await session.all<Subscriber>(`select distinct d.action, e.type
+          from blockwatcher_action_deliveries d join blockwatcher_events e on e.seq = d.event_seq`)
+  const prefixes = [matchType(""), retractionsOf(matchType(""))]
+  return subscribers.flatMap(({ action, type }) =>
+    prefixes.flatMap((prefix) => (type.startsWith(prefix) ? [{ action, monitor: type.slice(prefix.length) }] : [])),
+  )
 }
 
 /** Keeps other processes from failing the deliveries of these subscribers before `until`. */
@@ -28,6 +48,7 @@ export interface DuePosition {
 
 export interface Overdue extends Subscriber, DuePosition {
   readonly event: string
+  readonly kind: string | null
   readonly knownUntil: number
 }
 
@@ -39,7 +60,7 @@ export const readOverdue = async (
   limit: number,
 ): Promise<ReadonlyArray<Overdue>> => {
   const rows = await session.all<Overdue>(
-    `select d.pk, d.due, d.action, e.type, e.id as event, coalesce(k.known_until, 0) as "knownUntil"
+    `select d.pk, d.due, d.action, e.type, e.kind, e.id as event, coalesce(k.known_until, 0) as "knownUntil"
       from blockwatcher_action_deliveries d join blockwatcher_events e on e.seq = d.event_seq
       left join blockwatcher_known_actions k on k.action = d.action and k.type = e.type
       where d.state = 'waiting' and (d.due, d.pk) > (?, ?) and d.due <= ? order by d.due, d.pk limit ?`,

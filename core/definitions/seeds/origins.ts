@@ -12,26 +12,74 @@ export const recordsOf = (records: ReadonlyArray<SeedRecord>) => {
   return (kind: ResourceKind, id: string): SeedRecord | undefined => byKey.get(keyOf(kind, id))
 }
 
-/** Which seed file defined each resource. */
+/** The path in the record of a resource that an embedding program's `resources` define. */
+export const IN_PROGRAM = "(resources)"
+
+/** The path of a monitor that duplicates one of `resources`, and was stored before origins were recorded. */
+export const MAYBE_IN_PROGRAM = "(unknown)"
+
+export const isFile = (path: string): boolean => ![IN_PROGRAM, MAYBE_IN_PROGRAM, ""].includes(path)
+
+/** The record of a resource that its origin no longer defines. */
+export interface LeftRecord extends SeedRecord {
+  /** Why pruning did not delete it. */
+  readonly keptBecause?: string
+}
+
+/** Which seed file or program defined each resource. */
 export class SeedOrigins {
-  readonly #paths = new Map<string, string>()
+  readonly #records = new Map<string, SeedRecord>()
+  readonly #left = new Map<string, LeftRecord>()
   /** The seeds that this process follows, as it last applied them. */
   followed = recordsOf([])
 
+  get records(): ReadonlyArray<SeedRecord> {
+    return [...this.#records.values()]
+  }
+
+  recordOf(kind: ResourceKind, id: string): SeedRecord | undefined {
+    return this.#records.get(keyOf(kind, id))
+  }
+
   /** Relative to its directory. Null if no file defined the resource. */
   fileOf(kind: ResourceKind, id: string): string | null {
-    return fileOf(this.#paths.get(keyOf(kind, id)) ?? "") || null
+    const path = this.recordOf(kind, id)?.path ?? ""
+    return isFile(path) ? fileOf(path) : null
+  }
+
+  noteLeft(record: LeftRecord): void {
+    this.#left.set(keyOf(record.kind, record.id), record)
+  }
+
+  /** Whether it was noted as left over, and was neither deleted nor defined again since. */
+  isLeft(kind: ResourceKind, id: string): boolean {
+    const [left, now] = [this.#left.get(keyOf(kind, id)), this.recordOf(kind, id)]
+    return left !== undefined && left.path === now?.path && left.hash === now.hash && !this.followed(kind, id)
+  }
+
+  get left(): ReadonlyArray<LeftRecord> {
+    return [...this.#left.values()].filter(({ kind, id }) => this.isLeft(kind, id))
+  }
+
+  /** The records to store with a put through the API, which takes over a resource that is left over. */
+  takeOver(kind: ResourceKind, id: string): ReadonlyArray<SeedRecord> {
+    return this.isLeft(kind, id) ? [{ ...this.recordOf(kind, id)!, path: "" }] : []
   }
 
   /** Follows what was read from the database. */
   update({ ids, seeds }: ResourceUpdate): void {
-    if (ids === null) this.#paths.clear()
+    if (ids === null) this.#records.clear()
     this.change({ seeds })
   }
 
   /** Follows a change that was stored. */
   change(changes: ResourceChanges): void {
-    for (const kind of RESOURCE_KINDS) for (const id of deletedIds(changes, kind)) this.#paths.delete(keyOf(kind, id))
-    for (const { kind, id, path } of changes.seeds ?? []) this.#paths.set(keyOf(kind, id), path)
+    for (const kind of RESOURCE_KINDS) {
+      for (const id of deletedIds(changes, kind)) {
+        const record = this.recordOf(kind, id)
+        if (record !== undefined) this.#records.set(keyOf(kind, id), { ...record, path: "" })
+      }
+    }
+    for (const record of changes.seeds ?? []) this.#records.set(keyOf(record.kind, record.id), record)
   }
 }

@@ -167,7 +167,8 @@ const recordsFor = Effect.fnUntraced(function* (
   const records: Array<SeedRecord> = []
   for (const seed of seeds) {
     const [{ kind, path }, id] = [seed, idOf(seed)]
-    if (origins.fileOf(kind, id) !== fileOf(path))
+    if (origins.isLeft(kind, id)) records.push({ kind, id, path, hash: "" })
+    else if (origins.fileOf(kind, id) !== fileOf(path))
       records.push({ kind, id, path, hash: recordOf(kind, id)?.hash ?? "" })
   }
   for (const kind of RESOURCE_KINDS) {

@@ -14,7 +14,7 @@ import type { Seed } from "./read.ts"
 /** The ids of resources that are deleted together. */
 export type Deleted = Readonly<Record<ResourceKind, ReadonlySet<string>>>
 
-const deletedBy = (idsOf: (kind: ResourceKind) => ReadonlySet<string>) =>
+export const deletedBy = (idsOf: (kind: ResourceKind) => ReadonlySet<string>) =>
   Object.fromEntries(RESOURCE_KINDS.map((kind) => [kind, idsOf(kind)])) as Deleted
 
 export const NOTHING_DELETED = deletedBy(() => new Set())

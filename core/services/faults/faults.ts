@@ -4,6 +4,7 @@ import type { ActionView } from "../../actions/views.ts"
 import { counted } from "../../base/format.ts"
 import { shellWord } from "../../base/text.ts"
 import { Cluster, type Server } from "../../cluster/cluster.ts"
+import type { Leftover } from "../../definitions/seeds/leftovers.ts"
 import type { RuleStatus } from "../../definitions/views.ts"
 import type { Trouble } from "../../plugin/trouble.ts"
 import { Activity } from "../activity.ts"
@@ -92,6 +93,29 @@ const ofRules = (kind: "route" | "silence", rules: ReadonlyArray<RuleStatus & { 
     return [{ kind, resource: id, cause: `${kind}_warning`, severity: "warning", text: warning, remedy, since: null }]
   })
 
+/** How many resources that are left over are named. */
+const LEFTOVERS = 20
+
+const ofLeftovers = (all: ReadonlyArray<Leftover>): ReadonlyArray<Fault> => {
+  const fault = {
+    kind: "server",
+    resource: null,
+    cause: "resource_left_over",
+    severity: "warning",
+    since: null,
+  } as const
+  const named = all
+    .slice(0, LEFTOVERS)
+    .map(({ kind, id, text, remedy }): Fault =>
+      kind === "list"
+        ? { ...fault, text: `list ${id}: ${text}`, remedy }
+        : { ...fault, kind, resource: id, text, remedy },
+    )
+  if (all.length <= LEFTOVERS) return named
+  const text = `the same holds for ${counted(all.length - LEFTOVERS, "more resource")}`
+  return [...named, { ...fault, text, remedy: "The server's log names them all." }]
+}
+
 const ofAction = ({ name, counts }: ActionView): ReadonlyArray<Fault> =>
   [...Map.groupBy(counts, ({ state }) => state)].map(([state, stores]) => {
     const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0)
@@ -167,6 +191,7 @@ export const faults: Effect.Effect<
     ...parts.rechecks.flatMap(ofRecheck),
     ...ofRules("route", parts.routes),
     ...ofRules("silence", parts.silences),
+    ...ofLeftovers(yield* resources.leftovers),
     ...parts.actions.flatMap(ofAction),
     ...incomplete,
   ]

@@ -125,6 +125,7 @@ export const forwardResources = Effect.gen(function* () {
       options?.dryRun === true ? local.applySeeds(files, options) : change(local.applySeeds(files, options)),
     exportSeeds: local.exportSeeds,
     exportSeed: local.exportSeed,
+    leftovers: local.leftovers,
     seedFileOf: local.seedFileOf,
     deleteList: (id) => change(local.deleteList(id)),
     deleteSink: (id, options) => change(local.deleteSink(id, options)),

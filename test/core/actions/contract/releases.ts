@@ -2,9 +2,10 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { EventType } from "../../../../core/actions/event-type.ts"
+import { Match } from "../../../../core/actions/match.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { start } from "../program.ts"
-import { Deposited, Noted, type Test } from "./fixtures.ts"
+import { Deposited, Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
 const run = () => Effect.void
 
@@ -35,6 +36,31 @@ export const releases = (test: Test): void => {
         reason: "no process has had action kept on deposited for 10m; add it and retry, or cancel",
       })
       assert.strictEqual(yield* actions.count({ state: "waiting", action: "added" }), 1)
+    }))
+
+  test("an action gets the retractions of a monitor that it no longer names, but not its matches", (world) =>
+    Effect.gen(function* () {
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const older = yield* start(world, [Action.make({ name: "books", on: Transfers, run })])
+          yield* writeMatch(older, ["books"], { id: "a", value: "7" })
+          yield* older.until("succeeded", "books")
+          // The first release did not announce its actions.
+          yield* older.runtimeSql("delete from blockwatcher_known_actions")
+        }),
+      )
+      const seen: Array<unknown> = []
+      const books = Action.make({
+        name: "books",
+        on: [Match.of("fees", Schema.Struct({ fee: Schema.String })), Match.of("payments", Transfers.schema)],
+        run: ({ event }) => Effect.sync(() => seen.push([event.type, event.monitor, event.payload])),
+      })
+      const newer = yield* start(world, [books])
+      yield* writeMatch(newer, ["books"], { id: "b" })
+      yield* writeMatch(newer, ["books"], { id: "a", value: "7", kind: "retracted" })
+      yield* newer.until("succeeded", "books", 2)
+      assert.strictEqual((yield* newer.until("failed", "books")).code, "unknown_action")
+      assert.deepStrictEqual(seen, [["retracted", "transfers", { value: "7" }]])
     }))
 
   test("after a rollback, what the newer release could not read runs again; an unknown outcome stays parked", (world) =>

@@ -1,0 +1,60 @@
+import { Effect } from "effect"
+import type { ResourceKind } from "../../model/resource.ts"
+import type { SeedRecord } from "../../storage/stored.ts"
+import type { CurrentDefinitions } from "../check-definitions.ts"
+import { storedOf } from "../stored-definitions.ts"
+import { fileOf, IN_PROGRAM, type LeftRecord, MAYBE_IN_PROGRAM } from "./origins.ts"
+
+/** A stored resource that the program's `resources` or the seed files no longer define. */
+export interface Leftover {
+  readonly kind: ResourceKind
+  readonly id: string
+  readonly text: string
+  readonly remedy: string
+}
+
+/** Earlier releases kept the records of deleted resources unchanged. */
+export const isStillStored = (current: CurrentDefinitions, { kind, id }: SeedRecord): boolean =>
+  kind === "list" ? current.catalog.lists.all.has(id) : storedOf(current, kind, id) !== undefined
+
+const wordingOf = ({ path, keptBecause }: LeftRecord): readonly [fact: string, remedy: string] => {
+  if (path === MAYBE_IN_PROGRAM) {
+    return [
+      "it is not in the program's `resources`, and watches the same events as a monitor that is",
+      "Delete it through the API: `prune: true` does not, because an earlier release did not record who made it.",
+    ]
+  }
+  if (path !== IN_PROGRAM) {
+    return [`its seed in ${fileOf(path)} is gone`, "Delete it in the console or through the API."]
+  }
+  const remedy =
+    keptBecause === undefined ? "Start the program with `prune: true` to delete it." : "Delete it through the API."
+  return ["it has left the program's `resources`", remedy]
+}
+
+export const describeLeftover = ({ catalog }: CurrentDefinitions, record: LeftRecord): Leftover => {
+  const { kind, id, keptBecause } = record
+  const [fact, remedy] = wordingOf(record)
+  const isRunning = kind === "monitor" && catalog.monitors.get(id)?.stored.definition.enabled === true
+  const state = isRunning ? "it still runs, so if it was renamed, each event matches twice" : "it is still stored"
+  return {
+    kind,
+    id,
+    text: `${fact}; ${keptBecause === undefined ? state : `it was not pruned, because ${keptBecause}`}`,
+    remedy: `${remedy} To keep it, define it again, or put it through the API.`,
+  }
+}
+
+/** Warns once about each of these resources, and remembers it for `faults`. */
+export const reportLeftovers = Effect.fnUntraced(function* (
+  current: CurrentDefinitions,
+  records: ReadonlyArray<LeftRecord>,
+) {
+  const origins = current.catalog.seeds
+  for (const record of records) {
+    if (origins.isLeft(record.kind, record.id) || !isStillStored(current, record)) continue
+    origins.noteLeft(record)
+    const { kind, id, text, remedy } = describeLeftover(current, record)
+    yield* Effect.logWarning(`${kind} ${id}: ${text}. ${remedy}`)
+  }
+})
