@@ -124,13 +124,15 @@ export const withOutbox = (actions: EventTerms["actions"]): Layer.Layer<Storage,
     Storage,
     Effect.gen(function* () {
       const storage = yield* Storage
+      const withFormer = new Map(actions)
       return Storage.of({
         ...storage,
         mint: (owner, input) => storage.mint(owner, { ...input, actions }),
         mintLate: (owner, input) => storage.mintLate(owner, { ...input, actions }),
-        retract: (owner, limit) => storage.retract(owner, limit, { actions }),
+        retract: (owner, limit) => storage.retract(owner, limit, { actions: withFormer }),
         outbox: {
           sink: OUTBOX_SINK,
+          alsoRetractTo: (action, monitor) => withFormer.set(monitor, [...(withFormer.get(monitor) ?? []), action]),
           deliverBacklog: (owner, limit) => storage.emitOwed(owner, { actions }, limit),
           replayed: (owner, outcome) => storage.replayed(owner, outcome, { actions }),
         },

@@ -9,6 +9,8 @@ import { type Outcome, UNDELIVERED } from "./deliveries.ts"
 /** A sink whose deliveries commit with the match, as events. No worker sends them. */
 export interface Outbox {
   readonly sink: string
+  /** Counts an action among the subscribers of a monitor, but only for retractions. */
+  readonly alsoRetractTo: (action: string, monitor: string) => void
   /** Delivers up to `limit` rows that a process without an outbox left undelivered. Returns their number. */
   readonly deliverBacklog: (owner: Owner, limit: number) => Write<number>
   /** Like `Storage.replayed`, and writes the dead letter's event in the same transaction. */

@@ -56,7 +56,12 @@ describe("the storage of an owned network", () => {
         databaseId: 1,
         generation: 7,
         owedSinks: (network) => answer([network]),
-        outbox: { sink: "actions", deliverBacklog: (_, limit) => answer(limit), replayed: () => answer(true) },
+        outbox: {
+          sink: "actions",
+          alsoRetractTo: () => {},
+          deliverBacklog: (_, limit) => answer(limit),
+          replayed: () => answer(true),
+        },
       })
       const storage = retryingStorage(yield* Effect.provide(Storage, plain), new NetworkStatus())
       const calls = [

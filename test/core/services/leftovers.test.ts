@@ -164,7 +164,7 @@ describe("the retraction of a renamed monitor's match", () => {
     "an action that is named after its monitor": {},
   }
   for (const [title, naming] of Object.entries(cases)) {
-    test(`reaches ${title}, also after a second rename`, function* ({ release, feed }) {
+    test(`reaches ${title}, also after a second rename`, function* ({ release, feed, sql }) {
       const booked: Array<string> = []
       const named = (id: string) => ({
         resources: { monitors: [monitor(id, { sinks: ["actions"] })] },
@@ -195,6 +195,10 @@ describe("the retraction of a renamed monitor's match", () => {
         yield* untilBooked(2)
       })
       yield* release(named("third"))
+      // The first match outlasts its event.
+      sql(
+        "delete from blockwatcher_action_deliveries where event_seq = 1; delete from blockwatcher_events where seq = 1",
+      )
       yield* release(named("third"), function* () {
         feed.fork(1, "x", [transfer(3)], [], [])
         yield* untilBooked(5)
