@@ -88,6 +88,7 @@ export type { GeneratedMonitor, InspectionView, PresetView, Suggestion } from ".
 export type { ChangeType, ResourceChange } from "./services/changes.ts"
 export type { PluginDescription, SelectorVocabulary } from "./services/descriptions.ts"
 export type { MonitorPage, MonitorSearch } from "./services/monitor-queries.ts"
+export type { RewindPreview, RewindWarning } from "./services/rewind-warnings.ts"
 export type { RewindOptions } from "./services/rewind.ts"
 export { type PutOptions, Resources } from "./services/resources.ts"
 export type { ApplyOptions, ExportedSeed, SeedPlan } from "./services/seed-folders.ts"

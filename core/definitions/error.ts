@@ -52,7 +52,7 @@ const MAX_NAMES = 20
 export const noReplayReasons = {
   RETRACTED: "its match was retracted, so the receiver must no longer get it; discard the dead letter",
   NO_REPLAY_RETRACTED: "it is a retraction; use offerRetractions to resend all dead retractions of its sink",
-  NO_REPLAY_PAYLOAD: "its payload was not kept; discard it, and rewind the network to match it again",
+  NO_REPLAY_PAYLOAD: "its payload was not kept; discard it, and backfill its monitor to that sink",
 } as const
 
 /** A dead letter cannot be sent again; it is kept. */

@@ -125,9 +125,9 @@ const ignoredStart = (network: string, { setting, cursor }: ConfiguredStart, sta
   if (cursor !== null && Math.max(1, nextOf(cursor)) === Math.max(1, nextOf(start))) return null
   const remedy =
     cursor !== null && isAfter(start, cursor)
-      ? `retract its matches and read again from there: ${rewindCommand(network, cursor, start)}`
-      : "delete the network and create it again"
-  return `start is now ${setting}, which has no effect: the network started at ${nextOf(start)} and continues from its checkpoint. Set start to ${nextOf(start)}, or ${remedy}`
+      ? `. To deliver the earlier matches, run \`blockwatcher backfill MONITOR --from ${nextOf(cursor)} --sink SINK\`. Only if the start itself must move, retract all its matches and read again: ${rewindCommand(network, cursor, start)}`
+      : ", or delete the network and create it again"
+  return `start is now ${setting}, which has no effect: the network started at ${nextOf(start)} and continues from its checkpoint. Set start to ${nextOf(start)}${remedy}`
 }
 
 /** Reads what the source needs to resume, and the runtime's own records, which the source does not see. */

@@ -46,10 +46,11 @@ const idsIn = (set: CheckedSet, kind: ResourceKind): ReadonlyArray<string> => {
   return kind === "monitor" ? set.monitors.map(monitorId) : set[`${kind}s`].map(({ definition }) => definition.id)
 }
 
+const selection = ({ stored: { definition } }: MonitorEntry) => revisionOf([definition.network, definition.selector])
+
 /** Earlier releases did not record what came from `resources`. There, only a duplicate shows a rename. */
 const duplicatesOf = (catalog: Catalog, set: CheckedSet): ReadonlyArray<string> => {
   if (catalog.seeds.records.some(({ path }) => path === IN_PROGRAM)) return []
-  const selection = ({ stored: { definition } }: MonitorEntry) => revisionOf([definition.network, definition.selector])
   const sinksOf = ({ stored }: MonitorEntry) => new Set(catalog.effectiveSinks(stored.definition))
   const ids = new Set(idsIn(set, "monitor"))
   const bySelection = Map.groupBy(set.monitors, selection)
@@ -139,8 +140,8 @@ export const applyProgram = Effect.fnUntraced(function* <S>(program: Program<S>)
   const left = yield* engine.exclusively(store(program))
   if (program.seeds !== undefined) yield* (yield* Seeds).apply(program.seeds)
   for (const record of left.filter(({ kind }) => program.prune === true && !UNREFERENCED.has(kind))) {
-    yield* Effect.catch(deleteUnused(record), ({ message }) =>
-      reportLeftovers(engine, [{ ...record, keptBecause: message }]),
+    yield* deleteUnused(record).pipe(
+      Effect.catch(({ message }) => reportLeftovers(engine, [{ ...record, keptBecause: message }])),
     )
   }
   yield* reportLeftovers(engine, left)

@@ -40,7 +40,9 @@ import {
 } from "./presets.ts"
 import { checkOne, makePutCommands, type PutCommands } from "./put-commands.ts"
 import { makeRecheckCommands, type RecheckCommands } from "./rechecks.ts"
-import { makeRewind, type RewindOptions } from "./rewind.ts"
+import { makeRewindPreview } from "./rewind-preview.ts"
+import type { RewindPreview } from "./rewind-warnings.ts"
+import { makeCheckRewind, type RewindOptions } from "./rewind.ts"
 import { makeSeedFolderCommands, type SeedFolderCommands } from "./seed-folders.ts"
 import { testMonitor } from "./test-monitor.ts"
 import { makeRecogniseNode, type RecogniseNode } from "./recognise-node.ts"
@@ -94,11 +96,13 @@ export class Resources extends Context.Service<
       /** Resumes a paused network, or restarts a FAILED one. */
       readonly resumeNetwork: (id: string) => Change<NetworkView>
       /**
-       * Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then reads
+       * Rolls back everything after a cursor, like a reorganisation: retracts the stored matches, then reads
        * again from there (or stays paused). The cursor must not be after the checkpoint. It may be before the start only
        * with `moveStart`, or if the node has lost its chain.
        */
       readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
+      /** What `rewindNetwork` would retract for good, or send for the first time; nothing is stored or sent. */
+      readonly previewRewind: (id: string, to: Cursor, options?: RewindOptions) => Change<RewindPreview>
       readonly rechecks: RecheckCommands["rechecks"]
       readonly recheckNetwork: RecheckCommands["recheckNetwork"]
       readonly cancelRecheck: RecheckCommands["cancelRecheck"]
@@ -149,8 +153,9 @@ const makeResources = Effect.fnUntraced(function* () {
   const storage = yield* Storage
   const plugins = yield* Plugins
   const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
-  const rewind = yield* makeRewind()
+  const checkRewind = yield* makeCheckRewind()
   const backtests = yield* makeBacktests()
+  const previewRewind = yield* makeRewindPreview(backtests)
   const monitorQueries = yield* makeMonitorQueries()
   const { catalog, sinks } = engine
 
@@ -232,8 +237,13 @@ const makeResources = Effect.fnUntraced(function* () {
     resumeNetwork: Effect.fn("Resources.resumeNetwork")((id: string) => setPaused(id, false)),
     rewindNetwork: Effect.fn("Resources.rewindNetwork")(function* (id, to, options = {}) {
       const stored = yield* known(id)
-      yield* rewind(stored.definition, to, options)
+      yield* engine.rewind(id, yield* checkRewind(stored.definition, to, options))
       return yield* networkOf(stored)
+    }),
+    previewRewind: Effect.fn("Resources.previewRewind")(function* (id, to, options = {}) {
+      yield* engine.sync
+      yield* checkRewind((yield* known(id)).definition, to, options)
+      return yield* previewRewind(id, to)
     }),
     backtest: (monitor, range) =>
       Stream.mapArray(backtests.request(monitor, range), (items) => {

@@ -12,14 +12,16 @@ export interface RewindOptions {
   readonly moveStart?: boolean
 }
 
-/** Makes the function that checks an operator's rewind and records it. */
-export const makeRewind = Effect.fnUntraced(function* () {
+/** Makes the function that checks an operator's rewind, and returns the invalidation to record. */
+export const makeCheckRewind = Effect.fnUntraced(function* () {
   const engine = yield* Engine
   const storage = yield* Storage
   const plugins = yield* Plugins
 
   const isOffered = (id: string, to: Cursor) =>
     Effect.map(engine.supervisor(id), (supervisor) => {
+      // Only the owner knows, and only the owner can rewind. A preview is made on any server.
+      if (supervisor.heldBy() !== null) return true
       const offered = supervisor.source()?.offeredRewind ?? null
       return offered !== null && !isAfter(offered, to)
     })
@@ -38,10 +40,13 @@ export const makeRewind = Effect.fnUntraced(function* () {
     const moveStart = start !== null && isAfter(start, to)
     if (moveStart && options.moveStart !== true && !(yield* isOffered(id, to))) {
       // A rewind to the very beginning usually means that a local chain was restarted.
-      const remedy = to.primary <= 1 ? `. To move its start there: ${rewindCommand(id, to, start)}` : ""
+      const remedy =
+        to.primary <= 1
+          ? `. To deliver earlier matches, run \`blockwatcher backfill\`. If its chain was restarted, move its start there: ${rewindCommand(id, to, start)}`
+          : ""
       return yield* refuse(`it started after ${formatCursor(start)}${remedy}`)
     }
     if (moveStart && to.primary < -1) return yield* refuse("that is not a valid cursor")
-    yield* engine.rewind(id, { from: to, cause: "rewound by an operator", moveStart })
+    return { from: to, cause: "rewound by an operator", moveStart }
   })
 })

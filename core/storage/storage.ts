@@ -22,6 +22,7 @@ import { type PruneOperations, pruneOperations } from "./operations/pruning.ts"
 import { type ReceiptOperations, receiptOperations } from "./operations/receipts.ts"
 import { type RereadOperations, rereadOperations } from "./operations/rereads.ts"
 import { type ResourceOperations, resourceOperations } from "./operations/resources.ts"
+import { type RewindPreviewOperations, rewindPreviewOperations } from "./operations/rewind-preview.ts"
 import { type RollbackOperations, rollbackOperations } from "./operations/rollback.ts"
 import { type SinkActivityOperations, sinkActivityOperations } from "./operations/sink-activity.ts"
 import type { OrmOptions } from "./orm.ts"
@@ -56,6 +57,7 @@ export interface StorageOperations
     RereadOperations,
     DeliveryOperations,
     ReceiptOperations,
+    RewindPreviewOperations,
     RollbackOperations,
     PruneOperations,
     SinkActivityOperations,
@@ -100,6 +102,7 @@ export const sharedOperations = (database: Database) => ({
   ...rereadOperations(database),
   ...deliveryOperations(database),
   ...receiptOperations(database),
+  ...rewindPreviewOperations(database),
   ...rollbackOperations(database),
   ...pruneOperations(database),
   ...sinkActivityOperations(database),

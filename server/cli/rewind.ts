@@ -1,6 +1,9 @@
-import { Effect, Option, Schema } from "effect"
-import { Command, Flag } from "effect/cli"
+import { Console, Effect, Option, Schema } from "effect"
+import { Command, Flag, Prompt } from "effect/cli"
+import { counted } from "../../core/base/format.ts"
+import { CommandFailed } from "./client/command-failed.ts"
 import { common, operation, print, send } from "./client/command.ts"
+import { ask, canAsk, yesFlag } from "./questions.ts"
 
 const REWIND = operation(
   `mutation ($id: ID!, $to: BigInt!, $moveStart: Boolean) {
@@ -8,6 +11,38 @@ const REWIND = operation(
   }`,
   Schema.Struct({ rewindNetwork: Schema.Struct({ id: Schema.String, state: Schema.String }) }),
 )
+
+const Preview = Schema.Struct({
+  retracted: Schema.Int,
+  warnings: Schema.Array(
+    Schema.Struct({
+      cause: Schema.String,
+      monitor: Schema.String,
+      sinks: Schema.Array(Schema.String),
+      matches: Schema.NullOr(Schema.Int),
+      from: Schema.String,
+      to: Schema.String,
+      text: Schema.String,
+    }),
+  ),
+})
+
+const PREVIEW = operation(
+  `query ($id: ID!, $to: BigInt!, $moveStart: Boolean) {
+    previewRewind(id: $id, to: { primary: $to }, moveStart: $moveStart) {
+      retracted
+      warnings { cause monitor sinks matches from to text }
+    }
+  }`,
+  Schema.Struct({ previewRewind: Preview }),
+)
+
+const describe = ({ retracted, warnings }: typeof Preview.Type, to: number): string =>
+  [
+    `this rewind retracts ${counted(retracted, "match", "matches")} after block ${to}, and reads those blocks again`,
+    ...warnings.map(({ text }) => `warning: ${text}`),
+    `to send a sink only what it lacks, and retract nothing, run \`blockwatcher backfill MONITOR --from ${to + 1} --sink SINK\` instead`,
+  ].join("\n")
 
 export const rewind = Command.make(
   "rewind",
@@ -19,9 +54,33 @@ export const rewind = Command.make(
       Flag.withDescription("Allows a block before the network's start, and moves the start there."),
       Flag.optional,
     ),
+    dryRun: Flag.Boolean("dry-run").pipe(
+      Flag.withDescription("Shows what the rewind would do, and changes nothing."),
+      Flag.withDefault(false),
+    ),
+    yes: yesFlag("Rewinds without asking."),
   },
-  Effect.fnUntraced(function* ({ url, json, network, to, moveStart }) {
-    const { rewindNetwork } = yield* send(url, REWIND, { id: Option.some(network), to: Option.some(to), moveStart })
+  Effect.fnUntraced(function* ({ url, json, network, to, moveStart, dryRun, yes }) {
+    const variables = { id: Option.some(network), to: Option.some(to), moveStart }
+    const readPreview = Effect.map(send(url, PREVIEW, variables), ({ previewRewind }) => previewRewind)
+    if (dryRun) {
+      const preview = yield* readPreview
+      return yield* print(json, preview, `${describe(preview, to)}\nnothing was changed`)
+    }
+    const warning = yield* readPreview.pipe(
+      Effect.map((preview) => (preview.warnings.length === 0 ? null : describe(preview, to))),
+      Effect.catchIf(
+        (error) => error instanceof CommandFailed && error.code === "GRAPHQL_VALIDATION_FAILED",
+        () => Effect.succeed("warning: the server is of an earlier release, and cannot say what the rewind will do"),
+      ),
+    )
+    if (warning !== null) {
+      yield* json ? Console.error(warning) : Console.log(warning)
+      if (canAsk(yes) && !(yield* ask(Prompt.Confirm({ message: "Rewind anyway?", initial: false })))) {
+        return yield* new CommandFailed({ reason: "cancelled; nothing was changed" })
+      }
+    }
+    const { rewindNetwork } = yield* send(url, REWIND, variables)
     const text = `network ${network} retracts its matches after block ${to}; the next block to read is ${to + 1}`
     yield* print(json, rewindNetwork, text)
   }),

@@ -222,6 +222,28 @@ describe("the console's networks and sinks", () => {
     )
   })
 
+  it("show what a rewind would do before they offer it", async () => {
+    await ensureDeadLetters()
+    const { effectiveFrom } = await stored("monitor", "transfers", "effectiveFrom { primary }")
+    await put("Monitor", { id: "newer", network: "local", selector: { kind: "event", event: TRANSFER }, sinks: [] })
+    const page = await app.open("/networks/local")
+    await press(page, "button", "Preview a rewind")
+    await fill(page, "Last block to keep", effectiveFrom.primary)
+    await page.keyboard.press("Enter")
+    await page.getByText("Monitor newer will also read blocks from before it took effect: 3 matches").waitFor()
+    await assertUsable(page)
+    await app.api('mutation { deleteMonitor(id: "newer") }')
+
+    const { checkpoint } = await stored("network", "local", "checkpoint { cursor { primary } }")
+    await fill(page, "Last block to keep", checkpoint.cursor.primary)
+    await page.getByRole("button", { name: "Rewind", exact: true }).waitFor({ state: "detached" })
+    await page.keyboard.press("Enter")
+    await page.getByText("This retracts 0 matches").waitFor()
+    await press(page.getByRole("dialog"), "button", "Rewind")
+    await page.getByText("local is rewound").waitFor()
+    await eventually(async () => assert.strictEqual((await stored("network", "local", "state")).state, "RUNNING"))
+  })
+
   it("pause, recheck and edit a network", async () => {
     await ensureDeadLetters()
     const page = await app.open("/networks")

@@ -287,6 +287,7 @@ export class FakeEngine {
         resumeSink: (id) => this.#pauseSink("resumeSink", id, { state: "RUNNING", error: null }),
         pauseNetwork: (id) => this.#operate("pauseNetwork", id, undefined, { state: "PAUSED" }),
         resumeNetwork: (id) => this.#operate("resumeNetwork", id, undefined, { state: "RUNNING" }),
+        previewRewind: () => Effect.die("a preview needs a real engine"),
         rewindNetwork: (id, to) => this.#operate("rewindNetwork", id, to, { state: "INVALIDATING" }),
         routes: Effect.succeed([]),
         silences: Effect.succeed([]),

@@ -61,6 +61,8 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   pause: ["pause"],
   invalidate: ["invalidate"],
   invalidation: [],
+  matchesToRetract: [],
+  prunedMonitors: [],
   retract: ["retract"],
   rewind: ["rewind"],
   owed: [],

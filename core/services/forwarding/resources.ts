@@ -139,6 +139,7 @@ export const forwardResources = Effect.gen(function* () {
       ),
     pauseNetwork: (id) => pause(id, null),
     resumeNetwork: (id) => resume(id, null),
+    previewRewind: local.previewRewind,
     rewindNetwork: (id, to, options) => rewind(id, { ...options, to }),
     recheckNetwork: owners.serve(operations.recheckNetwork, local.recheckNetwork),
   })

@@ -5,7 +5,7 @@ import { builder } from "../builder.ts"
 import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { revisionField } from "../revision.ts"
-import { CheckpointType, CursorInput, CursorType, toCursor } from "./cursor.ts"
+import { CheckpointType, CursorType } from "./cursor.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
 
 const states = {
@@ -164,28 +164,6 @@ mutation("resumeNetwork", {
   description: "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks.",
   args: { id: arg.id({ description: "The network's id." }) },
   resolve: ({ id }) => Resources.use((resources) => resources.resumeNetwork(id)),
-})
-
-mutation("rewindNetwork", {
-  scope: "admin",
-  type: NetworkType,
-  description:
-    "Rolls back everything after a cursor, like a reorganisation: retracts the matches in the journal, then " +
-    "reads again from there (or stays paused). CONFLICT for a cursor after the checkpoint. Also CONFLICT " +
-    "before the start, unless `moveStart` is set or the node has lost its chain.",
-  args: {
-    id: arg.id({ description: "The network's id." }),
-    to: arg({ type: CursorInput, description: "The last cursor whose matches are kept." }),
-    moveStart: arg.boolean({
-      required: false,
-      defaultValue: false,
-      description: "Allows a position before the network's start, which then becomes the start.",
-    }),
-  },
-  resolve: ({ id, to, moveStart }) => {
-    const cursor = toCursor("to", to)
-    return Resources.use((resources) => resources.rewindNetwork(id, cursor, { moveStart: moveStart ?? false }))
-  },
 })
 
 mutation("deleteNetwork", {

@@ -42,7 +42,7 @@ describe("scopes", () => {
       named("operate"),
       `pauseNetwork resumeNetwork pauseSink resumeSink checkSink testSink recheckNetwork putList changeList
       putSilence deleteSilence replayDeadLetter replayDeadLetters offerRetractions retryActionDelivery
-      retryActionDeliveries cancelRecheck testMonitor backtest explain inspectAddress`.split(/\s+/),
+      retryActionDeliveries cancelRecheck testMonitor backtest explain previewRewind inspectAddress`.split(/\s+/),
     )
   })
 

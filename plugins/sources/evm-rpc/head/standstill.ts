@@ -140,11 +140,11 @@ const automines = ({ client }: RpcNode): Effect.Effect<boolean> =>
   )
 
 /** A new chain that has already reached the network's start looks like a reorganisation, which reads nothing before the start. */
-export const warnOfReplacedChain = Effect.fnUntraced(function* ({ resume, offerRewind }: Run, outcome: SourceOutcome) {
-  if (outcome._tag !== "Invalidated" || resume.start === null || offerRewind === undefined) return
+export const warnOfReplacedChain = Effect.fnUntraced(function* ({ resume }: Run, outcome: SourceOutcome) {
+  if (outcome._tag !== "Invalidated" || resume.start === null) return
   const first = nextOf(resume.start)
   if (isAfter(outcome.from, resume.start) || first <= 1 || first >= SHORT_CHAIN) return
   yield* Effect.logWarning(
-    `every block since the network's start was replaced; it continues at block ${first}. If the node was restarted with a new chain, this reads the earlier blocks too: ${yield* offerRewind(endOf(0))}`,
+    `every block since the network's start was replaced; it continues at block ${first}. If the node was restarted with a new chain, this delivers the matches of the earlier blocks too: \`blockwatcher backfill MONITOR --from 1 --sink SINK\``,
   )
 })

@@ -19,6 +19,7 @@ import { counted, ExternalLink, sentence, Time } from "../../ui/values.tsx"
 import { RecentMatches } from "../matches/match-list.tsx"
 import { NetworkDefinition } from "./definition.ts"
 import { Recheck, RecheckProgress } from "./recheck.tsx"
+import { Rewind } from "./rewind.tsx"
 import { Blocks, NETWORKS, networkState, NoSuchNetwork } from "./state.tsx"
 
 const NETWORK = graphql(
@@ -222,6 +223,7 @@ export default function NetworkPage({ id }: { readonly id: string }) {
                 <RecentMatches network={id} />
               </Section>
               <Recheck id={id} recheck={network.recheck} />
+              <Rewind id={id} />
             </>
           )
         }
