@@ -167,7 +167,8 @@ describe.concurrent("blockwatcher serve", () => {
   })
 })
 
-describe.concurrent("blockwatcher check", () => {
+// One at a time, because a sink has only ten seconds to start, also on a busy machine.
+describe("blockwatcher check", () => {
   it("accepts what is fine and starts nothing", async ({ folder, start }) => {
     const { ended, output } = start([BIN, "check"], { BLOCKWATCHER_SEEDS_DIR: folder })
     assert.strictEqual(await ended, 0, output.stderr)

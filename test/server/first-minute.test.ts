@@ -11,6 +11,7 @@ import { plugin } from "../../server/cli/plugin.ts"
 import { startSimulatedDevnet } from "../../server/devnet/simulated/devnet.ts"
 import { ReorgSchedule } from "../../server/http/graphiql-countdown.ts"
 import { withStatusLine } from "../../server/logging/status-line.ts"
+import { getPage } from "../support/page.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 
 const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
@@ -31,11 +32,9 @@ describe("the devnet command", () => {
         )
         assert.include(output.stdout, '-H "authorization: Bearer $BLOCKWATCHER_API_TOKEN"')
         for (const text of ["s3cret", '"match', "\u001B"]) assert.notInclude(output.stdout, text)
-        const page = yield* Effect.promise(() =>
-          fetch(/open (http\S+)/.exec(output.stdout)![1]!, { headers: { accept: "text/html" } }),
-        )
-        assert.isAtMost(Number.parseInt(page.headers.get("blockwatcher-next-reorganisation") ?? ""), 30)
-        assert.isTrue((yield* Effect.promise(() => page.text())).includes("The next reorganisation is due"))
+        const page = yield* Effect.promise(() => getPage(/open (http\S+)/.exec(output.stdout)![1]!))
+        assert.isAtMost(Number.parseInt(String(page.headers["blockwatcher-next-reorganisation"])), 30)
+        assert.isTrue(page.text.includes("The next reorganisation is due"))
       }),
   )
 

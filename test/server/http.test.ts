@@ -1,11 +1,10 @@
-import { once } from "node:events"
 import { request as httpRequest } from "node:http"
-import { text as readText } from "node:stream/consumers"
 import { Effect, Redacted } from "effect"
 import { afterEach, assert, beforeEach, describe, it } from "vitest"
 import { getIntrospectionQuery } from "graphql"
 import { StorageError } from "../../core/storage/error.ts"
 import { graphql, graphqlData } from "../support/graphql.ts"
+import { getPage } from "../support/page.ts"
 import { emitted } from "./fake-engine.ts"
 import { serveFake } from "./serve-fake.ts"
 
@@ -621,11 +620,9 @@ describe("a server with a token", () => {
   })
 
   it("shows GraphiQL and health without it, and never shows it", async () => {
-    // On a connection of its own, because reading the large page can take longer than the server keeps one open.
-    const request = httpRequest(server.url, { headers: { accept: "text/html" }, agent: false })
-    const [page] = await once(request.end(), "response")
-    assert.strictEqual(page.statusCode, 200)
-    assert.notInclude(await readText(page), "s3cret")
+    const page = await getPage(server.url)
+    assert.strictEqual(page.status, 200)
+    assert.notInclude(page.text, "s3cret")
     assert.strictEqual((await fetch(`${server.origin}/healthz`)).status, 200)
     assert.strictEqual((await fetch(`${server.origin}/metrics`)).status, 401)
   })

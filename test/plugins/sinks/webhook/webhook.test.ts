@@ -86,7 +86,7 @@ describe("a webhook", () => {
 })
 
 describe("a webhook's answer", () => {
-  const inAMinute = new Date(Date.now() + 60_000).toUTCString()
+  const inAMinute = () => new Date(Date.now() + 60_000).toUTCString()
   const cases: ReadonlyArray<{ readonly what: string; readonly answer: Answer; readonly tag: string | null }> = [
     { what: "200", answer: respond(200), tag: null },
     { what: "201", answer: respond(201, { body: "created" }), tag: null },
@@ -105,7 +105,7 @@ describe("a webhook's answer", () => {
     { what: "425", answer: respond(425), tag: "Transient" },
     { what: "429", answer: respond(429), tag: "RateLimited" },
     { what: "429 in seconds", answer: respond(429, { headers: { "retry-after": "7" } }), tag: "RateLimited" },
-    { what: "429 by date", answer: respond(429, { headers: { "retry-after": inAMinute } }), tag: "RateLimited" },
+    { what: "429 by date", answer: respond(429, { headers: { "retry-after": inAMinute() } }), tag: "RateLimited" },
     { what: "500", answer: respond(500), tag: "Transient" },
     { what: "502", answer: respond(502), tag: "Transient" },
     { what: "503", answer: respond(503), tag: "Transient" },
@@ -146,13 +146,13 @@ describe("a webhook's answer", () => {
   it.live.each([
     { header: "7", least: 7_000, most: 7_000 },
     { header: "0", least: 0, most: 0 },
-    { header: inAMinute, least: 30_000, most: 60_000 },
+    { header: "in a minute", least: 30_000, most: 60_000 },
     { header: "Sun, 06 Nov 1994 08:49:37 GMT", least: 0, most: 0 },
     { header: "Sunday, 06-Nov-94 08:49:37 GMT", least: 0, most: 0 },
   ])("Retry-After: $header is $least to $most ms", ({ header, least, most }) =>
     Effect.gen(function* () {
       const receiver = yield* startReceiver()
-      receiver.always(respond(429, { headers: { "retry-after": header } }))
+      receiver.always(respond(429, { headers: { "retry-after": header === "in a minute" ? inAMinute() : header } }))
       const error = yield* failureOf({ url: receiver.origin })
       assert.isTrue("retryAfterMs" in error && error.retryAfterMs !== null)
       if ("retryAfterMs" in error) assert.isTrue(error.retryAfterMs! >= least && error.retryAfterMs! <= most)

@@ -5,6 +5,7 @@ import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { Anvil } from "../../../../support/anvil.ts"
 import { codeBlocks } from "../../../../support/code-blocks.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
+import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { assetsOf, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
 /** The first three are the addresses in docs/reference/selectors.md. */
@@ -22,6 +23,12 @@ const documented = (text: string) =>
     codeBlocks("json").find(
       ({ place, code }) => place.startsWith("docs/reference/selectors.md") && code.includes(text),
     )!.code,
+  )
+
+/** A read that takes over a second is deferred, so its match can arrive after the checkpoint has passed it. */
+const holds = (receiver: Receiver, counts: Readonly<Record<string, number>>) =>
+  waitUntil(`the receiver holds ${JSON.stringify(counts)}`, () =>
+    Object.entries(counts).every(([monitor, count]) => receiver.of(monitor).length >= count),
   )
 
 describe("state monitors on a real node", { concurrent: false }, () => {
@@ -75,6 +82,7 @@ describe("state monitors on a real node", { concurrent: false }, () => {
         ],
       )
       yield* reached(yield* setAssets(990n))
+      yield* holds(receiver, { fell: 1, values: 2 })
       assert.deepStrictEqual(receiver.of("fell")[0].reads, { assets: "990", gas: "12", implementation: VAULT })
       assert.deepStrictEqual(receiver.of("values")[0].reads, {
         symbol: "MKR",
@@ -82,14 +90,16 @@ describe("state monitors on a real node", { concurrent: false }, () => {
         reverts: null,
         noCode: null,
       })
-      assert.include((yield* monitor("unknown")).error, "reads.reverts")
+      yield* waitFor("the read is named", monitor("unknown"), ({ error }) => error?.includes("reads.reverts") === true)
 
       const id = yield* Effect.promise(() => node.client.snapshot())
       const orphaned = yield* setAssets(500n)
       yield* reached(orphaned)
+      yield* holds(receiver, { fell: 2, values: 3 })
       yield* Effect.promise(() => node.client.revert({ id }))
       yield* setAssets(995n)
       yield* reached(yield* setAssets(700n))
+      yield* holds(receiver, { fell: 2, values: 4 })
       assert.deepStrictEqual(
         receiver.retracted.map(({ block }) => block.number),
         [orphaned, orphaned],
@@ -121,6 +131,7 @@ describe("state monitors on a real node", { concurrent: false }, () => {
       const config = { chain_id: 31337, url: node.url, start: head - 4 }
       const { reached } = yield* watch(receiver, config, [monitorOf("pools", { ...selector, each }, { predicate })])
       yield* reached(head)
+      yield* holds(receiver, { pools: cheap.length })
       assert.deepStrictEqual(
         receiver.of("pools").map(({ key, reads }) => [key, reads.feed.price]),
         cheap.map((i) => [getAddress(each[i]!.key), `${i + 1}`]),
