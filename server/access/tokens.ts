@@ -1,8 +1,9 @@
 import { Effect, Equal, Redacted, Result } from "effect"
+import { firstFew } from "../../core/base/text.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 import { currentToken, tokenPath } from "../environment/token-file.ts"
 import { API_TOKEN, type Caller } from "./caller.ts"
-import { type NamedTokens, parseTokens, readTokensText, sha256 } from "./tokens-file.ts"
+import { type NamedTokens, parseTokens, readTokensText, remainingTokens, sha256 } from "./tokens-file.ts"
 
 /** Tokens that the server knows. Only their digests are compared, so the time that it takes reveals no token. */
 export interface Tokens {
@@ -44,7 +45,7 @@ export const apiToken = (setting: Redacted.Redacted): Tokens => {
 
 /**
  * The tokens of a tokens file. To empty or delete it removes them all, as whoever does so expects. A file that is
- * invalid changes nothing, so that a typo locks nobody out; it is a trouble, because it may hide a removal.
+ * invalid is a trouble. It grants nothing new, and takes away only what it clearly no longer grants.
  */
 export const namedTokens = Effect.fnUntraced(function* (path: string) {
   const setTrouble = yield* makeTrouble()
@@ -55,18 +56,26 @@ export const namedTokens = Effect.fnUntraced(function* (path: string) {
     return Effect.logError(message)
   }
 
-  const apply = Effect.fnUntraced(
-    function* (contents: ReturnType<typeof readTokensText>) {
-      const source = yield* Effect.fromResult(contents)
-      current = yield* parseTokens(path, source ?? "")
-      if (source === null) return yield* refuse(`the tokens file ${path} is missing, so none of its tokens is valid`)
-      setTrouble(null)
-      return yield* Effect.logInfo(`read the tokens file ${path}; valid tokens: ${current.size}`)
-    },
-    Effect.catch((problem) =>
-      refuse(`the tokens file ${path} was refused, so no token was added or removed: ${problem}`),
-    ),
-  )
+  const accept = Effect.fnUntraced(function* (source: string | null) {
+    current = yield* parseTokens(path, source ?? "")
+    if (source === null) return yield* refuse(`the tokens file ${path} is missing, so none of its tokens is valid`)
+    setTrouble(null)
+    return yield* Effect.logInfo(`read the tokens file ${path}; valid tokens: ${current.size}`)
+  })
+
+  const restrict = Effect.fnUntraced(function* (source: string | null, problem: string) {
+    const before = current
+    if (source !== null) current = yield* remainingTokens(path, source, before)
+    const lost = [...before].flatMap(([digest, { name, scope }]) => (current.get(digest)?.scope === scope ? [] : name))
+    const outcome = lost.length === 0 ? "or removed" : `(removed or lowered: ${firstFew(lost, 10)})`
+    yield* refuse(`the tokens file ${path} was refused, so no token was added ${outcome}: ${problem}`)
+  })
+
+  const apply = (contents: ReturnType<typeof readTokensText>) =>
+    Effect.fromResult(contents).pipe(
+      Effect.flatMap(accept),
+      Effect.catch((problem) => restrict(Result.getOrNull(contents), problem)),
+    )
 
   const first = readTokensText(path)
   yield* apply(first)

@@ -99,6 +99,32 @@ describe("a server with a tokens file", () => {
     }),
   )
 
+  it.effect("removes and lowers tokens although the list has mistakes, but adds and raises none", () =>
+    Effect.gen(function* () {
+      const admins = ["gone", "down", "both", "key", "old"].map((name) => entry(name, "admin"))
+      const server = yield* startWithFile(admins.join("") + entry("typo", "operate") + entry("up", "read"))
+      yield* Effect.forEach(["gone-s3cret", "typo-s3cret"], server.subscribe)
+      const edited = [
+        entry("down", "read"),
+        entry("both", "read").replace("name:", "nmae:"),
+        entry("key", "admin").replace("token:", "tokne:"),
+        entry("old", "admin").replace("old-s3cret", "new-s3cret"),
+        entry("typo", "opreate"),
+        entry("up", "admin"),
+      ]
+      yield* Effect.andThen(server.write(edited.join("")), twoSeconds)
+      const scopes = (...names: Array<string>) => server.scopes(...names.map((name) => `${name}-s3cret`))
+      assert.deepStrictEqual(yield* scopes("gone", "old", "new"), Array(3).fill("UNAUTHENTICATED"))
+      assert.deepStrictEqual(yield* scopes("down", "both", "up"), Array(3).fill("READ"))
+      yield* server.haveEnded("gone-s3cret")
+      assert.include(server.logs.join(), "removed or lowered: gone, down, both, old")
+      for (const text of ["- { name: [", "name: key"]) {
+        yield* Effect.andThen(server.write(text), twoSeconds)
+        assert.deepStrictEqual(yield* scopes("gone", "key", "typo"), ["UNAUTHENTICATED", "ADMIN", "OPERATE"])
+      }
+    }),
+  )
+
   it.effect("ends the subscriptions of a removed token whose client does not answer the close frame", () =>
     Effect.gen(function* () {
       const { url, write, engine } = yield* startWithFile(entry("gone", "read"))
