@@ -40,6 +40,8 @@ export interface SelectorVocabulary {
   readonly functions: ReadonlyArray<FunctionDescription>
   /** The ids that `list()` takes. */
   readonly lists: ReadonlyArray<string>
+  /** The other networks that the selector reads. Absent if there are none. */
+  readonly peers?: ReadonlyArray<string>
 }
 
 export interface MessagePreview {
@@ -93,9 +95,15 @@ export const makeDescriptions = Engine.useSync(({ catalog, plugins, messages }):
     const { definition, problems } = decodeDefinition(WithSelector, { selector })
     const read = definition === null ? Result.fail(problems) : readSelector(plugin, definition.selector)
     if (Result.isFailure(read)) return yield* new Refused({ resource: "the selector", problems: read.failure })
-    const { fields, hints = {} } = read.success.shape
+    const { fields, hints = {}, peers } = read.success.shape
     const lists = [...catalog.lists.all.keys()].toSorted()
-    return { fields: describeFields(fields), hints, functions: describeFunctions(), lists }
+    return {
+      fields: describeFields(fields),
+      hints,
+      functions: describeFunctions(),
+      lists,
+      ...(peers && { peers: peers.map((use) => use.network) }),
+    }
   }),
   previewMessage: Effect.fnUntraced(function* (input, matches) {
     const { definition: monitor, problems } = decodeDefinition(MonitorDefinition, input)

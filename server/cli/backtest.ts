@@ -13,7 +13,7 @@ export const backtest = Command.make(
     last: optional(Flag.String("last"), "The newest confirmed blocks: a time (7d, 12h, 30m) or a number (5000)."),
     from: optional(Flag.Int("from"), "Instead of --last: the first block."),
     to: optional(Flag.Int("to"), "With --from: the last block; by default the newest confirmed one."),
-    seeds: optional(Flag.String("seeds"), "Needs no server: takes the network and lists from this seeds directory."),
+    seeds: optional(Flag.String("seeds"), "Needs no server: takes the networks and lists from this seeds directory."),
     url: common.url,
     json: Flag.Boolean("json").pipe(Flag.withDescription("Prints one match per line."), Flag.withDefault(false)),
   },

@@ -65,19 +65,29 @@ export const openSeeds = Effect.fnUntraced(function* (directory: string, source 
   return seeds.overlooked[0] === undefined ? seeds : yield* failed(seeds.overlooked[0].message)
 })
 
-/** An engine with only the lists and these networks, so that no other secret is needed. */
-export const resourcesWith = Effect.fnUntraced(function* (seeds: ReadSeeds, networks: Iterable<string>) {
+/** An engine with only the lists, these networks and those that the monitors read, so that no other secret is needed. */
+export const resourcesWith = Effect.fnUntraced(function* (
+  seeds: ReadSeeds,
+  networks: Iterable<string>,
+  monitors: ReadonlyArray<Seed> = [],
+) {
   if (seeds.unread("list").length > 0) return yield* refused(seeds.unread("list"))
   const { secrets, warnings } = secretsOfSeeds(seeds.directory)
   for (const warning of warnings) yield* Console.error(`blockwatcher: ${warning}`)
   const engine = yield* Effect.provide(offlineEngine, ConfigProvider.layerAdd(ConfigProvider.fromEnvRecord(secrets)))
   const resources = Context.get(engine, Resources)
   yield* Context.get(engine, Seeds).apply(seeds.lists)
-  for (const id of networks) {
+  const needed = new Set(networks)
+  for (const id of needed) {
     const network = yield* seeds.find("network", id)
     yield* Effect.catchTag(resources.putNetwork(network.input), "Refused", ({ problems }) =>
       refusedSeed(network, problems),
     )
+    for (const { input } of monitors.filter((monitor) => monitor.input["network"] === id)) {
+      // A wrong selector is reported when its monitor is used.
+      const described = yield* Effect.orElseSucceed(resources.describeSelector(id, input["selector"]), () => null)
+      for (const peer of described?.peers ?? []) needed.add(peer)
+    }
   }
   return resources
 })

@@ -169,4 +169,20 @@ describe("blockwatcher backtest", () => {
       assert.deepStrictEqual(readdirSync(folder), ["seeds"])
     }),
   )
+
+  it.live("takes the other networks that a monitor reads from --seeds too", () =>
+    Effect.gen(function* () {
+      const { url } = yield* startNode
+      const folder = yield* temporaryFolder
+      const selector = { kind: "state", every: 1, reads: { x: { balance: addressOf(7), network: "other" } } }
+      const unused = { ...networkOf({ url: "env:UNSET" }), id: "unused" }
+      yield* writeFiles(join(folder, "seeds"), {
+        "networks/all.json": [networkOf({ url }), { ...networkOf({ url }), id: "other" }, unused],
+        "monitors/bridge.json": { id: "bridge", network: "net", selector, sinks: [] },
+      })
+      const { code, stdout, stderr } = yield* run(folder, "bridge", "--from", "11", "--to", "13", "--seeds", "seeds")
+      assert.deepStrictEqual([code, stderr], [0, ""])
+      assert.include(stdout, "3 events, 3 hits, 3 matches")
+    }),
+  )
 })

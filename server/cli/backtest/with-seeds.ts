@@ -14,7 +14,7 @@ export const withSeeds = Effect.fnUntraced(
       typeof one === "string" ? seeds.find("monitor", one) : Effect.succeed(one),
     )
     const networks = monitors.map(({ input }) => input["network"]).filter(Predicate.isString)
-    const resources = yield* resourcesWith(seeds, new Set(networks))
+    const resources = yield* resourcesWith(seeds, networks, monitors)
 
     const itemOf = (item: BacktestItem): Item => {
       if (item._tag !== "BacktestMatch") return item
