@@ -328,6 +328,7 @@ export const makeLifecycle = Effect.gen(function* () {
     if (replaysEnded) replays.end()
     const senders = yield* Senders
     tenure = { owner, lease, replays, offer: (sink, write) => requeue(senders.of(sink).betweenResends(write)) }
+    condition.claimed.notify()
     yield* reloadMonitors
     yield* deliverOutboxBacklog
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, condition.holds, parseAddress))

@@ -66,6 +66,8 @@ export class NetworkCondition {
   refreshes = 0
   /** Notified when a pipeline opens or is refreshed, and when a reread ends. Its rereads may have changed by then. */
   readonly refreshed = new Signal()
+  /** Notified when this process has claimed the network. */
+  readonly claimed = new Signal()
   /** The monitors with a backfill that had not begun at that time. */
   awaited: ReadonlyArray<string> = []
   /** For each recheck that may still mint, the first primary whose rows pruning must keep. */

@@ -40,6 +40,8 @@ export interface Supervisor {
   readonly endReplays: Effect.Effect<void>
   /** Fails while this process does not own the network. */
   readonly tenure: Effect.Effect<Tenure, Conflict | NotOwner>
+  /** Waits while the network is being claimed, unless the database fails. A restart after a fault happens at once. */
+  readonly untilClaimed: Effect.Effect<void>
   /**
    * Drains the network, stops it and releases its lease. With `finish`, it first sends all pending retractions, however long
    * that takes, and returns whether it did. A fault, another owner or a shutdown can prevent that.
@@ -98,6 +100,18 @@ export const makeSupervisor = Effect.fnUntraced(function* (
     return Effect.fail(new Conflict({ reason: `network "${network}" is not running yet: ${why}; try again` }))
   })
 
+  const isClaiming = () =>
+    lifecycle.tenure() === null && (condition.heldBy ?? condition.ending ?? condition.status.storage) === null
+
+  const untilClaimed = Effect.gen(function* () {
+    while (isClaiming()) {
+      const claimed = condition.claimed.next
+      if (condition.fault !== null) yield* mailbox.send({ _tag: "Refresh" })
+      // The other ends of a claim send no signal.
+      yield* Effect.timeoutOption(claimed, "50 millis")
+    }
+  })
+
   return {
     activity: () => condition.activity(readinessOf(catalog, sinks, network), clock.currentTimeMillisUnsafe()),
     source: () => condition.source,
@@ -132,6 +146,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
       ),
     endReplays: lifecycle.endReplays,
     tenure,
+    untilClaimed,
     stop: Effect.fnUntraced(function* (ending: Ending) {
       // A shutdown overrides a deletion, whichever came first.
       if (condition.ending !== "leave") condition.ending = ending

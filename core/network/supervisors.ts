@@ -1,4 +1,4 @@
-import { Effect, Exit, Scope } from "effect"
+import { Effect, Exit, Latch, Scope } from "effect"
 import type { Catalog } from "../definitions/catalog.ts"
 import { Conflict } from "../definitions/error.ts"
 import { NotOwner } from "../storage/error.ts"
@@ -17,6 +17,8 @@ export interface Supervisors {
   readonly get: (network: string) => Supervisor | undefined
   /** Like `get`, but fails if the network is not started or is being deleted. */
   readonly running: (network: string) => Effect.Effect<Supervisor, Conflict>
+  /** Like `running`, for an operator's command: it first waits for a network that is about to start. */
+  readonly claimed: (network: string) => Effect.Effect<Supervisor, Conflict>
   /** Starts the networks of the catalog; until then nothing runs. */
   readonly start: Effect.Effect<void>
   /** Applies the current definitions to these networks, and starts the new ones. */
@@ -36,6 +38,9 @@ export interface Supervisors {
   readonly ownedHere: (network: string) => Effect.Effect<void, NotOwner>
 }
 
+/** How long a command waits for a network that is starting. */
+const CLAIM_WAIT = "20 seconds"
+
 /** @param scope each network runs in its own fork of this scope */
 export const makeSupervisors = (
   catalog: Catalog,
@@ -44,6 +49,7 @@ export const makeSupervisors = (
 ): Supervisors => {
   const all = new Map<string, { readonly supervisor: Supervisor; readonly scope: Scope.Closeable }>()
   let started = false
+  const allBegun = Latch.makeUnsafe()
 
   const begin = Effect.fnUntraced(function* (network: string) {
     const own = yield* Scope.fork(scope)
@@ -61,18 +67,26 @@ export const makeSupervisors = (
 
   const heldBy = (network: string): string | null => all.get(network)?.supervisor.heldBy() ?? null
 
+  const running: Supervisors["running"] = (network) => {
+    const entry = all.get(network)
+    return entry === undefined || catalog.deleting.has(network)
+      ? Effect.fail(new Conflict({ reason: `network "${network}" is not running; try again` }))
+      : Effect.succeed(entry.supervisor)
+  }
+
   return {
     networks: () => [...all.keys()],
     get: (network) => all.get(network)?.supervisor,
-    running: (network) => {
-      const entry = all.get(network)
-      return entry === undefined || catalog.deleting.has(network)
-        ? Effect.fail(new Conflict({ reason: `network "${network}" is not running; try again` }))
-        : Effect.succeed(entry.supervisor)
-    },
+    running,
+    claimed: (network) =>
+      allBegun.await.pipe(
+        Effect.andThen(() => all.get(network)?.supervisor.untilClaimed ?? Effect.void),
+        Effect.timeoutOption(CLAIM_WAIT),
+        Effect.andThen(() => running(network)),
+      ),
     start: Effect.suspend(() => {
       started = true
-      return refresh(catalog.networks.keys())
+      return Effect.tap(refresh(catalog.networks.keys()), allBegun.open)
     }),
     refresh,
     withoutPipeline: (networks, change, options) =>

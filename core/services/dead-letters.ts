@@ -123,12 +123,12 @@ const placeOf = (after: string | null) => {
 
 const makeDeadLetters = Effect.fnUntraced(function* () {
   const storage = yield* Storage
-  const { catalog, sinks, supervisor, endReplays } = yield* Engine
+  const { catalog, sinks, claimed, endReplays } = yield* Engine
   const scope = yield* Effect.scope
 
   const tenureOf = Effect.fnUntraced(function* (network: string) {
     yield* existing(network)
-    return yield* (yield* supervisor(network)).tenure
+    return yield* (yield* claimed(network)).tenure
   })
 
   const existing = (network: string): Effect.Effect<void, NotFound> =>

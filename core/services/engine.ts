@@ -103,6 +103,7 @@ export class Engine extends Context.Service<
     readonly rewind: (id: string, what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
     /** The network's supervisor in this process, which may be on standby. */
     readonly supervisor: (network: string) => Effect.Effect<Supervisor, Conflict>
+    readonly claimed: Supervisors["claimed"]
     /** Stops all replays before the process shuts down. */
     readonly endReplays: Effect.Effect<void>
     /** Starts the networks; until then changes are stored and nothing runs. */
@@ -363,7 +364,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   const failedSinks = () => sinks.all().flatMap(({ definition: { id } }) => (sinks.handle(id).error === null ? [] : id))
 
   const pauseNetwork = Effect.fnUntraced(function* (id: string, paused: boolean) {
-    yield* (yield* supervisors.running(id)).pause(paused)
+    yield* (yield* supervisors.claimed(id)).pause(paused)
     // Not only those of its monitors: it may have undelivered rows for any sink.
     if (!paused) yield* retrySinks(failedSinks())
   })
@@ -452,8 +453,9 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     ...deletions,
     pauseSink,
     pauseNetwork,
-    rewind: (id, what) => Effect.flatMap(supervisors.running(id), (supervisor) => supervisor.rewind(what)),
+    rewind: (id, what) => Effect.flatMap(supervisors.claimed(id), (supervisor) => supervisor.rewind(what)),
     supervisor: supervisors.running,
+    claimed: supervisors.claimed,
     endReplays: supervisors.endReplays,
     start: supervisors.start,
   })

@@ -130,7 +130,7 @@ export const makeRecheckCommands = Effect.gen(function* () {
       yield* known(id)
       const problems = rangeProblems(range)
       if (problems.length > 0) return yield* new Refused({ resource: "the range", problems })
-      const supervisor = yield* engine.supervisor(id)
+      const supervisor = yield* engine.claimed(id)
       const running = yield* awaitSource(supervisor)
       yield* supervisor.tenure
       if (running === null) return yield* refuse(id, whyStopped(supervisor))

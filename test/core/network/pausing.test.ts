@@ -1,11 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Scope } from "effect"
+import { Effect, Exit, Fiber, Scope } from "effect"
 import { Gate } from "../../support/gate.ts"
 import { isRetraction, listener } from "../../support/host-sinks.ts"
 import { waitForEnd, waitForNetwork, waitForState } from "../../support/network.ts"
-import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
+import { databaseFile, networkNow, resourcesOf, startOver, startRuntime } from "../../support/runtime.ts"
 import { allTransfers, definitions, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { turns } from "../../support/test-clock.ts"
 import { waitUntil } from "../../support/wait.ts"
 
 describe("a paused network", () => {
@@ -152,6 +153,36 @@ describe("a paused network", () => {
       assert.deepStrictEqual([a.words(), b.words()], [["+1"], ["+20"]])
       const [monitor] = yield* resources.monitors
       assert.strictEqual(monitor!.effectiveFrom?.primary, 1)
+    }),
+  )
+})
+
+describe("a network that is starting", () => {
+  it.live.each(["its claim", "the runtime's start"])("is paused although it waits for %s", (awaited) =>
+    Effect.gen(function* () {
+      const slow = new Gate("closed")
+      const { runtime } = yield* startOver(
+        (storage) => ({ claim: (...args) => Effect.andThen(slow.pass, storage.claim(...args)) }),
+        { plugins: [scriptedSource(new ScriptedFeed())], ...(awaited !== "its claim" && { startAfter: slow.pass }) },
+      )
+      yield* resourcesOf(runtime).putNetwork({ id: "test", module: "scripted", config: {} })
+      const pausing = yield* Effect.forkChild(resourcesOf(runtime).pauseNetwork("test"))
+      yield* Effect.andThen(turns(50), slow.open)
+      assert.strictEqual((yield* Fiber.join(pausing)).state, "PAUSED")
+    }),
+  )
+
+  it.live("is paused although it fails again and again", () =>
+    Effect.gen(function* () {
+      const feed = new ScriptedFeed()
+      feed.append([transfer(1)])
+      const { runtime } = yield* startOver(() => ({ mint: () => Effect.die(new Error("a bug")) }), {
+        plugins: [scriptedSource(feed)],
+        resources: definitions([listener("a").sink]),
+      })
+      yield* waitForNetwork(runtime, "it waits for its restart", ({ error }) => error === "a bug")
+      yield* resourcesOf(runtime).pauseNetwork("test")
+      yield* waitForState(runtime, "PAUSED")
     }),
   )
 })
