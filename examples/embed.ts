@@ -22,7 +22,7 @@ const runtime = Blockwatcher.layer({
         sinks: ["mine"],
       },
     ],
-    sinks: [{ id: "mine", deliver: (event) => Effect.log(event) }],
+    sinks: [{ id: "mine", buffer: "DURABLE", deliver: (event) => Effect.log(event) }],
   },
 })
 

@@ -41,6 +41,7 @@ const append = (path: string, line: string): Effect.Effect<void, Transient | Per
 
 export default SinkPlugin.make({
   name: "file",
+  durable: true,
   config: Config,
   make: Effect.fnUntraced(function* ({ path }) {
     // Validate as much as possible here, but create and write nothing.

@@ -35,7 +35,9 @@ export const makeTrial = Effect.fnUntraced(function* (url: string, chainId: numb
   const config = { chain_id: chainId, urls: [url], confirmations: 0 }
   yield* writeNewFiles(directory, [
     seedFile("networks/devnet.yaml", [{ definition: { id: "devnet", module: "evm-rpc", config } }]),
-    seedFile(`sinks/${SINK}.yaml`, [{ definition: { id: SINK, module: "log", config: { format: "message" } } }]),
+    seedFile(`sinks/${SINK}.yaml`, [
+      { definition: { id: SINK, module: "log", buffer: "DURABLE", config: { format: "message" } } },
+    ]),
     seedFile("routes/all.yaml", [{ definition: { id: "all", match: {}, sinks: [SINK] } }]),
   ])
   const example = join(packageRoot, "seeds/monitors/large-transfers.json")

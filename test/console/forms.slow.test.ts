@@ -117,6 +117,7 @@ describe("the console's networks and sinks", () => {
     const next = page.getByRole("link", { name: "Add a monitor" })
     assert.strictEqual(await next.getAttribute("href"), "#/new-monitor?network=local&sink=webhook")
     assert.hasAllKeys((await stored("sink", "webhook", "config")).config, ["url"])
+    assert.strictEqual((await stored("sink", "webhook", "buffer")).buffer, "DURABLE")
   })
 
   it("give a user's plugin a form, which keeps its secrets when another key is edited", async () => {

@@ -21,6 +21,8 @@ const definitionOf = (module: string, settings: Settings, variables: Variables) 
   return {
     id: module,
     module,
+    // The others are destinations, for which this is the default.
+    ...(module === "log" && { buffer: "DURABLE" }),
     config: { ...(module === "log" && { format: "message" }), ...Object.fromEntries(config) },
   }
 }

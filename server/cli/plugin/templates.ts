@@ -12,6 +12,8 @@ import { SinkPlugin } from "blockwatcher/plugin"
 //   { "id": "${name}", "module": "${name}", "config": {} }
 export default SinkPlugin.make({
   name: "${name}",
+  // Its deliveries wait in the database while the receiver is down, so that other sinks go on.
+  durable: true,
   config: Schema.Struct({ prefix: Schema.optionalKey(Schema.NonEmptyString) }),
   // Get Egress (HTTP, WebSocket) and Secrets here, but send nothing yet.
   make: ({ prefix = "${name}" }) =>

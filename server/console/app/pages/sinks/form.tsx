@@ -45,10 +45,12 @@ export const SinkForm = ({ module, plugin, stored, onReload }: Props) => {
   const [policies, setPolicies] = useState<JsonObject>(
     Object.fromEntries(Object.entries(start).filter(([key]) => POLICIES.includes(key))),
   )
+  // The API's default would let a receiver that is down hold up the other sinks of its networks.
+  const buffer = policies["buffer"] === "MEMORY" ? "MEMORY" : "DURABLE"
   const put = useChange(PUT)
   const save = () =>
     put.mutate(
-      { input: { ...policies, id: trimmed(id), module, config, ifRevision: stored?.revision ?? NEW } },
+      { input: { ...policies, buffer, id: trimmed(id), module, config, ifRevision: stored?.revision ?? NEW } },
       { onSuccess: ({ putSink }) => (toast(`${putSink.id} is saved.`), navigate(paths.sink(putSink.id))) },
     )
   const problems = problemsOf(put.error)
@@ -75,7 +77,7 @@ export const SinkForm = ({ module, plugin, stored, onReload }: Props) => {
       />
       <Fold title="Buffer, retry, throttle and digest" isNeeded={ofPolicies.length > 0}>
         <SchemaFields
-          schema={policiesSchema(plugin?.durable ?? false)}
+          schema={policiesSchema}
           common={POLICIES}
           value={policies}
           onChange={setPolicies}

@@ -15,12 +15,12 @@ const group = (title: string, description: string, properties: JsonSchema["prope
 })
 
 /** The keys of `SinkInput` that say how matches are delivered. */
-export const policiesSchema = (isDurable: boolean) => ({
+export const policiesSchema = {
   type: "object",
   properties: {
     buffer: {
       enum: ["DURABLE", "MEMORY"],
-      default: isDurable ? "DURABLE" : "MEMORY",
+      default: "DURABLE",
       description: "A durable buffer outlasts any outage of the receiver. With one in memory, the network waits.",
     },
     retry: group("Retry", "The delay doubles with each attempt.", {
@@ -46,6 +46,6 @@ export const policiesSchema = (isDurable: boolean) => ({
       description: "Whether it gets a reset after a restore. The receiver must understand it.",
     },
   },
-})
+}
 
-export const POLICIES = Object.keys(policiesSchema(false).properties)
+export const POLICIES = Object.keys(policiesSchema.properties)
