@@ -78,7 +78,7 @@ export {
   type MatchesRequest,
   type MatchPage,
 } from "./services/feed.ts"
-export type { HostSink } from "./definitions/host-sink.ts"
+export type { AsyncHostSink, HostSink } from "./definitions/host-sink.ts"
 export type { BackfillOptions } from "./services/backfills.ts"
 export type { RereadView } from "./services/reread-view.ts"
 export type { RecheckRange } from "./services/rechecks.ts"

@@ -171,6 +171,14 @@ groups:
           summary: "{{ $labels.instance }} refuses its seed files, and its next start will fail."
           description: "The query refusedSeeds lists the problems."
 
+      - alert: BlockwatcherPluginUncaught
+        expr: blockwatcher_trouble_start_time_seconds{cause="plugin_uncaught"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A plugin on {{ $labels.instance }} did not handle an error, and may have stopped working."
+          description: "The server's log has the error."
+
       - alert: BlockwatcherTokensRefused
         expr: blockwatcher_trouble_start_time_seconds{cause="tokens_refused"}
         for: 2m

@@ -1,3 +1,4 @@
+import { immediate } from "../plugin/guard/shape.ts"
 import type { SourceBatch } from "../plugin/source.ts"
 
 /** The hashes of the primaries that have events, for as long as a gate may hold one of these. */
@@ -20,7 +21,7 @@ export class EventHashes {
     const anchors = new Map(resume.map(({ primary, hash }) => [primary, hash]))
     for (const { cursor, time } of events) {
       if (this.#known.has(cursor.primary)) continue
-      const hash = anchors.get(cursor.primary) ?? hashOf?.(cursor.primary)
+      const hash = anchors.get(cursor.primary) ?? immediate("hashOf", hashOf?.(cursor.primary))
       if (hash !== undefined) this.#known.set(cursor.primary, { hash, time })
       this.#newest = time ?? this.#newest
     }

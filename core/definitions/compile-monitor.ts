@@ -37,15 +37,6 @@ export const withSharedSelector = (definition: MonitorDefinition): MonitorDefini
   selector: Record.map(definition.selector, sharedJson),
 })
 
-/** Calls the plugin's `describe`, and treats an exception as a refusal. */
-const describe = (plugin: SourcePlugin, selector: unknown): ReturnType<SourcePlugin["describe"]> => {
-  try {
-    return plugin.describe(selector)
-  } catch (error) {
-    return { problems: [{ path: "", message: `the plugin ${plugin.name} threw an error for it: ${errorText(error)}` }] }
-  }
-}
-
 /** The parts of a monitor that are compiled. Each is null if it is absent or invalid. */
 export interface MonitorParts extends WrittenExpressions {
   readonly selector: MonitorDefinition["selector"] | null
@@ -62,7 +53,7 @@ type Compiled<A> = Result.Result<A, ReadonlyArray<Problem>>
 export const readSelector = (plugin: SourcePlugin, written: MonitorDefinition["selector"]): Compiled<ReadSelector> => {
   const selector = decodeConfig<unknown>(plugin.selector, unshared(written))
   if (Result.isFailure(selector)) return Result.fail(under("selector", selector.failure))
-  const description = describe(plugin, selector.success)
+  const description = plugin.describe(selector.success)
   if ("problems" in description) return Result.fail(under("selector", firstProblems(description.problems)))
   return Result.succeed({ selector: selector.success, shape: { ...description, address: plugin.address } })
 }
@@ -127,6 +118,11 @@ export const compileMonitor = (
   const compiled = sharedExpressions(written, shape, lists, sharing)
   const problems = expressionProblems(plugin, written, described, compiled)
   if (problems.length > 0) return Result.fail(problems)
+  const matchId = Result.try(() => matchIdDeriver(shape, { network, monitor: id }))
+  if (Result.isFailure(matchId)) {
+    const message = `the plugin ${plugin.name} describes it wrongly: ${errorText(matchId.failure)}`
+    return Result.fail([{ path: "selector", message }])
+  }
   const [test, expressions] = [Result.getOrThrow(compiled.predicate), Result.getOrThrow(compiled.gate)]
   const needsOnlyHits = predicate !== null && (gate === null || !observesMisses(gate))
   const usesLists = lists.uses.length > 0
@@ -151,7 +147,7 @@ export const compileMonitor = (
       ],
       samples: described.samples,
       render: rendererOf(shape),
-      matchId: matchIdDeriver(shape, { network, monitor: id }),
+      matchId: matchId.success,
       findings: new Findings(),
       skipped: new SkippedStatus(),
     },

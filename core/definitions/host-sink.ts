@@ -1,9 +1,10 @@
-import { Cause, Context, Effect, Predicate, Schema, Struct } from "effect"
+import { Context, Effect, Schema, Struct } from "effect"
 import type { Json } from "../model/fields.ts"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
-import { type DeliveryError, Transient } from "../plugin/error.ts"
-import { type Delivery, SinkPlugin, type Waiting } from "../plugin/sink.ts"
+import type { DeliveryError } from "../plugin/error.ts"
+import { effectOf, memberOf } from "../plugin/guard/call.ts"
+import { type Delivery, type SendingHooks, SinkPlugin, type Waiting } from "../plugin/sink.ts"
 
 /** A sink's delivery policies as input. Omitted fields use their defaults. */
 type Policies = Pick<
@@ -31,26 +32,16 @@ export interface HostSink<R = never> extends Policies {
   readonly timeoutMs?: number
 }
 
+/** A `HostSink` whose functions may also return promises. */
+export interface AsyncHostSink<R = never>
+  extends SendingHooks<DeliveryError | Error, R>, Omit<HostSink, keyof SendingHooks> {}
+
 /** Distinguishes a host sink from the definition of a plugin's sink. */
 export const isHostSink = (sink: object): sink is HostSink => "deliver" in sink && typeof sink.deliver === "function"
 
 const moduleOf = ({ id }: Pick<HostSink, "id">): string => `host:${id}`
 
 export const isHostDefinition = (definition: SinkDefinition): boolean => definition.module === moduleOf(definition)
-
-const DELIVERY_ERRORS: ReadonlyArray<DeliveryError["_tag"]> = ["Transient", "RateLimited", "Permanent", "TooLarge"]
-
-const isDeliveryError = (error: unknown): error is DeliveryError =>
-  DELIVERY_ERRORS.some((tag) => Predicate.isTagged(error, tag)) && Predicate.hasProperty(error, "reason")
-
-const toDeliveryError = (error: unknown): DeliveryError => {
-  if (isDeliveryError(error)) return error
-  // `Effect.tryPromise` wraps what was thrown in an error with a general message.
-  if (Cause.isUnknownError(error) && error.cause !== undefined) return toDeliveryError(error.cause)
-  return new Transient({ reason: error instanceof Error ? error.message || error.name : String(error) })
-}
-
-const failAsDelivery = (error: unknown) => Effect.fail(toDeliveryError(error))
 
 /** Runs calls with the program's services. A replay runs in its caller's fiber, which may lack them. */
 const makeAttempt = Effect.map(Effect.context(), (services) => {
@@ -66,8 +57,8 @@ const makeAttempt = Effect.map(Effect.context(), (services) => {
     }
     return context
   }
-  return <A>(call: Effect.Effect<A, Error>): Effect.Effect<A, DeliveryError> =>
-    Effect.updateContext(call, withServices).pipe(Effect.catch(failAsDelivery))
+  return (hook: string, call: () => unknown) =>
+    Effect.updateContext(effectOf(hook, call), withServices) as Effect.Effect<never>
 })
 
 /** Wraps a host sink as a plugin. A runtime that lacks the function shows the stored sink as FAILED. */
@@ -77,11 +68,13 @@ export const hostPlugin = (sink: HostSink): SinkPlugin =>
     config: Schema.Struct({}),
     make: () =>
       Effect.map(makeAttempt, (attempt) => ({
-        deliver: (event, delivery) => attempt(sink.deliver(event, delivery)),
-        ...(sink.reset === undefined ? {} : { reset: (event, delivery) => attempt(sink.reset!(event, delivery)) }),
-        ...(sink.deliverMany && { deliverMany: (backlog) => attempt(sink.deliverMany!(backlog)) }),
-        ...(sink.ready && { ready: Effect.orDie(attempt(sink.ready)) }),
-        ...(sink.refresh && { refresh: (receipts) => attempt(sink.refresh!(receipts)) }),
+        deliver: (event, delivery) => attempt("deliver", () => sink.deliver(event, delivery)),
+        ...(sink.reset === undefined
+          ? {}
+          : { reset: (event, delivery) => attempt("reset", () => sink.reset!(event, delivery)) }),
+        ...(sink.deliverMany && { deliverMany: (backlog) => attempt("deliverMany", () => sink.deliverMany!(backlog)) }),
+        ...(sink.ready && { ready: attempt("ready", memberOf(sink, "ready")) }),
+        ...(sink.refresh && { refresh: (receipts) => attempt("refresh", () => sink.refresh!(receipts)) }),
         timeoutMs: sink.timeoutMs ?? 30_000,
       })),
   })

@@ -1,7 +1,7 @@
 import type { Effect } from "effect"
 import type { ListDefinition, MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
-import type { HostSink } from "./host-sink.ts"
+import type { AsyncHostSink, HostSink } from "./host-sink.ts"
 
 /**
  * Also accepts a definition that was first stored in a variable, where TypeScript widens `"DURABLE"` to `string`. The
@@ -21,14 +21,14 @@ type Callback = "deliver" | "reset" | "deliverMany" | "ready" | "refresh"
 type PluginSink = Widened<typeof SinkDefinition.Encoded> & { readonly [K in Callback | "timeoutMs"]?: never }
 
 type FunctionSink<R> = Widened<Omit<HostSink, Callback>> &
-  Pick<HostSink<R>, Callback> & { readonly module?: never; readonly config?: never }
+  Pick<AsyncHostSink<R>, Callback> & { readonly module?: never; readonly config?: never }
 
 type ServicesOf<F> = unknown extends F
   ? never
   : F extends Effect.Effect<unknown, unknown, infer R>
     ? R
     : F extends (...args: never) => infer Result
-      ? Effect.Services<Result>
+      ? Effect.Services<Result | Awaited<Result>>
       : never
 
 /** The services that the host sinks among `S` use. */

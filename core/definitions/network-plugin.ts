@@ -15,9 +15,7 @@ export const pluginOfNetwork = (plugins: Plugins["Service"], network: NetworkSou
   const from = plugins.source(network.module)
   if (from?.forNetwork === undefined) return from
   if (narrowed.get(network)?.from !== from) {
-    const own = Result.flatMap(decodeConfig(from.config, network.config, from.sensitive), (config) =>
-      Result.try(() => from.forNetwork!(config)),
-    )
+    const own = Result.map(decodeConfig(from.config, network.config, from.sensitive), from.forNetwork)
     narrowed.set(network, { from, plugin: { ...from, ...Result.getOrUndefined(own) } })
   }
   return narrowed.get(network)!.plugin

@@ -54,11 +54,7 @@ const selectorWarnings = ({ catalog, plugins }: Surroundings, id: string, select
     configs.set(network, { plugin, config: decodeConfig(plugin.config, network.config, plugin.sensitive) })
   }
   const { config } = configs.get(network)!
-  try {
-    return Result.isSuccess(config) ? plugin.warnings(selector, config.success) : []
-  } catch (error) {
-    return [`the plugin ${plugin.name} threw an error for its selector: ${String(error)}`]
-  }
+  return Result.isSuccess(config) ? plugin.warnings(selector, config.success) : []
 }
 
 /** What a monitor's definition shows, without a look at the chain. */

@@ -90,7 +90,6 @@ type Call = () => Effect.Effect<void, DeliveryError>
 const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
   const failure = Cause.findErrorOption(cause)
   if (failure._tag === "Some") return failure.value
-  if (Cause.hasInterruptsOnly(cause)) return new Transient({ reason: "the sink interrupted its own attempt" })
   const error = Cause.squash(cause)
   return new Transient({ reason: `defect in the sink: ${errorText(error)}` })
 }

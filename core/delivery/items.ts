@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import type { Match } from "../model/sink-event.ts"
 import type { OwnedNetwork } from "../ownership/owned-network.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
+import { awaitable } from "../plugin/guard/awaitable.ts"
 import type { DeliveryItem, Receipts } from "../plugin/sink.ts"
 import type { Envelope, Row } from "./envelope.ts"
 
@@ -58,7 +59,10 @@ export const renderItems = Effect.fnUntraced(function* (
   const emission = originals[0]?.emission ?? null
   const isOfGate = emission !== null && originals.every((original) => original.emission === emission)
   if (isOfGate) {
-    const members = Effect.forEach(event.matches, (match) => messages.of([match]))
+    const members = awaitable(
+      Effect.forEach(event.matches, (match) => messages.of([match])),
+      yield* Effect.context<never>(),
+    )
     return [Object.assign(yield* itemOf(event.matches, rows), { members })]
   }
   return yield* Effect.forEach(event.matches, (match, i) => itemOf([match], [rows[i]!]))

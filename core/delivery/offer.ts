@@ -1,7 +1,8 @@
-import { Effect, Result, Semaphore } from "effect"
+import { type Context, Effect, Result, Semaphore } from "effect"
 import type { Json } from "../model/fields.ts"
 import type { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeliveryError } from "../plugin/error.ts"
+import { awaitable } from "../plugin/guard/awaitable.ts"
 import { type Delivery, type DeliveryItem, MAX_RECEIPT_BYTES, type Receipts, type Waiting } from "../plugin/sink.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { Receipt } from "../storage/storage.ts"
@@ -13,6 +14,8 @@ import { correctedBy, keyOf, type Lives, receiptAfter, type SinkReceipts, type T
 export interface OfferContext {
   readonly owned: OwnedNetwork["Service"]
   readonly receipts: SinkReceipts
+  /** For the Effects that an `async` sink awaits. */
+  readonly services: Context.Context<never>
 }
 
 const SOURCE = Symbol("source")
@@ -196,7 +199,7 @@ export class Offer {
   }
 
   keep(rows: ReadonlyArray<Row>, receipt: Json): Effect.Effect<void> {
-    return Effect.suspend(() => {
+    const keeping = Effect.suspend(() => {
       const json = Result.getOrUndefined(Result.try(() => JSON.stringify(receipt)))
       if (json === undefined || Buffer.byteLength(json) > MAX_RECEIPT_BYTES) {
         const why = json === undefined ? "is not JSON" : `has more than ${MAX_RECEIPT_BYTES} bytes`
@@ -207,15 +210,17 @@ export class Offer {
       for (const row of rows) this.#current().kept.set(row, json)
       return Effect.void
     })
+    return awaitable(keeping, this.#context.services)
   }
 
   itemsOf(envelope: Envelope): Effect.Effect<ReadonlyArray<DeliveryItem>, DeliveryError> {
-    return Effect.suspend(() => {
+    const rendering = Effect.suspend(() => {
       if (envelope.items !== undefined) return Effect.succeed(envelope.items)
       const render = Effect.suspend(() => renderItems(this.#context.owned, envelope, (rows) => this.#receiptsOf(rows)))
       const read = lacksOriginals(envelope) ? this.#readOriginals(envelope) : Effect.void
       return Effect.map(Effect.andThen(read, render), (items) => (envelope.items = items))
     })
+    return awaitable(rendering, this.#context.services)
   }
 
   /** One read at a time, so that a sink that asks for all items at once shares the reads. */

@@ -84,7 +84,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   const { owner, lease, storage, metrics, sinkHandle, onGone } = owned
   const handle = sinkHandle(sink)
   const receipts = new SinkReceipts(owned, sink)
-  const offering = { owned, receipts }
+  const offering = { owned, receipts, services: context }
   const calls = makeSinkCalls(sink, offering, clock)
 
   /** How many of the first envelopes may go together. No match may overtake a failed retraction of its own id. */

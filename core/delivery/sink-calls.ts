@@ -1,8 +1,9 @@
-import { type Clock, Effect, type Tracer } from "effect"
+import { type Clock, Context, Effect, type Tracer } from "effect"
 import type { Json } from "../model/fields.ts"
 import { type ResetEvent, resetId, type SinkEvent } from "../model/sink-event.ts"
 import type { NetworkFault } from "../ownership/owned-network.ts"
 import { type DeliveryError, Transient } from "../plugin/error.ts"
+import { awaitable } from "../plugin/guard/awaitable.ts"
 import type { Delivery, DeliveryItem } from "../plugin/sink.ts"
 import type { SpanOptions } from "../plugin/tracing.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
@@ -64,7 +65,8 @@ export const sendTest = (runtime: SinkRuntime, item: DeliveryItem): Effect.Effec
   const { ready = Effect.void, timeoutMs } = runtime.sink
   const event = { type: "match", ...item.matches[0]! } as const
   const { key: id, keep } = item
-  const delivery = { id, body: JSON.stringify(event), attempt: 1, nonce: null, keep, items: Effect.succeed([item]) }
+  const items = awaitable(Effect.succeed([item]), Context.empty())
+  const delivery = { id, body: JSON.stringify(event), attempt: 1, nonce: null, keep, items }
   const busy = new Transient({ reason: "nothing was sent, because the service's rate is used up; try again later" })
   return runtime.turns.take((turn) =>
     Effect.flatMap(

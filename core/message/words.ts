@@ -89,7 +89,7 @@ export const wordsOf = ({ monitor, network, source }: Origin): Words => {
   const names = namesOf(source, network?.names)
   const used = new Set<string>()
   const nameOf = (address: string) => {
-    const name = names?.get(attempt(() => source!.address.parse(address)) ?? address) || undefined
+    const name = names?.get(source?.address.parse(address) ?? address) || undefined
     if (name !== undefined) used.add(name)
     return name
   }

@@ -8,8 +8,10 @@ const addressListFormats = new WeakMap<AddressFormat, Required<Pick<ListUse, "ch
 export const addressListFormat = (address: AddressFormat): Required<Pick<ListUse, "check">> => {
   const check = (value: string) => {
     const canonical = address.parse(value)
-    if (canonical === null)
-      return address.fault === undefined ? "an address" : `an address, but it ${address.fault(value)}`
+    if (canonical === null) {
+      const fault = address.fault?.(value)
+      return fault === undefined ? "an address" : `an address, but it ${fault}`
+    }
     return normalValue(canonical) === normalValue(value) ? null : `the address written as ${canonical}`
   }
   if (!addressListFormats.has(address)) addressListFormats.set(address, { check })

@@ -30,7 +30,7 @@
  * In any state, a lost lease leads to Standby, and another fault to Recovering and a new claim. All progress is stored, so
  * a state can be left at any point and entered again, even by another process.
  */
-import { Cause, Clock, Effect, Exit, Fiber, Option, Result, Semaphore } from "effect"
+import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { Shutdown } from "../base/shutdown.ts"
 import { Placement } from "../cluster/advice.ts"
@@ -136,10 +136,9 @@ export const makeLifecycle = Effect.gen(function* () {
   const advice = placement && (yield* placement.register(network, yield* makeLocalNetwork(() => tenure !== null)))
 
   const plugins = yield* Plugins
-  /** The key of an alert can be any text, which a plugin may not expect. */
   const parseAddress = (text: string): string | null => {
     const module = supervised.catalog.networks.get(network)?.definition.module ?? ""
-    return Result.getOrNull(Result.try(() => plugins.source(module)?.address.parse(text) ?? null))
+    return plugins.source(module)?.address.parse(text) ?? null
   }
 
   const hasEndedAlerts = Effect.map(storage.alertSeries(network), (series) =>

@@ -66,9 +66,17 @@ const readRecords = Effect.gen(function* () {
   }
 })
 
+/** The search for a start can take long, so it is not cut short. */
+const reportSlowStart = Effect.fnUntraced(function* (status: NetworkStatus) {
+  yield* Effect.sleep("1 minute")
+  status.source ??= "the source's start has not ended within a minute; check its node or its plugin"
+  return yield* Effect.never
+})
+
 /** Resolves a network's start. Retries for as long as the source is unavailable. */
 const resolveStart = (source: Source<unknown>, status: NetworkStatus): Effect.Effect<Cursor, SourceRefused> =>
   source.start.pipe(
+    Effect.raceFirst(reportSlowStart(status)),
     Effect.tapError((error) => {
       if (error._tag !== "SourceUnavailable") return Effect.void
       const isNew = status.source === null

@@ -9,7 +9,7 @@ import { untilStored } from "./until-stored.ts"
 const MIN_LEASE_MS = 15_000
 
 /** A lease with room for two of the longest attempts, in ms. */
-export const leaseMs = (longestAttemptMs: number): number => Math.max(MIN_LEASE_MS, 2 * longestAttemptMs)
+export const leaseMs = (longestAttemptMs: number): number => Math.max(MIN_LEASE_MS, Math.ceil(2 * longestAttemptMs))
 
 /**
  * In a cluster, the leases of a server without a database session may be ended early. A lease therefore counts only while

@@ -6,7 +6,8 @@ import { expectsKeys, isAlertGate } from "../model/gate.ts"
 import type { Gate } from "../model/policy.ts"
 import type { Problem } from "../model/problem.ts"
 import { encodePayload } from "../model/sink-event.ts"
-import type { SourceEvent } from "../plugin/source.ts"
+import { checked, object, WrongResult } from "../plugin/guard/shape.ts"
+import type { Finding, SourceEvent } from "../plugin/source.ts"
 import { type CompiledPredicate, PredicateFailure } from "../predicate/predicate.ts"
 import type { NewMatch } from "../storage/storage.ts"
 import type { Findings } from "./findings.ts"
@@ -121,11 +122,18 @@ const signalOf = (
   return opens(fields) ? "open" : isHit ? "close" : null
 }
 
+/** Skips an event that does not decode. A plugin that breaks its contract would lose them all, so it stops its network. */
+const skip = (monitor: CompiledMonitor | undefined, level: Finding["level"], error: unknown) => {
+  if (error instanceof WrongResult) throw error
+  monitor?.findings.note(`fields ${level}`, { level, problem: `an event was skipped: ${errorText(error)}` })
+}
+
 const show = (monitor: CompiledMonitor, { cursor, index }: SourceEvent, fields: Fields, report: MatchReport) => {
   try {
     return { id: monitor.matchId(cursor, index, fields), event: monitor.render(fields) }
   } catch (error) {
     // The fields do not have the types that the selector declares.
+    skip(monitor, "error", error)
     report.undecodable.push(errorText(error))
     return null
   }
@@ -224,8 +232,9 @@ export const matchEvents = (
       if (monitor === undefined) continue
       if (fields === undefined) {
         try {
-          fields = event.fields()
+          fields = checked("the result of fields", object, event.fields())
         } catch (error) {
+          for (const id of event.interests) skip(monitors.get(id), "warning", error)
           report.undecodable.push(errorText(error))
           break
         }

@@ -3,6 +3,7 @@ import type { CheckpointTracker } from "../delivery/checkpoint-tracker.ts"
 import { toWorkItems, type WorkItem } from "../delivery/work-item.ts"
 import { compareCursors, type Cursor, formatCursor, maxCursor, nextOf, startOf } from "../model/cursor.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
+import { immediate } from "../plugin/guard/shape.ts"
 import type { DeferredEvents, LateBatch, SourceBatch, SourceEvent } from "../plugin/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/tracing.ts"
 import type { BackfillStep, LateMintInput, NewMatch, StateChanges, Storage } from "../storage/storage.ts"
@@ -194,7 +195,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     Effect.suspend(() => {
       const [part, rest] = splitAt(pending!, upTo)
       pending = { ...rest, since: pending!.since }
-      const hash = batch.hashOf?.(upTo.primary)
+      const hash = immediate("hashOf", batch.hashOf?.(upTo.primary))
       const last = hash === undefined ? [] : [{ primary: upTo.primary, hash }]
       return mint({ ...part, anchors: [...part.anchors, ...anchors, ...last] }, matches, states)
     })

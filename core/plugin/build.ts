@@ -1,14 +1,18 @@
-/* Builds a plugin's sink or source for the runtime. A plugin may hang, throw, or quote a secret in an error. */
-import { Cause, Effect, Predicate, Redacted, type Scope, Stream } from "effect"
-import { errorText } from "../base/error-text.ts"
-import type { Egress } from "./egress.ts"
+/* Builds a plugin's sink or source for the runtime. A plugin may hang, throw, return anything, or quote a secret in an error. */
+import { Cause, Effect, identity, Predicate, Redacted, Scope, Stream } from "effect"
+import { Egress } from "./egress.ts"
 import { PluginRefused } from "./error.ts"
+import { awaitable } from "./guard/awaitable.ts"
+import { callHook, pluginScope } from "./guard/call.ts"
+import { asRefusal } from "./guard/failures.ts"
+import { guardSink } from "./guard/sink.ts"
+import { guardSource } from "./guard/source.ts"
 import type { Located } from "./locate.ts"
 import { sensitiveStrings } from "./mask.ts"
 import { maskSecrets } from "./secrets-excerpt.ts"
 import { secretsOf } from "./secrets-sent.ts"
 import { isSecretReference, Secrets } from "./secrets.ts"
-import type { Sink, SinkPlugin } from "./sink.ts"
+import type { Plugin, Sink, SinkPlugin } from "./sink.ts"
 import type { Source, SourcePlugin } from "./source.ts"
 
 /** How long a plugin may take to be built, in ms. */
@@ -16,16 +20,7 @@ const LIMIT_MS = 10_000
 
 type Building<Built> = Effect.Effect<Built, PluginRefused, Scope.Scope | Egress | Secrets>
 
-const inTime = <Built>(make: Building<Built>): Building<Built> =>
-  make.pipe(
-    Effect.timeoutOrElse({
-      duration: LIMIT_MS,
-      orElse: () => new PluginRefused({ reason: `the plugin was not built within ${LIMIT_MS} ms` }),
-    }),
-    Effect.catchDefect((cause) => {
-      return new PluginRefused({ reason: `the plugin crashed while it was being built: ${errorText(cause)}`, cause })
-    }),
-  )
+type Guard<Built> = (built: Built, openScope: Effect.Effect<Scope.Scope, never, Scope.Scope>) => Built
 
 /** Masks a text, or the texts of an error or a report. */
 type Mask = <A>(value: A) => A
@@ -58,16 +53,14 @@ const maskCause = <E>(mask: Mask, { reasons }: Cause.Cause<E>): Cause.Cause<E> =
     }),
   )
 
-// A plugin may return a class instance, whose getters and methods a spread would leave out.
 const maskSink = (sink: Sink, mask: Mask): Sink => ({
-  timeoutMs: sink.timeoutMs,
+  ...sink,
   deliver: (event, delivery) => masked(mask, () => sink.deliver(event, delivery)),
   ...(sink.reset && { reset: (event, delivery) => masked(mask, () => sink.reset!(event, delivery)) }),
   ...(sink.deliverMany && { deliverMany: (backlog) => masked(mask, () => sink.deliverMany!(backlog)) }),
   ...(sink.ready && { ready: masked(mask, () => sink.ready!) }),
   ...(sink.refresh && { refresh: (receipts) => masked(mask, () => sink.refresh!(receipts)) }),
   ...(sink.check && { check: masked(mask, () => Effect.map(sink.check!, (check) => mask({ ...check }))) }),
-  ...(sink.noDigests && { noDigests: sink.noDigests }),
   problems: mask(sink.problems ?? []),
   warnings: mask(sink.warnings ?? []),
 })
@@ -78,6 +71,7 @@ const maskLocated = (located: Located, mask: Mask): Located =>
     : mask({ ...located })
 
 const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
+  ...source,
   start: masked(mask, () => source.start),
   run: (run) =>
     masked(mask, () =>
@@ -95,7 +89,6 @@ const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
     locate: (subject, interest) =>
       masked(mask, () => Effect.map(source.locate!(subject, interest), (located) => maskLocated(located, mask))),
   }),
-  ...(source.spareRequests && { spareRequests: (node, wanted) => source.spareRequests!(node, wanted) }),
   ...(source.recheck && { recheck: (request) => maskedStream(mask, () => source.recheck!(request)) }),
   ...(source.inspect && {
     inspect: (address) =>
@@ -103,19 +96,44 @@ const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
         Effect.map(source.inspect!(address), (found) => ({ ...found, notes: mask([...found.notes]) })),
       ),
   }),
-  ...(source.configuredStart && { configuredStart: source.configuredStart }),
-  ...(source.fingerprint && { fingerprint: source.fingerprint }),
-  ...(source.peer !== undefined && { peer: source.peer }),
-  ...(source.reusable && { reusable: true }),
+})
+
+const whileBuilt = asRefusal("it was being built")
+
+/** Calls a plugin's `make` with a time limit, and with services whose requests can be awaited. */
+export const makeGuarded = Effect.fnUntraced(function* <Built>(
+  plugin: Plugin,
+  config: unknown,
+  guard: Guard<Built>,
+  mask: Mask = identity,
+): Effect.fn.Return<Built, PluginRefused, Scope.Scope | Egress | Secrets> {
+  const [services, egress, secrets] = [yield* Effect.context<never>(), yield* Egress, yield* Secrets]
+  const openScope = pluginScope(plugin.name, mask)
+  return yield* callHook("make", () => plugin.make(config), Effect.failCause).pipe(
+    Effect.map((built) => guard(built, openScope)),
+    Effect.catchCause(whileBuilt),
+    Effect.timeoutOrElse({
+      duration: LIMIT_MS,
+      orElse: () => new PluginRefused({ reason: `the plugin was not built within ${LIMIT_MS} ms` }),
+    }),
+    Scope.provide(yield* openScope),
+    Effect.provideService(Secrets, { resolve: (name) => awaitable(secrets.resolve(name), services) }),
+    Effect.provideService(Egress, {
+      request: (request) => awaitable(egress.request(request), services),
+      openSocket: (request) => egress.openSocket(request),
+      ...(egress.connect && { connect: (request) => egress.connect!(request) }),
+    }),
+  )
 })
 
 const build = Effect.fnUntraced(function* <Built>(
-  plugin: Pick<SinkPlugin, "sensitive" | "masksSecrets">,
+  plugin: Plugin,
+  config: unknown,
   written: unknown,
-  make: Building<Built>,
+  guard: Guard<Built>,
   wrap: (built: Built, mask: Mask) => Built,
 ) {
-  if (plugin.masksSecrets === true) return yield* inTime(make)
+  if (plugin.masksSecrets === true) return yield* makeGuarded(plugin, config, guard)
   let secrets = sensitiveStrings(written, plugin.sensitive).flatMap(([name, value]) =>
     isSecretReference(value) ? [] : secretsOf({ values: { [name]: value } }),
   )
@@ -125,14 +143,15 @@ const build = Effect.fnUntraced(function* <Built>(
       secrets = [...new Set([...secrets, ...secretsOf({ secrets: [Redacted.value(secret)] })])]
     })
   const mask: Mask = (value) => (secrets.length === 0 ? value : maskIn(value, secrets))
+  const make = makeGuarded(plugin, config, guard, mask)
   const tracked = Effect.provideService(make, Secrets, { resolve: (name) => Effect.tap(resolve(name), remember) })
-  return yield* masked(mask, () => inTime(Effect.map(tracked, (built) => wrap(built, mask))))
+  return yield* masked(mask, () => Effect.map(tracked, (built) => wrap(built, mask)))
 })
 
 /** Builds a sink from its decoded config. `written` is that config before it was decoded. */
 export const makeSink = (plugin: SinkPlugin, config: unknown, written: unknown): Building<Sink> =>
-  build(plugin, written, plugin.make(config), maskSink)
+  build(plugin, config, written, guardSink, maskSink)
 
 /** Builds a source, like `makeSink`. */
 export const makeSource = (plugin: SourcePlugin, config: unknown, written: unknown): Building<Source<unknown>> =>
-  build(plugin, written, plugin.make(config), maskSource)
+  build(plugin, config, written, guardSource, maskSource)

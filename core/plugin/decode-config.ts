@@ -1,8 +1,10 @@
-import { Predicate, Result, Schema, type SchemaAST, type SchemaIssue } from "effect"
+import { Cause, Predicate, Result, Schema, type SchemaAST, type SchemaIssue } from "effect"
+import { errorText } from "../base/error-text.ts"
 import { shortened } from "../base/text.ts"
 import { firstProblems, MAX_PROBLEMS, moreProblems, type Problem } from "../model/problem.ts"
 import { alternatives, discriminator, expected } from "./decode-expected.ts"
-import { isSensitive, maskKey, maskMisplaced } from "./mask.ts"
+import { isSensitive, maskKey, maskMisplaced, sensitiveStrings } from "./mask.ts"
+import { maskSecrets } from "./secrets-excerpt.ts"
 import { SecretReference } from "./secrets.ts"
 
 /**
@@ -20,10 +22,17 @@ export const decodeConfig = <A>(
     const problems = explainEmpty(place)
     if (problems.length > 0) return Result.fail(shown(problems))
   }
-  return Result.mapError(
-    Schema.decodeUnknownResult(schema)(input, { errors: "all", onExcessProperty: "error" }),
-    ({ issue }) => shown(explain(issue, place)),
-  )
+  try {
+    return Result.mapError(
+      Schema.decodeUnknownResult(schema)(input, { errors: "all", onExcessProperty: "error" }),
+      ({ issue }) => shown(explain(issue, place)),
+    )
+  } catch (error) {
+    // A filter or transformation of a plugin's schema has thrown.
+    const thrown = error instanceof Error && Cause.isCause(error.cause) ? Cause.squash(error.cause) : error
+    const secrets = sensitiveStrings(input, sensitive).map(([, value]) => value)
+    return Result.fail([{ path: "", message: `its schema threw an error: ${maskSecrets(errorText(thrown), secrets)}` }])
+  }
 }
 
 /** `Schema.Struct({})` needs its own check, because it accepts every value except null. */

@@ -36,6 +36,7 @@ export type { RecognisedNode } from "./recognised-node.ts"
 export { secretsOf, type Sent } from "./secrets-sent.ts"
 export { isBrokenReference, isSecretReference, SecretReference, Secrets, SecretUnavailable } from "./secrets.ts"
 export {
+  type AwaitableDelivery,
   type Delivery,
   type DeliveryItem,
   MAX_RECEIPT_BYTES,
@@ -46,9 +47,11 @@ export {
   type SinkCheck,
   SinkPlugin,
   type Waiting,
+  type WrittenSink,
 } from "./sink.ts"
 export {
   type Anchor,
+  type AwaitableRun,
   type ConfiguredStart,
   type Decoding,
   type DeferredEvents,
@@ -73,6 +76,7 @@ export {
   type SourceRun,
   SpareRequests,
   UsePeer,
+  type WrittenSource,
 } from "./source.ts"
 export type { Located, Subject } from "./locate.ts"
 export { compileTemplate, type Template } from "./template.ts"

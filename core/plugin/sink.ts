@@ -6,6 +6,7 @@ import type { Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
 import type { DeliveryError, PluginRefused } from "./error.ts"
+import type { Awaitable, HookResult, HookValue, WithAwaitables } from "./hook.ts"
 import type { Secrets } from "./secrets.ts"
 
 /** The most bytes of a receipt as JSON. A larger one is not stored, and the log says so. */
@@ -113,6 +114,27 @@ export interface Sink {
   readonly warnings?: ReadonlyArray<string>
 }
 
+/** A delivery as a hook gets it: its Effects can also be awaited. */
+export interface AwaitableDelivery extends WithAwaitables<Omit<Delivery, "items">> {
+  readonly items?: Awaitable<ReadonlyArray<WithAwaitables<DeliveryItem>>, DeliveryError>
+}
+
+/** The hooks of a `Sink` that send, as their author may write them: with Effects or with promises. */
+export interface SendingHooks<E = DeliveryError, R = never> {
+  readonly deliver: (event: SinkEvent, delivery: AwaitableDelivery) => HookResult<unknown, E, R>
+  readonly deliverMany?: (
+    backlog: ReadonlyArray<{ readonly event: SinkEvent; readonly delivery: AwaitableDelivery }>,
+  ) => HookResult<number, E, R>
+  readonly ready?: HookValue<unknown, never, R>
+  readonly refresh?: (receipts: ReadonlyArray<Json>) => HookResult<unknown, E, R>
+  readonly reset?: (event: ResetEvent, delivery: Delivery) => HookResult<unknown, E, R>
+}
+
+/** What a plugin's `make` may return. */
+export interface WrittenSink extends SendingHooks, Omit<Sink, keyof SendingHooks | "check"> {
+  readonly check?: HookValue<SinkCheck>
+}
+
 export interface SinkPlugin<Config = any> {
   readonly kind: "sink"
   readonly name: string
@@ -136,9 +158,14 @@ export const isDurableByDefault = (plugin: SinkPlugin | undefined): boolean =>
 export const SinkPlugin = {
   make: <Config>(
     definition: Pick<SinkPlugin<Config>, "name" | "config"> &
-      Builder<Config, Sink> &
+      Builder<Config, WrittenSink> &
       Partial<Pick<SinkPlugin<Config>, "sensitive" | "masksSecrets" | "destination" | "durable">>,
-  ): SinkPlugin<Config> => ({ kind: "sink", sensitive: [], ...definition, make: makeOf(definition, (sink) => sink) }),
+  ): SinkPlugin<Config> => ({
+    kind: "sink",
+    sensitive: [],
+    ...definition,
+    make: makeOf(definition, (sink) => sink as Sink),
+  }),
 }
 
 export type Plugin = SinkPlugin | import("./source.ts").SourcePlugin

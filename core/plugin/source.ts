@@ -1,4 +1,4 @@
-import { Context, Effect, type Schema, type Scope, Stream } from "effect"
+import { Context, Effect, Predicate, type Schema, type Scope, Stream } from "effect"
 import type { BlockTime } from "../model/block-time.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { AddressFormat, FieldHints, Fields, JsonObject, RecordType } from "../model/fields.ts"
@@ -7,6 +7,7 @@ import type { Answers } from "./answers.ts"
 import { type Builder, makeOf } from "./builder.ts"
 import type { Egress } from "./egress.ts"
 import { type PluginRefused, type SourceError, SourceRefused, SourceUnavailable } from "./error.ts"
+import type { HookResult, WithAwaitables, Written } from "./hook.ts"
 import type { ListUse, ListViews } from "./lists.ts"
 import type { Inspection, Preset } from "./preset.ts"
 import type { Located, Subject } from "./locate.ts"
@@ -446,20 +447,35 @@ export interface SourcePlugin<Config = any, Selector = any> {
 
 const plainAddress: AddressFormat = { parse: (text) => text, format: (canonical) => canonical }
 
+/** A run as a hook gets it: its Effects can also be awaited. */
+export interface AwaitableRun<Selector> extends WithAwaitables<Omit<SourceRun<Selector>, "answers">> {
+  readonly answers?: WithAwaitables<Answers>
+  /** Aborts when the run has ended. An `async` run cannot be interrupted, so it must release its resources then. */
+  readonly signal: AbortSignal
+}
+
+/** What a plugin's `make` may return. */
+export interface WrittenSource<Selector> extends Written<Omit<Source<Selector>, "run">> {
+  readonly run: (run: AwaitableRun<Selector>) => HookResult<SourceOutcome, SourceError, Scope.Scope>
+}
+
 /** A source that is not resumable, and so needs no `scan`. */
-type LiveSource<Selector> = Omit<Source<Selector>, "scan"> & Partial<Pick<Source<Selector>, "scan">>
+type LiveSource<Selector> = Omit<WrittenSource<Selector>, "scan"> & Partial<Pick<WrittenSource<Selector>, "scan">>
 
 const withScan = <Selector>(name: string, source: LiveSource<Selector>): Source<Selector> => {
-  if (source.scan !== undefined) return source as Source<Selector>
   const scan = () => Stream.fail(new SourceRefused({ reason: `${name} cannot read the past: it has no scan` }))
-  return Object.assign(source, { scan })
+  if (Predicate.isObjectKeyword(source) && source.scan === undefined) Object.assign(source, { scan })
+  return source as Source<Selector>
 }
 
 /** Defines a source plugin. Make the result the file's default export. */
 export const SourcePlugin = {
   make: <Config, Selector>(
     definition: Pick<SourcePlugin<Config, Selector>, "name" | "config" | "selector" | "describe"> &
-      (Builder<Config, Source<Selector>> | (Builder<Config, LiveSource<Selector>> & { readonly resumable: false })) &
+      (
+        | Builder<Config, WrittenSource<Selector>>
+        | (Builder<Config, LiveSource<Selector>> & { readonly resumable: false })
+      ) &
       Partial<
         Pick<
           SourcePlugin<Config, Selector>,
@@ -476,10 +492,9 @@ export const SourcePlugin = {
           | "forNetwork"
           | "warnings"
           | "wording"
-          | "presets"
-          | "recognise"
         >
-      >,
+      > &
+      Written<Pick<SourcePlugin, "presets" | "recognise">>,
   ): SourcePlugin<Config, Selector> => ({
     kind: "source",
     sensitive: [],
@@ -487,7 +502,7 @@ export const SourcePlugin = {
     address: plainAddress,
     eventTime: true,
     resumable: true,
-    ...definition,
+    ...(definition as typeof definition & Pick<SourcePlugin, "presets" | "recognise">),
     make: makeOf(definition, (source: LiveSource<Selector>) => withScan(definition.name, source)),
   }),
 }

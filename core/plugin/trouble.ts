@@ -4,6 +4,7 @@ import { Clock, Context, Effect, Metric, type Scope } from "effect"
 export type TroubleCause =
   | `node_${"down" | "behind" | "refusing_key" | "rate_limited"}`
   | "chain_silent"
+  | "plugin_uncaught"
   | `sink_${"down" | "slow" | "refusing"}`
   | `database_${"down" | "locked" | "disk_full"}`
   | `log_${"disk_full" | "unwritable"}`

@@ -13,6 +13,7 @@ import { seedStatusLayer } from "../seeds/status.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
 import type { Trial } from "./devnet-trial.ts"
 import type { Engine } from "./engine.ts"
+import { survivePluginErrors } from "./uncaught.ts"
 
 /** The share of the drain timeout that in-flight requests get at shutdown. */
 const REQUEST_SHARE = 0.25
@@ -135,6 +136,11 @@ export const runServer = <E>(
         }).pipe(
           Layer.provideMerge(seedStatusLayer),
           Layer.provideMerge(makeEngine(Deferred.await(ready))),
+          Layer.provide(
+            environment.pluginsDir === null
+              ? Layer.empty
+              : Layer.effectDiscard(survivePluginErrors(environment.pluginsDir)),
+          ),
           // Closed last, so that the drain is traced too.
           Layer.provide(environment.tracing === null ? Layer.empty : loadTracing(environment.tracing)),
         ),

@@ -30,9 +30,10 @@ describe("the source tree", () => {
     const others = [
       // They test a plugin without a runtime.
       "core/plugin/conformance/",
-      // They send nothing by themselves: one makes a sink of the program's function, one masks the errors of a plugin's.
+      // They send nothing by themselves: one makes a sink of the program's function, the others wrap a plugin's.
       "core/definitions/host-sink.ts",
       "core/plugin/build.ts",
+      "core/plugin/guard/",
       // The log's output has a method of the same name.
       "server/logging/",
     ]

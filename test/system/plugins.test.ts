@@ -21,6 +21,20 @@ const THROWS = `const settings: { readonly url?: URL } = {}
 export default { name: settings.url!.host }
 `
 
+const CARELESS = `import { Schema } from "effect"
+import { SinkPlugin } from "blockwatcher/plugin"
+
+Promise.reject("at the import")
+
+const deliver = async () => {
+  Promise.reject(new Error("a stray promise"))
+  setTimeout(() => { throw new Error("a stray timer") })
+  throw new Error("the receiver is away")
+}
+
+export default SinkPlugin.make({ name: "careless", config: Schema.Struct({}), make: async () => ({ timeoutMs: 1000, deliver }) })
+`
+
 interface Plugin {
   readonly name: string
   readonly kind: string
@@ -43,8 +57,15 @@ describe("plugins in BLOCKWATCHER_PLUGINS_DIR", () => {
         yield* writeFiles(folder, {
           "plugins/torn.ts": DOES_NOT_PARSE,
           "plugins/throws.ts": THROWS,
+          "plugins/careless.js": CARELESS,
+          "seeds/sinks/careless.json": { id: "careless", module: "careless", buffer: "DURABLE", config: {} },
           "seeds/networks/clock.json": { id: "clock", module: "ticker", config: { interval_ms: 20 } },
-          "seeds/monitors/even.json": { id: "even", network: "clock", selector: { every: 2 }, sinks: ["archive"] },
+          "seeds/monitors/even.json": {
+            id: "even",
+            network: "clock",
+            selector: { every: 2 },
+            sinks: ["archive", "careless"],
+          },
           "seeds/sinks/archive.json": { id: "archive", module: "file", config: { path: archive } },
         })
         for (const file of ["ticker.ts", "file-sink.ts"]) {
@@ -86,7 +107,11 @@ describe("plugins in BLOCKWATCHER_PLUGINS_DIR", () => {
             stdout,
           )
         }
+        const faults = Effect.promise(async () => JSON.stringify(await graphqlData(server.url, `{ faults { text } }`)))
+        for (const cause of [/the receiver is away/, /did not handle an error: \S+careless\.js:\d/])
+          yield* waitFor("the faults name the cause", faults, (text) => cause.test(text))
         assert.strictEqual(yield* server.stop, 0)
+        assert.include(server.output.stdout, "a plugin did not handle an error: a stray")
 
         const before = yield* lines(archive)
         const again = yield* startServe(variables)

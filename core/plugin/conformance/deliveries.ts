@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Context, Effect } from "effect"
 import type { Json } from "../../model/fields.ts"
 import type { Message } from "../../model/message.ts"
 import {
@@ -9,6 +9,7 @@ import {
   retractedBody,
   type SinkEvent,
 } from "../../model/sink-event.ts"
+import { awaitable } from "../guard/awaitable.ts"
 import type { Waiting } from "../sink.ts"
 
 const TEXT = 'quotes " and \n lines, \u{1f9ea}'
@@ -45,6 +46,8 @@ const messageOf = ({ monitor, network, alert }: Match, retracted: boolean): Mess
   labels: {},
 })
 
+const exposed = <A>(effect: Effect.Effect<A>) => awaitable(effect, Context.empty())
+
 /** Makes deliveries as the runtime does, and holds their receipts. */
 export class Deliveries {
   /** By the key of their item. */
@@ -74,7 +77,7 @@ export class Deliveries {
         get receipt() {
           return retracted || match.alert?.status === "resolved" ? receipts.get(key) : undefined
         },
-        keep: (receipt: Json) => Effect.sync(() => void receipts.set(key, receipt)),
+        keep: (receipt: Json) => exposed(Effect.sync(() => void receipts.set(key, receipt))),
       }
     })
     const delivery = {
@@ -86,8 +89,8 @@ export class Deliveries {
       get receipt() {
         return items.length === 1 ? items[0]!.receipt : undefined
       },
-      keep: (receipt: Json) => Effect.forEach(items, ({ keep }) => keep(receipt), { discard: true }),
-      items: Effect.succeed(items),
+      keep: (receipt: Json) => exposed(Effect.forEach(items, ({ keep }) => keep(receipt), { discard: true })),
+      items: exposed(Effect.succeed(items)),
     }
     return { event, delivery }
   }

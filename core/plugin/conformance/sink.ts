@@ -1,4 +1,6 @@
 import { Effect, Equal, Layer, Ref } from "effect"
+import { makeGuarded } from "../build.ts"
+import { guardSink } from "../guard/sink.ts"
 import type { SinkEvent } from "../../model/sink-event.ts"
 import {
   accepted,
@@ -42,7 +44,9 @@ export const sinkConformance = (options: SinkConformance): ReadonlyArray<Conform
   const { plugin, environment = denyAll, config, refusedConfigs, failures, stalled, secrets = [] } = options
 
   const build = (json: unknown) =>
-    accepted("the config", plugin.config, json, plugin.sensitive).pipe(Effect.flatMap((value) => plugin.make(value)))
+    accepted("the config", plugin.config, json, plugin.sensitive).pipe(
+      Effect.flatMap((value) => makeGuarded(plugin, value, guardSink)),
+    )
 
   const showsNoSecret = (what: string, text: string) =>
     must(

@@ -26,6 +26,8 @@ import {
   storedUpTo,
   waitsWhileFull,
 } from "./run.ts"
+import { makeGuarded } from "../build.ts"
+import { guardSource } from "../guard/source.ts"
 import type { InterestSet, Source, SourcePlugin } from "../source.ts"
 
 export interface SourceConformance {
@@ -53,7 +55,7 @@ export const sourceConformance = (options: SourceConformance): ReadonlyArray<Con
   const { plugin, environment = denyAll, config, refusedConfigs, selectors, refusedSelectors, range, grow } = options
 
   const build = accepted("the config", plugin.config, config, plugin.sensitive).pipe(
-    Effect.flatMap((value): ReturnType<SourcePlugin["make"]> => plugin.make(value)),
+    Effect.flatMap((value): ReturnType<SourcePlugin["make"]> => makeGuarded(plugin, value, guardSource)),
   )
 
   const prepare = Effect.gen(function* () {

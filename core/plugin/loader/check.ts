@@ -1,4 +1,6 @@
 import { Schema } from "effect"
+import { errorText } from "../../base/error-text.ts"
+import { guardDefinition } from "../guard/definition.ts"
 import type { Plugin } from "../sink.ts"
 
 /** What the default export of a plugin must be. */
@@ -9,6 +11,15 @@ export const remedy = "it must be what SourcePlugin.make({...}) or SinkPlugin.ma
  * export`). The check is structural, so a plugin built with another copy of this package passes.
  */
 export const checkPlugin = (value: unknown, subject: string): Plugin | { readonly reason: string } => {
+  try {
+    const plugin = checkMembers(value, subject)
+    return "reason" in plugin || plugin.kind === "sink" ? plugin : guardDefinition(plugin)
+  } catch (error) {
+    return { reason: `${subject} cannot be read: ${errorText(error)}` }
+  }
+}
+
+const checkMembers = (value: unknown, subject: string): Plugin | { readonly reason: string } => {
   if (typeof value !== "object" || value === null)
     return { reason: `${subject} is ${typeof value === "object" ? "null" : article(typeof value)}; ${remedy}` }
   const plugin = value as { readonly [key: string]: unknown }

@@ -71,6 +71,10 @@ const TROUBLES: Readonly<Record<TroubleCause, Wording>> = {
     text: "the log cannot be written",
     remedy: "Check the program that reads the server's output. Until then, log lines are dropped and log sinks fail.",
   },
+  plugin_uncaught: {
+    text: "a plugin did not handle an error",
+    remedy: "Read the error in the server's log, and correct the plugin. Check that its networks and sinks still work.",
+  },
   tokens_refused: {
     text: "its tokens are not as intended",
     remedy: "Correct the tokens file. The server reads it again by itself.",

@@ -1,0 +1,34 @@
+import { type Context, Effect, Effectable } from "effect"
+import type { Awaitable } from "../hook.ts"
+
+/** `await` does nothing with a plain Effect, so an `async` hook would skip its work without any error. */
+class AwaitableEffect<A, E> extends Effectable.Class<A, E> implements PromiseLike<A> {
+  readonly #effect: Effect.Effect<A, E>
+  readonly #run: () => Promise<A>
+
+  constructor(effect: Effect.Effect<A, E>, run: () => Promise<A>) {
+    super()
+    this.#effect = effect
+    this.#run = run
+  }
+
+  asEffect() {
+    return this.#effect
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable
+  then<B = A, C = never>(
+    onValue?: ((value: A) => B | PromiseLike<B>) | null,
+    onError?: ((error: unknown) => C | PromiseLike<C>) | null,
+  ): Promise<B | C> {
+    return this.#run().then(onValue, onError)
+  }
+}
+
+/** The effect, for which `await` calls `run`. */
+export const awaitableBy = <A, E>(effect: Effect.Effect<A, E>, run: () => Promise<A>): Awaitable<A, E> =>
+  new AwaitableEffect(effect, run)
+
+/** The effect, which `await` runs with these services. */
+export const awaitable = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<never>): Awaitable<A, E> =>
+  awaitableBy(effect, () => Effect.runPromiseWith(services)(effect))

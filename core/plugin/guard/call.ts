@@ -1,0 +1,113 @@
+/* Calls a plugin's hooks, whatever they return, throw or leave behind. */
+import { Cause, Effect, Exit, Fiber, Predicate, Scope, Stream } from "effect"
+import { errorText } from "../../base/error-text.ts"
+import { anything, checked, ignoreRejection, isThenable, type Shape, shape } from "./shape.ts"
+
+/** Turns any failure of a hook into one that its caller knows. */
+export type Classify<E> = (cause: Cause.Cause<unknown>) => Effect.Effect<never, E>
+
+const awaited = (promise: PromiseLike<unknown>): Effect.Effect<any, unknown> =>
+  Effect.callback((resume) => {
+    Promise.resolve(promise).then(
+      (value) => resume(Effect.suspend(() => (Effect.isEffect(value) ? completed(value) : Effect.succeed(value)))),
+      (error) => resume(Effect.fail(error)),
+    )
+  })
+
+/** The work of `Effect.sync(async () => …)` is not done when that Effect succeeds. */
+const awaitedIfPromised = (value: unknown) => (isThenable(value) ? awaited(value) : Effect.succeed(value))
+
+const completed = (effect: unknown): Effect.Effect<any, unknown> =>
+  Effect.flatMap(effect as Effect.Effect<unknown, unknown>, awaitedIfPromised)
+
+const promised = shape("an Effect or a promise", isThenable)
+
+/** The Effect for what a hook returns. A plain value is no success: its author may have forgotten a `return`. */
+export const effectOf = (hook: string, call: () => unknown): Effect.Effect<any, unknown> =>
+  Effect.suspend(() => {
+    const result: any = call()
+    return Effect.isEffect(result) ? completed(result) : awaited(checked(`the result of ${hook}`, promised, result))
+  })
+
+/** For a hook without arguments, which is an Effect, a function or a promise. */
+export const memberOf = <Owner>(owner: Owner, hook: keyof Owner): (() => unknown) => {
+  ignoreRejection(owner[hook])
+  return () => {
+    const member = owner[hook]
+    return typeof member === "function" && !Effect.isEffect(member) ? member.call(owner) : member
+  }
+}
+
+/** A fiber that is given something other than an Effect ends without any handler or finalizer, so a hook gets its own. */
+const inOwnFiber = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.flatMap(
+    Effect.forkChild(effect, { startImmediately: true }),
+    (fiber) => fiber.pollUnsafe() ?? Effect.onInterrupt(Fiber.join(fiber), () => Fiber.interrupt(fiber)),
+  )
+
+/** Calls a hook, and checks its value. */
+export const callHook = <E>(
+  hook: string,
+  call: () => unknown,
+  classify: Classify<E>,
+  expected: Shape = anything,
+): Effect.Effect<any, E> => {
+  const result = inOwnFiber(effectOf(hook, call))
+  return Effect.catchCause(
+    expected === anything ? result : Effect.map(result, (value) => checked(`the result of ${hook}`, expected, value)),
+    classify,
+  )
+}
+
+const isStreamed = (value: unknown) => Stream.isStream(value) || Predicate.hasProperty(value, Symbol.asyncIterator)
+
+const elements = shape("a Stream or an async iterable", (value) => isStreamed(value) || Array.isArray(value))
+
+const streamOf = (value: any): Stream.Stream<unknown, unknown> => {
+  if (Stream.isStream(value)) return value as Stream.Stream<unknown, unknown>
+  if (Array.isArray(value)) return Stream.fromIterable(value)
+  const iterator: AsyncIterator<unknown> = value[Symbol.asyncIterator]()
+  // The end is not awaited, because a generator cannot return while it hangs in an `await`.
+  return Stream.fromAsyncIterable({ [Symbol.asyncIterator]: () => ({ next: () => iterator.next() }) }, (e) => e).pipe(
+    Stream.ensuring(Effect.sync(() => ignoreRejection(iterator.return?.()))),
+  )
+}
+
+/** Like `callHook`, for a hook that returns a Stream. */
+export const streamHook = <E>(
+  hook: string,
+  call: () => unknown,
+  classify: Classify<E>,
+  expected: Shape,
+): Stream.Stream<any, E> =>
+  Stream.suspend(() => {
+    const result = call()
+    const open = (value: unknown) => streamOf(checked(`the result of ${hook}`, elements, value))
+    if (!Effect.isEffect(result) && !isThenable(result)) return open(result)
+    return Stream.unwrap(Effect.map(inOwnFiber(effectOf(hook, () => result)), open))
+  }).pipe(
+    Stream.map((element) => checked(`an element of ${hook}`, expected, element)),
+    Stream.catchCause((cause) => Stream.fromEffect(classify(cause))),
+  )
+
+/** How long a plugin's finalizers may take, in ms. A change of the resources may be waiting for them. */
+const CLOSE_MS = 10_000
+
+/** A scope for a plugin, which closes with the current one. A finalizer that fails or hangs is only logged. */
+export const pluginScope = (
+  plugin: string,
+  mask: (text: string) => string,
+): Effect.Effect<Scope.Scope, never, Scope.Scope> =>
+  Effect.acquireRelease(
+    Scope.make(),
+    Effect.fnUntraced(function* (scope, exit) {
+      const options = { startImmediately: true, uninterruptible: true }
+      const closing = yield* Effect.forkDetach(Scope.close(scope, exit), options)
+      const closed =
+        closing.pollUnsafe() ??
+        (yield* Effect.timeoutOrElse(Fiber.await(closing), { duration: CLOSE_MS, orElse: () => Effect.succeed(null) }))
+      if (closed === null) yield* Effect.logWarning(`plugin ${plugin} was not closed within ${CLOSE_MS} ms`)
+      else if (Exit.isFailure(closed))
+        yield* Effect.logWarning(`plugin ${plugin} failed to close: ${mask(errorText(Cause.squash(closed.cause)))}`)
+    }),
+  )

@@ -1,0 +1,121 @@
+/* The hooks of a source plugin itself. They run while definitions are loaded and shown, where a throw would stop others. */
+import { Effect, Result } from "effect"
+import { errorText } from "../../base/error-text.ts"
+import { oncePerObject } from "../../base/shared-values.ts"
+import type { AddressFormat } from "../../model/fields.ts"
+import type { ListUse } from "../../model/lists.ts"
+import { PluginRefused } from "../error.ts"
+import type { Preset } from "../preset.ts"
+import type { SourcePlugin } from "../source.ts"
+import { callHook, memberOf } from "./call.ts"
+import { asRefusal } from "./failures.ts"
+import { checked, optional, type Shape, text, texts, WrongResult } from "./shape.ts"
+import * as shapes from "./source-shapes.ts"
+
+/** The result of a function that must return at once, or what `orElse` makes of its failure. */
+const pure = <A, B>(hook: string, expected: Shape, call: () => A, orElse: (reason: string) => B): A | B => {
+  try {
+    return checked(`the result of ${hook}`, expected, call())
+  } catch (error) {
+    return orElse(
+      error instanceof WrongResult ? error.message : `the plugin's ${hook} threw an error: ${errorText(error)}`,
+    )
+  }
+}
+
+const maybeText = optional(text)
+const unchecked = (reason: string) => `could not be checked, because ${reason}`
+const uncheckable = (reason: string) => `a value that can be checked, but ${reason}`
+const refusal = (message: string) => ({ problems: [{ path: "", message }] })
+
+/** Once for each format, because monitors share what they compile by its identity. */
+const guardAddress = oncePerObject((address: AddressFormat): AddressFormat => {
+  const parse = (written: string) => pure("address.parse", maybeText, () => address.parse(written), Result.fail)
+  return {
+    parse: (written) => {
+      const parsed = parse(written)
+      return typeof parsed === "string" ? parsed : null
+    },
+    format: (canonical) => checked("the result of address.format", text, address.format(canonical)),
+    fault: (written) => {
+      const parsed = parse(written)
+      if (Result.isResult(parsed)) return unchecked(Result.merge(parsed))
+      // Callers take undefined as a format without `fault`.
+      return (pure("address.fault", maybeText, () => address.fault?.(written), unchecked) || undefined)!
+    },
+  }
+})
+
+/** Once for each function, because a list is checked once for each. */
+const guardCheck = oncePerObject(
+  (check: NonNullable<ListUse["check"]>) => (value: string) =>
+    pure("check", maybeText, () => check(value), uncheckable) || null,
+)
+
+const guardUse = (use: ListUse): ListUse => ({
+  ...use,
+  ...(use.check && { check: guardCheck(use.check) }),
+  ...(use.checkStrictly && { checkStrictly: guardCheck(use.checkStrictly) }),
+})
+
+const guardDescribe =
+  (owner: Pick<SourcePlugin, "describe">): SourcePlugin["describe"] =>
+  (selector) => {
+    const result = pure("describe", shapes.description, () => owner.describe(selector), refusal)
+    return "problems" in result || !result.lists ? result : { ...result, lists: result.lists.map(guardUse) }
+  }
+
+const guardPreset = (preset: Preset): Preset => ({
+  name: preset.name,
+  description: preset.description,
+  parameters: preset.parameters,
+  misfit: (...args) => pure("misfit", maybeText, () => preset.misfit(...args), String) || null,
+  generate: (...args) => pure("generate", shapes.drafts, () => preset.generate(...args), refusal),
+})
+
+const request = (hook: string, expected: Shape, seconds: number, call: () => unknown) =>
+  Effect.timeoutOrElse(callHook(hook, call, asRefusal(`${hook} ran`), expected), {
+    duration: seconds * 1000,
+    orElse: () => new PluginRefused({ reason: `${hook} did not end within ${seconds} s` }),
+  })
+
+/** A source plugin whose own hooks keep the contract. Once for each plugin, because another object is a new version. */
+export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugin => {
+  const ofNetwork = <B>(config: unknown, orElse: (reason: string) => B) =>
+    pure("forNetwork", shapes.ofNetwork, () => plugin.forNetwork?.(config), orElse)
+  const hooks: Partial<SourcePlugin> = {
+    make: (config) => plugin.make(config),
+    address: guardAddress(plugin.address),
+    describe: guardDescribe(plugin),
+    ...(plugin.forNetwork && {
+      forNetwork: (config) => {
+        // If it fails, the plugin's own hooks serve, and `warnings` says so.
+        const own = ofNetwork(config, () => undefined)
+        return {
+          address: guardAddress(own?.address || plugin.address),
+          describe: guardDescribe(own?.describe ? own : plugin),
+        }
+      },
+    }),
+    ...((plugin.warnings || plugin.forNetwork) && {
+      warnings: (selector, config) => {
+        const own = ofNetwork(config, String)
+        const found = pure("warnings", texts, () => (plugin.warnings ? plugin.warnings(selector, config) : []), String)
+        return [typeof own === "string" ? own : [], found].flat()
+      },
+    }),
+    ...(plugin.recognise && {
+      recognise: (url) => request("recognise", shapes.recognisedNode, 300, () => plugin.recognise!(url)),
+    }),
+    ...(plugin.presets && {
+      presets: request("presets", shapes.presets, 30, memberOf(plugin, "presets")).pipe(
+        Effect.map((presets: ReadonlyArray<Preset>) => presets.map(guardPreset)),
+        Effect.catch(({ reason }) =>
+          Effect.as(Effect.logError(`plugin ${plugin.name} offers no presets: ${reason}`), []),
+        ),
+      ),
+    }),
+  }
+  // A class instance has members that a spread leaves out.
+  return Object.setPrototypeOf({ ...plugin, ...hooks }, plugin)
+})

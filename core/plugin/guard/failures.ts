@@ -1,0 +1,107 @@
+/* A plugin can fail with any value. The runtime gets only the errors of the contract, and defects that are Errors. */
+import { Cause, Effect, Result } from "effect"
+import { errorText } from "../../base/error-text.ts"
+import {
+  type DeliveryError,
+  Permanent,
+  PluginRefused,
+  RateLimited,
+  type SourceError,
+  SourceRefused,
+  SourceUnavailable,
+  TooLarge,
+  Transient,
+} from "../error.ts"
+import type { Classify } from "./call.ts"
+import { listOf, problems, struct, text } from "./shape.ts"
+
+/** Reads a thrown value, whose getters may throw in turn. */
+const reading = <A>(read: () => A, orElse: () => A): A => Result.getOrElse(Result.try(read), orElse)
+
+/** `Effect.tryPromise` wraps what was thrown in an error with a general message. */
+const unwrapped = (error: unknown): unknown =>
+  Cause.isUnknownError(error) && error.cause !== undefined ? unwrapped(error.cause) : error
+
+const reasonOf = (error: any): string => errorText(error?._tag && error.reason ? error.reason : error) || String(error)
+
+const defectOf = (cause: Cause.Cause<unknown>): Error => {
+  if (Cause.hasInterruptsOnly(cause)) return new Error("the plugin interrupted itself")
+  const defect = Cause.squash(cause)
+  return defect instanceof Error ? defect : new Error(errorText(defect))
+}
+
+/** For a hook that has no errors. */
+export const asDefect: Classify<never> = (cause) => Effect.die(defectOf(cause))
+
+const classifier =
+  <E>(convert: (error: any) => E, ofDefect: Classify<E>): Classify<E> =>
+  (cause) => {
+    const failure = cause.reasons.find(Cause.isFailReason)
+    if (failure === undefined) return ofDefect(cause)
+    return Effect.fail(
+      reading(
+        () => convert(unwrapped(failure.error)),
+        () => convert(errorText(failure.error)),
+      ),
+    )
+  }
+
+const blamed = listOf(struct({ id: text, reason: text }))
+
+/** The tag decides, so that the errors of another copy of this package count too. */
+const deliveryErrorOf = (error: any): DeliveryError => {
+  const reason = reasonOf(error)
+  switch (error?._tag) {
+    case "RateLimited": {
+      const wait = Number(error.retryAfterMs ?? Number.NaN)
+      return new RateLimited({ reason, retryAfterMs: Number.isNaN(wait) ? null : wait })
+    }
+    case "Permanent":
+      return new Permanent({
+        reason,
+        ...(error.gone === true && { gone: true }),
+        ...(error.unauthorized === true && { unauthorized: true }),
+        ...(blamed(error.matches) === null && { matches: error.matches }),
+      })
+    case "TooLarge":
+      return new TooLarge({ reason })
+    default:
+      return new Transient({ reason, ...(error?.blocked === true && { blocked: true }) })
+  }
+}
+
+export const asDeliveryError = classifier(deliveryErrorOf, (cause) =>
+  Cause.hasInterruptsOnly(cause) ? new Transient({ reason: "the sink interrupted its own attempt" }) : asDefect(cause),
+)
+
+const sourceErrorOf = (error: any): SourceError => {
+  if (error instanceof SourceUnavailable || error instanceof SourceRefused) return error
+  const isRefusal = error?._tag === "SourceRefused" || error?._tag === "PluginRefused"
+  return new (isRefusal ? SourceRefused : SourceUnavailable)({ reason: reasonOf(error) })
+}
+
+/** For a network's own source. Its supervisor shows a defect, logs its stack and restarts the source. */
+export const asRunError = classifier(sourceErrorOf, asDefect)
+
+/** For a request to a source. The API would hide a defect from the caller. */
+export const asSourceError = classifier(sourceErrorOf, (failure) => {
+  const cause = defectOf(failure)
+  return new SourceUnavailable({ reason: `defect in the source: ${errorText(cause)}`, cause })
+})
+
+const refusalOf = (error: any): PluginRefused => {
+  // A refusal with an empty list of problems would pass for an acceptance.
+  if (error instanceof PluginRefused && error.problems?.length !== 0) return error
+  return new PluginRefused({
+    reason: error instanceof Error ? errorText(error) : reasonOf(error),
+    ...(problems(error?.problems) === null && error.problems.length > 0 && { problems: error.problems }),
+    ...(error?.isOtherKind === true && { isOtherKind: true }),
+  })
+}
+
+/** @param during such as `it was being built` */
+export const asRefusal = (during: string): Classify<PluginRefused> =>
+  classifier(refusalOf, (failure) => {
+    const cause = defectOf(failure)
+    return new PluginRefused({ reason: `the plugin crashed while ${during}: ${errorText(cause)}`, cause })
+  })

@@ -1,0 +1,55 @@
+import { Effect } from "effect"
+import { errorText } from "../../base/error-text.ts"
+import type { Sink } from "../sink.ts"
+import { callHook, memberOf } from "./call.ts"
+import { asDefect, asDeliveryError } from "./failures.ts"
+import { callable, checked, ignoreRejection, oneOf, optional, problems, shape, struct, text } from "./shape.ts"
+
+/** The longest wait of a timer. The lease of every network depends on the largest timeout. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1
+
+const isTimeout = (value: unknown) =>
+  (typeof value === "number" || typeof value === "string") && Number.isFinite(Number(value)) && Number(value) >= 0
+
+const builtSink = struct({
+  deliver: callable,
+  timeoutMs: shape("a number of ms, such as 10000", isTimeout),
+  deliverMany: optional(callable),
+  refresh: optional(callable),
+  reset: optional(callable),
+  problems: optional(problems),
+})
+
+const sinkCheck = struct({ result: oneOf("GOOD", "REFUSED", "UNKNOWN"), reason: optional(text) })
+
+const noteOf = (note: unknown): string => {
+  ignoreRejection(note)
+  return errorText(note)
+}
+
+/** A sink that keeps the contract, whatever the plugin's does. Throws if that is no sink. */
+export const guardSink = (sink: Sink): Sink => {
+  checked("the result of make", builtSink, sink)
+  return {
+    timeoutMs: Math.min(sink.timeoutMs, MAX_TIMEOUT_MS),
+    deliver: (event, delivery) => callHook("deliver", () => sink.deliver(event, delivery), asDeliveryError),
+    ...(sink.reset && {
+      reset: (event, delivery) => callHook("reset", () => sink.reset!(event, delivery), asDeliveryError),
+    }),
+    ...(sink.deliverMany && {
+      deliverMany: (backlog) => callHook("deliverMany", () => sink.deliverMany!(backlog), asDeliveryError),
+    }),
+    ...(sink.refresh && { refresh: (receipts) => callHook("refresh", () => sink.refresh!(receipts), asDeliveryError) }),
+    // A failure of `ready` counts like that of an attempt.
+    ...(sink.ready && { ready: callHook("ready", memberOf(sink, "ready"), asDeliveryError) as Effect.Effect<void> }),
+    ...(sink.check && {
+      check: Effect.map(callHook("check", memberOf(sink, "check"), asDefect, sinkCheck), ({ result, reason }) => ({
+        result,
+        reason: reason || null,
+      })),
+    }),
+    ...(sink.noDigests && { noDigests: noteOf(sink.noDigests) }),
+    problems: sink.problems || [],
+    warnings: [sink.warnings || []].flat().map(noteOf),
+  }
+}

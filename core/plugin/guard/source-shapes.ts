@@ -1,0 +1,145 @@
+/* What a source must return and emit. These are more lenient than the types, where the runtime has no need to insist. */
+import {
+  anything,
+  callable,
+  finite,
+  integer,
+  listOf,
+  mapOf,
+  object,
+  oneOf,
+  optional,
+  problems,
+  recordOf,
+  type Shape,
+  shape,
+  struct,
+  text,
+  texts,
+  variants,
+} from "./shape.ts"
+
+const optionalList = (members: Readonly<Record<string, Shape>>) => optional(listOf(struct(members)))
+
+/** The database stores a number as its text. */
+const storable = shape("a string", (value) => ["string", "number", "bigint"].includes(typeof value))
+
+export const cursor = struct({ primary: integer, secondary: integer })
+export const blockTime = struct({ primary: integer, hash: storable, time: optional(finite) })
+
+/** Events share their list of interests, which can be long, so its first id stands for all. */
+const interestIds = shape("an array of the interests' ids", (ids) =>
+  Array.isArray(ids) ? ids.length === 0 || typeof ids[0] === "string" : ids instanceof Set,
+)
+
+const events = listOf(
+  struct({ cursor, index: optional(integer), interests: interestIds, time: optional(finite), fields: callable }),
+)
+const deferral = struct({ interest: text, from: optional(finite), next: optional(finite) })
+const anchors = listOf(struct({ primary: integer, hash: storable }))
+const records = optionalList({ key: storable, value: storable, cursor })
+
+const ofBatch = {
+  events,
+  upTo: cursor,
+  records,
+  ruledOut: optional(events),
+  times: optional(listOf(blockTime)),
+  hashOf: optional(callable),
+  forget: optionalList({ key: storable, value: storable }),
+  pending: optional(mapOf(text)),
+  begins: optional(mapOf(integer)),
+  searching: optional(mapOf(text)),
+  caveats: optional(mapOf(text)),
+  decoding: optionalList({ interest: text, subject: text, problem: optional(text) }),
+  undecodable: optional(integer),
+  skipped: optionalList({ interest: text, from: integer, to: integer, count: integer, reason: text }),
+  deferred: optional(listOf(deferral)),
+}
+
+export const batch = struct({ ...ofBatch, resume: anchors, interests: integer })
+export const scannedBatch = struct({ ...ofBatch, resume: optional(anchors) })
+
+export const lateBatch = struct({
+  events,
+  resume: anchors,
+  records,
+  fingerprint: optional(callable),
+  reasonIfIgnored: optional(text),
+  deferral: optional(deferral),
+})
+
+export const recheckedPiece = struct({ to: integer, batch: optional(lateBatch), problem: optional(text) })
+export const answers = listOf(struct({ primary: integer, hash: storable, key: storable, value: storable }))
+export const finding = struct({ interest: object, level: optional(oneOf("error", "warning")), problem: optional(text) })
+export const outcome = variants("_tag", { Completed: anything, Invalidated: struct({ from: cursor }) })
+export const head = struct({ latest: integer, confirmed: integer })
+
+export const located = variants("_tag", {
+  Found: struct({ primary: integer, hash: storable, includes: callable }),
+  Absent: struct({ reason: text, includes: callable }),
+  Malformed: struct({ expected: text }),
+})
+
+export const inspection = struct({
+  address: text,
+  summary: text,
+  kinds: texts,
+  proxies: listOf(struct({ kind: text, implementations: texts })),
+  notes: texts,
+})
+
+export const builtSource = struct({
+  run: callable,
+  configuredStart: optional(struct({ setting: storable, cursor: optional(cursor) })),
+})
+
+const SCALARS = ["bool", "int", "number", "double", "string", "bytes", "address"]
+
+const recordType: Shape = struct({
+  fields: recordOf((type) => fieldType(type)),
+  forms: optional(recordOf((form) => recordType(form))),
+})
+
+const fieldType: Shape = variants("kind", {
+  ...Object.fromEntries(SCALARS.map((kind) => [kind, anything])),
+  list: struct({ items: (type) => fieldType(type) }),
+  record: recordType,
+})
+
+const refusal = struct({ problems: (value) => problems(value) ?? nonEmpty(value) })
+const nonEmpty = shape("left out or have an entry", (list) => list.length > 0)
+
+const orRefusal =
+  (accepted: Shape): Shape =>
+  (value) =>
+    object(value) ?? ("problems" in (value as object) ? refusal : accepted)(value)
+
+export const description = orRefusal(
+  struct({
+    fields: recordType,
+    identity: texts,
+    hints: optional(recordOf(optional(text))),
+    lists: optionalList({ list: text, field: optional(texts), check: optional(callable), encode: optional(callable) }),
+    peers: optionalList({ network: text }),
+    tolerated: optional(problems),
+  }),
+)
+
+export const ofNetwork = optional(
+  struct({ address: optional(struct({ parse: callable, format: callable })), describe: optional(callable) }),
+)
+
+export const recognisedNode = struct({ id: text, summary: text, config: object, comments: optional(recordOf(text)) })
+
+export const presets = listOf(
+  struct({
+    name: text,
+    description: text,
+    parameters: listOf(struct({ name: text, description: text, type: text })),
+    misfit: callable,
+    generate: callable,
+  }),
+)
+
+export const drafts = orRefusal(listOf(struct({ id: text, selector: object })))

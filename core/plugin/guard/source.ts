@@ -1,0 +1,73 @@
+import { Effect, type Scope, Stream } from "effect"
+import type { Located } from "../locate.ts"
+import type { Source, SourceRun } from "../source.ts"
+import { awaitable } from "./awaitable.ts"
+import { callHook, memberOf, streamHook } from "./call.ts"
+import { asDefect, asRunError, asSourceError } from "./failures.ts"
+import { exposeAnswers, guardRun, reasonOf } from "./run.ts"
+import { checked, finite, immediate, type Shape, texts } from "./shape.ts"
+import * as shapes from "./source-shapes.ts"
+
+const ask = (hook: string, expected: Shape, call: () => unknown) => callHook(hook, call, asSourceError, expected)
+
+const read = <Request extends Pick<SourceRun<unknown>, "answers" | "waiting">>(
+  hook: string,
+  expected: Shape,
+  request: Request,
+  call: (request: Request) => unknown,
+) =>
+  Effect.map(Effect.context<never>(), (services) => {
+    const { answers, waiting } = request
+    const given = {
+      ...request,
+      ...(answers && { answers: exposeAnswers(answers, (effect) => awaitable(effect, services)) }),
+      ...(waiting && { waiting: (reason: unknown) => awaitable(waiting(reasonOf(reason)), services) }),
+    }
+    return streamHook(hook, () => call(given), asSourceError, expected)
+  }).pipe(Stream.unwrap)
+
+const guardLocated = (located: Located): Located => {
+  if (located._tag === "Malformed") return located
+  const includes: typeof located.includes = (event) => immediate("includes", located.includes(event))
+  if (located._tag === "Absent") return { _tag: "Absent", reason: located.reason, includes }
+  const contents = ask("contents", texts, memberOf(located, "contents"))
+  return { _tag: "Found", primary: located.primary, hash: located.hash, includes, contents }
+}
+
+/**
+ * A source that keeps the contract, whatever the plugin's does. Throws if that is no source.
+ *
+ * @param openScope gives each run the scope for its resources
+ */
+export const guardSource = (
+  source: Source<unknown>,
+  openScope: Effect.Effect<Scope.Scope, never, Scope.Scope>,
+): Source<unknown> => {
+  checked("the result of make", shapes.builtSource, source)
+  const { configuredStart } = source
+  return {
+    start: callHook("start", memberOf(source, "start"), asRunError, shapes.cursor),
+    run: (run) => guardRun(source, run, openScope),
+    scan: (range) => read("scan", shapes.scannedBatch, range, (given) => source.scan(given)),
+    ...(source.recheck && {
+      recheck: (request) => read("recheck", shapes.recheckedPiece, request, (given) => source.recheck!(given)),
+    }),
+    ...(source.head && { head: ask("head", shapes.head, memberOf(source, "head")) }),
+    ...(source.blockAt && {
+      blockAt: (primary, end) => ask("blockAt", shapes.blockTime, () => source.blockAt!(primary, end)),
+    }),
+    ...(source.locate && {
+      locate: (subject, interest) =>
+        ask("locate", shapes.located, () => source.locate!(subject, interest)).pipe(Effect.map(guardLocated)),
+    }),
+    ...(source.inspect && { inspect: (address) => ask("inspect", shapes.inspection, () => source.inspect!(address)) }),
+    ...(source.spareRequests && {
+      spareRequests: (node, wanted) =>
+        callHook("spareRequests", () => source.spareRequests!(node, wanted), asDefect, finite),
+    }),
+    ...(configuredStart && { configuredStart }),
+    ...(source.fingerprint && { fingerprint: source.fingerprint }),
+    ...(source.peer !== undefined && { peer: source.peer }),
+    ...(source.reusable && { reusable: true }),
+  }
+}

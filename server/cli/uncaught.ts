@@ -1,0 +1,48 @@
+import { realpathSync } from "node:fs"
+import { pathToFileURL } from "node:url"
+import { Effect, Option, Queue } from "effect"
+import { errorText } from "../../core/base/error-text.ts"
+import { repeatForever } from "../../core/base/repeat-forever.ts"
+import { makeTrouble } from "../../core/plugin/trouble.ts"
+
+/** How long the last error stays a fault. */
+const SHOWN_FOR = "1 hour"
+
+const OWN_FOLDERS = ["core", "plugins", "server"].map((name) => new URL(`../../${name}/`, import.meta.url).href)
+
+/** The file URLs and lines of an error's stack. */
+const placesOf = (error: unknown): ReadonlyArray<string> =>
+  (error instanceof Error ? String(error.stack) : "").replaceAll(/\?version=\d+/g, "").match(/file:\/\/[^\s)]+/g) ?? []
+
+/**
+ * Keeps the server running after a plugin's unhandled rejection, or a throw in its timer or listener, and reports that as a
+ * trouble. Many such errors have no stack that leads to the plugin, so only one that leads to the server alone ends it.
+ */
+export const survivePluginErrors = Effect.fnUntraced(function* (pluginsDir: string) {
+  const setTrouble = yield* makeTrouble()
+  const folder = pathToFileURL(`${realpathSync(pluginsDir)}/`).href
+  const errors = yield* Queue.sliding<{ readonly text: string; readonly place: string | undefined }>(1)
+  const inPlugin = (error: unknown) => placesOf(error).find((place) => place.startsWith(folder))
+
+  const note = (error: unknown) => void Queue.offerUnsafe(errors, { text: errorText(error), place: inPlugin(error) })
+  const onException = (error: unknown) => {
+    const isOwn = placesOf(error).some((place) => OWN_FOLDERS.some((own) => place.startsWith(own)))
+    if (!isOwn || inPlugin(error) !== undefined) return note(error)
+    console.error(error)
+    process.exit(1)
+  }
+  // Never removed: a plugin's timer may still throw while the process exits.
+  process.on("unhandledRejection", note).on("uncaughtException", onException)
+
+  const report = Effect.gen(function* () {
+    const next = yield* Effect.timeoutOption(Queue.take(errors), SHOWN_FOR)
+    if (Option.isNone(next)) return setTrouble(null)
+    const { text, place } = next.value
+    // Nothing masks the text, so it is kept from the API.
+    setTrouble("plugin_uncaught", place)
+    yield* Effect.logError(`a plugin did not handle an error: ${text}${place === undefined ? "" : ` (${place})`}`)
+    // A timer that keeps throwing must not flood the log.
+    yield* Effect.sleep("1 second")
+  })
+  yield* Effect.forkScoped(report.pipe(repeatForever("report the uncaught errors of plugins")))
+})

@@ -1,0 +1,174 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Schema } from "effect"
+import { DeadLetters, endOf, Permanent, SinkPlugin, SourcePlugin } from "../../../core/index.ts"
+import { Egress, sinkConformance } from "../../../core/plugin/index.ts"
+import { recorder } from "../../support/host-sinks.ts"
+import { waitForCheckpoint, waitForState } from "../../support/network.ts"
+import { resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
+import { allTransfers, transfer } from "../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { turns } from "../../support/test-clock.ts"
+import { waitUntil } from "../../support/wait.ts"
+import { batchAt, DESCRIPTION, monitorOf, resourceOf, sinkWith, sourceWith } from "./untyped.ts"
+
+const retry = { maxAttempts: 2, initialBackoffMs: 1 }
+
+const reasonsIn = (runtime: Runtime) =>
+  Effect.map(Context.get(runtime, DeadLetters).list({ network: "test", first: 10, after: null }), ({ items }) =>
+    items.map(({ node }) => node.reason),
+  )
+
+/** Offers one match to the plugin `mine`. */
+const deliverTo = Effect.fnUntraced(function* (plugin: SinkPlugin) {
+  const runtime = yield* startRuntime({
+    plugins: [plugin, sourceWith("test", {})],
+    resources: {
+      networks: [resourceOf("test")],
+      monitors: [monitorOf("test", "mine")],
+      sinks: [{ ...resourceOf("mine"), retry }],
+    },
+  })
+  yield* waitForCheckpoint(runtime, "test", 1)
+  return runtime
+})
+
+describe("a sink with async hooks", () => {
+  it.live("is retried after a throw, and not after a success", () =>
+    Effect.gen(function* () {
+      const attempts: Array<number> = []
+      const plugin = SinkPlugin.make({
+        name: "mine",
+        config: Schema.Struct({}),
+        make: async () => ({
+          timeoutMs: 60_000,
+          ready: async () => {},
+          check: async () => ({ result: "GOOD", reason: null }) as const,
+          deliver: async (_event, { attempt }) => {
+            if (attempts.push(attempt) === 1) throw new Error("not now")
+          },
+        }),
+      })
+      const runtime = yield* deliverTo(plugin)
+      assert.deepStrictEqual([attempts, yield* reasonsIn(runtime)], [[1, 2], []])
+      assert.strictEqual((yield* resourcesOf(runtime).checkSink("mine")).result, "GOOD")
+      for (const { effect } of sinkConformance({ plugin, config: {}, refusedConfigs: [], failures: [] })) yield* effect
+    }),
+  )
+
+  const refusal = new Permanent({ reason: "no" })
+
+  it.live.each([
+    () => Promise.reject(refusal),
+    async () => Effect.fail(refusal),
+    () => Effect.sync(() => Promise.reject(refusal)),
+  ])("keeps the class of its error: %s", (deliver) =>
+    Effect.gen(function* () {
+      assert.deepStrictEqual(yield* reasonsIn(yield* deliverTo(sinkWith("mine", { deliver }))), ["permanent: no"])
+    }),
+  )
+
+  it.live("makes the request that it awaits", () =>
+    Effect.gen(function* () {
+      const make = () =>
+        Egress.useSync(({ request }) => ({
+          timeoutMs: 60_000,
+          deliver: async () => void (await request({ url: new URL("about:blank") } as never)),
+        }))
+      const [reason] = yield* reasonsIn(yield* deliverTo(sinkWith("mine", {}, { make })))
+      assert.include(reason, "only http and https are allowed")
+    }),
+  )
+
+  it.live("can be a function of the program, and await its items and receipts", () =>
+    Effect.gen(function* () {
+      const feed = new ScriptedFeed()
+      feed.append([transfer(1)])
+      const seen: Array<unknown> = []
+      const runtime = yield* startRuntime({
+        plugins: [scriptedSource(feed)],
+        resources: {
+          networks: [{ id: "test", module: "scripted", config: {} }],
+          monitors: [allTransfers(["mine"])],
+          sinks: [
+            {
+              id: "mine",
+              retry,
+              deliver: async ({ type }, delivery) => {
+                const [item] = await delivery.items!
+                await item!.keep("posted")
+                seen.push([type, delivery.receipt])
+              },
+            },
+          ],
+        },
+      })
+      yield* waitForCheckpoint(runtime, "test", 1)
+      feed.fork(0, "b", [], [])
+      yield* waitForCheckpoint(runtime, "test", 2)
+      assert.deepStrictEqual(seen, [
+        ["match", undefined],
+        ["retracted", "posted"],
+      ])
+    }),
+  )
+})
+
+describe("a source with async hooks", () => {
+  const start = Effect.fnUntraced(function* (plugin: SourcePlugin) {
+    const { values, sink } = recorder("mine")
+    const resources = { networks: [resourceOf("test")], monitors: [monitorOf("test", "mine")], sinks: [sink] }
+    return { values, runtime: yield* startRuntime({ plugins: [plugin], resources }) }
+  })
+
+  it.live("emits each batch once and in order, whether it awaits it, runs it or forgets to", () =>
+    Effect.gen(function* () {
+      const plugin = SourcePlugin.make({
+        name: "test",
+        config: Schema.Struct({}),
+        selector: Schema.Struct({}),
+        describe: () => DESCRIPTION,
+        make: async () => ({
+          start: async () => endOf(0),
+          run: async (run) => {
+            const interests = await run.interests
+            await run.emit(batchAt(1, interests))
+            await Effect.runPromise(run.emit(batchAt(2, interests)))
+            for (let primary = 3; primary <= 40; primary++) void run.emit(batchAt(primary, interests))
+            return { _tag: "Completed" } as const
+          },
+          async *scan({ to, interests }) {
+            yield batchAt(to, interests)
+          },
+        }),
+      })
+      const { values, runtime } = yield* start(plugin)
+      yield* waitForCheckpoint(runtime, "test", 40)
+      assert.deepStrictEqual(
+        values,
+        Array.from({ length: 40 }, (_, i) => i + 1),
+      )
+      assert.lengthOf(yield* resourcesOf(runtime).testMonitor(monitorOf("test"), 7), 1)
+    }),
+  )
+
+  it.live("is told when its run ends, and can emit nothing after that", () =>
+    Effect.gen(function* () {
+      const runs: Array<any> = []
+      const { values, runtime } = yield* start(
+        sourceWith("test", { run: (run: any) => new Promise(() => runs.push(run)) }),
+      )
+      yield* waitUntil("it runs", () => runs.length === 1)
+      yield* resourcesOf(runtime).pauseNetwork("test")
+      yield* waitForState(runtime, "PAUSED")
+      yield* waitUntil("it is told", () => runs[0].signal.aborted)
+      yield* resourcesOf(runtime).resumeNetwork("test")
+      yield* waitUntil("it runs again", () => runs.length === 2)
+      const interests = yield* Effect.promise<any>(() => runs[1].interests)
+      runs[0].emit(batchAt(1, interests)).then(() => values.push(-1))
+      yield* turns(10)
+      runs[1].emit(batchAt(2, interests))
+      yield* waitForCheckpoint(runtime, "test", 2)
+      assert.deepStrictEqual(values, [2])
+    }),
+  )
+})
