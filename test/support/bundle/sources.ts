@@ -34,7 +34,7 @@ if (${JSON.stringify(PROGRAMS)}.includes(process.argv[1]))
     load(url, context, next) {
       if (!entries.includes(url)) return next(url, context)
       const entry = JSON.stringify(new URL(entries.indexOf(url) + ".mjs", import.meta.url))
-      const names = url.includes("/plugins/") && !url.includes("/plugins/shared/") ? ["*", "{ default }"] : ["*"]
+      const names = ["sources", "sinks"].includes(url.split("/").at(-3)) ? ["*", "{ default }"] : ["*"]
       const source = names.map((name) => "export " + name + " from " + entry).join(";")
       return { format: "module", source, shortCircuit: true }
     },
