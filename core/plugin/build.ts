@@ -126,6 +126,12 @@ export const makeGuarded = Effect.fnUntraced(function* <Built>(
   )
 })
 
+/** The secrets of every build in this process. A plugin's timer can outlive its build, so none is forgotten. */
+const allSecrets = new Set<string>()
+
+/** Masks a text that may come from any plugin, such as an uncaught error. */
+export const maskPluginSecrets = (text: string): string => maskSecrets(text, [...allSecrets])
+
 const build = Effect.fnUntraced(function* <Built>(
   plugin: Plugin,
   config: unknown,
@@ -134,14 +140,16 @@ const build = Effect.fnUntraced(function* <Built>(
   wrap: (built: Built, mask: Mask) => Built,
 ) {
   if (plugin.masksSecrets === true) return yield* makeGuarded(plugin, config, guard)
-  let secrets = sensitiveStrings(written, plugin.sensitive).flatMap(([name, value]) =>
-    isSecretReference(value) ? [] : secretsOf({ values: { [name]: value } }),
-  )
+  let secrets: ReadonlyArray<string> = []
+  const add = (more: ReadonlyArray<string>) => {
+    secrets = [...new Set([...secrets, ...more])]
+    for (const secret of more) allSecrets.add(secret)
+  }
+  for (const [name, value] of sensitiveStrings(written, plugin.sensitive))
+    if (!isSecretReference(value)) add(secretsOf({ values: { [name]: value } }))
   const { resolve } = yield* Secrets
   const remember = (secret: Redacted.Redacted) =>
-    Effect.sync(() => {
-      secrets = [...new Set([...secrets, ...secretsOf({ secrets: [Redacted.value(secret)] })])]
-    })
+    Effect.sync(() => add(secretsOf({ secrets: [Redacted.value(secret)] })))
   const mask: Mask = (value) => (secrets.length === 0 ? value : maskIn(value, secrets))
   const make = makeGuarded(plugin, config, guard, mask)
   const tracked = Effect.provideService(make, Secrets, { resolve: (name) => Effect.tap(resolve(name), remember) })

@@ -3,6 +3,7 @@ import { pathToFileURL } from "node:url"
 import { Effect, Option, Queue } from "effect"
 import { errorText } from "../../core/base/error-text.ts"
 import { repeatForever } from "../../core/base/repeat-forever.ts"
+import { maskPluginSecrets } from "../../core/plugin/build.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 
 /** How long the last error stays a fault. */
@@ -38,9 +39,11 @@ export const survivePluginErrors = Effect.fnUntraced(function* (pluginsDir: stri
     const next = yield* Effect.timeoutOption(Queue.take(errors), SHOWN_FOR)
     if (Option.isNone(next)) return setTrouble(null)
     const { text, place } = next.value
-    // Nothing masks the text, so it is kept from the API.
+    // The text may hold a secret that the plugin has read by itself, so it is kept from the API.
     setTrouble("plugin_uncaught", place)
-    yield* Effect.logError(`a plugin did not handle an error: ${text}${place === undefined ? "" : ` (${place})`}`)
+    yield* Effect.logError(
+      `a plugin did not handle an error: ${maskPluginSecrets(text)}${place === undefined ? "" : ` (${place})`}`,
+    )
     // A timer that keeps throwing must not flood the log.
     yield* Effect.sleep("1 second")
   })

@@ -26,13 +26,18 @@ import { SinkPlugin } from "blockwatcher/plugin"
 
 Promise.reject("at the import")
 
-const deliver = async () => {
-  Promise.reject(new Error("a stray promise"))
-  setTimeout(() => { throw new Error("a stray timer") })
+const deliverWith = (token) => async () => {
+  Promise.reject(new Error("a stray promise with " + token))
+  setTimeout(() => { throw new Error("a stray timer with " + token) })
   throw new Error("the receiver is away")
 }
 
-export default SinkPlugin.make({ name: "careless", config: Schema.Struct({}), make: async () => ({ timeoutMs: 1000, deliver }) })
+export default SinkPlugin.make({
+  name: "careless",
+  config: Schema.Struct({ token: Schema.String }),
+  sensitive: ["token"],
+  make: async ({ token }) => ({ timeoutMs: 1000, deliver: deliverWith(token) }),
+})
 `
 
 interface Plugin {
@@ -58,7 +63,12 @@ describe("plugins in BLOCKWATCHER_PLUGINS_DIR", () => {
           "plugins/torn.ts": DOES_NOT_PARSE,
           "plugins/throws.ts": THROWS,
           "plugins/careless.js": CARELESS,
-          "seeds/sinks/careless.json": { id: "careless", module: "careless", buffer: "DURABLE", config: {} },
+          "seeds/sinks/careless.json": {
+            id: "careless",
+            module: "careless",
+            buffer: "DURABLE",
+            config: { token: "Kx81mQ2z" },
+          },
           "seeds/networks/clock.json": { id: "clock", module: "ticker", config: { interval_ms: 20 } },
           "seeds/monitors/even.json": {
             id: "even",
@@ -112,6 +122,7 @@ describe("plugins in BLOCKWATCHER_PLUGINS_DIR", () => {
           yield* waitFor("the faults name the cause", faults, (text) => cause.test(text))
         assert.strictEqual(yield* server.stop, 0)
         assert.include(server.output.stdout, "a plugin did not handle an error: a stray")
+        assert.notInclude(server.output.stdout, "Kx81mQ2z")
 
         const before = yield* lines(archive)
         const again = yield* startServe(variables)
