@@ -1,8 +1,9 @@
 import { request as httpRequest } from "node:http"
-import { Effect, Redacted } from "effect"
+import { Effect, Redacted, Schema } from "effect"
 import { afterEach, assert, beforeEach, describe, it } from "vitest"
 import { getIntrospectionQuery } from "graphql"
 import { StorageError } from "../../core/storage/error.ts"
+import { ask } from "../../server/cli/client/ask.ts"
 import { graphql, graphqlData } from "../support/graphql.ts"
 import { getPage } from "../support/page.ts"
 import { emitted } from "./fake-engine.ts"
@@ -325,6 +326,13 @@ describe("mutations", () => {
 })
 
 describe("errors", () => {
+  it("tell a command of a later release why the server does not understand it", async () => {
+    const request = { query: "{ networks { laterField } }", variables: {} }
+    const failure = await Effect.runPromise(Effect.flip(ask({ url: server.url, token: null }, request, Schema.Unknown)))
+    assert.match(failure.reason, /earlier release.*laterField/)
+    assert.strictEqual(failure.code, "GRAPHQL_VALIDATION_FAILED")
+  })
+
   it("list every problem of a refused resource", async () => {
     const { errors, data } = await graphql(
       server.url,

@@ -69,6 +69,12 @@ const readResult = Effect.fnUntraced(function* <S extends Schema.Codec<any, any>
         reason: `the server ${what}: set BLOCKWATCHER_API_TOKEN to its API token or one of its named tokens`,
       })
     }
+    if (code === "GRAPHQL_VALIDATION_FAILED") {
+      return yield* new CommandFailed({
+        code,
+        reason: `the server is probably of an earlier release; upgrade it, or run the command of that release: ${error.message} (${code})`,
+      })
+    }
     return yield* new CommandFailed({
       reason: code === undefined ? error.message : `${error.message} (${code})`,
       ...error.extensions,
