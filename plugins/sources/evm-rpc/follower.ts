@@ -115,7 +115,7 @@ export class Follower {
     this.#routing = Effect.tap(routingOf(run.interests, this.#factories), (routing) =>
       Effect.sync(() => chain.readCheck.track(routing)),
     )
-    // Keep a hash for every block whose matches can still be retracted.
+    // Keep a hash for every block in which a reorganisation is followed.
     this.#known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
     this.#confirmations = new Confirmations(config.confirmations, chain.nodes, run.resume.records, (id) =>
       this.#record(id),

@@ -36,7 +36,7 @@ NetworkType.implement({
     journalDepth: t.exposeInt("journalDepth", {
       nullable: true,
       description:
-        "How many blocks before the checkpoint deliveries are kept, so that they can still be retracted. Null: " +
+        "For how many blocks before the checkpoint a reorganisation is followed and every match is kept. Null: " +
         "the server's setting.",
     }),
     names: t.field({
@@ -122,7 +122,7 @@ const NetworkInput = builder.inputType("NetworkInput", {
     journalDepth: t.int({
       required: false,
       description:
-        "How many blocks before the checkpoint deliveries are kept, so that they can still be retracted. " +
+        "For how many blocks before the checkpoint a reorganisation is followed and every match is kept. " +
         "Defaults to the server's setting.",
     }),
     names: t.field({
