@@ -60,7 +60,7 @@ export const checkValues = Effect.fnUntraced(function* (
   const [checks, strictChecks] = [distinct("check"), distinct("checkStrictly")]
   const toleratedOf = (value: string) => {
     const message = checksumProblemOf(value, addresses) ?? misfitOf(value, strictChecks, "checkStrictly")
-    return message !== null && stored?.isMember(stored.values.indexOf(normalValue(value))) === true ? null : message
+    return message !== null && stored?.has(normalValue(value)) ? null : message
   }
   // Counted apart, so that tolerated problems never crowd out one that refuses a seed.
   const refused = { problems: [] as Array<Problem>, count: 0, mark: {} }

@@ -1,5 +1,5 @@
 import { Latch } from "effect"
-import type { ListMark } from "../storage/operations/lists.ts"
+import { isFixed, type ListMark } from "../storage/operations/lists.ts"
 import { Column } from "./column.ts"
 import type { Timeline } from "./list.ts"
 
@@ -72,14 +72,14 @@ export class NetworkMarks implements Timeline {
     }
   }
 
-  add({ seq, list, addsFrom, removesFrom, since, isOpen }: ListMark): void {
+  add(mark: ListMark): void {
+    const { seq, list, addsFrom, removesFrom, since, isOpen } = mark
     this.#addsFrom.set(seq, addsFrom)
     this.#removesFrom.set(seq, removesFrom)
     this.revision = seq
-    const isFixed = addsFrom > removesFrom
-    if (isFixed) this.#fixed.set(seq, list)
+    if (isFixed(mark)) this.#fixed.set(seq, list)
     // Only `removesFrom` still tells where the change was made.
-    const from = isFixed ? Math.max(0, removesFrom) : Math.max(addsFrom, removesFrom - 1)
+    const from = isFixed(mark) ? Math.max(0, removesFrom) : Math.max(addsFrom, removesFrom - 1)
     if (isOpen) this.open.set(seq, { seq, list, from, next: from })
     if (since !== null) {
       const mayHaveMatches = this.epoch === null // of an earlier owner

@@ -1,4 +1,4 @@
-import { Cause, Effect, Schema } from "effect"
+import { Cause, Effect } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { Conflict } from "../definitions/error.ts"
 import type { NetworkView } from "../definitions/views.ts"
@@ -7,8 +7,6 @@ import type { Engine } from "./engine.ts"
 
 /** Enough to pass over a node that hangs. */
 const WAIT_SECONDS = 60
-
-const decodeHead = Schema.decodeUnknownEffect(Schema.Struct({ latest: Schema.Int }))
 
 /**
  * Asks a network's nodes for their newest primary, because the head in its status is as old as its last poll. The network
@@ -20,7 +18,7 @@ export const currentHead = Effect.fnUntraced(
     if (network === undefined || plugins.source(network.module)?.resumable === false) return null
     const source = yield* sourcesBeside.build(network)
     // Behind a load balancer, this answer may come from a node that trails the last one.
-    if (source.head !== undefined) return Math.max((yield* decodeHead(yield* source.head)).latest, head?.primary ?? -1)
+    if (source.head !== undefined) return Math.max((yield* source.head).latest, head?.primary ?? -1)
     if (head !== null && state === "RUNNING" && error === null) return head.primary
     return yield* new SourceUnavailable({ reason: "its source tells it only while the network runs without an error" })
   },

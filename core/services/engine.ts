@@ -103,6 +103,7 @@ export class Engine extends Context.Service<
     readonly rewind: (id: string, what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
     /** The network's supervisor in this process, which may be on standby. */
     readonly supervisor: (network: string) => Effect.Effect<Supervisor, Conflict>
+    /** Like `supervisor`, but first waits for a network that is starting. Use it for an operator's command. */
     readonly claimed: Supervisors["claimed"]
     /** Stops all replays before the process shuts down. */
     readonly endReplays: Effect.Effect<void>

@@ -3,6 +3,7 @@ import { Effect, Result, Stream } from "effect"
 import type { Catalog } from "../definitions/catalog.ts"
 import { awaitSlice } from "../feed/time-slices.ts"
 import { type Cursor, isAfter, nextOf } from "../model/cursor.ts"
+import { isFixed } from "../storage/operations/lists.ts"
 import { covers, overlap, type PrunedHistory } from "../storage/operations/pruned-ranges.ts"
 import type { MatchToRetract } from "../storage/operations/rewind-preview.ts"
 import { Storage } from "../storage/storage.ts"
@@ -131,11 +132,10 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
   const ofLists = Effect.fnUntraced(function* ({ network, to, minted }: Rewind) {
     const from = nextOf(to)
     const marks = yield* storage.listMarks([network], 0, Number.MAX_SAFE_INTEGER)
-    // The mark of a change after the head is fixed, and has its `addsFrom` above `removesFrom`.
-    const movable = marks.filter(({ addsFrom, removesFrom }) => addsFrom <= removesFrom)
-    const later = movable.filter(({ addsFrom }) => addsFrom > from && from <= minted.primary)
+    const later = marks.filter((mark) => !isFixed(mark) && mark.addsFrom > from && from <= minted.primary)
     const grownUntil = new Map<string, number>()
     for (const [list, own] of Map.groupBy(later, (mark) => mark.list)) {
+      // `addedBy` returns null if the entries have added more values than its limit, here 0.
       const hasGrown = catalog.lists.all.get(list)?.addedBy(new Set(own.map(({ seq }) => seq)), 0) === null
       if (hasGrown)
         grownUntil.set(

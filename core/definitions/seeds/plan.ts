@@ -78,15 +78,14 @@ const isStored = (current: CurrentDefinitions, seed: Seed): boolean => {
 }
 
 const compareMembers = Effect.fnUntraced(function* (list: List | undefined, { add, remove }: ListChange) {
-  const isMember = (value: string) => list?.isMember(list.values.indexOf(value)) === true
   const added: Array<string> = []
   const removed: Array<string> = []
   const seen = new Set<string>()
   yield* inTurns(add, (value) => {
-    if (seen.size < seen.add(value).size && !isMember(value)) added.push(value)
+    if (seen.size < seen.add(value).size && !list?.has(value)) added.push(value)
   })
   yield* inTurns(remove, (value) => {
-    if (isMember(value)) removed.push(value)
+    if (list?.has(value)) removed.push(value)
   })
   const values = { added: added.length, removed: removed.length, adopted: seen.size - added.length }
   if (list === undefined || added.length + removed.length === 0) return { values, differences: [] }

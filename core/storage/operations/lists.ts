@@ -49,6 +49,8 @@ export interface ListMark {
   readonly isOpen: boolean
 }
 
+export const isFixed = ({ addsFrom, removesFrom }: ListMark): boolean => addsFrom > removesFrom
+
 export interface ListOperations {
   readonly listEntries: (after: number, limit: number) => Read<ReadonlyArray<ListEntry>>
   readonly listMarks: (networks: ReadonlyArray<string>, after: number, upTo: number) => Read<ReadonlyArray<ListMark>>

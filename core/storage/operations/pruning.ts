@@ -34,6 +34,7 @@ export const pruneSql = {
   oldestRecord: sql`SELECT primary_pos FROM source_records WHERE network = $1 AND record_key = $2
     ORDER BY primary_pos + 0 LIMIT 1`,
 
+  // Matches are swept by their key alone, so the other two parts of the place are passed through.
   sweep: sql`SELECT pk, CAST($4 AS bigint), CAST($5 AS bigint), CAST(coalesce(kept_primary, primary_pos) < $2 AS integer)
     FROM matches ${indexedBy("matches_unlisted")}
     WHERE network = $1 AND coalesce(position, ended_position) IS NULL AND pk > $3 ORDER BY pk LIMIT $6`,

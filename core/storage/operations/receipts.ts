@@ -114,7 +114,7 @@ export function* putReceipts(
   yield* run(receiptSql.endEarlierLives, network, ...lives)
 }
 
-/** A receipt as pruning scans it. `over`: the deliveries of the last match that changed it are pruned. */
+/** A receipt as pruning scans it. `over`: the last match that changed it has no undelivered row or dead letter. */
 export type SweptReceipt = readonly [
   primary: number,
   matchPk: number,

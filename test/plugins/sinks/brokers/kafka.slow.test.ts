@@ -53,7 +53,6 @@ const listen = (server: Server, host: string) =>
 describe("the kafka sink", async () => {
   const scope = Scope.makeUnsafe()
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
-  // The body of a skipped suite runs too.
   const shared = <A>(effect: Effect.Effect<A, never, Scope.Scope>) => Effect.runPromise(Scope.provide(effect, scope))
   const cluster = await shared(startMockCluster)
 

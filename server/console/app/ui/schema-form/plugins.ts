@@ -9,7 +9,6 @@ const PLUGINS = graphql(`
       source
       error
       destination
-      durable
       recognisesNodes
       configSchema
     }
