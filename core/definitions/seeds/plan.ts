@@ -27,6 +27,7 @@ import { changedValues, type Difference, differencesOf, itemsText } from "./diff
 import { fileOf, recordsOf } from "./origins.ts"
 import { type Deleted, ignoredWhilePruning, mayHoldSeeds, prunedBy, type PruneOptions, usesOfDeleted } from "./prune.ts"
 import type { ReadSeeds, Seed } from "./read.ts"
+import { renameWarnings } from "./renames.ts"
 
 /** How a list's members change. */
 export interface ValueCounts {
@@ -250,6 +251,7 @@ export const planSeeds = Effect.fnUntraced(function* (
   const steps = yield* stepsOf(current, set, deleted)
   const changes = steps.map(([change]) => change)
   const lost = lostSinks(catalog, set, deleted)
+  const seeded = new Set(seeds.filter(({ kind }) => kind === "monitor").map(idOf))
   const plan: SeedPlan = {
     id: revisionOf(steps),
     changes,
@@ -257,6 +259,7 @@ export const planSeeds = Effect.fnUntraced(function* (
     warnings: [
       ...warnings,
       ...lost.map((text) => `after this change, ${text}`),
+      ...renameWarnings(catalog, set, (id) => !seeded.has(id) && !deleted.monitor.has(id)),
       ...followedWarnings(current, seeds, changes),
     ],
   }

@@ -161,6 +161,22 @@ describe("pruning", () => {
     }),
   )
 
+  it.live("is advised if a renamed monitor would send each event twice", () =>
+    Effect.gen(function* () {
+      const { apply, resources } = yield* start()
+      yield* apply(base)
+      const warningsOf = (files: ReadonlyArray<SeedFile>, prune = false) =>
+        Effect.map(resources.applySeeds([network(), sink("out"), ...files], { prune, dryRun: true }), ({ warnings }) =>
+          warnings.filter((warning) => warning.includes("renamed")).join(),
+        )
+      assert.match(yield* warningsOf([monitor("new")]), /monitor "new" .* monitor "m".* twice.* --prune/)
+      assert.isEmpty(yield* warningsOf([monitor("new")], true))
+      assert.isEmpty(yield* warningsOf([monitor("new"), monitor("m")]))
+      assert.isEmpty(yield* warningsOf([monitor("new", { enabled: false })]))
+      assert.isEmpty(yield* warningsOf([monitor("new", { selector: { name: "Approval" } })]))
+    }),
+  )
+
   it.live("deletes every kind in the transaction that puts the rest, and the matches go on", () =>
     Effect.gen(function* () {
       const state = { writes: 0, fails: false }
