@@ -67,6 +67,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   yield '  Matches that were orphaned since are not retracted. Sinks with "resets": true get a reset.'
   if (takenOver === null) {
     yield "  Resources, lists and the audit log are as in the backup. Repeat later changes: an address that was added since is not watched."
+    yield "  Add such addresses with changeList, and pass the time of the backup as `since`, or their payments until then are missed."
     yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
   }
   yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
