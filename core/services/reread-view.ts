@@ -45,8 +45,8 @@ const problemsOf = ({ unknown, unknownCount, obstacles }: Withheld): ReadonlyArr
     unknownCount === 1
       ? "1 match was not sent because it is unknown whether the sink has it"
       : `${formatCount(unknownCount)} matches were not sent because it is unknown whether the sink has them`,
-    unknown.some(({ reason }) => reason === "EDITED")
-      ? "compare them with the receiver's records, because it may have those marked EDITED under a different id"
+    unknown.some(({ reason }) => reason === "EDITED" || reason === "RENAMED")
+      ? "compare them with the receiver's records, because it may have those marked EDITED or RENAMED under a different id"
       : "if the receiver ignores a match whose id it already has, backfill again with --send-unknown (sendUnknown)",
   ),
   ...inBlock(

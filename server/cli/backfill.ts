@@ -1,6 +1,6 @@
 import { Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { formatCount } from "../../core/base/format.ts"
+import { counted, formatCount } from "../../core/base/format.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, operation, print, send } from "./client/command.ts"
@@ -63,7 +63,7 @@ const summaryOf = (job: typeof Backfill.Type): string => {
   const reach = state === "DONE" ? `blocks ${from} to ${to}` : `${state.toLowerCase()} before block ${next}`
   const rows = skipped.map((range) => [`${range.from} to ${range.to}`, range.reason])
   return [
-    `${reach}: ${formatCount(matches)} matches for ${["the feed", ...sinks].join(", ")}`,
+    `${reach}: ${counted(matches, "match", "matches")} for ${["the feed", ...sinks].join(", ")}`,
     ...unknownOf(job),
     ...(remarks.length === 0 ? [] : [remarks.map(oneLine).join("\n")]),
     ...(rows.length === 0 ? [] : [table(["NOT READ", "REASON"], rows)]),

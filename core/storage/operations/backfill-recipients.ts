@@ -1,12 +1,13 @@
 /* Decides which sinks of a backfill provably lack a match. */
 import { type Emission, emissionOf, type NewMatch, type OpenedMatch } from "../../gates/emission.ts"
-import type { Cursor } from "../../model/cursor.ts"
+import { type Cursor, formatCursor } from "../../model/cursor.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { OUTBOX_SINK } from "../events.ts"
 import { LATENESS } from "../lateness.ts"
 import { cursorOf, type NetworkRow } from "../network-row.ts"
 import { all, type Queries, run } from "../queries.ts"
 import { anyOf, sql } from "../sql.ts"
+import { readFormerMonitors } from "./former-monitors.ts"
 import { matchRemovalSql } from "./match-removal.ts"
 import { covers, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
 import { hasFailed, isUnseen, type Recipient, recipientsOf } from "./recipients.ts"
@@ -181,15 +182,29 @@ export function* addressMatches(
   const matches = found.flat()
   if (matches.length === 0) return { emissions: [], withheld: [] }
   const pruned = yield* readPrunedHistory(network.id, monitor)
-  const lives = yield* newestLives(network.id, [...matches, ...matches.flatMap(({ lookalikes = [] }) => lookalikes)])
+  const cursors = matches.map(({ cursor }) => cursor)
+  const former = yield* readFormerMonitors(network.id, cursors)
+  const lives = yield* newestLives(network.id, [
+    ...matches,
+    ...matches.flatMap(({ lookalikes = [] }) => lookalikes),
+    ...former.flatMap((one) => [...one.matches.values()].flat()),
+  ])
   const replaced = yield* replaceUnseen(matches, lives)
   const withheld: Array<WithheldMatch> = []
+
+  const mayHaveFromFormer = (sink: string, cursor: Cursor): boolean =>
+    former.some((one) => {
+      const stored = one.matches.get(formatCursor(cursor))?.map(({ id }) => lives.get(id)) ?? [undefined]
+      // The range of a restore covers every block, so it says nothing about what this monitor has matched.
+      return stored.some((life) => !["lacks", "RESTORED"].includes(verdictOf(sink, cursor, life, one.pruned)))
+    })
 
   const goesTo = (match: BackfilledMatch, sink: string): boolean => {
     const judge = ({ id, cursor }: MatchKey) => verdictOf(sink, cursor, lives.get(id), pruned)
     let verdict = judge(match)
     if (verdict === "has") return false
     if (verdict !== "deadLetter" && match.lookalikes?.some((other) => judge(other) !== "lacks")) verdict = "EDITED"
+    if (verdict !== "deadLetter" && mayHaveFromFormer(sink, match.cursor)) verdict = "RENAMED"
     const reason = match.obstacle ?? verdict
     if (reason === "lacks" || (isDoubt(reason) && request?.sendUnknown === true)) return true
     withheld.push({ id: match.id, block: match.cursor.primary, sink, reason })

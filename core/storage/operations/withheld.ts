@@ -1,6 +1,6 @@
 /* The matches that a backfill has not sent to a sink that may lack them. */
 
-const DOUBTS = ["PRUNED", "RESTORED", "DISCARDED", "EDITED"] as const
+const DOUBTS = ["PRUNED", "RESTORED", "DISCARDED", "EDITED", "RENAMED"] as const
 
 /** Why it is unknown whether a sink has a match. */
 export type Doubt = (typeof DOUBTS)[number]

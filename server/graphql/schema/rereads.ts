@@ -33,6 +33,9 @@ const UnknownReasonType = builder.enumType("UnknownReason", {
     RESTORED: { description: "A restore has lost what was sent after its backup." },
     DISCARDED: { description: "Its delivery was discarded, and an attempt may have arrived." },
     EDITED: { description: "The sink may have the same event under a different id, from a selector of another kind." },
+    RENAMED: {
+      description: "The sink may have the same event under a different id, from a monitor that no longer runs.",
+    },
   } as const,
 })
 

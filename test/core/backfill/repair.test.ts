@@ -58,6 +58,25 @@ describe.each(DATABASES)("a repair on %s", (name) => {
     }),
   )
 
+  it.live.each(["deleted", "disabled", "pruned"])("holds back what a renamed monitor has sent: %s", (fate) =>
+    Effect.gen(function* () {
+      const [live, other] = [receiver("live"), receiver("other")]
+      const options = { chain: twoTokens(), monitor: { id: "old" }, sinks: [live.sink, other.sink] }
+      const world = yield* makeWorld(yield* newDatabase, options)
+      if (fate === "pruned") yield* world.prune(0)
+      yield* world.edit({ ...BOTH_TOKENS, id: "m" })
+      if (fate === "disabled") yield* world.edit({ enabled: false })
+      else yield* world.resources().deleteMonitor("old")
+
+      const job = yield* world.backfill({ ...REPAIR, sinks: ["live", "other"] })
+      assert.deepStrictEqual([live.words(), other.words()], [["+31", "+33", "+32"], plus(31, 33)])
+      assert.deepStrictEqual(unknownOf(job), ["31 live RENAMED", "33 live RENAMED"])
+      assert.notInclude(job.problems.join(), "--send-unknown")
+      yield* world.backfill({ ...REPAIR, from: 33, sendUnknown: true })
+      assert.deepStrictEqual(live.words().slice(3), ["+33"])
+    }),
+  )
+
   it.live("sends what was matched without a route, in its second life, and after its address has left the list", () =>
     Effect.gen(function* () {
       const live = receiver("live")

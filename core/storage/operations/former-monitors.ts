@@ -1,0 +1,53 @@
+/*
+ * The id of a monitor is part of the ids of its matches. So after a rename, a sink may hold an event under the id that
+ * the former monitor gave it. Nothing records a rename, so any monitor that the network no longer runs may be that one.
+ */
+import { type Cursor, formatCursor } from "../../model/cursor.ts"
+import { all, type Queries } from "../queries.ts"
+import { sql } from "../sql.ts"
+import { type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
+import { rewindPreviewSql } from "./rewind-preview.ts"
+
+export const formerMonitorSql = {
+  definitionOnNetwork: sql`SELECT definition FROM monitors WHERE network = $1 AND id = $2`,
+  matchesAtCursors: {
+    sqlite: `SELECT monitor, id, primary_pos, secondary_pos FROM matches INDEXED BY matches_identity
+      WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3`,
+    postgres: `SELECT n.* FROM unnest($2::bigint[], $3::bigint[]) u(p, s)
+      CROSS JOIN LATERAL (SELECT monitor, id, primary_pos, secondary_pos FROM matches
+        WHERE network = $1 AND primary_pos = u.p AND secondary_pos = u.s OFFSET 0) n`,
+  },
+}
+
+interface FormerMonitor {
+  readonly pruned: PrunedHistory
+  /** Its stored matches, by their formatted cursor. */
+  readonly matches: ReadonlyMap<string, ReadonlyArray<{ readonly id: string; readonly cursor: Cursor }>>
+}
+
+type MatchTuple = readonly [monitor: string, id: string, primary: number, secondary: number]
+
+/** The deleted, disabled and moved monitors that may have matched at these cursors. */
+export function* readFormerMonitors(network: string, at: ReadonlyArray<Cursor>): Queries<ReadonlyArray<FormerMonitor>> {
+  const cursors = [...new Map(at.map((cursor) => [formatCursor(cursor), cursor])).values()]
+  const [primaries, secondaries] = [cursors.map(({ primary }) => primary), cursors.map(({ secondary }) => secondary)]
+  const rows = yield* all<MatchTuple>(formerMonitorSql.matchesAtCursors, network, primaries, secondaries)
+  const stored = Map.groupBy(rows, ([monitor]) => monitor)
+  const first = primaries.reduce((a, b) => Math.min(a, b))
+  const pruned = yield* all<[monitor: string]>(rewindPreviewSql.prunedMonitors, network, first)
+
+  const former: Array<FormerMonitor> = []
+  for (const monitor of new Set([...stored.keys(), ...pruned.flat()])) {
+    const [row] = yield* all<[definition: string]>(formerMonitorSql.definitionOnNetwork, network, monitor)
+    if (row !== undefined && JSON.parse(row[0]).enabled) continue
+    const own = (stored.get(monitor) ?? []).map(([, id, primary, secondary]) => ({
+      id,
+      cursor: { primary, secondary },
+    }))
+    former.push({
+      pruned: yield* readPrunedHistory(network, monitor),
+      matches: Map.groupBy(own, ({ cursor }) => formatCursor(cursor)),
+    })
+  }
+  return former
+}
