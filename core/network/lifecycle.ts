@@ -9,11 +9,11 @@
  *   Paused       only retractions, replays and the    a resume, Requeued, ended alerts,   PAUSED
  *                ends of alerts go out                Change, Rewind, Stop
  *   Running      the pipeline is open; the source     a reorganisation, a pause, Change,  STARTING, RUNNING,
- *                runs whenever the network is ready   Rewind, Stop, ForkGone              FAILED, DRAINING
- *   Recovering   wait after a fault or ForkGone       the delay, any command**            STARTING
+ *                runs whenever the network is ready   Rewind, Stop, StaleBatch            FAILED, DRAINING
+ *   Recovering   wait after a fault or StaleBatch     the delay, any command**            STARTING
  *
  *   * Only a shutdown. A deletion waits for the retractions.
- *   ** Except SourceEnded and ForkGone, which come from the run that has ended.
+ *   ** Except SourceEnded and StaleBatch, which come from the run that has ended.
  *
  * In a cluster, Move also ends each state of the owner, and a standby claims only when `Placement` advises it.
  *
@@ -91,7 +91,7 @@ const endsState = (state: State, { _tag: command }: Command, { ending, paused }:
       return true
     case "Recovering":
       // The run that has just ended must not cut the wait short.
-      return command !== "SourceEnded" && command !== "ForkGone"
+      return command !== "SourceEnded" && command !== "StaleBatch"
     case "RollingBack":
     case "Finishing":
       return ending === "leave"
@@ -99,7 +99,7 @@ const endsState = (state: State, { _tag: command }: Command, { ending, paused }:
       return ending !== null || !paused || command === "Requeued"
     case "Running":
       if (command === "SourceEnded") return state.run.reorganisation() !== null
-      return command === "Stop" || command === "ForkGone" || (command === "Refresh" && paused)
+      return command === "Stop" || command === "StaleBatch" || (command === "Refresh" && paused)
   }
 }
 
@@ -127,7 +127,7 @@ export const makeLifecycle = Effect.gen(function* () {
   /** Held while a pipeline opens and while rows are requeued, so that the pipeline gets each row exactly once. */
   const opening = yield* Semaphore.make(1)
   const reloadMonitors = supervised.reloadMonitors.pipe(untilStored(status))
-  const forkDelay = new RestartDelay()
+  const staleDelay = new RestartDelay()
   let tenure: Tenure | null = null
   let replaysEnded = false
   let isFinished = false
@@ -265,9 +265,9 @@ export const makeLifecycle = Effect.gen(function* () {
     const untilEnded = (run: PipelineRun) =>
       Effect.tap(stayIn({ _tag: "Running", run }), (command) => leaveRunning(run, replays, command))
     const command = yield* (yield* Senders).during(withPipelineRun(opening, untilEnded))
-    forkDelay.ranFor((yield* Clock.currentTimeMillis) - startedAt)
+    staleDelay.ranFor((yield* Clock.currentTimeMillis) - startedAt)
     // A node that alternates between two forks would otherwise restart the network without a pause.
-    if (command._tag === "ForkGone") yield* waitIn("Recovering", Effect.sleep(forkDelay.nextMs()))
+    if (command._tag === "StaleBatch") yield* waitIn("Recovering", Effect.sleep(staleDelay.nextMs()))
   })
 
   /** Drains as much as the command that ended Running calls for. */
@@ -294,7 +294,7 @@ export const makeLifecycle = Effect.gen(function* () {
         `not everything was delivered within ${drainTimeoutMs} ms; the rest is sent at the next start`,
       )
     } else {
-      // A pause or ForkGone: only the attempts in flight finish, and replays continue.
+      // A pause or StaleBatch: only the attempts in flight finish, and replays continue.
       yield* run.drain(drainMs(), beforeAll)
     }
   })

@@ -19,8 +19,8 @@ export type Command =
   /** Dead letters became undelivered again while no pipeline was open. */
   | { readonly _tag: "Requeued" }
   | { readonly _tag: "SourceEnded" }
-  /** The open pipeline has given up a batch whose fork is gone, and mints nothing more. Nothing is stored for this. */
-  | { readonly _tag: "ForkGone" }
+  /** The open pipeline has given up a batch, and mints nothing more. Nothing is stored for this. */
+  | { readonly _tag: "StaleBatch" }
 
 /** Any fiber may send. Only the lifecycle receives. */
 export interface Mailbox {

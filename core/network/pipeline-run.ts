@@ -5,7 +5,7 @@ import type { Cursor } from "../model/cursor.ts"
 import { sourceRevisionOf } from "../model/resource.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
-import type { ForkGone } from "../pipeline/alerts/block-times.ts"
+import type { StaleBatch } from "../pipeline/stale-batch.ts"
 import { NetworkMonitors } from "../pipeline/monitors.ts"
 import { makePipeline, type Pipeline } from "../pipeline/pipeline.ts"
 import type { PluginRefused, SourceRefused, SourceUnavailable } from "../plugin/error.ts"
@@ -60,13 +60,13 @@ const openPipeline = Effect.gen(function* () {
     condition.checkpoint = { network, cursor, updatedAt }
     return hub.checkpoint(condition.checkpoint)
   }
-  const onForkGone = ({ message }: ForkGone) =>
-    Effect.andThen(Effect.logInfo(`${message}; reading them again`), mailbox.send({ _tag: "ForkGone" }))
+  const onStaleBatch = ({ message }: StaleBatch) =>
+    Effect.andThen(Effect.logInfo(`${message}; reading them again`), mailbox.send({ _tag: "StaleBatch" }))
   yield* settleDeletedSinks
   const { owner, status } = yield* OwnedNetwork
   // Gates need the marks before the source runs.
   yield* catalog.lists.loadMarks(owner).pipe(untilStored(status))
-  condition.pipeline = yield* makePipeline(onCheckpoint, onForkGone).pipe(
+  condition.pipeline = yield* makePipeline(onCheckpoint, onStaleBatch).pipe(
     Effect.provideService(NetworkMonitors, catalogMonitors(catalog, sinks, network, interests)),
   )
   return condition.pipeline

@@ -12,7 +12,7 @@ import { exposeBuffer } from "../ownership/metrics.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { SourceBatch } from "../plugin/source.ts"
 import { type BackfillStep, type DeliveryRow, Storage } from "../storage/storage.ts"
-import type { ForkGone } from "./alerts/block-times.ts"
+import type { StaleBatch } from "./stale-batch.ts"
 import { makeCheckpointWriter } from "./checkpoint-writer.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
@@ -49,10 +49,10 @@ export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAle
 
 const slotKey = (cursor: Cursor): string => `${cursor.primary}:${cursor.secondary}`
 
-/** @param onForkGone runs when a batch cannot be completed. Nothing more is minted, but deliveries continue. */
+/** @param onStaleBatch runs when a batch cannot be completed. Nothing more is minted, but deliveries continue. */
 export const makePipeline = Effect.fnUntraced(function* (
   onCheckpoint: (cursor: Cursor, at: number) => Effect.Effect<void>,
-  onForkGone: (gone: ForkGone) => Effect.Effect<void>,
+  onStaleBatch: (stale: StaleBatch) => Effect.Effect<void>,
 ): Effect.fn.Return<Pipeline, NetworkFault, Scope.Scope | DeliveryServices | NetworkMonitors> {
   // No command is handled while a pipeline opens, so an outage fails these reads instead of delaying them.
   const plain = yield* Storage
@@ -171,7 +171,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     // Concurrently, so that a slow sink does not delay the backlogs of the others.
     Effect.forEach(sinksWithBacklog, readBack, { concurrency: "unbounded", discard: true }).pipe(
       Effect.andThen(processor.run),
-      Effect.catchTag("ForkGone", onForkGone),
+      Effect.catchTag("StaleBatch", onStaleBatch),
     ),
   )
 

@@ -9,7 +9,7 @@ import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../plugin/t
 import type { BackfillStep, LateMintInput, NewMatch, StateChanges, Storage } from "../storage/storage.ts"
 import { ActivityCounter } from "./activity.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
-import { BlockTimes, type ForkGone } from "./alerts/block-times.ts"
+import { BlockTimes } from "./alerts/block-times.ts"
 import type { Changes } from "./alerts/fold.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks, LARGE_BATCH, matchInSteps } from "./chunks.ts"
@@ -21,6 +21,7 @@ import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, type Effective, isAmong, type Progress, splitAt } from "./progress.ts"
 import { withSilences } from "./silences.ts"
 import { makeSkippedReporter } from "./skipped.ts"
+import { StaleBatch } from "./stale-batch.ts"
 
 /** Matches what the source emits, mints it, and enqueues the rows for the sink workers. */
 export interface Processor {
@@ -33,7 +34,7 @@ export interface Processor {
   readonly useSource: (source: BlockTimes["source"]) => void
   /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
   readonly resolveEndedAlerts: () => void
-  readonly run: Effect.Effect<void, NetworkFault | ForkGone, OwnedNetwork>
+  readonly run: Effect.Effect<void, NetworkFault | StaleBatch, OwnedNetwork>
   /** Signals that no more batches follow. `run` ends when all are minted and enqueued. */
   readonly end: Effect.Effect<void>
   /** Succeeds when everything emitted so far is minted. */
@@ -108,6 +109,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   let pending: Pending | null = null
   /** The end of the last matched batch, written or not; null before the first. */
   let position: Cursor | null = null
+  /** The revision of the lists when the last batch began to be matched. */
+  let listRevision: number | undefined
 
   const minting = (matches: ReadonlyArray<NewMatch>): SpanOptions => ({
     attributes: { "blockwatcher.network": network, "blockwatcher.matches": matches.length },
@@ -168,10 +171,16 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       offer,
       durable,
       checkpoint,
+      listRevision,
       activity: activity.takeForMint(now),
       traceparent: traceparentOf(span),
       effective: effective.map(({ monitor: { id, matchRevision }, from }) => ({ monitor: id, matchRevision, from })),
     })
+    if (minted.isRefused)
+      return yield* new StaleBatch({
+        block: upTo.primary,
+        message: `a list changed while the blocks up to ${upTo.primary} were matched`,
+      })
     activity.minted(minted.uncounted ?? [], now)
     options.onMinted(upTo)
     if (matches.length > 0) metrics.minted(matches, minted, yield* Clock.currentTimeMillis)
@@ -300,6 +309,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       metrics.age("seen", batch.events.at(-1)!.time, yield* Clock.currentTimeMillis)
     }
     const monitors = interests.take(batch.interests)
+    const usingLists = interests.useLists ? monitors.values().find(({ lists }) => lists !== undefined) : undefined
+    listRevision = usingLists?.lists?.marks?.revision
     if (batch.decoding !== undefined)
       yield* skipped.store(yield* noteDecoding(monitors, batch.decoding, batch.upTo.primary))
     if (batch.undecodable) metrics.count("undecodable", batch.undecodable)
@@ -400,7 +411,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     },
   })
 
-  const handle = (message: Message): Effect.Effect<void, NetworkFault | ForkGone, OwnedNetwork> => {
+  const handle = (message: Message): Effect.Effect<void, NetworkFault | StaleBatch, OwnedNetwork> => {
     if (message._tag === "Resolve") return alerts.resolveEnded
     if (message._tag === "Backfill") {
       const minted = mintLate({ anchors: [], matches: [], backfill: message.step })

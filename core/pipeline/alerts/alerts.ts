@@ -9,7 +9,8 @@ import { noteFinding } from "../findings.ts"
 import type { CompiledMonitor, MatchReport, Observation } from "../matcher.ts"
 import { NetworkMonitors } from "../monitors.ts"
 import { foldBatch, readStates } from "./batch.ts"
-import type { BlockTimes, ForkGone } from "./block-times.ts"
+import type { StaleBatch } from "../stale-batch.ts"
+import type { BlockTimes } from "./block-times.ts"
 import { clockStart } from "./clock-start.ts"
 import { resolveEndedSeries } from "./ended.ts"
 import { type Changes, Fold, type OpenSeries } from "./fold.ts"
@@ -200,7 +201,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       all: Monitors,
       beginOf: (monitor: CompiledMonitor) => Cursor | null,
       matched: MatchReport,
-    ): Effect.fn.Return<Changes, NetworkFault | ForkGone, OwnedNetwork> {
+    ): Effect.fn.Return<Changes, NetworkFault | StaleBatch, OwnedNetwork> {
       const { batch, before } = input
       nextPrimary = nextOf(before)
       yield* openSeries(all, (monitor) => beginOf(monitor) !== null)

@@ -1,18 +1,15 @@
-import { Effect, Schedule, Schema } from "effect"
+import { Effect, Schedule } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import type { BlockTime } from "../../model/block-time.ts"
 import type { NetworkStatus } from "../../ownership/status.ts"
 import { type SourceError, SourceRefused } from "../../plugin/error.ts"
 import type { Anchor, Source, SourceBatch } from "../../plugin/source.ts"
+import { StaleBatch } from "../stale-batch.ts"
 
 const backoff = backoffSchedule(250, 10_000).pipe(Schedule.jittered)
 
-/** The batch that ends in `block` cannot be completed, and must be read again. It is an ordinary reorganisation. */
-export class ForkGone extends Schema.TaggedError<ForkGone>()("ForkGone", { block: Schema.Int }) {
-  override get message() {
-    return `block ${this.block} was replaced while a gate read the times of the blocks before it`
-  }
-}
+const forkGone = (block: number) =>
+  new StaleBatch({ block, message: `block ${block} was replaced while a gate read the times of the blocks before it` })
 
 /** The times of the blocks of the current batch. The source is asked for those that the batch does not tell. */
 export class BlockTimes {
@@ -37,10 +34,10 @@ export class BlockTimes {
   }
 
   /** Waits until the source answers from the fork of `end`, by default the batch's. A match may name this block. */
-  readonly at = (primary: number, end = this.#end): Effect.Effect<BlockTime, ForkGone> => {
+  readonly at = (primary: number, end = this.#end): Effect.Effect<BlockTime, StaleBatch> => {
     const read = this.#read(primary, end).pipe(Effect.catch((error) => this.#goneOrFail(end, error)))
     return Effect.flatMap(this.#untilRead(read), (found) =>
-      found instanceof ForkGone ? Effect.fail(found) : Effect.succeed(found),
+      found instanceof StaleBatch ? Effect.fail(found) : Effect.succeed(found),
     ).pipe(Effect.tap((block) => Effect.sync(() => this.#known.set(primary, block))))
   }
 
@@ -54,13 +51,11 @@ export class BlockTimes {
   }
 
   /** Succeeds if a read failed because `end` was replaced, which a retry cannot fix. Otherwise fails with its error. */
-  #goneOrFail(end: Anchor | undefined, error: SourceError): Effect.Effect<ForkGone, SourceError> {
+  #goneOrFail(end: Anchor | undefined, error: SourceError): Effect.Effect<StaleBatch, SourceError> {
     if (end === undefined || this.source.blockAt === undefined) return Effect.fail(error)
     return this.source.blockAt(end.primary).pipe(
       Effect.mapError(() => error),
-      Effect.flatMap(({ hash }) =>
-        hash === end.hash ? Effect.fail(error) : Effect.succeed(new ForkGone({ block: end.primary })),
-      ),
+      Effect.flatMap(({ hash }) => (hash === end.hash ? Effect.fail(error) : Effect.succeed(forkGone(end.primary)))),
     )
   }
 

@@ -2,6 +2,7 @@ import type { Effect } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import type { NetworkFault } from "../../ownership/owned-network.ts"
 import type { Anchor, SourceBatch } from "../../plugin/source.ts"
+import type { StaleBatch } from "../stale-batch.ts"
 import type { BlockTimes } from "./block-times.ts"
 import type { ClockStart } from "./clock-start.ts"
 import type { Changes, Fold, OpenSeries } from "./fold.ts"
@@ -18,5 +19,9 @@ export interface Pass {
   readonly repeatOf: (monitor: string) => number | null
   readonly clockStartOf: (monitor: string) => ClockStart
   /** Stores a part of the batch, with `anchors` in addition to the batch's own. */
-  readonly mint: (upTo: Cursor, changes: Changes, anchors?: ReadonlyArray<Anchor>) => Effect.Effect<void, NetworkFault>
+  readonly mint: (
+    upTo: Cursor,
+    changes: Changes,
+    anchors?: ReadonlyArray<Anchor>,
+  ) => Effect.Effect<void, NetworkFault | StaleBatch>
 }

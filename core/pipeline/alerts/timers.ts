@@ -4,7 +4,7 @@ import type { NetworkFault, OwnedNetwork } from "../../ownership/owned-network.t
 import { remindedAt } from "../../storage/operations/alerts.ts"
 import type { KeyState } from "../../storage/storage.ts"
 import { MINT } from "../chunks.ts"
-import type { ForkGone } from "./block-times.ts"
+import type { StaleBatch } from "../stale-batch.ts"
 import type { DueBlock, Fold, OpenSeries } from "./fold.ts"
 import { isUnlisted } from "./key-lists.ts"
 import { removeKeysDuringFold } from "./keys.ts"
@@ -60,11 +60,11 @@ export const timersOf = (
 }
 
 interface Timeline {
-  readonly blockAt: (primary: number) => Effect.Effect<BlockTime, ForkGone>
+  readonly blockAt: (primary: number) => Effect.Effect<BlockTime, StaleBatch>
   /** The first primary whose events of this series are still to come. Its timers stop before that. */
   readonly stopOf?: (series: OpenSeries) => number
   /** Stores the changes of the fold, which reach to the end of this primary. `fired` is set if timers fired there. */
-  readonly store: (primary: number, fired?: DueBlock) => Effect.Effect<void, NetworkFault>
+  readonly store: (primary: number, fired?: DueBlock) => Effect.Effect<void, NetworkFault | StaleBatch>
 }
 
 /**

@@ -19,6 +19,8 @@ export interface MintInput extends Partial<EventTerms> {
   /** In cursor order. */
   readonly matches: ReadonlyArray<NewMatch>
   readonly states?: StateChanges | undefined
+  /** The newest entry of the lists that the matches were made with. Not set if no monitor uses a list. */
+  readonly listRevision?: number | undefined
   /** How many rows each sink's idle worker can take now. That many are minted as `offered`. */
   readonly offer: ReadonlyMap<string, number>
   /** Sinks with a durable buffer. The checkpoint does not wait for their deliveries. */
@@ -53,7 +55,7 @@ export interface Minted {
   /** The feed position after the mint. `shown` is the number of new feed items. */
   readonly feedPosition: number
   readonly shown: number
-  /** Set if the step of a backfill was not stored, because it is outdated or of another fork. */
+  /** Set if the batch or the step of a backfill was not stored, because it is outdated or of another fork. */
   readonly isRefused?: true
   /** The new matches that partial `activity` left out, if there are any. */
   readonly uncounted?: ReadonlyArray<NewMatch>

@@ -11,7 +11,7 @@ import { NetworkMetrics } from "../../../core/ownership/metrics.ts"
 import { type NetworkFault, OwnedNetwork } from "../../../core/ownership/owned-network.ts"
 import { NetworkStatus } from "../../../core/ownership/status.ts"
 import type { RetryingStorage } from "../../../core/ownership/until-stored.ts"
-import type { ForkGone } from "../../../core/pipeline/alerts/block-times.ts"
+import type { StaleBatch } from "../../../core/pipeline/stale-batch.ts"
 import { InterestVersions } from "../../../core/pipeline/interest-versions.ts"
 import { NetworkMonitors } from "../../../core/pipeline/monitors.ts"
 import { makeProcessor, type Processor } from "../../../core/pipeline/processor.ts"
@@ -99,7 +99,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
       onPredicateFailure: () => {},
     }),
   )
-  let running: { processor: Processor; fiber: Fiber.Fiber<void, NetworkFault | ForkGone> } = yield* open
+  let running: { processor: Processor; fiber: Fiber.Fiber<void, NetworkFault | StaleBatch> } = yield* open
   const restart = Effect.gen(function* () {
     yield* Fiber.interrupt(running.fiber)
     minted = (yield* storage.pipeline(network))!.minted!

@@ -3,6 +3,7 @@ import type { Cursor } from "../../../model/cursor.ts"
 import { distinct, type Emission, emissionOf } from "../../../gates/emission.ts"
 import { latenessOf } from "../../lateness.ts"
 import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
+import { refuseOvertaken } from "../../operations/list-fence.ts"
 import { keepRecords } from "../../operations/networks.ts"
 import type { LateMintInput, Minted, MintInput, NewMatch } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
@@ -143,6 +144,8 @@ export const mint = Effect.fnUntraced(function* (
   now: number,
 ): Effect.fn.Return<Minted, QueryFailed> {
   const { session, network } = group
+  const refusal = yield* runQueries(session, refuseOvertaken(network, input))
+  if (refusal !== null) return refusal
   // A statement may change a row only once, so the last anchor for a height wins.
   const anchors = [...new Map(input.anchors.map(({ primary, hash }) => [primary, hash]))]
   if (anchors.length > 0) {

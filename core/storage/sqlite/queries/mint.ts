@@ -3,6 +3,7 @@ import { distinct, type Emission, emissionOf, type OpenedMatch } from "../../../
 import { latenessOf } from "../../lateness.ts"
 import { countRows, rowsOf, type RowTerms } from "../../minted-rows.ts"
 import type { NetworkRow } from "../../network-row.ts"
+import { refuseOvertaken } from "../../operations/list-fence.ts"
 import { keepRecords } from "../../operations/networks.ts"
 import type { LateMintInput, Minted, MintInput, NewMatch } from "../../storage.ts"
 import { bulkInsert } from "./bulk-insert.ts"
@@ -136,6 +137,8 @@ export const makeMint = (native: Native) => {
 
   return {
     mint: (group: Group, network: NetworkRow, input: MintInput, now: number): Minted => {
+      const refusal = runQueries(refuseOvertaken(network, input))
+      if (refusal !== null) return refusal
       const anchors = anchorRows()
       for (const { primary, hash } of input.anchors) anchors.add(network.id, primary, hash)
       anchors.flush()
