@@ -76,7 +76,10 @@ export const downgrade = Command.make(
     const migration = yield* database.downgrade(file)
     yield* Console.log(
       `Downgraded ${database.name} to migration ${migration}. Start the previous release now: this version would upgrade it again.\n` +
-        `What that release cannot store is now only in the backup ${file}. That includes the title, severity, labels and message of monitors, the names and explorer of networks, and the format of log sinks.`,
+        `What that release cannot store is now only in the backup ${file}.` +
+        (migration === "0007-rules"
+          ? " That includes the title, severity, labels and message of monitors, the names and explorer of networks, and the format of log sinks."
+          : ""),
     )
     const { unsupportedAt } = yield* Effect.promise(() => import("../../core/storage/backup/unsupported.ts"))
     const unsupported = yield* unsupportedAt(migration, file)

@@ -1,4 +1,5 @@
 import { Migration } from "@mikro-orm/migrations"
+import { type Cursor, isAfter, MAX_SECONDARY } from "../../model/cursor.ts"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
@@ -18,13 +19,74 @@ export const statements: Statements = ({ text }) => [
   `alter table rereads add column withheld ${text}`,
 ]
 
+/** The networks that have not reached an addition after the head. The earlier release would let it count at once. */
+const BEFORE_BOUNDARY = `select m.network, max(m.adds_from) - 1 as head from list_marks m
+  join list_entries e on e.seq = m.seq left join pipelines p on p.network = m.network
+  where e.kind = 'add' and m.adds_from > m.removes_from and (
+    (coalesce(p.minted_primary, -1), coalesce(p.minted_secondary, 0)) < (m.adds_from - 1, ${MAX_SECONDARY})
+    or exists (select 1 from invalidations i
+      where i.network = m.network and (i.from_primary, i.from_secondary) < (m.adds_from - 1, ${MAX_SECONDARY})))
+  group by m.network order by m.network`
+
+/** The records of evm-rpc that stand for a page of deferrals. */
+const PAGES = `select r.network, r.value, p.minted_primary, p.minted_secondary from source_records r
+  join pipelines p on p.network = r.network where r.record_key = 'deferred' and r.value like '["%","page %'`
+
+interface Deferral {
+  readonly interest: string
+  readonly revision: string | null
+  readonly cursor: Cursor
+  readonly hash: string
+  readonly size: number
+}
+
 /** Adds what a backfill needs to prove that a sink lacks a match. */
 export class Repairs extends Migration {
   override up(): void {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  override down(): void {
+  /** The earlier release knows no pages, and needs a record for each deferral. */
+  async #unpackDeferrals(): Promise<void> {
+    for (const { network, value, minted_primary, minted_secondary } of await this.execute(PAGES)) {
+      const key = `deferred ${JSON.parse(value)[1]}`
+      const [page] = await this.execute("select value from source_answers where network = ? and answer_key = ?", [
+        network,
+        key,
+      ])
+      // Its record stays, so that the earlier release reports a skipped block.
+      if (page === undefined) continue
+      // A page keeps what a rollback has orphaned until the source runs again.
+      const minted = { primary: Number(minted_primary), secondary: Number(minted_secondary) }
+      const records = (JSON.parse(page["value"]) as ReadonlyArray<Deferral>)
+        .filter(({ cursor }) => !isAfter(cursor, minted))
+        .map(({ interest, revision, cursor: { primary, secondary }, hash, size }) => [
+          network,
+          JSON.stringify([interest, revision, hash, secondary, size]),
+          primary,
+          secondary,
+        ])
+      await this.execute("delete from source_records where network = ? and record_key = 'deferred' and value = ?", [
+        network,
+        value,
+      ])
+      if (records.length === 0) continue
+      const rows = records.map(() => "(?, 'deferred', ?, ?, ?)").join()
+      await this.execute(`insert into source_records values ${rows} on conflict do nothing`, records.flat())
+    }
+  }
+
+  override async down(): Promise<void> {
+    const waits = (await this.execute(BEFORE_BOUNDARY)).map(
+      ({ network, head }) => `network "${network}" has read block ${head}`,
+    )
+    if (waits.length > 0) {
+      throw new Error(
+        "the previous release would apply a list's change with afterHead too early, so a payment could match twice. " +
+          `Run this version until ${waits.join(" and ")}, then try again`,
+      )
+    }
+    await this.#unpackDeferrals()
     const dialect = dialectOf(this.driver)
     const [least, greatest] = dialect.database === "sqlite" ? ["min", "max"] : ["least", "greatest"]
     // The earlier release refuses a backfill in these ranges, but only before the backfill has begun.

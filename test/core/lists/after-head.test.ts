@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect } from "effect"
-import { AuditLog } from "../../../core/index.ts"
+import { Context, Effect, Latch, Layer } from "effect"
+import { AuditLog, Storage } from "../../../core/index.ts"
 import { endOf } from "../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
@@ -9,7 +9,8 @@ import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { allTransfers, sourceThatRuns } from "../../support/scripted-network.ts"
 import { ScriptedFeed } from "../../support/scripted-source.ts"
 import { waitFor } from "../../support/wait.ts"
-import { addresses, makeWorld, pay, payments, timeOf } from "./world.ts"
+import { DATABASES, newPath, onNewPostgres, onSqlite } from "../storage/backup/databases.ts"
+import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
 
 const config = { confirmations: 3 }
 const SWAP = { remove: addresses(1), add: addresses(2), afterHead: true }
@@ -110,6 +111,62 @@ describe("a change of a list with afterHead", () => {
         (yield* lists).map(({ values }) => values()),
         [addresses(1), ["ann"]],
       )
+    }),
+  )
+})
+
+describe.each(DATABASES)("a move to another list on %s", (name) => {
+  const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
+  const MOVE = { remove: addresses(1), moveTo: "cold", afterHead: true }
+  const twoLists = {
+    lists: { deposits: addresses(1), cold: addresses(2) },
+    monitors: [payments, monitor("cold", { ...TRANSFERS, args: { to: { list: "cold" } } })],
+  }
+
+  it.live("counts once in a block that is mined and matched before it commits", () =>
+    Effect.gen(function* () {
+      const storage = Context.get(yield* Layer.build((yield* newDatabase).storage), Storage)
+      const chain = new SimulatedChain().mine(1)
+      const [matched, committed] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+      const database = Layer.succeed(Storage, {
+        ...storage,
+        mint: Effect.fnUntraced(function* (owner, input) {
+          if (input.matches.length > 0) yield* Effect.andThen(matched.open, committed.await)
+          return yield* storage.mint(owner, input)
+        }),
+        change: Effect.fnUntraced(function* (changes) {
+          if (changes.lists?.[0]?.heads === undefined) return yield* storage.change(changes)
+          chain.mine(1, pay(1))
+          yield* matched.await
+          return yield* Effect.tap(storage.change(changes), committed.open)
+        }),
+      })
+      const { start, receives, marks } = yield* makeWorld({ ...twoLists, chain, database })
+      const { changeList, caughtUp } = yield* start()
+      yield* caughtUp
+      yield* changeList("deposits", MOVE)
+      chain.mine(1, pay(1))
+      yield* waitFor("the change is read", marks, (all) => !all.some(({ isOpen }) => isOpen))
+      yield* receives("cold 2001", "cold 3001")
+    }),
+  )
+
+  it.live("refuses a downgrade until the network has reached it", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      const chain = new SimulatedChain().mine(4)
+      const run = Effect.gen(function* () {
+        const { start } = yield* makeWorld({ ...twoLists, chain, config, database: database.storage })
+        const { changeList, runtime } = yield* start()
+        yield* waitForCheckpoint(runtime, "net", chain.head.number - 3)
+        yield* changeList("deposits", MOVE)
+      }).pipe(Effect.scoped)
+      const downgrade = Effect.flatMap(newPath, database.downgrade)
+      yield* run
+      assert.include((yield* Effect.flip(downgrade)).message, 'until network "net" has read block 4')
+      chain.mine(3)
+      yield* run
+      assert.strictEqual(yield* downgrade, "0018-resource-changes")
     }),
   )
 })

@@ -8,7 +8,7 @@ const PAGE_LENGTH = 500
 
 /**
  * A page is recorded like its first deferral, with the size of all, and with its last block and checksum in place of the
- * revision. A release that knows no pages therefore reports a skipped block.
+ * revision. A downgrade unpacks the pages: see migration 0019.
  */
 const PAGE = /^page (\d+) /
 
