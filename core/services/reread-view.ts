@@ -1,5 +1,5 @@
 import { formatCount } from "../base/format.ts"
-import type { UnknownMatch, Withheld } from "../storage/operations/withheld.ts"
+import { mayHaveOtherId, type UnknownMatch, type Withheld } from "../storage/operations/withheld.ts"
 import type { Reread, RereadFindings } from "../storage/storage.ts"
 
 /** The newest backfill of a monitor, or the newest recheck of a network. */
@@ -45,7 +45,7 @@ const problemsOf = ({ unknown, unknownCount, obstacles }: Withheld): ReadonlyArr
     unknownCount === 1
       ? "1 match was not sent because it is unknown whether the sink has it"
       : `${formatCount(unknownCount)} matches were not sent because it is unknown whether the sink has them`,
-    unknown.some(({ reason }) => reason === "EDITED" || reason === "RENAMED")
+    unknown.some(mayHaveOtherId)
       ? "compare them with the receiver's records, because it may have those marked EDITED or RENAMED under a different id"
       : "if the receiver ignores a match whose id it already has, backfill again with --send-unknown (sendUnknown)",
   ),

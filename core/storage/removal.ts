@@ -1,8 +1,9 @@
 import { setImmediate } from "node:timers/promises"
 import type { EntityManager } from "@mikro-orm/core"
 import { matchType, OUTBOX_SINK } from "./events.ts"
+import { NETWORK_DELETED } from "./operations/pruned-ranges.ts"
 import { execute, select } from "./orm.ts"
-import { among, JOIN, ROW_ID, type Sql, sql } from "./sql.ts"
+import { among, GREATEST, JOIN, LEAST, ROW_ID, type Sql, sql } from "./sql.ts"
 
 export type DeletedResource = { readonly sink: string } | { readonly monitor: string }
 
@@ -36,7 +37,6 @@ const SMALL_TABLES = [
   "invalidations",
   "feed_trims",
   "rereads",
-  "pruned_ranges",
   "pruned_matches",
   "sink_activity",
   "monitor_activity",
@@ -52,8 +52,34 @@ const RESET_NETWORK = `UPDATE pipelines SET epoch = epoch + 1, deleted = 1,
   checkpoint_at = 0, start_primary = NULL, start_secondary = NULL, high_primary = NULL, swept_primary = NULL,
   pruned_primary = NULL, paused = 0, invalidations = 0, lease_until = 0, lease_owner = NULL WHERE network = ?`
 
+/** @param rows a table with a condition. `from` and `to` are its columns. */
+const widenDeleted = (from: string, to: string, rows: string): Sql =>
+  sql`INSERT INTO pruned_ranges AS r (network, monitor, period, from_primary, to_primary)
+    SELECT network, monitor, ${String(NETWORK_DELETED)}, min(${from}), max(${to}) FROM ${rows} GROUP BY network, monitor
+    ON CONFLICT (network, monitor, period) DO UPDATE SET from_primary = ${LEAST}(r.from_primary, excluded.from_primary),
+      to_primary = ${GREATEST}(r.to_primary, excluded.to_primary)`
+
+/** Leaves the range of each monitor's matches, because a new network with this id gives them the same ids. */
+const noteMatches = async (em: EntityManager, database: keyof Sql, network: string): Promise<void> => {
+  for (const table of ["pruned_ranges", "pruned_matches"]) {
+    await execute(em, widenDeleted("from_primary", "to_primary", `${table} WHERE network = ?`)[database], network)
+  }
+  await execute(em, "DELETE FROM pruned_ranges WHERE network = ? AND period <> ?", network, NETWORK_DELETED)
+  const rest = "matches WHERE network = ? AND primary_pos > ?"
+  const endOfChunk = `SELECT primary_pos FROM ${rest} ORDER BY primary_pos LIMIT 1 OFFSET ${CHUNK[database]}`
+  const noteChunk = widenDeleted("primary_pos", "primary_pos", `${rest} AND primary_pos <= ?`)[database]
+  for (let after = Number.MIN_SAFE_INTEGER; after < Number.MAX_SAFE_INTEGER;) {
+    const [end] = await select(em, endOfChunk, network, after)
+    const upTo = Number(end?.["primary_pos"] ?? Number.MAX_SAFE_INTEGER)
+    await execute(em, noteChunk, network, after, upTo)
+    after = upTo
+    await setImmediate()
+  }
+}
+
 /**
- * Removes all rows of a network in the current transaction. Its row in `pipelines` is only reset.
+ * Removes the rows of a network in the current transaction, except what `noteMatches` leaves. Its row in `pipelines` is
+ * only reset.
  * @param deleteRows deletes the network's rows from a large table that has an index on `primary_pos`
  */
 export const removeNetwork = async (
@@ -62,6 +88,7 @@ export const removeNetwork = async (
   network: string,
   deleteRows: (table: string) => Promise<void>,
 ): Promise<void> => {
+  await noteMatches(em, database, network)
   await deleteRows("deliveries")
   const events = OLDEST_EVENTS[database]
   while (true) {

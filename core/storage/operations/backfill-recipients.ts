@@ -120,6 +120,7 @@ const verdictOf = (sink: string, { primary }: Cursor, stored: Life | undefined, 
   if (covers(pruned.ofSink(sink), primary)) return "PRUNED"
   const earlier = stored === undefined ? pruned.earlierMatches : pruned.earlierDeliveries
   if (own.length === 0 && covers(earlier, primary)) return "PRUNED"
+  if (covers(pruned.deleted, primary)) return "NETWORK_DELETED"
   return covers(pruned.restored, primary) ? "RESTORED" : "lacks"
 }
 

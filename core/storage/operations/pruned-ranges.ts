@@ -6,7 +6,7 @@
  * the `effectiveFrom` under which they matched, so a time in which the monitor was disabled stays free.
  *
  * `pruned_ranges` names no sinks. Releases up to migration 0018 write it when they prune, which they do to the deliveries
- * of stored matches too. A restore writes it when it loses data.
+ * of stored matches too. A restore writes it when it loses data, and so does the deletion of a network.
  *
  * Both outlast the monitor, because one with the same id gives its matches the same ids.
  */
@@ -24,6 +24,9 @@ const BEFORE_EFFECT = -2
 
 /** The period of the range that a restore writes. */
 export const RESTORED = -5
+
+/** The period of the range that the deletion of a network leaves. */
+export const NETWORK_DELETED = -6
 
 /** The most ranges of one sink and period. */
 const MAX_RANGES = 64
@@ -122,6 +125,8 @@ export interface PrunedHistory {
   readonly earlierMatches: Ranges
   /** Where a backfill or recheck may have delivered matches that a restore has lost. */
   readonly restored: Ranges
+  /** Where a deleted network with the same id had matches. */
+  readonly deleted: Ranges
 }
 
 export const covers = (ranges: Ranges, primary: number): boolean =>
@@ -155,7 +160,7 @@ export function* readPrunedHistory(network: string, monitor: string): Queries<Pr
   const own = yield* all<PrunedTuple>(prunedRangeSql.prunedMatches, network, [monitor])
   const details = own.map(([, , text]): Details => JSON.parse(text))
   const others = yield* all<[from: number, to: number, period: number]>(prunedRangeSql.prunedRanges, network, monitor)
-  const earlier = rangesOf(others.filter(([, , period]) => period !== RESTORED))
+  const earlier = rangesOf(others.filter(([, , period]) => period !== RESTORED && period !== NETWORK_DELETED))
   const trimmed =
     earlier.length === 0 ? [] : (yield* all<[string]>(prunedRangeSql.trimmedKinds, network, monitor)).flat()
   const earlierMatches = trimmed.includes("match") ? clip(earlier, { from: 0, to: yield* lastTrimmed(network) }) : []
@@ -166,5 +171,6 @@ export function* readPrunedHistory(network: string, monitor: string): Queries<Pr
     earlierDeliveries: earlier,
     earlierMatches,
     restored: rangesOf(others.filter(([, , period]) => period === RESTORED)),
+    deleted: rangesOf(others.filter(([, , period]) => period === NETWORK_DELETED)),
   }
 }

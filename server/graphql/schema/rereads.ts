@@ -31,6 +31,7 @@ const UnknownReasonType = builder.enumType("UnknownReason", {
   values: {
     PRUNED: { description: "The sink may have got matches of this block whose deliveries are pruned." },
     RESTORED: { description: "A restore has lost what was sent after its backup." },
+    NETWORK_DELETED: { description: "A deleted network with the same id may have sent it." },
     DISCARDED: { description: "Its delivery was discarded, and an attempt may have arrived." },
     EDITED: { description: "The sink may have the same event under a different id, from a selector of another kind." },
     RENAMED: {

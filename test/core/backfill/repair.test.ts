@@ -3,13 +3,14 @@ import { Effect, Schema } from "effect"
 import { Action, Match, Permanent, type RereadView } from "../../../core/index.ts"
 import { endOf } from "../../../core/model/cursor.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
+import { addWithheld, type Doubt, NOTHING_WITHHELD } from "../../../core/storage/operations/withheld.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { emptyLogs, zeroBlooms } from "../../../server/devnet/simulated/faults/logs.ts"
 import { countsSystemLogs } from "../../../server/devnet/simulated/faults/numbering.ts"
 import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { receiver, waitForWords } from "../../support/host-sinks.ts"
 import { waitFor, waitUntil } from "../../support/wait.ts"
-import { transfers } from "../backtest/support.ts"
+import { networkOf, transfers } from "../backtest/support.ts"
 import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql } from "../storage/backup/databases.ts"
 import { makeWorld, numbers, paying, plus } from "./support.ts"
 
@@ -141,6 +142,37 @@ describe.each(DATABASES)("a repair on %s", (name) => {
     }),
   )
 
+  it.live("holds back what a deleted network with the same id has matched", () =>
+    Effect.gen(function* () {
+      const live = receiver("live")
+      const world = yield* makeWorld(yield* newDatabase, { chain: twoTokens(), sinks: [live.sink] })
+      const { deleteMonitor, deleteNetwork, putNetwork } = world.resources()
+      yield* world.prune(1)
+      for (const block of [35, 36]) {
+        yield* deleteMonitor("m")
+        yield* deleteNetwork("net")
+        yield* putNetwork(networkOf({ url: world.node.url, start: block - 1 }))
+        yield* world.edit({})
+        yield* mine(world, 1, () => [])
+      }
+      const job = yield* world.backfill({ ...REPAIR, from: 30 })
+      assert.deepStrictEqual(unknownOf(job), ["31 live NETWORK_DELETED", "33 live NETWORK_DELETED"])
+      assert.deepStrictEqual(live.words(), ["+31", "+33", "+30"])
+    }),
+  )
+
+  it.live("sends an event that the sink also has from another enabled monitor", () =>
+    Effect.gen(function* () {
+      const live = receiver("live")
+      const options = { chain: twoTokens(), monitor: { id: "old" }, sinks: [live.sink] }
+      const world = yield* makeWorld(yield* newDatabase, options)
+      yield* world.edit({ id: "m", ...BOTH_TOKENS })
+      yield* mine(world, 1, () => [])
+      assert.deepInclude(yield* world.backfill({ ...REPAIR, to: 31 }), { matches: 1, problems: [] })
+      assert.deepStrictEqual(live.words(), ["+31", "+33", "+31"])
+    }),
+  )
+
   it.live("leaves a match that it found first to the network, for the monitor's other sinks", () =>
     Effect.gen(function* () {
       const [live, other] = [receiver("live"), receiver("other")]
@@ -158,6 +190,13 @@ describe.each(DATABASES)("a repair on %s", (name) => {
 })
 
 describe("a repair", () => {
+  it("lists a match that --send-unknown would double, however many others come before it", () => {
+    const doubts = (reason: Doubt) =>
+      numbers(1, 1500).map((block) => ({ id: `${reason}${block}`, block, sink: "live", reason }))
+    const { unknown } = [doubts("PRUNED"), doubts("EDITED"), doubts("RESTORED")].reduce(addWithheld, NOTHING_WITHHELD)
+    assert.deepStrictEqual([unknown.length, unknown[0]!.id, unknown.at(-1)!.id], [1000, "PRUNED1", "EDITED1"])
+  })
+
   it.live("does not reuse the delivery id of a retracted life that is pruned", () =>
     Effect.gen(function* () {
       const live = receiver("live")
