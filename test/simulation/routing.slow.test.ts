@@ -1,9 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { casesOf } from "../support/seed.ts"
 import { runSeed } from "./run-seed.ts"
 
 describe("routes and silences over a simulated chain", { timeout: 300_000 }, () => {
-  for (const seed of casesOf([6], [1, 7, 8, 12, 18, 20])) {
+  for (const seed of [1, 6, 7, 8, 12, 18, 20]) {
     it(`send each sink its matches, and close PagerDuty's incidents (seed ${seed})`, async () => {
       assert.deepStrictEqual([...(await runSeed(seed, { routing: true }))], [])
     })
