@@ -1,3 +1,4 @@
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -96,6 +97,11 @@ describe("a user's own plugin named slack", () => {
       const variables = { SEEDS_DIR: `${folder}/seeds`, PLUGINS_DIR: `${folder}/plugins` }
       const env = { BLOCKWATCHER_SEEDS_DIR: variables.SEEDS_DIR, BLOCKWATCHER_PLUGINS_DIR: variables.PLUGINS_DIR }
       assert.strictEqual((yield* command(folder, ["plugin", "new", "sink", "slack"], env)).code, 0)
+      // As an earlier release wrote it, so that only the built-in plugin could make the sink durable.
+      const file = `${folder}/plugins/slack/index.ts`
+      const written = readFileSync(file, "utf8")
+      assert.include(written, "durable: true,")
+      writeFileSync(file, written.replace("durable: true,", ""))
       assert.strictEqual((yield* command(folder, ["check"], env)).code, 0)
 
       const { url, output } = yield* startServe({ ...variables, DATABASE_URL: `sqlite:${folder}/rows.db` })
