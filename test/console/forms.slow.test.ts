@@ -77,7 +77,8 @@ describe("the console's networks and sinks", () => {
     if ((await stored("monitor", "transfers", "id")) !== null) return
     await ensureNetwork()
     await ensureWebhook()
-    await ensure("Sink", "beeper", "beeper", { key: "s3cret", limit: 1 })
+    // A paused sink has dead letters only with this buffer.
+    await put("Sink", { id: "beeper", module: "beeper", buffer: "MEMORY", config: { key: "s3cret", limit: 1 } })
     receiver.always(({ path }) => respond(path === "/new" ? 200 : 403))
     const selector = { kind: "event", event: TRANSFER }
     await put("Monitor", { id: "transfers", network: "local", selector, sinks: ["webhook", "beeper"] })
