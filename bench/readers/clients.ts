@@ -49,6 +49,8 @@ export const readFeed = (url: string, transport: Transport, items: number, field
       url,
       query: `subscription { matches(network: "${NETWORK}", after: "0") { position match { ${fields} } } }`,
       onMessage: (text) => {
+        // The filled feed has no network, and the server warns about that.
+        if (text.startsWith('{"type":"ping"')) return
         if (Number(/"id":"0+(\d+)"/.exec(text)?.[1]) === ++read) {
           onItem()
           if (read < items) return
