@@ -3,6 +3,7 @@ import { messageOf, type Messages } from "../flow/message/messages.ts"
 import { severityOf } from "../model/resource.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Catalog } from "./catalog.ts"
+import { pluginOfNetwork } from "./network-plugin.ts"
 
 /** Messages for the monitors and networks of a catalog. */
 export const catalogMessages = (catalog: Catalog, plugins: Plugins["Service"], publicUrl?: string): Messages => ({
@@ -17,7 +18,7 @@ export const catalogMessages = (catalog: Catalog, plugins: Plugins["Service"], p
         {
           monitor,
           network,
-          source: network && plugins.source(network.module),
+          source: network && pluginOfNetwork(plugins, network),
           // The matches of a tested monitor are not stored.
           publicUrl: options?.monitor === undefined ? publicUrl : undefined,
         },

@@ -13,7 +13,7 @@ import { sharedJson, unshared } from "../model/shared-json.ts"
 import { Findings } from "../flow/pipeline/findings.ts"
 import type { ActiveMonitor } from "../flow/pipeline/interest-versions.ts"
 import { SkippedStatus } from "../flow/pipeline/skipped.ts"
-import { decodeConfig } from "../plugin/config/decode-config.ts"
+import { decodeSelector, type ExtendedSource } from "../plugin/config/decode-selector.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/contract/source.ts"
 import { compileMayMatch, predicateSyntax } from "../rules/predicate/predicate.ts"
 import { resolveGate } from "../rules/gates/resolve-gate.ts"
@@ -64,8 +64,11 @@ interface ReadSelector {
 type Compiled<A> = Result.Result<A, ReadonlyArray<Problem>>
 
 /** What a selector yields. */
-export const readSelector = (plugin: SourcePlugin, written: MonitorDefinition["selector"]): Compiled<ReadSelector> => {
-  const selector = decodeConfig<unknown>(plugin.selector, unshared(written))
+export const readSelector = (
+  plugin: ExtendedSource,
+  written: MonitorDefinition["selector"],
+): Compiled<ReadSelector> => {
+  const selector = decodeSelector<unknown>(plugin, unshared(written))
   if (Result.isFailure(selector)) return Result.fail(under("selector", selector.failure))
   const description = plugin.describe(selector.success)
   if ("problems" in description) return Result.fail(under("selector", firstProblems(description.problems)))
@@ -148,6 +151,7 @@ export const compileMonitor = (
     mayHit,
     mayMatch: needsOnlyHits ? mayHit : undefined,
     peers: described.peers?.map((use) => ({ ...use, path: `selector.${use.path}` })),
+    ...(described.extensions && { extensions: described.extensions }),
     compiled: {
       id,
       matchRevision: matchRevisionOf(definition, described.wordingKeys),

@@ -2,21 +2,30 @@ import { Result } from "effect"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/config/decode-config.ts"
 import type { Plugins } from "../plugin/registry.ts"
-import type { SourcePlugin } from "../plugin/contract/source.ts"
+import type { ExtendedSource } from "../plugin/config/decode-selector.ts"
 
 /** The config is absent or invalid in a definition that is refused. */
 export type NetworkSource = Pick<NetworkDefinition, "module"> & Partial<Pick<NetworkDefinition, "config">>
 
 /** Made once per network, not for each of its monitors. */
-const narrowed = new WeakMap<NetworkSource, { readonly from: SourcePlugin; readonly plugin: SourcePlugin }>()
+const narrowed = new WeakMap<NetworkSource, { readonly reports: object; readonly plugin: ExtendedSource }>()
 
-/** A network's source plugin, with the addresses and selectors that its config allows. Undefined if it is not loaded. */
-export const pluginOfNetwork = (plugins: Plugins["Service"], network: NetworkSource): SourcePlugin | undefined => {
+/**
+ * A network's source plugin, with its extensions, and with the addresses and selectors that its config allows. Undefined
+ * if it is not loaded.
+ */
+export const pluginOfNetwork = (plugins: Plugins["Service"], network: NetworkSource): ExtendedSource | undefined => {
   const from = plugins.source(network.module)
-  if (from?.forNetwork === undefined) return from
-  if (narrowed.get(network)?.from !== from) {
-    const own = Result.map(decodeConfig(from.config, network.config, from.sensitive), from.forNetwork)
-    narrowed.set(network, { from, plugin: { ...from, ...Result.getOrUndefined(own) } })
+  if (from === undefined) return undefined
+  const { reports } = plugins
+  if (narrowed.get(network)?.reports !== reports) {
+    const own =
+      from.forNetwork &&
+      Result.getOrUndefined(Result.map(decodeConfig(from.config, network.config, from.sensitive), from.forNetwork))
+    const findExtension = plugins.extensionsFor(network.module)
+    // A class instance has members that a spread leaves out.
+    const plugin = own || findExtension ? Object.setPrototypeOf({ ...from, ...own, findExtension }, from) : from
+    narrowed.set(network, { reports, plugin })
   }
   return narrowed.get(network)!.plugin
 }

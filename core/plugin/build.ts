@@ -10,6 +10,7 @@ import { guardSource } from "./guard/source.ts"
 import type { Located } from "./contract/locate.ts"
 import { sensitiveStrings } from "./secrets/mask.ts"
 import { maskSecrets } from "./secrets/excerpt.ts"
+import { rememberSecrets } from "./secrets/known.ts"
 import { secretsOf } from "./secrets/sent.ts"
 import { isSecretReference, Secrets } from "./secrets.ts"
 import type { Plugin, Sink, SinkPlugin } from "./contract/sink.ts"
@@ -130,12 +131,6 @@ export const makeGuarded = Effect.fnUntraced(function* <Built>(
   )
 })
 
-/** The secrets of every build in this process. A plugin's timer can outlive its build, so none is forgotten. */
-const allSecrets = new Set<string>()
-
-/** Masks a text that may come from any plugin, such as an uncaught error. */
-export const maskPluginSecrets = (text: string): string => maskSecrets(text, [...allSecrets])
-
 const build = Effect.fnUntraced(function* <Built>(
   plugin: Plugin,
   config: unknown,
@@ -147,7 +142,7 @@ const build = Effect.fnUntraced(function* <Built>(
   let secrets: ReadonlyArray<string> = []
   const add = (more: ReadonlyArray<string>) => {
     secrets = [...new Set([...secrets, ...more])]
-    for (const secret of more) allSecrets.add(secret)
+    rememberSecrets(more)
   }
   for (const [name, value] of sensitiveStrings(written, plugin.sensitive))
     if (!isSecretReference(value)) add(secretsOf({ values: { [name]: value } }))

@@ -30,6 +30,16 @@ export {
   TooLarge,
   Transient,
 } from "./contract/error.ts"
+export {
+  ExtensionFailed,
+  ExtensionPlugin,
+  extensionsOf,
+  type ExtensionTools,
+  type ExtensionUse,
+  type FindExtension,
+  type SecretReferences,
+} from "./contract/extension.ts"
+export { callExtension, type ExtensionLimits, type ExtensionResult } from "./guard/extension.ts"
 export type {
   Forecast,
   InspectedProxy,
@@ -46,6 +56,7 @@ export type { NetworkPurpose, RecognisedNode } from "./contract/recognised-node.
 export { secretsOf, type Sent } from "./secrets/sent.ts"
 export { isBrokenReference, isSecretReference, SecretReference, Secrets, SecretUnavailable } from "./secrets.ts"
 export {
+  type AnyPlugin,
   type AwaitableDelivery,
   type Delivery,
   type DeliveryItem,

@@ -7,7 +7,7 @@ import { type Duration, Effect, Semaphore } from "effect"
 import { checkPlugin, remedy } from "./loader/check.ts"
 import { listEntries, type PluginEntry } from "./loader/entry.ts"
 import { stampOf } from "./loader/stamp.ts"
-import type { Plugin } from "./contract/sink.ts"
+import type { AnyPlugin } from "./contract/sink.ts"
 
 /** The result of loading one file or folder of a plugin directory. */
 export interface LoadedEntry {
@@ -16,7 +16,7 @@ export interface LoadedEntry {
   /** The plugin's name, or the file's name if loading failed. */
   readonly name: string
   /** The plugin, or why there is none. */
-  readonly plugin: Plugin | { readonly reason: string }
+  readonly plugin: AnyPlugin | { readonly reason: string }
   /** Set for a built-in plugin that gives way to a user's with the same name. */
   readonly yields?: boolean
 }

@@ -3,13 +3,15 @@ import { type LoadedEntry, loadDirectory, type PluginDirectory, reloadableDirect
 import { builtInDirectories, RESERVED_NAMES } from "./loader/builtin.ts"
 import { changesOf } from "./loader/changes.ts"
 import { checkPlugin } from "./loader/check.ts"
+import type { ExtensionPlugin, FindExtension } from "./contract/extension.ts"
+import { extensionFinder } from "./loader/extensions.ts"
 import { keyOf, type PluginReport, register, type Registered } from "./loader/register.ts"
-import type { Plugin, SinkPlugin } from "./contract/sink.ts"
+import type { AnyPlugin, Plugin, SinkPlugin } from "./contract/sink.ts"
 import type { SourcePlugin } from "./contract/source.ts"
 
 /** Where plugins come from: values of the host program, then directories (paths or file URLs), in this order. */
 export interface PluginOrigins {
-  readonly plugins: ReadonlyArray<Plugin>
+  readonly plugins: ReadonlyArray<AnyPlugin>
   readonly directories: ReadonlyArray<string | URL>
   /** Whether to follow changes in the directories. */
   readonly reload?: boolean
@@ -17,9 +19,9 @@ export interface PluginOrigins {
 
 /** Plugins that are imported, but not in effect yet. */
 export interface PluginUpdate {
-  readonly added: ReadonlyArray<Plugin>
+  readonly added: ReadonlyArray<AnyPlugin>
   /** New versions of active plugins. */
-  readonly replacing: ReadonlyArray<Plugin>
+  readonly replacing: ReadonlyArray<AnyPlugin>
   readonly commit: Effect.Effect<void>
 }
 
@@ -29,6 +31,9 @@ export class Plugins extends Context.Service<
   {
     readonly source: (name: string) => SourcePlugin | undefined
     readonly sink: (name: string) => SinkPlugin | undefined
+    readonly extension: (name: string) => ExtensionPlugin | undefined
+    /** For the selectors of a source: its extensions as they are now. */
+    readonly extensionsFor: (source: string) => FindExtension | undefined
     /** The same array until an update changes something. */
     readonly reports: ReadonlyArray<PluginReport>
     /** How many updates have changed something. */
@@ -37,7 +42,7 @@ export class Plugins extends Context.Service<
      * Each run of the returned effect waits for a change and imports the changed plugins. Call its result while no
      * resource can change, to get the update.
      */
-    readonly updates: (isUsed: (plugin: Plugin) => boolean) => Effect.Effect<() => PluginUpdate>
+    readonly updates: (isUsed: (plugin: AnyPlugin) => boolean) => Effect.Effect<() => PluginUpdate>
   }
 >()("blockwatcher/Plugins") {
   /**
@@ -71,7 +76,7 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
   let version = 0
   yield* logNewProblems(current, { reports: [], warnings: [] })
 
-  const updateOf = (entries: ReadonlyArray<LoadedEntry>, isUsed: (plugin: Plugin) => boolean): PluginUpdate => {
+  const updateOf = (entries: ReadonlyArray<LoadedEntry>, isUsed: (plugin: AnyPlugin) => boolean): PluginUpdate => {
     const before = current
     const next = register(
       entries,
@@ -97,6 +102,8 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
   return Plugins.of({
     source: (name) => current.active.get(keyOf({ kind: "source", name }))?.plugin as SourcePlugin | undefined,
     sink: (name) => current.active.get(keyOf({ kind: "sink", name }))?.plugin as SinkPlugin | undefined,
+    extension: (name) => current.active.get(keyOf({ kind: "extension", name }))?.plugin as ExtensionPlugin | undefined,
+    extensionsFor: (source) => extensionFinder(current, source),
     get reports() {
       return current.reports
     },
@@ -120,7 +127,7 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
   })
 })
 
-const logChange = ({ kind, name }: Plugin, change: string) => Effect.logInfo(`${kind} plugin ${name} was ${change}`)
+const logChange = ({ kind, name }: AnyPlugin, change: string) => Effect.logInfo(`${kind} plugin ${name} was ${change}`)
 
 const logNewProblems = Effect.fnUntraced(function* (
   { reports, warnings }: Registered,
@@ -133,10 +140,10 @@ const logNewProblems = Effect.fnUntraced(function* (
   for (const warning of warnings) if (!known.warnings.includes(warning)) yield* Effect.logWarning(warning)
 })
 
-const embedded = (plugin: Plugin): LoadedEntry => {
+const embedded = (plugin: AnyPlugin): LoadedEntry => {
   const checked = checkPlugin(plugin, "a value that was passed in plugins")
   const name: unknown = plugin?.name
   return { source: "embedded", name: typeof name === "string" ? name : "embedded", plugin: checked }
 }
 
-export type { Plugin, PluginReport }
+export type { AnyPlugin, Plugin, PluginReport }

@@ -23,7 +23,7 @@ import type { HookValue } from "../plugin/contract/hook.ts"
 import { effectOf, memberOf } from "../plugin/guard/call.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
-import { type Plugin, ServerCount } from "../plugin/contract/sink.ts"
+import { type AnyPlugin, ServerCount } from "../plugin/contract/sink.ts"
 import { currentTroubles, type Trouble } from "../plugin/trouble.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
@@ -54,7 +54,7 @@ export interface Started extends StartedWith<Blockwatcher> {}
 export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = never, S = never> {
   readonly storage: Layer.Layer<Storage, E>
   /** Plugins of the host program. */
-  readonly plugins?: ReadonlyArray<Plugin>
+  readonly plugins?: ReadonlyArray<AnyPlugin>
   /** Folders to load more plugins from. */
   readonly pluginDirectories?: ReadonlyArray<string | URL>
   /** Whether to load new and changed plugins from those folders while running. Default: false. */

@@ -3,7 +3,7 @@ import { pathToFileURL } from "node:url"
 import { Effect, Option, Queue } from "effect"
 import { errorText } from "../../core/base/error-text.ts"
 import { backgroundJob } from "../../core/plugin/background-job.ts"
-import { maskPluginSecrets } from "../../core/plugin/build.ts"
+import { maskPluginSecrets } from "../../core/plugin/secrets/known.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 
 /** How long the last error stays a fault. */

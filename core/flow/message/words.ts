@@ -6,6 +6,7 @@ import type { Json, JsonObject } from "../../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import { unshared } from "../../model/shared-json.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
+import { decodeSelector } from "../../plugin/config/decode-selector.ts"
 import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import { WordedEvent, type WordedField, WordedSelector, type WordingContext } from "../../plugin/contract/wording.ts"
 
@@ -59,9 +60,7 @@ const cached = <Part extends object, A>(derive: (source: SourcePlugin, part: Par
     return byPart.get(part)
   }
 }
-const selectorOf = cached((source, json) =>
-  Result.getOrUndefined(decodeConfig<unknown>(source.selector, unshared(json))),
-)
+const selectorOf = cached((source, json) => Result.getOrUndefined(decodeSelector<unknown>(source, unshared(json))))
 const configOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unknown>(source.config, json)))
 const namesOf = cached(
   ({ address }, names: Readonly<Record<string, string>>) =>

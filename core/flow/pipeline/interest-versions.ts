@@ -1,4 +1,5 @@
 import { type Effect, Semaphore } from "effect"
+import type { ExtensionUse } from "../../plugin/contract/extension.ts"
 import type { Interest, InterestSet, PeerUse } from "../../plugin/contract/source.ts"
 import type { CompiledMonitor } from "./matcher.ts"
 
@@ -12,6 +13,7 @@ export interface ActiveMonitor {
   readonly mayHit?: Interest<unknown>["mayHit"]
   /** The other networks that it reads. */
   readonly peers?: ReadonlyArray<PeerUse> | undefined
+  readonly extensions?: ReadonlyArray<ExtensionUse>
   /** While this lives, other monitors find the shape and the expressions of this one. */
   readonly sharing?: object
 }

@@ -187,3 +187,6 @@ export const SinkPlugin = {
 }
 
 export type Plugin = SinkPlugin | import("./source.ts").SourcePlugin
+
+/** Whatever can be loaded: a sink, a source, or an extension of a source. */
+export type AnyPlugin = Plugin | import("./extension.ts").ExtensionPlugin

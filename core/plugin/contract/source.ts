@@ -22,6 +22,7 @@ import type {
 import type { InterestSet, SourceRun, SourceOutcome } from "./run.ts"
 import type { Egress } from "../egress.ts"
 import { type PluginRefused, type SourceError, SourceRefused } from "./error.ts"
+import type { ExtensionUse } from "./extension.ts"
 import type { HookResult, HookStream, WithAwaitables, Written } from "./hook.ts"
 import type { ListUse } from "./lists.ts"
 import type { Located } from "./locate.ts"
@@ -91,6 +92,8 @@ export interface SelectorDescription {
   readonly lists?: ReadonlyArray<ListUse>
   /** The other networks that the selector reads. Its events may wait for them, so it cannot have the gate `absence`. */
   readonly peers?: ReadonlyArray<PeerUse>
+  /** The extensions that the selector uses, which `extensionsOf` finds. */
+  readonly extensions?: ReadonlyArray<ExtensionUse>
   /** Problems with which the selector still runs. They are treated like a problem that is marked `tolerated`. */
   readonly tolerated?: ReadonlyArray<Problem>
 }

@@ -46,6 +46,9 @@ const classifier =
     )
   }
 
+/** For a hook whose failures are all alike. */
+export const asReason = classifier(reasonOf, (cause) => Effect.fail(errorText(defectOf(cause))))
+
 const blamed = listOf(struct({ id: text, reason: text }))
 
 /** The tag decides, so that the errors of another copy of this package count too. */

@@ -145,6 +145,7 @@ export const description = orRefusal(
     wordingKeys: optional(texts),
     hints: optional(recordOf(optional(text))),
     lists: optionalList({ list: text, field: optional(texts), check: optional(callable), encode: optional(callable) }),
+    extensions: optionalList({ name: text, path: text, hasArguments: boolean }),
     peers: optionalList({ network: text }),
     tolerated: optional(problems),
   }),

@@ -1,10 +1,10 @@
 import type { LoadedEntry } from "../loader.ts"
-import type { Plugin } from "../contract/sink.ts"
+import type { AnyPlugin } from "../contract/sink.ts"
 
 /** A plugin that was found, whether or not it loaded. */
 export interface PluginReport {
   readonly name: string
-  readonly kind: "source" | "sink" | "unknown"
+  readonly kind: "source" | "sink" | "extension" | "unknown"
   /** The file or folder that it came from, `embedded` for one that the host program passed. */
   readonly source: string
   readonly error: string | null
@@ -15,7 +15,7 @@ export interface PluginReport {
 }
 
 export interface ActivePlugin {
-  readonly plugin: Plugin
+  readonly plugin: AnyPlugin
   readonly source: string
 }
 
@@ -29,7 +29,7 @@ export interface Registered {
 
 type Running = ActivePlugin & { readonly isUsed: boolean }
 
-export const keyOf = ({ kind, name }: Pick<Plugin, "kind" | "name">): string => `${kind} ${name}`
+export const keyOf = ({ kind, name }: Pick<AnyPlugin, "kind" | "name">): string => `${kind} ${name}`
 
 const reportOf = ({ plugin, source }: ActivePlugin, error: string | null): PluginReport => {
   const { eventTime, resumable } = plugin.kind === "source" ? plugin : { eventTime: null, resumable: null }
@@ -80,7 +80,7 @@ const assignNames = (
 ): Omit<Registered, "warnings"> => {
   const active = new Map<string, ActivePlugin>()
   const winners = new Map<LoadedEntry, ActivePlugin>()
-  const activate = (entry: LoadedEntry, plugin: Plugin) => {
+  const activate = (entry: LoadedEntry, plugin: AnyPlugin) => {
     if (active.has(keyOf(plugin))) return
     const winner = { plugin, source: entry.source }
     active.set(keyOf(plugin), winner)
@@ -108,7 +108,7 @@ const assignNames = (
     const other = active.get(keyOf(plugin))!.source
     return reportOf(
       { plugin, source },
-      `a ${plugin.kind} plugin named ${name} already exists (${other}); choose another name`,
+      `${plugin.kind === "extension" ? "an" : "a"} ${plugin.kind} plugin named ${name} already exists (${other}); choose another name`,
     )
   })
   return { active, reports: [...reports, ...removed.map((old) => reportOf(old, REMOVED))] }

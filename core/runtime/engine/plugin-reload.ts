@@ -5,7 +5,7 @@ import { logWarnings } from "../../definitions/warnings.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Supervisor } from "../network/supervisor.ts"
 import { skippedOfMonitor } from "../../flow/pipeline/skipped.ts"
-import type { Plugin, PluginUpdate } from "../../plugin/registry.ts"
+import type { AnyPlugin, PluginUpdate } from "../../plugin/registry.ts"
 import { apply, type EngineParts } from "./apply.ts"
 import type { Writer } from "./writer.ts"
 
@@ -14,12 +14,12 @@ export const followPlugins = Effect.fnUntraced(function* (parts: EngineParts, wr
   const { catalog, sinks, plugins, supervisors } = parts
 
   /** The ids of the sinks of a sink plugin, or of the networks of a source plugin. */
-  const usersOf = ({ kind, name }: Plugin): ReadonlyArray<string> =>
+  const usersOf = ({ kind, name }: AnyPlugin): ReadonlyArray<string> =>
     (kind === "sink" ? sinks.all() : [...catalog.networks.values()]).flatMap(({ definition: { id, module } }) =>
       module === name ? [id] : [],
     )
 
-  const networksOf = (plugin: Plugin): ReadonlyArray<string> =>
+  const networksOf = (plugin: AnyPlugin): ReadonlyArray<string> =>
     plugin.kind === "sink" ? usersOf(plugin).flatMap((id) => catalog.networksOfSink(id)) : usersOf(plugin)
 
   const recompile = ({ stored, active, effectiveFrom }: MonitorEntry) => {
@@ -28,7 +28,7 @@ export const followPlugins = Effect.fnUntraced(function* (parts: EngineParts, wr
   }
 
   /** A network builds its source when it runs again, so only its monitors are rebuilt. */
-  const rebuildUsers = Effect.fnUntraced(function* (plugin: Plugin) {
+  const rebuildUsers = Effect.fnUntraced(function* (plugin: AnyPlugin) {
     const ids = usersOf(plugin)
     const stored = plugin.kind === "sink" ? ids.map((id) => sinks.get(id)!) : []
     const monitors = () => (plugin.kind === "sink" ? [] : ids.flatMap((id) => catalog.monitorsOf(id)))

@@ -9,7 +9,7 @@ import type { Message } from "../../model/message.ts"
 import { MonitorDefinition } from "../../model/resource.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { jsonSchemaOf } from "../../plugin/config/json-schema.ts"
-import type { Plugin, PluginReport } from "../../plugin/registry.ts"
+import type { AnyPlugin, PluginReport } from "../../plugin/registry.ts"
 import { isDurableByDefault } from "../../plugin/contract/sink.ts"
 import {
   describeFields,
@@ -30,6 +30,10 @@ export interface PluginDescription {
   readonly configSchema: JsonObject | null
   /** Null for a sink. */
   readonly selectorSchema: JsonObject | null
+  /** For an extension: the source whose selectors can use it. */
+  readonly extends?: string
+  /** For an extension: what it takes and returns. */
+  readonly signature?: string
 }
 
 /** What a predicate or a gate's expression can use. */
@@ -65,15 +69,16 @@ export interface Descriptions {
 /** A selector has the same limits here as in a monitor. */
 const WithSelector = Schema.Struct({ selector: MonitorDefinition.fields.selector })
 
-const described = new WeakMap<Plugin, PluginDescription>()
+const described = new WeakMap<AnyPlugin, PluginDescription>()
 
-const descriptionOf = (plugin: Plugin): PluginDescription => {
+const descriptionOf = (plugin: AnyPlugin): PluginDescription => {
   const description = described.get(plugin) ?? {
     destination: plugin.kind === "sink" && plugin.destination === true,
     durable: plugin.kind === "sink" && isDurableByDefault(plugin),
     recognisesNodes: plugin.kind === "source" && plugin.recognise !== undefined,
-    configSchema: jsonSchemaOf(plugin.config, plugin.sensitive),
+    configSchema: plugin.kind === "extension" ? null : jsonSchemaOf(plugin.config, plugin.sensitive),
     selectorSchema: plugin.kind === "source" ? jsonSchemaOf(plugin.selector) : null,
+    ...(plugin.kind === "extension" && { extends: plugin.extends, signature: plugin.signature }),
   }
   described.set(plugin, description)
   return description

@@ -9,7 +9,7 @@ import type { MonitorTest } from "../../model/monitor-test.ts"
 import { Problem, problemText, under } from "../../model/problem.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
-import type { Plugin } from "../../plugin/contract/sink.ts"
+import type { AnyPlugin } from "../../plugin/contract/sink.ts"
 import { builtInSources } from "../../plugin/loader/builtin.ts"
 import { Plugins } from "../../plugin/registry.ts"
 
@@ -19,7 +19,7 @@ export interface MonitorAssertion extends Omit<MonitorTest, "monitor"> {
   /** Its `module` is enough. By default, that is the source whose selectors have the form of the monitor's. */
   readonly network?: NonNullable<ResourceInputs["networks"]>[number] | { readonly module: string }
   /** The built-in sources by default. */
-  readonly plugins?: ReadonlyArray<Plugin>
+  readonly plugins?: ReadonlyArray<AnyPlugin>
 }
 
 /** A monitor did not do what a test expects, or the test is not valid. */

@@ -1,6 +1,7 @@
 import { Clock, Effect, Metric, Result, Stream } from "effect"
 import { runBacktest } from "../../../../history/backtest/run.ts"
 import { compileMonitor } from "../../../../definitions/compile-monitor.ts"
+import { pluginOfNetwork } from "../../../../definitions/network-plugin.ts"
 import { Conflict } from "../../../../definitions/error.ts"
 import { PRESENT } from "../../../../flow/lists/list.ts"
 import { MonitorLists } from "../../../../flow/lists/monitor-lists.ts"
@@ -27,7 +28,7 @@ const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }:
   const { catalog } = yield* SupervisedNetwork
   const network = catalog.networks.get(id)?.definition
   const stored = catalog.monitors.get(monitor)?.stored
-  const plugin = network && (yield* Plugins).source(network.module)
+  const plugin = network && pluginOfNetwork(yield* Plugins, network)
   if (network === undefined || plugin === undefined || stored?.matchRevision !== revision) {
     return yield* new Conflict({ reason: "its monitor is not loaded" })
   }

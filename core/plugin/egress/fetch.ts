@@ -1,0 +1,76 @@
+/* The standard `fetch`, on requests that obey the egress policy. */
+import { STATUS_CODES } from "node:http"
+import { type HttpRequest, type HttpResponse, parseHttpUrl } from "./http.ts"
+
+const MAX_BYTES = 5_000_000
+const MAX_REDIRECTS = 5
+const REDIRECTS = [301, 302, 303, 307, 308]
+const WITHOUT_BODY = [204, 205, 304]
+
+/** Any other header may hold a key, which another origin must not get. */
+const HARMLESS_HEADERS = ["accept", "accept-language", "user-agent"]
+
+type Outgoing = Omit<HttpRequest, "timeoutMs">
+
+const redirected = (request: Outgoing, status: number, location: string): Outgoing => {
+  const { body, ...rest } = request
+  const url = URL.parse(location, request.url.href)
+  if (url === null) throw new TypeError(`${request.url.origin}: it redirects to an invalid URL`)
+  const becomesGet = status === 303 ? request.method !== "HEAD" : status < 303 && request.method === "POST"
+  const isSameOrigin = url.origin === request.url.origin
+  if (!isSameOrigin && !becomesGet && body !== undefined)
+    throw new TypeError(`${request.url.origin}: it redirects a request with a body to ${url.origin}; use that URL`)
+  const isKept = ([name]: [string, string]) =>
+    isSameOrigin ? !(becomesGet && name.startsWith("content-")) : HARMLESS_HEADERS.includes(name)
+  const headers = Object.fromEntries(Object.entries(request.headers).filter(isKept))
+  return becomesGet ? { ...rest, method: "GET", url, headers } : { ...request, url, headers }
+}
+
+const responseOf = ({ status, headers, body }: HttpResponse, url: URL, isRedirected: boolean): Response => {
+  const content = WITHOUT_BODY.includes(status) ? null : (body as Uint8Array<ArrayBuffer>)
+  const response = new Response(content, { status, statusText: STATUS_CODES[status] ?? "", headers })
+  // The usual error quotes a few characters of the body. A secret that is cut there could not be masked.
+  const json = async (): Promise<unknown> => {
+    const text = await response.text()
+    try {
+      return JSON.parse(text)
+    } catch {
+      throw new SyntaxError(`${url.origin}: the response (HTTP ${status}) is not JSON`)
+    }
+  }
+  return Object.defineProperties(response, {
+    url: { value: url.href },
+    redirected: { value: isRedirected },
+    json: { value: json },
+  })
+}
+
+/** Each redirect is a request of its own, so the policy judges its address too. */
+export const fetchWith = async (
+  send: (request: Outgoing, signal: AbortSignal) => Promise<HttpResponse>,
+  input: string | URL | Request,
+  init?: RequestInit,
+): Promise<Response> => {
+  const url = parseHttpUrl(input instanceof Request ? input.url : String(input))
+  if (url === null) throw new TypeError("fetch needs a URL that starts with http:// or https://")
+  // `Request` refuses a URL with a login, and quotes it.
+  const given = new Request(input instanceof Request ? input : url.origin, init)
+  let request: Outgoing = {
+    method: given.method as HttpRequest["method"],
+    url,
+    headers: { accept: "*/*", "user-agent": "blockwatcher", ...Object.fromEntries(given.headers) },
+    ...(given.body !== null && { body: new Uint8Array(await given.arrayBuffer()) }),
+    maxBytes: MAX_BYTES,
+    overflow: "fail",
+    gzip: true,
+  }
+  for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+    const response = await send(request, given.signal)
+    const { location } = response.headers
+    if (location === undefined || !REDIRECTS.includes(response.status) || given.redirect === "manual")
+      return responseOf(response, request.url, redirects > 0)
+    if (given.redirect === "error") throw new TypeError(`${url.origin}: it redirects, which this request forbids`)
+    request = redirected(request, response.status, location)
+  }
+  throw new TypeError(`${url.origin}: it redirects more than ${MAX_REDIRECTS} times`)
+}
