@@ -70,6 +70,11 @@ export class Catalog {
     return this.monitorsOf(network).filter(({ stored }) => stored.definition.enabled)
   }
 
+  /** The monitors that use an extension. */
+  extendedMonitors(): ReadonlyArray<MonitorEntry> {
+    return [...this.totals.values()].flatMap(({ extended }) => [...extended])
+  }
+
   /** The networks whose monitors reach a sink. */
   networksOfSink(sink: string): ReadonlyArray<string> {
     return [...this.totals].flatMap(([network, { sinks }]) => (sinks.has(sink) ? [network] : []))

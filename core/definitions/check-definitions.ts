@@ -2,6 +2,7 @@ import { Clock, Effect, Predicate, Result } from "effect"
 import { actionsProblems } from "../actions/sink.ts"
 import { forEachYielding } from "../base/for-each-yielding.ts"
 import { MonitorLists } from "../flow/lists/monitor-lists.ts"
+import { loadSkipped, skippedOfMonitor } from "../flow/pipeline/skipped.ts"
 import { revisionOf } from "../model/canonical.ts"
 import { firstProblems, type Problem, problemsText } from "../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition, type ResourceKind, SinkDefinition } from "../model/resource.ts"
@@ -29,6 +30,7 @@ import {
   withSharedSelector,
 } from "./compile-monitor.ts"
 import { decodeDefinition } from "./decode-definition.ts"
+import { extensionsOfMonitor, missingSecrets } from "./extensions.ts"
 import { type NetworkSource, pluginOfNetwork } from "./network-plugin.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
@@ -187,9 +189,11 @@ const checkMonitor = (
     matchRevision,
     effectiveFrom,
   }
+  if (continues && before.suspended)
+    loadSkipped(Result.getOrThrow(active).compiled, skippedOfMonitor(before.suspended).skipped)
   return Result.succeed({
     stored,
-    active: continues ? before.active : active,
+    active: continues && !before.suspended ? before.active : active,
     effectiveFrom,
     waitsFor: null,
     error: null,
@@ -265,6 +269,13 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const routes = yield* checkEach("route", (input) => checkRoute(input, futureSinks))
   const silences = yield* checkEach("silence", (input) => checkSilence(input, futureSinks, { now, isStrict }))
   const ids = new Map(set.monitors.map((input, index) => [fieldOf(input, "id"), index]))
+  for (const entry of monitors.filter((one) => extensionsOfMonitor(one).length > 0)) {
+    const { definition, matchRevision } = entry.stored
+    // A lost secret must not keep the server from starting, or a monitor from being disabled.
+    if (!definition.enabled || catalog.monitors.get(definition.id)?.stored.matchRevision === matchRevision) continue
+    const problems = yield* missingSecrets(context.plugins, entry)
+    if (problems.length > 0) refused.push({ kind: "monitor", index: ids.get(definition.id)!, problems })
+  }
   const lists = yield* checkLists(context, set.lists, monitors, set.listLocators)
   for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
   for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.get(id)!, problems })
@@ -309,7 +320,7 @@ const recompileMonitors = (
   for (const entry of plugin === undefined ? [] : catalog.monitorsOf(id)) {
     const { definition } = entry.stored
     if (put.has(definition.id) || deletedMonitors.has(definition.id)) continue
-    if (!moved && Result.isSuccess(entry.active)) continue
+    if (!moved && (Result.isSuccess(entry.active) || entry.suspended !== undefined)) continue
     const active = compileMonitor(plugin!, definition, new MonitorLists(catalog.lists, id))
     if (Result.isSuccess(active)) fitting.push({ ...entry, active })
     else {

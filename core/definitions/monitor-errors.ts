@@ -7,8 +7,8 @@ export const joined = (texts: ReadonlyArray<string | null | undefined>): string 
   [...new Set(texts)].filter((text) => text != null).join("; ") || null
 
 /** Why a monitor misses events that it should see. A normal wait is not among them. */
-export const errorsWithoutWaits = ({ active, error }: MonitorEntry): ReadonlyArray<string> => {
-  if (Result.isFailure(active)) return active.failure.map(problemText)
+export const errorsWithoutWaits = ({ active, suspended, error }: MonitorEntry): ReadonlyArray<string> => {
+  if (Result.isFailure(active)) return active.failure.map(problemText).concat(suspended?.skipped.error ?? [])
   const { findings, skipped, lists } = active.success.compiled
   return [error, ...findings.problems("error"), skipped.error, ...(lists?.errors.values() ?? [])].filter(
     (text) => text !== null,

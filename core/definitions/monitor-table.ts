@@ -4,12 +4,16 @@ import type { Severity } from "../model/message.ts"
 import type { Problem } from "../model/problem.ts"
 import { severityOf } from "../model/resource.ts"
 import type { ActiveMonitor } from "../flow/pipeline/interest-versions.ts"
+import type { TrackedMonitor } from "../flow/pipeline/skipped.ts"
+import type { SuspendedMonitor } from "../flow/pipeline/suspended.ts"
 import type { StoredMonitor } from "../storage/stored.ts"
 
 /** A monitor with its compiled form, or why it does not compile with the plugins of this process. */
 export interface MonitorEntry {
   readonly stored: StoredMonitor
   readonly active: Result.Result<ActiveMonitor, ReadonlyArray<Problem>>
+  /** Set if it does not compile, and uses an extension. */
+  readonly suspended?: SuspendedMonitor
   /** Where the current revision took effect; null until its first batch. */
   effectiveFrom: Cursor | null
   /** What its source must find out before the monitor takes effect. */
@@ -24,6 +28,10 @@ interface Order {
 }
 
 export const idOf = ({ stored }: MonitorEntry): string => stored.definition.id
+
+/** What holds the skipped ranges of a monitor. */
+export const trackedOf = ({ active, suspended }: MonitorEntry): TrackedMonitor | undefined =>
+  Result.isSuccess(active) ? active.success.compiled : suspended
 
 const networkOf = ({ stored }: MonitorEntry): string => stored.definition.network
 

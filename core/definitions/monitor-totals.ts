@@ -12,8 +12,10 @@ const count = <Key>(counts: Map<Key, number>, key: Key, by: number): void => {
 export class MonitorTotals {
   all = 0
   enabled = 0
-  /** The enabled monitors that do not compile. */
+  /** The enabled monitors that do not compile, including the suspended ones. */
   readonly broken = new Set<MonitorEntry>()
+  /** The monitors that use an extension. */
+  readonly extended = new Set<MonitorEntry>()
   /** How many monitors reach each sink. */
   readonly sinks = new Map<string, number>()
   readonly sinksOfEnabled = new Map<string, number>()
@@ -36,6 +38,8 @@ export class MonitorTotals {
       else checks.set(check, users)
       this.listChecks.set(list, checks)
     }
+    if (entry.suspended ?? Result.getOrUndefined(entry.active)?.extensions?.length)
+      this.extended[by === 1 ? "add" : "delete"](entry)
     if (!enabled) return
     this.enabled += by
     for (const sink of sinks) count(this.sinksOfEnabled, sink, by)

@@ -2,13 +2,16 @@ import { Effect, Result } from "effect"
 import { forEachYielding } from "../base/for-each-yielding.ts"
 import { MonitorLists } from "../flow/lists/monitor-lists.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
-import { loadSkipped } from "../flow/pipeline/skipped.ts"
+import { Findings } from "../flow/pipeline/findings.ts"
+import { loadSkipped, SkippedStatus } from "../flow/pipeline/skipped.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import { deletedBy } from "./seeds/prune.ts"
 import type { Storage } from "../storage/storage.ts"
 import type { MonitorProgress, ResourceUpdate, StoredMonitor } from "../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import { compileMonitor, withSharedSelector } from "./compile-monitor.ts"
+import { extensionsAskedFor } from "./extensions.ts"
+import { trackedOf } from "./monitor-table.ts"
 import { pluginOfNetwork } from "./network-plugin.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
@@ -26,20 +29,32 @@ export const monitorEntry = (
   stored: StoredMonitor,
   network = catalog.networks.get(stored.definition.network)?.definition,
 ): MonitorEntry => {
-  const { definition, effectiveFrom } = stored
+  const { definition, matchRevision, effectiveFrom } = stored
   const plugin = network && pluginOfNetwork(plugins, network)
   const active =
     plugin === undefined
       ? Result.fail([{ path: "network", message: `no source plugin is named "${network?.module}"` }])
       : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
-  if (active._tag === "Success") loadSkipped(active.success.compiled, stored.skipped ?? [])
-  return {
+  const extensions = plugin && active._tag === "Failure" ? extensionsAskedFor(plugin, definition.selector) : []
+  const entry: MonitorEntry = {
     stored: { ...stored, definition: withSharedSelector(definition) },
     active,
     effectiveFrom,
     waitsFor: null,
     error: null,
+    ...(extensions.length > 0 && {
+      suspended: {
+        id: definition.id,
+        matchRevision,
+        extensions,
+        skipped: new SkippedStatus(),
+        findings: new Findings(),
+      },
+    }),
   }
+  const tracked = trackedOf(entry)
+  if (tracked !== undefined) loadSkipped(tracked, stored.skipped ?? [])
+  return entry
 }
 
 /**
@@ -132,6 +147,7 @@ export const applyProgress = (
       entry.waitsFor = null
       catalog.monitors.touch(id)
     }
-    if (entry.active._tag === "Success") loadSkipped(entry.active.success.compiled, skipped)
+    const tracked = trackedOf(entry)
+    if (tracked !== undefined) loadSkipped(tracked, skipped)
   }
 }

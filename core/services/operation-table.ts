@@ -121,6 +121,7 @@ const OPERATIONS = {
     plugins: local,
     describePlugin: local,
     describeSelector: local,
+    pluginsFedBy: synced,
     recogniseNode: local,
     presets: local,
     inspectAddress: local,

@@ -40,6 +40,7 @@ import {
   listPresets,
   type PresetView,
 } from "./setup/presets.ts"
+import { type CallerInput, makePluginsFedBy } from "./resources/plugin-arguments.ts"
 import { checkOne, makePutCommands, type PutCommands } from "./resources/put-commands.ts"
 import { makeRecheckCommands, type RecheckCommands } from "./resources/rechecks.ts"
 import { makeRewindPreview } from "./trials/rewind-preview.ts"
@@ -107,6 +108,8 @@ export class Resources extends Context.Service<
       readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
       /** What `rewindNetwork` would retract for good, or send for the first time; nothing is stored or sent. */
       readonly previewRewind: (id: string, to: Cursor, options?: RewindOptions) => Change<RewindPreview>
+      /** The extensions whose arguments whoever gives this input would choose. */
+      readonly pluginsFedBy: (input: CallerInput) => Effect.Effect<ReadonlyArray<string>, StorageError>
       readonly rechecks: RecheckCommands["rechecks"]
       readonly recheckNetwork: RecheckCommands["recheckNetwork"]
       readonly cancelRecheck: RecheckCommands["cancelRecheck"]
@@ -233,6 +236,7 @@ const makeResources = Effect.fnUntraced(function* () {
     ...(yield* makeBackfillCommands),
     ...(yield* makeRecheckCommands),
     ...(yield* makeSinkTrials),
+    pluginsFedBy: yield* makePluginsFedBy,
     ...monitorQueries,
     ...(yield* makeDescriptions),
     recogniseNode: yield* makeRecogniseNode,

@@ -8,9 +8,10 @@ import {
 import { Effect } from "effect"
 import { GraphQLError } from "graphql"
 import { AuditLog } from "../../core/services/audit-log.ts"
-import { hasScope, type Scope } from "../access/caller.ts"
+import { type Caller, hasScope, type Scope } from "../access/caller.ts"
 import { type Authenticated, builder } from "./builder.ts"
 import { type EngineError, isExpected } from "./errors.ts"
+import { guardPluginArguments } from "./plugin-arguments.ts"
 import { run } from "./run.ts"
 import { forbidden } from "./scopes.ts"
 import type { Services, WithServices } from "./services.ts"
@@ -26,6 +27,8 @@ interface Mutation<Type extends OutputType<Types>, Args extends InputFieldMap> {
   readonly type: Type
   readonly description: string
   readonly args: Args
+  /** The lists that it adds values to. Some need `admin`. */
+  readonly addsTo?: (args: InputShapeFromFields<Args>) => ReadonlyArray<string>
   /** Returns the change as an effect. Before that, it may throw `invalid`. */
   readonly resolve: (
     args: InputShapeFromFields<Args>,
@@ -34,16 +37,16 @@ interface Mutation<Type extends OutputType<Types>, Args extends InputFieldMap> {
 }
 
 /** Checks the token as it is now, because an earlier mutation of the request, such as a recheck, may have taken hours. */
-const authorise = ({ confirm }: Authenticated, name: string, scope: Scope): Effect.Effect<void, GraphQLError> =>
+const authorise = ({ confirm }: Authenticated, name: string, scope: Scope): Effect.Effect<Caller, GraphQLError> =>
   confirm.pipe(
     Effect.mapError(({ message, code }) => new GraphQLError(message, { extensions: { code } })),
-    Effect.flatMap((caller) => (hasScope(caller, scope) ? Effect.void : Effect.fail(forbidden(caller, name, scope)))),
+    Effect.tap((caller) => (hasScope(caller, scope) ? Effect.void : Effect.fail(forbidden(caller, name, scope)))),
   )
 
 /** Adds a mutation to the schema. Every mutation is defined here, so this is the place for what all of them do. */
 export const mutation = <Type extends OutputType<Types>, Args extends InputFieldMap>(
   name: string,
-  { scope, resolve, ...field }: Mutation<Type, Args>,
+  { scope, addsTo, resolve, ...field }: Mutation<Type, Args>,
 ): void =>
   builder.mutationField(name, (t) =>
     t.field<OutputType<Types>, unknown, unknown, false, Args>({
@@ -56,6 +59,7 @@ export const mutation = <Type extends OutputType<Types>, Args extends InputField
             const log = yield* AuditLog
             const call = { actor: context.caller.name, operation: name, args }
             const work = yield* authorise(context, name, scope).pipe(
+              Effect.tap((caller) => (addsTo ? guardPluginArguments(caller, { lists: addsTo(args) }) : Effect.void)),
               Effect.andThen(Effect.try({ try: () => resolve(args, context), catch: (error) => error })),
               Effect.tapError((error) => log.recordRefusal(call, error)),
               Effect.catch((error) => (isExpected(error) ? Effect.fail(error) : Effect.die(error))),

@@ -2,6 +2,7 @@ import { Context } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, MatchReport } from "./matcher.ts"
+import type { TrackedMonitor } from "./skipped.ts"
 import type { Recipients } from "../../rules/gates/fold.ts"
 
 /** What a pipeline reads and reports about the monitors of its network. */
@@ -11,13 +12,15 @@ export class NetworkMonitors extends Context.Service<
     readonly interests: InterestVersions
     /** The newest revision of an enabled monitor, which may not be among the interests yet. */
     readonly currentOf: (monitor: string) => CompiledMonitor | undefined
+    /** The enabled monitors that wait for an extension, and so are not among the interests. */
+    readonly suspended?: () => ReadonlyArray<TrackedMonitor>
     /** The interval of a monitor's reminders in ms; null if it has none. It changes without a new revision. */
     readonly repeatOf: (monitor: string) => number | null
     /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */
-    readonly isEffective: (monitor: CompiledMonitor) => boolean
+    readonly isEffective: (monitor: TrackedMonitor) => boolean
     /** The cursor after which a monitor sees events; null before its first batch, or if it was edited or deleted. */
     readonly effectiveFrom: (monitor: CompiledMonitor) => Cursor | null
-    readonly onEffective: (monitor: CompiledMonitor, from: Cursor) => void
+    readonly onEffective: (monitor: TrackedMonitor, from: Cursor) => void
     /** Reports why a monitor has not taken effect yet. */
     readonly onWaiting: (monitor: CompiledMonitor, reason: string) => void
     /** Sets the monitor's error, or clears it with null. */

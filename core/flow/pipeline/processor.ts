@@ -37,6 +37,7 @@ import { checkRecords, type Effective, isAmong, type Progress, splitAt } from ".
 import { withSilences } from "../../rules/gates/silences.ts"
 import { makeSkippedReporter } from "./skipped.ts"
 import { StaleBatch } from "./stale-batch.ts"
+import { gapsIn } from "./suspended.ts"
 
 /** Matches what the source emits, commits it, and enqueues the rows for the sink workers. */
 export interface Processor {
@@ -114,7 +115,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
 }): Effect.fn.Return<Processor, never, Storage | OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints } = options
   const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
-  const { interests, currentOf, sinksOf, silencesAt, isEffective, effectiveFrom, onEffective, onWaiting } =
+  const { interests, currentOf, sinksOf, silencesAt, isEffective, effectiveFrom, onEffective, onWaiting, suspended } =
     yield* NetworkMonitors
   const clock = yield* Clock.Clock
   const report = yield* makeFailureReporter
@@ -310,6 +311,23 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
   }
 
+  /** Stores what suspended monitors miss. Returns those that take effect all the same, so that a recheck reaches that far. */
+  const noteGaps = Effect.fnUntraced(function* (
+    batch: SourceBatch,
+    monitors: ReadonlyMap<string, CompiledMonitor>,
+    from: Cursor,
+  ) {
+    const absent = new Map(suspended?.().flatMap((one) => (monitors.has(one.id) ? [] : [[one.id, one]])))
+    if (position === null) yield* skipped.resume(absent, nextOf(from))
+    yield* skipped.note(
+      { get: (id) => absent.get(id) ?? monitors.get(id) },
+      gapsIn(batch, from, absent.keys(), monitors),
+    )
+    return [...absent.values()]
+      .filter((one) => !isEffective(one) && !pending?.effective.some(({ monitor }) => monitor === one))
+      .map((monitor) => ({ monitor, from }))
+  })
+
   /** Returns the last write for the caller to run, so that the events can be garbage-collected meanwhile. */
   const processBatch = Effect.fnUntraced(function* (batch: SourceBatch) {
     const before = position ?? options.committed()
@@ -332,9 +350,11 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     if (batch.undecodable) metrics.count("undecodable", batch.undecodable)
     if (position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
+    const begun = yield* noteGaps(batch, monitors, before ?? batch.upTo)
     // Before the batch is pending, so that it forgets a deferral only after the reminders that waited for it.
     for (const deferred of batch.deferred ?? []) yield* remindLate(monitors, deferred)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
+    if (begun.length > 0) pending = { ...pending, effective: [...pending.effective, ...begun] }
     position = batch.upTo
     const misses = missesOf(monitors, batch.ruledOut ?? [], before)
     let last: Changes = { matches: [] }

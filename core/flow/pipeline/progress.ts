@@ -1,8 +1,8 @@
 import { compareCursors, type Cursor, formatCursor, isAfter } from "../../model/cursor.ts"
 import type { Anchor, RecordId, SourceRecord } from "../../plugin/contract/source.ts"
-import type { CompiledMonitor } from "./matcher.ts"
+import type { TrackedMonitor } from "./skipped.ts"
 
-export type Effective = ReadonlyArray<{ readonly monitor: CompiledMonitor; readonly from: Cursor }>
+export type Effective = ReadonlyArray<{ readonly monitor: TrackedMonitor; readonly from: Cursor }>
 
 /** What a commit stores apart from matches. */
 export interface Progress {

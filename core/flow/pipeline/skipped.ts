@@ -68,21 +68,22 @@ export class SkippedStatus {
   }
 }
 
-interface Monitor {
+/** A revision of a monitor, whether or not it is compiled. */
+export interface TrackedMonitor {
   readonly id: string
   readonly matchRevision: string
   readonly skipped: SkippedStatus
   readonly findings: Findings
 }
 
-export const skippedOfMonitor = ({ id, matchRevision, skipped, findings }: Monitor) => ({
+export const skippedOfMonitor = ({ id, matchRevision, skipped, findings }: TrackedMonitor) => ({
   id,
   matchRevision,
   skipped: [...skipped.ranges, ...findings.undecodable],
 })
 
 /** The reverse of `skippedOfMonitor`. */
-export const loadSkipped = ({ skipped, findings }: Monitor, stored: ReadonlyArray<SkippedRange>): void => {
+export const loadSkipped = ({ skipped, findings }: TrackedMonitor, stored: ReadonlyArray<SkippedRange>): void => {
   skipped.ranges = stored.filter(({ subject }) => subject === undefined)
   findings.loadUndecodable(stored.filter(({ subject }) => subject !== undefined))
 }
@@ -93,7 +94,7 @@ export const makeSkippedReporter = Effect.gen(function* () {
   const { owner, status, metrics } = yield* OwnedNetwork
 
   // Each attempt stores the ranges as they are then.
-  const store = (changed: ReadonlyArray<Monitor>) =>
+  const store = (changed: ReadonlyArray<TrackedMonitor>) =>
     changed.length === 0
       ? Effect.void
       : Effect.suspend(() => storage.putSkipped(owner, changed.map(skippedOfMonitor))).pipe(untilStored(status))
@@ -101,10 +102,10 @@ export const makeSkippedReporter = Effect.gen(function* () {
   return {
     store,
     note: Effect.fnUntraced(function* (
-      monitors: Pick<ReadonlyMap<string, Monitor>, "get">,
+      monitors: Pick<ReadonlyMap<string, TrackedMonitor>, "get">,
       skipped: ReadonlyArray<Skipped>,
     ) {
-      const changed = new Set<Monitor>()
+      const changed = new Set<TrackedMonitor>()
       for (const { interest, ...range } of skipped) {
         const monitor = monitors.get(interest)
         if (monitor === undefined) continue
@@ -116,7 +117,7 @@ export const makeSkippedReporter = Effect.gen(function* () {
       yield* store([...changed])
     }),
     /** After a rollback or a crash, the primaries from `next` on are read again. */
-    resume: (monitors: ReadonlyMap<string, Monitor>, next: number) =>
+    resume: (monitors: ReadonlyMap<string, TrackedMonitor>, next: number) =>
       Effect.suspend(() => store([...monitors.values()].filter(({ skipped }) => skipped.cut(next)))),
   }
 })

@@ -13,7 +13,6 @@ import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { NetworkStatus } from "../../flow/ownership/status.ts"
 import { retryingStorage } from "../../flow/ownership/until-stored.ts"
 import { type ActiveMonitor, InterestVersions } from "../../flow/pipeline/interest-versions.ts"
-import type { CompiledMonitor } from "../../flow/pipeline/matcher.ts"
 import { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
 import { makePipeline } from "../../flow/pipeline/pipeline.ts"
 import type { Answers } from "../../plugin/contract/answers.ts"
@@ -57,7 +56,7 @@ const monitorsOf = (
   const interests = new InterestVersions()
   interests.replace(tested.map(({ active }) => active))
   const gates = new Map(tested.map(({ definition: { id, gate } }) => [id, gate]))
-  const effective = new Map<CompiledMonitor, Cursor>()
+  const effective = new Map<object, Cursor>()
   return NetworkMonitors.of({
     interests,
     currentOf: (id) => interests.peek(interests.current.version).get(id),

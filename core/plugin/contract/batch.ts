@@ -93,6 +93,8 @@ export interface SourceBatch {
   readonly deferred?: ReadonlyArray<DeferredEvents>
   /** For a scan: by interest, why its events up to here may lack matches. A backtest shows the last one among its problems. */
   readonly caveats?: ReadonlyMap<string, string>
+  /** By interest that has gone: the first primary of its deferred events, which are now given up. */
+  readonly abandoned?: ReadonlyMap<string, number>
 }
 
 /** Primaries whose events an interest misses, because they cannot be read. Counted, and shown as the monitor's `error`. */

@@ -37,6 +37,8 @@ export interface RecheckedPiece {
   readonly batch: LateBatch | null
   /** Why events may still be missing from it, and what to do; null if it is complete. */
   readonly problem: string | null
+  /** By interest: why its events cannot be looked for yet. The rest of the range then counts as unchecked for it. */
+  readonly pending?: ReadonlyMap<string, string>
 }
 
 /** Capability: more exact second reads of what was emitted. */

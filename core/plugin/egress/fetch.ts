@@ -4,11 +4,11 @@ import { type HttpRequest, type HttpResponse, parseHttpUrl } from "./http.ts"
 
 const MAX_BYTES = 5_000_000
 const MAX_REDIRECTS = 5
-const REDIRECTS = [301, 302, 303, 307, 308]
-const WITHOUT_BODY = [204, 205, 304]
+const REDIRECTS = new Set([301, 302, 303, 307, 308])
+const WITHOUT_BODY = new Set([204, 205, 304])
 
 /** Any other header may hold a key, which another origin must not get. */
-const HARMLESS_HEADERS = ["accept", "accept-language", "user-agent"]
+const HARMLESS_HEADERS = new Set(["accept", "accept-language", "user-agent"])
 
 type Outgoing = Omit<HttpRequest, "timeoutMs">
 
@@ -21,13 +21,13 @@ const redirected = (request: Outgoing, status: number, location: string): Outgoi
   if (!isSameOrigin && !becomesGet && body !== undefined)
     throw new TypeError(`${request.url.origin}: it redirects a request with a body to ${url.origin}; use that URL`)
   const isKept = ([name]: [string, string]) =>
-    isSameOrigin ? !(becomesGet && name.startsWith("content-")) : HARMLESS_HEADERS.includes(name)
+    isSameOrigin ? !(becomesGet && name.startsWith("content-")) : HARMLESS_HEADERS.has(name)
   const headers = Object.fromEntries(Object.entries(request.headers).filter(isKept))
   return becomesGet ? { ...rest, method: "GET", url, headers } : { ...request, url, headers }
 }
 
 const responseOf = ({ status, headers, body }: HttpResponse, url: URL, isRedirected: boolean): Response => {
-  const content = WITHOUT_BODY.includes(status) ? null : (body as Uint8Array<ArrayBuffer>)
+  const content = WITHOUT_BODY.has(status) ? null : (body as Uint8Array<ArrayBuffer>)
   const response = new Response(content, { status, statusText: STATUS_CODES[status] ?? "", headers })
   // The usual error quotes a few characters of the body. A secret that is cut there could not be masked.
   const json = async (): Promise<unknown> => {
@@ -67,7 +67,7 @@ export const fetchWith = async (
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
     const response = await send(request, given.signal)
     const { location } = response.headers
-    if (location === undefined || !REDIRECTS.includes(response.status) || given.redirect === "manual")
+    if (location === undefined || !REDIRECTS.has(response.status) || given.redirect === "manual")
       return responseOf(response, request.url, redirects > 0)
     if (given.redirect === "error") throw new TypeError(`${url.origin}: it redirects, which this request forbids`)
     request = redirected(request, response.status, location)

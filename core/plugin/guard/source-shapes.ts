@@ -65,6 +65,7 @@ const ofBatch = {
   hashOf: optional(callable),
   forget: optionalList({ key: storable, value: storable }),
   pending: optional(mapOf(text)),
+  abandoned: optional(mapOf(integer)),
   begins: optional(mapOf(integer)),
   searching: optional(mapOf(text)),
   caveats: optional(mapOf(text)),
@@ -86,7 +87,12 @@ export const lateBatch = struct({
   deferral: optional(deferral),
 })
 
-export const recheckedPiece = struct({ to: integer, batch: optional(lateBatch), problem: optional(text) })
+export const recheckedPiece = struct({
+  to: integer,
+  batch: optional(lateBatch),
+  problem: optional(text),
+  pending: optional(mapOf(text)),
+})
 export const answers = listOf(struct({ primary: integer, hash: storable, key: storable, value: storable }))
 export const finding = struct({ interest: object, level: optional(oneOf("error", "warning")), problem: optional(text) })
 export const outcome = variants("_tag", { Completed: anything, Invalidated: struct({ from: cursor }) })

@@ -9,7 +9,7 @@ export const FITNESS = {
   broken: 0,
   /** Its source was FAILED there, or it waits for a FAILED sink. */
   failed: 1,
-  /** It runs, but one of its sinks is FAILED. */
+  /** It runs, but one of its sinks is FAILED, or one of its monitors is suspended. */
   degraded: 2,
   full: 3,
 }

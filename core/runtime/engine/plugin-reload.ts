@@ -1,5 +1,7 @@
 import { Effect, Latch } from "effect"
 import type { MonitorEntry } from "../../definitions/catalog.ts"
+import { extensionsOfMonitor } from "../../definitions/extensions.ts"
+import { trackedOf } from "../../definitions/monitor-table.ts"
 import { monitorEntry } from "../../definitions/resource-sync.ts"
 import { logWarnings } from "../../definitions/warnings.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
@@ -13,35 +15,47 @@ import type { Writer } from "./writer.ts"
 export const followPlugins = Effect.fnUntraced(function* (parts: EngineParts, writer: Writer) {
   const { catalog, sinks, plugins, supervisors } = parts
 
-  /** The ids of the sinks of a sink plugin, or of the networks of a source plugin. */
+  const monitorsUsing = (extension: string) =>
+    catalog.extendedMonitors().filter((entry) => extensionsOfMonitor(entry).includes(extension))
+
+  /** The ids of the sinks of a sink plugin, or else of the networks that use the plugin. */
   const usersOf = ({ kind, name }: AnyPlugin): ReadonlyArray<string> =>
-    (kind === "sink" ? sinks.all() : [...catalog.networks.values()]).flatMap(({ definition: { id, module } }) =>
-      module === name ? [id] : [],
-    )
+    kind === "extension"
+      ? monitorsUsing(name).map(({ stored }) => stored.definition.network)
+      : (kind === "sink" ? sinks.all() : [...catalog.networks.values()]).flatMap(({ definition: { id, module } }) =>
+          module === name ? [id] : [],
+        )
 
   const networksOf = (plugin: AnyPlugin): ReadonlyArray<string> =>
     plugin.kind === "sink" ? usersOf(plugin).flatMap((id) => catalog.networksOfSink(id)) : usersOf(plugin)
 
-  const recompile = ({ stored, active, effectiveFrom }: MonitorEntry) => {
-    const { skipped = [] } = active._tag === "Success" ? skippedOfMonitor(active.success.compiled) : stored
+  const monitorsOf = (plugin: AnyPlugin): ReadonlyArray<MonitorEntry> => {
+    if (plugin.kind === "extension") return monitorsUsing(plugin.name)
+    return plugin.kind === "sink" ? [] : usersOf(plugin).flatMap((id) => catalog.monitorsOf(id))
+  }
+
+  const recompile = (entry: MonitorEntry) => {
+    const { stored, effectiveFrom } = entry
+    const tracked = trackedOf(entry)
+    const { skipped = [] } = tracked === undefined ? stored : skippedOfMonitor(tracked)
     return monitorEntry(catalog, plugins, { ...stored, effectiveFrom, skipped })
   }
 
   /** A network builds its source when it runs again, so only its monitors are rebuilt. */
   const rebuildUsers = Effect.fnUntraced(function* (plugin: AnyPlugin) {
-    const ids = usersOf(plugin)
-    const stored = plugin.kind === "sink" ? ids.map((id) => sinks.get(id)!) : []
-    const monitors = () => (plugin.kind === "sink" ? [] : ids.flatMap((id) => catalog.monitorsOf(id)))
+    const stored = plugin.kind === "sink" ? usersOf(plugin).map((id) => sinks.get(id)!) : []
     // An iterator, so that each monitor's progress is copied at the moment when it is replaced.
-    yield* apply(parts, { sinks: stored, monitors: monitors().values().map(recompile) })
-    yield* logWarnings(parts, { sinks: stored, monitors: monitors() })
+    yield* apply(parts, { sinks: stored, monitors: monitorsOf(plugin).values().map(recompile) })
+    yield* logWarnings(parts, { sinks: stored, monitors: monitorsOf(plugin) })
   })
 
   const reload = Effect.fnUntraced(function* ({ added, replacing, commit }: PluginUpdate) {
-    const draining = [...new Set(replacing.flatMap(networksOf))].flatMap((id) => supervisors.get(id) ?? [])
+    // A batch that was read without a suspended monitor must be matched while that is still suspended.
+    const inUse = [...replacing, ...added.filter(({ kind }) => kind === "extension")]
+    const draining = [...new Set(inUse.flatMap(networksOf))].flatMap((id) => supervisors.get(id) ?? [])
     const rebuild = Effect.forEach([...added, ...replacing], rebuildUsers, { discard: true })
     yield* afterDraining(draining, Effect.andThen(commit, rebuild))
-    yield* supervisors.refresh(added.flatMap(networksOf))
+    yield* supervisors.refresh([...added, ...replacing.filter(({ kind }) => kind === "extension")].flatMap(networksOf))
   })
 
   const reloadNext = plugins

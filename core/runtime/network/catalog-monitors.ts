@@ -1,8 +1,9 @@
 import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
+import { trackedOf } from "../../definitions/monitor-table.ts"
 import type { SinkRegistry } from "../../definitions/sink-registry.ts"
 import { repeatOf } from "../../model/gate.ts"
 import type { InterestVersions } from "../../flow/pipeline/interest-versions.ts"
-import type { CompiledMonitor } from "../../flow/pipeline/matcher.ts"
+import type { TrackedMonitor } from "../../flow/pipeline/skipped.ts"
 import { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
 import type { Silences } from "../../rules/gates/silences.ts"
 
@@ -14,9 +15,9 @@ export const catalogMonitors = (
   interests: InterestVersions,
 ) => {
   /** Undefined if the monitor was edited or deleted since it was compiled. */
-  const entryOf = (monitor: CompiledMonitor): MonitorEntry | undefined => {
+  const entryOf = (monitor: TrackedMonitor): MonitorEntry | undefined => {
     const entry = catalog.monitors.get(monitor.id)
-    return entry?.active._tag === "Success" && entry.active.success.compiled === monitor ? entry : undefined
+    return entry && trackedOf(entry) === monitor ? entry : undefined
   }
   const silencedAt =
     (now: number): Silences =>
@@ -30,6 +31,7 @@ export const catalogMonitors = (
       const active = catalog.sinksOf(network, monitor) === null ? undefined : catalog.monitors.get(monitor)?.active
       return active?._tag === "Success" ? active.success.compiled : undefined
     },
+    suspended: () => [...(catalog.totals.get(network)?.broken ?? [])].flatMap((entry) => entry.suspended ?? []),
     sinksOf: (monitor) => catalog.sinksOf(network, monitor),
     ownSinksOf: (monitor) =>
       catalog.sinksOf(network, monitor) === null ? [] : (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []),

@@ -5,7 +5,7 @@ import { problemsText } from "../../model/problem.ts"
 
 /** Whether a network's source may run. `Broken` shows as FAILED, and `Idle` and `Waiting` as STARTING. */
 export type Readiness =
-  /** `without` describes the FAILED sinks that the network does not wait for. */
+  /** `without` describes the suspended monitors and FAILED sinks that the network does not wait for. */
   | { readonly _tag: "Ready"; readonly without: ReadonlyArray<string> }
   | { readonly _tag: "Idle" }
   | { readonly _tag: "Waiting"; readonly condition: Condition }
@@ -14,6 +14,7 @@ export type Readiness =
 /**
  * A source needs an enabled monitor, and all enabled monitors must compile, or their events would be missed. It also
  * waits for a FAILED sink, unless that sink is paused (its deliveries become dead letters) or has a durable buffer.
+ * It waits for suspended monitors only if it has no others.
  */
 export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: string): Readiness => {
   const totals = catalog.totals.get(network)
@@ -21,8 +22,9 @@ export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: stri
   const broken = [...totals.broken].flatMap(({ stored, active }) =>
     active._tag === "Failure" ? [`monitor ${stored.definition.id}: ${problemsText(active.failure)}`] : [],
   )
-  if (broken.length > 0) return { _tag: "Broken", reason: broken.join("; ") }
-  const without: Array<string> = []
+  const waits = broken.length === totals.enabled || totals.broken.values().some(({ suspended }) => !suspended)
+  if (waits) return { _tag: "Broken", reason: broken.join("; ") }
+  const without = [...broken]
   for (const sink of totals.sinksOfEnabled.keys()) {
     const { error, paused, isDurable } = sinks.handle(sink)
     if (error === null) continue

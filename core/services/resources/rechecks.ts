@@ -8,6 +8,7 @@ import { awaitSource, lastRead, whyStopped } from "../../runtime/network/rereads
 import type { NotOwner, StorageError } from "../../storage/error.ts"
 import { type Recheck, Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
+import { recheckGaps } from "./recheck-gaps.ts"
 import { type RereadView, viewOfReread } from "./reread-view.ts"
 
 /** Either the `last` primaries (blocks) that were read, or `from` to `to`, both included. `to` defaults to the last one read. */
@@ -114,6 +115,11 @@ export const makeRecheckCommands = Effect.gen(function* () {
       if (job.findings.waitingFor !== null && supervisor.source() === null) return reportOf(job)
     }
   })
+
+  yield* Effect.forkIn(
+    recheckGaps(engine, (id, range, last) => engine.exclusively(startOrJoin(id, range, last))),
+    engine.scope,
+  )
 
   const cancel = Effect.fnUntraced(function* (id: string) {
     yield* known(id)

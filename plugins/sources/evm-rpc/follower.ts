@@ -334,6 +334,7 @@ export class Follower {
       forget: [...forget, ...deferrals.forget],
       skipped: [...deferrals.skipped, ...(batch.skipped ?? [])],
       deferred: deferrals.deferred,
+      ...(deferrals.abandoned.size > 0 && { abandoned: deferrals.abandoned }),
       pending: this.#sampler.withPending(this.#past.explain(batch.pending)),
       // A search has ended only when all its records are stored.
       ...(how === "all" && { searching: this.#past.searching }),

@@ -9,7 +9,8 @@ import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { blockNumber, defined, toDefinition } from "../input.ts"
-import { subscribe } from "../run.ts"
+import { guardPluginArguments } from "../plugin-arguments.ts"
+import { run, subscribe } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { MatchType } from "./match.ts"
 import { MonitorInput } from "./monitor.ts"
@@ -95,7 +96,7 @@ builder.subscriptionField("backtest", (t) =>
       }),
       saveTest: t.arg.boolean({ required: false, description: "Whether the last item has a `test`." }),
     },
-    subscribe: (_, { input, monitor, from, to, last, saveTest }, context) => {
+    subscribe: async (_, { input, monitor, from, to, last, saveTest }, context) => {
       if ((input == null) === (monitor == null)) throw invalid([{ path: "", message: "give either input or monitor" }])
       const range = defined({
         last,
@@ -103,6 +104,7 @@ builder.subscriptionField("backtest", (t) =>
         to: to == null ? null : blockNumber("to", to),
       })
       const tested = input == null ? monitor : toDefinition(input)
+      if (input != null) await run(context, guardPluginArguments(context.caller, { monitor: tested }))
       return subscribe(
         context,
         Effect.map(Resources, (resources) => resources.backtest(tested, range, { saveTest: saveTest === true })),

@@ -72,6 +72,7 @@ mutation("putList", {
   type: ListType,
   description: "Creates a list or replaces its members. INVALID if a value does not fit a monitor that uses it.",
   args: { input: arg({ type: ListInput, description: "The list with all its members." }) },
+  addsTo: ({ input }) => [input.id],
   resolve: ({ input: { id, values, ifRevision } }) =>
     Resources.use((resources) => resources.putList({ id, values }, ifRevision == null ? {} : { ifRevision })),
 })
@@ -100,6 +101,7 @@ mutation("changeList", {
       description: "A list that the removed values join in the same block. It needs `afterHead`.",
     }),
   },
+  addsTo: ({ id, add, moveTo }) => [...(add?.length ? [id] : []), ...(moveTo == null ? [] : [moveTo])],
   resolve: ({ id, add, remove, since, afterHead, moveTo }) =>
     Resources.use((resources) =>
       resources.changeList(id, {

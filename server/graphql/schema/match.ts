@@ -5,6 +5,7 @@ import type { MatchDelivery } from "../../../core/storage/storage.ts"
 import { builder } from "../builder.ts"
 import { blockNumber, toDefinition } from "../input.ts"
 import { NOT_SHARED } from "../projection.ts"
+import { guardPluginArguments } from "../plugin-arguments.ts"
 import { readPage } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { CursorType } from "./cursor.ts"
@@ -148,6 +149,7 @@ builder.queryFields((t) => ({
     },
     resolve: async (_, { input, block }, context) => {
       const primary = blockNumber("block", block)
+      await readPage(context, guardPluginArguments(context.caller, { monitor: toDefinition(input) }))
       return [
         ...(await readPage(
           context,

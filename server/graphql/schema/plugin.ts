@@ -12,8 +12,10 @@ const describe = (plugin: PluginReport, context: GraphqlContext) =>
 const PluginType = builder.objectRef<PluginReport>("Plugin").implement({
   description: "A plugin that was found, whether or not it loaded.",
   fields: (t) => ({
-    name: t.exposeString("name", { description: "The name to use as `module` in a network or sink." }),
-    kind: t.exposeString("kind", { description: "`source`, `sink`, or `unknown` when it did not load." }),
+    name: t.exposeString("name", {
+      description: "The name to use as `module` in a network or sink, or as `plugin` in a read.",
+    }),
+    kind: t.exposeString("kind", { description: "`source`, `sink`, `extension`, or `unknown` when it did not load." }),
     source: t.exposeString("source", { description: "The file or folder that it came from." }),
     error: t.exposeString("error", { nullable: true, description: "Why it did not load." }),
     eventTime: t.exposeBoolean("eventTime", {
@@ -37,6 +39,16 @@ const PluginType = builder.objectRef<PluginReport>("Plugin").implement({
     recognisesNodes: t.boolean({
       description: "Whether it is a source that `recogniseNode` can ask.",
       resolve: async (plugin, _, context) => (await describe(plugin, context))?.recognisesNodes ?? false,
+    }),
+    extends: t.string({
+      nullable: true,
+      description: "For an extension, such as a function: the source whose selectors can use it.",
+      resolve: async (plugin, _, context) => (await describe(plugin, context))?.extends,
+    }),
+    signature: t.string({
+      nullable: true,
+      description: "For an extension: what it takes and returns.",
+      resolve: async (plugin, _, context) => (await describe(plugin, context))?.signature,
     }),
     configSchema: t.field({
       type: "JSON",

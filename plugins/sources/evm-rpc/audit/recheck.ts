@@ -122,6 +122,7 @@ export const recheckChain = (
         records: discovered.filter(({ cursor }) => cursor.primary === number),
       },
       problem: problems.get(number) ?? null,
+      ...(routing.pending.size > 0 && { pending: routing.pending }),
     }))
   })
 

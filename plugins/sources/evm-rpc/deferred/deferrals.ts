@@ -93,6 +93,8 @@ export class Deferrals {
   readonly #changes = new RecordChanges()
   /** By interest: the block of the first deferral that has ended since the last batch. */
   readonly #finished = new Map<string, number>()
+  /** The same for the deferrals that were dropped. */
+  readonly #abandoned = new Map<string, number>()
   readonly #skipped: Array<Skipped> = []
   /** The interests that finished a deferral since the last batch near the head. */
   readonly #advanced = new Set<string>()
@@ -167,13 +169,15 @@ export class Deferrals {
   }
 
   /** Takes what the next batch must report about deferrals. */
-  takeChanges(): Required<Pick<SourceBatch, "records" | "forget" | "skipped" | "deferred">> {
+  takeChanges(): Required<Pick<SourceBatch, "records" | "forget" | "skipped" | "deferred" | "abandoned">> {
     const deferred = Array.from(new Set([...this.#finished.keys(), ...this.#queues.keys()]), (interest) => {
       const next = this.#queues.get(interest)?.first!.cursor.primary ?? null
       return { interest, from: this.#finished.get(interest) ?? next!, next }
     })
     this.#finished.clear()
-    return { ...this.#changes.take(), skipped: this.#skipped.splice(0), deferred }
+    const abandoned = new Map(this.#abandoned)
+    this.#abandoned.clear()
+    return { ...this.#changes.take(), skipped: this.#skipped.splice(0), deferred, abandoned }
   }
 
   /** Completes when what these interests have deferred up to this block is emitted. */
@@ -367,6 +371,7 @@ export class Deferrals {
 
   readonly #drop = Effect.fnUntraced(function* (this: Deferrals, id: string, queue: DeferralQueue) {
     this.#queues.delete(id)
+    this.#abandoned.set(id, queue.first!.cursor.primary)
     this.#started -= sizeOf(queue.entries)
     this.#changes.replace(queue.close(), [])
     yield* this.#progress.release

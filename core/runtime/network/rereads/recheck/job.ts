@@ -119,7 +119,7 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
   yield* holdRows(running, progress)
   const bounds = progress.bounds()
   let storedAt = -Infinity
-  const take = Effect.fnUntraced(function* ({ to, batch, problem }: RecheckedPiece) {
+  const take = Effect.fnUntraced(function* ({ to, batch, problem, pending }: RecheckedPiece) {
     const { found } = progress
     const hasRecords = (batch?.records?.length ?? 0) > 0
     if (hasRecords && !progress.hasNewRecords) {
@@ -135,6 +135,10 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
       yield* pipeline.allCommitted
     }
     yield* dropUnwatched(bounds, progress)
+    for (const [monitor, reason] of pending ?? []) {
+      const rest = { from: Math.max(progress.next, bounds.get(monitor) ?? Infinity), to: progress.to }
+      if (progress.hasChecked(monitor, { ...rest, from: rest.to })) progress.addUnchecked({ ...rest, monitor, reason })
+    }
     progress.advance(to, problem)
     const now = yield* Clock.currentTimeMillis
     if (progress.found === found && now - storedAt < PROGRESS_MS) return

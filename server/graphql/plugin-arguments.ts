@@ -1,0 +1,22 @@
+import { Effect } from "effect"
+import type { GraphQLError } from "graphql"
+import { Resources } from "../../core/services/resources.ts"
+import type { CallerInput } from "../../core/services/resources/plugin-arguments.ts"
+import { type Caller, hasScope } from "../access/caller.ts"
+import type { EngineError } from "./errors.ts"
+import { forbidden } from "./scopes.ts"
+
+/** Only an admin may choose the arguments of a plugin, which may send its secrets wherever they say. */
+export const guardPluginArguments = Effect.fnUntraced(function* (
+  caller: Caller,
+  input: CallerInput,
+): Effect.fn.Return<void, GraphQLError | EngineError, Resources> {
+  if (hasScope(caller, "admin")) return
+  const [plugin] = yield* (yield* Resources).pluginsFedBy(input)
+  if (plugin === undefined) return
+  const what =
+    "monitor" in input
+      ? `Trying a definition that passes arguments to the plugin "${plugin}"`
+      : `Adding to a list whose members may become arguments of the plugin "${plugin}"`
+  return yield* Effect.fail(forbidden(caller, what, "admin"))
+})
