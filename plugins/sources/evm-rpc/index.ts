@@ -1,4 +1,4 @@
-import { Effect, Fiber } from "effect"
+import { Context, Effect, Fiber } from "effect"
 import {
   type Answers,
   backgroundJob,
@@ -40,6 +40,7 @@ import { missedPayments } from "./traces/dialects.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
 
+export * from "./typed/function.ts"
 export * from "./typed/monitors.ts"
 export type * from "./typed/payloads.ts"
 export type EvmRpcConfig = Input<typeof Config.Encoded>
@@ -72,7 +73,8 @@ export default SourcePlugin.make({
     const { nodes: endpoints, socket } = yield* resolveEndpoints(config)
     const clients = makeClients(egress, endpoints, config.requests_per_second, yield* SpareRequests)
     const nodes = yield* makeNodes(clients, config.chain_id, config.max_block_range)
-    const chain = makeChain(nodes, config.requests_per_second, yield* UsePeer)
+    const services = Context.make(Egress, egress).pipe(Context.add(Secrets, secrets))
+    const chain = makeChain(nodes, yield* UsePeer, { chainId: config.chain_id, services }, config.requests_per_second)
     const chainWith = (answers: Answers = chain.answers) => ({ ...chain, answers })
     const announcements = new HeadAnnouncements()
     const rereads = new Rereads()
@@ -89,8 +91,7 @@ export default SourcePlugin.make({
     const inspect = (address: string, { brief } = { brief: false }) =>
       Effect.promise(() => import("./inspection/inspect.ts")).pipe(
         Effect.flatMap((loaded) => loaded.inspect(nodes, config, address, brief)),
-        Effect.provideService(Egress, egress),
-        Effect.provideService(Secrets, secrets),
+        Effect.provideContext(services),
       )
     return {
       start: resolveStart(chain, config),

@@ -1,12 +1,13 @@
 import { Effect, type Scope, Stream } from "effect"
 import type { Anchor, Cursor, InterestSet, SourceBatch, SourceError, SourceRecord } from "../../../core/plugin/index.ts"
-import { backoffSchedule, SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
+import { backoffSchedule, nextOf, SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
 import { readStart, waitAfter } from "../../shared/json-rpc/index.ts"
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./config.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import { unwatchedContracts } from "./past/unwatched.ts"
 import { deepBatch, nearBatch } from "./reading/batches.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
+import { webCaveats } from "./reading/functions/web-caveats.ts"
 import { checkLink } from "./reading/range-reads.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { PeerWait } from "./reading/state/peers.ts"
@@ -55,19 +56,20 @@ const scanOnce = (
   let at = range.from
   /** The last block that was yielded. */
   let last: Anchor | undefined
+  /** A caveat replaces the last one of its interest, so that about the web must repeat the others. */
+  const [ofChain, ofWeb] = [new Map<string, string>(), new Map<string, string>()]
 
   /** As in a run, a monitor takes effect with its first sample, wherever the batches are cut. */
-  const withSamples: Sampler["addTo"] = (read, after, headers) =>
-    Effect.map(sampler.addTo(read, after, headers), (batch) => ({
-      ...batch,
-      pending: sampler.withPending(read.routing.pending),
-      ...(range.networkStart && {
-        caveats: new Map([
-          ...(batch.caveats ?? []),
-          ...unwatchedContracts(read.routing, factories, range.networkStart),
-        ]),
-      }),
-    }))
+  const withSamples: Sampler["addTo"] = Effect.fnUntraced(function* (read, after, headers) {
+    const batch = yield* sampler.addTo(read, after, headers)
+    const unwatched = range.networkStart ? unwatchedContracts(read.routing, factories, range.networkStart) : []
+    const caveats = new Map([...(batch.caveats ?? []), ...unwatched])
+    for (const [id, text] of caveats) ofChain.set(id, text)
+    const blocks = { from: nextOf(after), to: batch.upTo.primary }
+    for (const [id, text] of yield* webCaveats(chain, read.routing, blocks)) ofWeb.set(id, text)
+    for (const [id, text] of ofWeb) caveats.set(id, [ofChain.get(id) ?? [], text].flat().join("; "))
+    return { ...batch, pending: sampler.withPending(read.routing.pending), ...(caveats.size > 0 && { caveats }) }
+  })
 
   /** Blocks that a reorganisation may replace are yielded together, once all are known to be on one fork. */
   const near = Effect.fnUntraced(function* (head: number) {

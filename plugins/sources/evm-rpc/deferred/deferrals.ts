@@ -132,14 +132,12 @@ export class Deferrals {
 
   /** The last block of a batch that begins with `from`. A batch that must defer has to fit the journal. */
   limitFor(from: number, routing: Routing): number {
-    return routing.readingPeers.size + this.#queues.size === 0
-      ? Number.POSITIVE_INFINITY
-      : from + this.#run.resume.depth
+    return routing.indirect.size + this.#queues.size === 0 ? Number.POSITIVE_INFINITY : from + this.#run.resume.depth
   }
 
   /** Follows the edits and removals of monitors, and shows how far behind each one is. */
   readonly track: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
-    const { interests, readingPeers } = yield* this.#routing
+    const { interests, readingPeers, functions } = yield* this.#routing
     for (const [id, queue] of this.#queues) {
       const interest = interests.get(id)
       if (interest === undefined) {
@@ -153,7 +151,13 @@ export class Deferrals {
       }
       const oldestBlock = queue.first!.cursor.primary
       const isOld = this.#emitted.primary > oldestBlock + this.#run.resume.depth
-      const lag = { size: queue.size, oldestBlock, isOld, readsPeers: readingPeers.has(id) }
+      const lag = {
+        size: queue.size,
+        oldestBlock,
+        isOld,
+        readsPeers: readingPeers.has(id),
+        readsFunctions: functions.has(id),
+      }
       yield* this.#show(queue, lagFinding(lag, queue.shown))
     }
   }).pipe(this.#changing.withPermits(1))
@@ -193,9 +197,9 @@ export class Deferrals {
    * deferred, and so never return to shared requests.
    */
   readonly awaitCatchUp: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
-    const { readingPeers } = yield* this.#routing
+    const { indirect } = yield* this.#routing
     const newest = [...this.#advanced].flatMap((id) =>
-      this.#background.isSlow(id) || readingPeers.has(id) ? [] : (this.#queues.get(id)?.last ?? []),
+      this.#background.isSlow(id) || indirect.has(id) ? [] : (this.#queues.get(id)?.last ?? []),
     )
     this.#advanced.clear()
     const now = yield* Clock.currentTimeMillis
@@ -206,14 +210,14 @@ export class Deferrals {
 
   /**
    * Decides which monitors may be deferred in these blocks. A network that catches up defers only those that already are,
-   * and those that read another network.
+   * and those that read another network or a plugin's function.
    */
   forBatch({ from, to }: Range, routing: Routing, isNear: boolean): BatchDeferrals {
     const fits = this.#run.answers !== undefined && to <= from + this.#run.resume.depth
     const mayBeLate = (id: string) => fits && routing.interests.get(id)?.mustBeOnTime !== true
     return new BatchDeferrals(
       (id) => mayBeLate(id) && (this.#queues.has(id) || this.#background.has(id)),
-      (id) => (isNear || routing.readingPeers.has(id)) && mayBeLate(id),
+      (id) => (isNear || routing.indirect.has(id)) && mayBeLate(id),
     )
   }
 
@@ -233,7 +237,7 @@ export class Deferrals {
 
   /** Adds the details to what the audit found, and emits it. The events of monitors that have to wait are deferred. */
   readonly emitAudited = Effect.fnUntraced(function* (this: Deferrals, batch: LateBatch, routing: Routing) {
-    const waits = (id: string) => this.#queues.has(id) || routing.readingPeers.has(id)
+    const waits = (id: string) => this.#queues.has(id) || routing.indirect.has(id)
     const deferred = new BatchDeferrals(waits, () => false)
     const late = yield* withDetails(deferred.applyTo(this.#chain), routing.details, batch)
     // The record lies at the end of its block, which an earlier run may not have reached.

@@ -73,9 +73,11 @@ const innerMiss = Effect.fnUntraced(function* (
       }),
       Effect.catchCause(() => Effect.succeed(null)),
     )
+  // Reads do not decide what a selector sees, and a function must not run for it.
+  const { reads: _reads, ...plain } = selector
   const what = selector.kind === "native_transfer" ? "transfer" : "call"
   if (selector.depth !== "any") {
-    const found = yield* finds({ ...selector, depth: "any" })
+    const found = yield* finds({ ...plain, depth: "any" })
     const text = `A contract makes this ${what} inside the transaction, and the selector sees only transactions themselves. Set "depth": "any".`
     if (found === true) return { distance: 0, text }
     if (found === null && selector.kind !== "transaction")
@@ -84,9 +86,9 @@ const innerMiss = Effect.fnUntraced(function* (
         text: `No node served a trace, so an inner ${what} is not ruled out; that needs "depth": "any".`,
       }
   }
-  if (selector.kind !== "call" || selector.delegate === true) return null
+  if (plain.kind !== "call" || plain.delegate === true) return null
   const text = `The function is reached by a delegate call, as behind a proxy. Watch the proxy, or set "depth": "any" and "delegate": true.`
-  return (yield* finds({ ...selector, depth: "any", delegate: true })) === true ? { distance: 0, text } : null
+  return (yield* finds({ ...plain, depth: "any", delegate: true })) === true ? { distance: 0, text } : null
 })
 
 const betweenSamples = Effect.fnUntraced(function* (

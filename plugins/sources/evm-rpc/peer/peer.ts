@@ -6,10 +6,17 @@ import type { Chain, Reading } from "../reading/chain.ts"
 import { servedHeader } from "../reading/details/retries.ts"
 import { blockOfHeight } from "../reading/gaps.ts"
 import type { Peer, PeerFailure } from "../reading/state/peers.ts"
-import { readState } from "../reading/state/reader.ts"
+import { readAtDistances, readState } from "../reading/state/reader.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
-import { allUnread, type StateAnswers, type StateRequest } from "../selectors/reads/request.ts"
+import {
+  allUnread,
+  isComputed,
+  isDirect,
+  joinStates,
+  type StateAnswers,
+  type StateRequest,
+} from "../selectors/reads/request.ts"
 import type { Header } from "../wire/header.ts"
 import { BlockSearch, type Bracket, type TimedHeader } from "./block-search.ts"
 
@@ -68,7 +75,7 @@ export class ChainPeer implements Peer {
     time: number,
     requests: ReadonlyArray<StateRequest>,
   ): Effect.fn.Return<StateAnswers, PeerFailure> {
-    const { nodes } = this.#chain
+    const { nodes, functions } = this.#chain
     const found = yield* this.#mutex.withPermit(this.#find(time))
     if ("lacks" in found) {
       const reason = `its nodes lack block ${found.lacks}`
@@ -76,7 +83,10 @@ export class ChainPeer implements Peer {
     }
     const { block } = found
     if (block === null) return { answers: new Map(requests.map(({ key }) => [key, null])), unread: new Map() }
-    const state = yield* readState(nodes, block, requests)
+    const state = joinStates([
+      yield* readState(nodes, block, requests.filter(isDirect)),
+      yield* readAtDistances(nodes, block, requests.filter(isComputed), (at, some) => functions.run(at, some)),
+    ])
     // An outage or a reorganisation must not use up the attempts of a read.
     if (state.unread.size > 0) yield* Effect.tapError(servedHeader(nodes, block), () => this.#forget)
     return state

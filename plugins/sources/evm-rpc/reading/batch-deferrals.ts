@@ -1,7 +1,7 @@
 import { Effect, Option } from "effect"
-import { isOwn, type StateRequest, type Unread } from "../selectors/reads/request.ts"
+import { isDirect, type StateRequest, type Unread } from "../selectors/reads/request.ts"
 import { DEFER_AFTER_MS } from "./background-reads.ts"
-import type { Chain } from "./chain.ts"
+import { awaited, type Chain } from "./chain.ts"
 import type { Draft } from "./details/draft.ts"
 import type { Retrying } from "./details/retries.ts"
 import type { BlockId } from "./state/block-proof.ts"
@@ -31,9 +31,9 @@ export class BatchDeferrals {
     this.#deferred.add(interest)
   }
 
-  /** Defers a monitor that has something to read on another network, for which the batch must not wait. */
-  deferIfElsewhere(interest: string, reads: ReadonlyArray<Pick<StateRequest, "network">> | null): void {
-    if (reads?.every(isOwn) === false && this.mayDefer(interest)) this.defer(interest)
+  /** Defers a monitor that reads another network or a plugin's function, for which the batch must not wait. */
+  deferIfIndirect(interest: string, reads: ReadonlyArray<Pick<StateRequest, "network" | "plugin">> | null): void {
+    if (reads?.every(isDirect) === false && this.mayDefer(interest)) this.defer(interest)
   }
 
   /** Stays true for the rest of the batch. */
@@ -45,10 +45,10 @@ export class BatchDeferrals {
   /** The chain with which to read the batch's events. */
   applyTo(chain: Chain): Chain {
     return {
-      ...chain,
+      ...awaited(chain),
       retrying: this.#once(chain.retrying),
       defers: (draft) => {
-        this.deferIfElsewhere(draft.interest.id, draft.interest.reads)
+        this.deferIfIndirect(draft.interest.id, draft.interest.reads)
         const isDeferred = this.isDeferred(draft.interest.id)
         if (isDeferred) this.drafts.push(draft)
         return isDeferred

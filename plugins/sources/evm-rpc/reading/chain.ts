@@ -1,15 +1,18 @@
-import { Effect, Semaphore } from "effect"
-import { type Answers, noAnswers, type SourceRefused, UsePeer } from "../../../../core/plugin/index.ts"
+import { type Deferred, Effect, Semaphore } from "effect"
+import { type Answers, noAnswers, type SourceRefused, type UsePeer } from "../../../../core/plugin/index.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import { type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
+import type { StateAnswers } from "../selectors/reads/request.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByNumber, latestHeader } from "./block-reads.ts"
 import { type Block, blocksOfHeaders } from "./blocks.ts"
 import type { Draft } from "./details/draft.ts"
 import { makeRetrying, type Retrying } from "./details/retries.ts"
 import { Tokens } from "./details/tokens.ts"
+import { pausingAfterHangs } from "./functions/hangs.ts"
+import { type AroundRun, type FunctionHost, FunctionRunner } from "./functions/runner.ts"
 import { heightReader, isBlock } from "./gaps.ts"
 import { type Expected, type Head, readHead } from "./head-read.ts"
 import { type AnsweredLogs, type BlockLogs, logsOfHeaders } from "./logs/near-head.ts"
@@ -28,6 +31,11 @@ export interface Chain {
   readonly answers: Answers
   readonly nodes: Nodes
   readonly peers: Peers
+  readonly functions: FunctionRunner
+  /** The values of functions that are being computed, by block hash and key. Each ends with the failures of its read. */
+  readonly computing: Map<string, Deferred.Deferred<StateAnswers["unread"]>>
+  readonly aroundRun?: AroundRun
+  readonly aroundAwaitedRun: AroundRun
   /** Is told the answers of reads. Only that of a run reports anything. */
   readonly readCheck: ReadCheck
   readonly retrying: Retrying
@@ -74,6 +82,11 @@ export interface Chain {
   readonly receiptsOf: (blocks: ReadonlyArray<TransactionsOfBlock>) => Reading<Receipts>
 }
 
+/** The chain for reads that the whole network waits for. */
+export const awaited = (chain: Chain): Chain => ({ ...chain, aroundRun: chain.aroundAwaitedRun })
+
+const REQUESTS_PER_FUNCTION = 8
+
 const headersOn: Chain["headersOn"] = Effect.fnUntraced(function* (node, numbers) {
   const answers = yield* node.client.batch(["latest", ...numbers].map(blockByNumber))
   const latest = yield* latestHeader(node, answers[0]!)
@@ -93,15 +106,20 @@ const headersOn: Chain["headersOn"] = Effect.fnUntraced(function* (node, numbers
 /** @param perSecond the rate limit per node */
 export const makeChain = (
   nodes: Nodes,
+  usePeer: UsePeer,
+  host: FunctionHost,
   perSecond = Number.POSITIVE_INFINITY,
-  usePeer = UsePeer.defaultValue(),
 ): Chain => {
   const peers = new Peers(usePeer)
   const spareRate = (most: number) => Math.min(most, perSecond / 4)
+  const spareCalls = (most: number) => Math.max(1, Math.floor(spareRate(most)))
   return {
     answers: noAnswers,
     nodes,
     peers,
+    functions: new FunctionRunner(nodes, host, spareCalls(REQUESTS_PER_FUNCTION)),
+    computing: new Map(),
+    aroundAwaitedRun: pausingAfterHangs(),
     readCheck: new ReadCheck(nodes, peers),
     retrying: makeRetrying(nodes),
     defers: () => false,
@@ -109,7 +127,7 @@ export const makeChain = (
     tokens: new Tokens(nodes),
     tracer: new Tracer(nodes),
     spareRate,
-    spareCalls: (most) => Math.max(1, Math.floor(spareRate(most))),
+    spareCalls,
     tagged: (tags, expected) => readHead(nodes, tags, expected),
     headersOn,
     headers: (from, to) => nodes.use((node) => headersInRange(node, from, to), { from }),

@@ -5,6 +5,7 @@ import type { WatchedContracts, WatchedFactory } from "../selectors/factory.ts"
 import type { Read } from "../selectors/reads/read.ts"
 import { isOwn } from "../selectors/reads/request.ts"
 import { describeSelector, readSelector, type Selector, type Watched } from "../selectors/selector.ts"
+import { allReadsOf } from "../selectors/state.ts"
 import { Factories } from "./factories.ts"
 import { type ListedFactories, ListedFactory } from "./listed-factory.ts"
 import { ENCODED } from "./log-events.ts"
@@ -72,6 +73,10 @@ export class Routing {
   readonly details: Details
   /** The interests with a read on another network. */
   readonly readingPeers: ReadonlySet<string>
+  /** The names of the plugins' functions, for each interest that reads any. */
+  readonly functions: ReadonlyMap<string, ReadonlyArray<string>>
+  /** The interests of both kinds. They are deferred without an attempt. */
+  readonly indirect: ReadonlySet<string>
   readonly states: ReadonlyArray<StateRoute>
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
@@ -146,8 +151,15 @@ export class Routing {
         return new StateRoute({ ...one, selector, mayHit }, factories, followed, this.listed.get(one.id) ?? null)
       })
     this.blocks = ofKind("block").map(({ id }) => id)
-    const reading = [...this.details.values(), ...states.map(({ id, watched: { reads } }) => ({ id, reads }))]
+    const reading = [...this.details.values(), ...states.map(({ id, watched }) => ({ id, reads: allReadsOf(watched) }))]
     this.readingPeers = new Set(reading.filter(({ reads }) => reads?.every(isOwn) === false).map(({ id }) => id))
+    this.functions = new Map(
+      reading.flatMap(({ id, reads }) => {
+        const names = new Set(reads?.flatMap(({ plugin }) => plugin?.name ?? []))
+        return names.size === 0 ? [] : [[id, [...names]]]
+      }),
+    )
+    this.indirect = new Set([...this.readingPeers, ...this.functions.keys()])
   }
 
   /** Compiles the interests of a version. */

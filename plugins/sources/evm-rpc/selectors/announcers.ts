@@ -9,13 +9,13 @@ export const readAnnouncers = (
   problems: Array<Problem>,
 ): ReadonlyMap<string, LogList> => {
   const announcers = new Map<string, LogList>()
-  for (const [name, { announced_by: event, network, blocks_ago }] of Object.entries(reads)) {
+  for (const [name, { announced_by: event, network, blocks_ago, plugin }] of Object.entries(reads)) {
     if (event === undefined) continue
     const own: Array<Problem> = []
     const events = eventsOf({ event }, own)
     const messages = own.map(({ message }) => message)
     if (events.some(({ topic0 }) => topic0 === null)) messages.push('cannot be "*" or an anonymous event')
-    for (const [key, value] of Object.entries({ ago, network, blocks_ago }))
+    for (const [key, value] of Object.entries({ ago, network, blocks_ago, plugin }))
       if (value) messages.push(`cannot be combined with ${key}; leave one out`)
     for (const message of messages) problems.push({ path: `reads.${name}.announced_by`, message })
     announcers.set(name, { name, events, addresses: null })

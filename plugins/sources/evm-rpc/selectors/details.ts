@@ -1,5 +1,12 @@
 import { Schema } from "effect"
-import type { FieldHints, FieldType, Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
+import {
+  extensionsOf,
+  type FieldHints,
+  type FieldType,
+  type Problem,
+  type RecordType,
+  type SelectorDescription,
+} from "../../../../core/plugin/index.ts"
 import { UINT256 } from "../wire/abi.ts"
 import { type LogList, logsType, OtherLogs, parseLogs } from "./other-logs.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
@@ -103,10 +110,10 @@ const placeholdersOf = (fields: RecordType["fields"]) => new Map(pathsOf({ addre
 
 /** The reads of a selector whose events have these fields. Except in a log, `$address` is `$to`. Adds errors to `problems`. */
 export const readsOf = (
-  { reads = {} }: DetailedSelector,
+  selector: DetailedSelector,
   fields: RecordType["fields"],
   problems: Array<Problem>,
-): ReadonlyArray<Read> => parseReads(reads, placeholdersOf(fields), problems)
+): ReadonlyArray<Read> => parseReads(selector.reads ?? {}, placeholdersOf(fields), problems, extensionsOf(selector))
 
 /** The same for its lists of other logs. */
 export const logsOf = (
@@ -124,7 +131,7 @@ export const describeDetails = (selector: DetailedSelector, described: Described
   if ("problems" in described) {
     const problems = [...described.problems]
     // The fields are not known, so any placeholder is accepted.
-    parseReads(reads ?? {}, { get: () => null, keys: () => [] }, problems)
+    parseReads(reads ?? {}, { get: () => null, keys: () => [] }, problems, extensionsOf(selector))
     parseLogs(logs ?? {}, { get: () => null, keys: () => [] }, problems)
     return { problems }
   }

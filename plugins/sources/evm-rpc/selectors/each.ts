@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { type Fields, ListReference, type Problem } from "../../../../core/plugin/index.ts"
+import { type Fields, type FindExtension, ListReference, type Problem } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { Factory, readFactory, type WatchedFactory } from "./factory.ts"
 import { Signature } from "./items.ts"
@@ -18,6 +18,9 @@ const Reference = Schema.Struct({
   address: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract that lists the members." }),
   function: Schema.optionalKey(Signature).annotateKey({
     description: "The signature of its function that returns the members as an array.",
+  }),
+  plugin: Schema.optionalKey(Schema.String).annotateKey({
+    description: "The name of your own function that returns the members as an array.",
   }),
   args: Schema.optionalKey(Schema.Array(Schema.Unknown)).annotateKey({ description: "That call's arguments." }),
 }).annotate({ title: "List, factory or function" })
@@ -56,20 +59,28 @@ const readTable = (table: typeof Table.Type, problems: Array<Problem>): Readonly
 }
 
 /** Parses `each`, and adds errors to `problems`. Without it there is one member, whose key is empty. */
-export const readEach = (each: typeof Each.Type | undefined, problems: Array<Problem>): WatchedMembers => {
+export const readEach = (
+  each: typeof Each.Type | undefined,
+  problems: Array<Problem>,
+  find: FindExtension,
+): WatchedMembers => {
   const none = { factory: null, list: null, call: null, rows: [] }
   if (each === undefined) return { ...none, rows: [{ key: "" }] }
   if ("length" in each) return { ...none, rows: readTable(each, problems) }
   const { list, factory, ...call } = each
   const isCall = Object.keys(call).length > 0
+  const isNamed = (call.function ?? call.plugin) !== undefined
   if ([list !== undefined, factory !== undefined, isCall].filter(Boolean).length !== 1)
-    problems.push({ path: "each", message: "expected a table, or either list, or factory, or address and function" })
-  else if (isCall && call.function === undefined)
+    problems.push({
+      path: "each",
+      message: "expected a table, or either list, or factory, or address and function, or plugin",
+    })
+  else if (isCall && !isNamed)
     problems.push({ path: "each.function", message: `is missing; expected a signature such as ${MEMBER_FUNCTION}` })
   return {
     ...none,
     list: list ?? null,
     factory: factory === undefined ? null : readFactory("each.factory", factory, "keys", problems),
-    call: call.function === undefined ? null : readMemberCall(call, problems),
+    call: isNamed ? readMemberCall(call, problems, find) : null,
   }
 }

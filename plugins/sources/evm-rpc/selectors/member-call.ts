@@ -1,7 +1,8 @@
-import type { FieldType, Fields, FieldValue, Problem } from "../../../../core/plugin/index.ts"
+import type { FieldType, Fields, FieldValue, FindExtension, Problem } from "../../../../core/plugin/index.ts"
 import { textOfKey } from "./keys.ts"
-import { parseReads, type Read, READ_FUNCTION, type Reads } from "./reads/read.ts"
+import { parseReads, type Read, type Reads } from "./reads/read.ts"
 import type { StateRequest } from "./reads/request.ts"
+import { READ_FUNCTION } from "./reads/signature.ts"
 
 /** The function whose result lists the members of `each`. */
 export interface MemberCall {
@@ -15,9 +16,13 @@ export interface MemberCall {
 export const MEMBER_FUNCTION = "function getOwners() view returns (address[])"
 
 /** Parses the call, or adds its errors to `problems`. */
-export const readMemberCall = (written: Reads[string], problems: Array<Problem>): MemberCall | null => {
+export const readMemberCall = (
+  written: Reads[string],
+  problems: Array<Problem>,
+  find: FindExtension,
+): MemberCall | null => {
   const found: Array<Problem> = []
-  const [read] = parseReads({ each: written }, new Map(), found)
+  const [read] = parseReads({ each: written }, new Map(), found, find)
   for (const { path, message } of found)
     problems.push({ path: path.replace(/^reads\./, ""), message: message.replace(READ_FUNCTION, MEMBER_FUNCTION) })
   if (read === undefined || found.length > 0) return null
@@ -25,7 +30,10 @@ export const readMemberCall = (written: Reads[string], problems: Array<Problem>)
     read.type.kind === "record" ? Object.entries(read.type.fields) : [[null, read.type]]
   const lists = outputs.flatMap(([name, type]) => (type.kind === "list" ? [{ name, keyType: type.items }] : []))
   if (lists.length !== 1) {
-    problems.push({ path: "each.function", message: `must return exactly one array, as in ${MEMBER_FUNCTION}` })
+    problems.push({
+      path: read.plugin ? "each.plugin" : "each.function",
+      message: `must return exactly one array, as in ${MEMBER_FUNCTION}`,
+    })
     return null
   }
   const { name, keyType } = lists[0]!

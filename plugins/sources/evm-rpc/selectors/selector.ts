@@ -7,7 +7,7 @@ import { describeEvents, EventSelector, readEvents, type WatchedEvents } from ".
 import { describeFactory } from "./factory.ts"
 import { describeLists } from "./addresses-and-lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
-import { peersOf, wordingKeysOf } from "./reads/read.ts"
+import { peersOf, pluginsOf, wordingKeysOf } from "./reads/read.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
 import type { WatchedTransactions } from "./transaction.ts"
 import { describeTransactions, readTransactionSelector, TransactionSelector } from "./transaction.ts"
@@ -78,10 +78,13 @@ export const describeSelector = (
   const factory = "factory" in watched ? watched.factory : null
   const reads = "reads" in selector ? selector.reads : undefined
   const [peers, wordingKeys] = [peersOf(reads), wordingKeysOf(reads)]
+  const each = "each" in selector && "plugin" in selector.each ? { each: selector.each } : undefined
+  const extensions = [...pluginsOf(reads), ...pluginsOf(each, "")]
   const described = {
     ...describe(watched),
     ...describeLists(watched),
     ...(peers.length > 0 && { peers }),
+    ...(extensions.length > 0 && { extensions }),
     ...(wordingKeys.length > 0 && { wordingKeys }),
   }
   return describeDetails(selector, describeFactory(factory, described))

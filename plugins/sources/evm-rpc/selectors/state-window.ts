@@ -72,7 +72,8 @@ export const windowProblems = (selector: Written, reads: ReadonlyArray<Read>): R
   ...(["window", "include"] as const)
     .filter((key) => selector[key] !== undefined && selector.ago !== undefined)
     .map((path) => ({ path, message: "cannot be combined with ago; use window in place of ago" })),
-  ...(selector.include?.includes("minted") && (reads.length > 1 || reads.some(({ type }) => type.kind !== "int"))
+  ...(selector.include?.includes("minted") &&
+  (reads.length > 1 || reads.some(({ type, plugin }) => type.kind !== "int" || plugin))
     ? [{ path: "include", message: "minted needs a token's supply as the only read" }]
     : []),
   ...(selector.window !== undefined && !hasIntegers(readsType(reads))

@@ -1,6 +1,7 @@
 import { Schema } from "effect"
 import {
   durationMs,
+  extensionsOf,
   type Fields,
   type FieldType,
   formatCount,
@@ -76,6 +77,10 @@ export interface WatchedState extends WatchedMembers {
   readonly keyType: FieldType | null
 }
 
+/** Its reads, and the one that lists its members. */
+export const allReadsOf = ({ reads, call }: WatchedState): ReadonlyArray<Read> =>
+  call === null ? reads : [call.read, ...reads]
+
 /** For how many seconds a monitor needs its samples; null if it needs only the last. */
 export const reachOf = ({ ago, window }: WatchedState): number | null => ago ?? window
 
@@ -135,7 +140,8 @@ export const readStateSelector = (
 ): WatchedState | { readonly problems: ReadonlyArray<Problem> } => {
   const problems: Array<Problem> = []
   const every = readInterval(selector.every ?? "60s", problems)
-  const members = readEach(selector.each, problems)
+  const find = extensionsOf(selector)
+  const members = readEach(selector.each, problems, find)
   const columns = selector.each === undefined ? [] : [...columnsOf(members.rows)]
   const type = members.factory?.paramType ?? members.call?.keyType ?? null
   const values = Math.max(1, members.rows.length) * Object.keys(selector.reads).length
@@ -143,7 +149,7 @@ export const readStateSelector = (
   const window = selector.window === undefined ? null : readReach("window", selector.window, every, values, problems)
   const ofReads: Array<Problem> = []
   const placeholders = type === null ? columns.map((name) => ({ name, type })) : keyPlaceholders(type)
-  const reads = parseReads(selector.reads, new Map(placeholders.map((one) => [one.name, one.type])), ofReads)
+  const reads = parseReads(selector.reads, new Map(placeholders.map((one) => [one.name, one.type])), ofReads, find)
   if (ofReads.length > 0) return { problems: [...problems, ...ofReads] }
   if (reads.length === 0) problems.push({ path: "reads", message: "expected at least one read" })
   for (const [i, row] of members.rows.entries()) {

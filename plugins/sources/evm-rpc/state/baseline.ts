@@ -1,7 +1,8 @@
 import { Effect } from "effect"
 import { isBlock } from "../reading/gaps.ts"
 import type { StateRoute } from "../routing/state-route.ts"
-import { isOwn } from "../selectors/reads/request.ts"
+import { isDirect } from "../selectors/reads/request.ts"
+import { allReadsOf } from "../selectors/state.ts"
 import type { Fork } from "./fork.ts"
 import type { SampleReader } from "./sample-reader.ts"
 
@@ -9,7 +10,8 @@ import type { SampleReader } from "./sample-reader.ts"
 const TIMEOUT = "10 seconds"
 
 const watchesChanges = ({ watched }: StateRoute): boolean =>
-  (watched.window !== null || watched.includesTransaction || watched.includesMinted) && watched.reads.every(isOwn)
+  (watched.window !== null || watched.includesTransaction || watched.includesMinted) &&
+  allReadsOf(watched).every(isDirect)
 
 /**
  * Samples the block before `from` for new monitors that look for changes, so that they also see one that comes before

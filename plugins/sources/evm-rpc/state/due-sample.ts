@@ -6,12 +6,12 @@ import {
   type SourceEvent,
   type StoredAnswer,
 } from "../../../../core/plugin/index.ts"
-import type { Member, ReadCheck } from "../reading/state/read-check.ts"
+import type { Member, Outcome, ReadCheck } from "../reading/state/read-check.ts"
 import { timeOf } from "../routing/log-events.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import { MAX_MEMBERS, type Row } from "../selectors/each.ts"
 import { isTextOf } from "../selectors/keys.ts"
-import type { StateAnswers, StateRequest, Unread } from "../selectors/reads/request.ts"
+import { isComputed, type StateAnswers, type StateRequest, type Unread } from "../selectors/reads/request.ts"
 import { reachOf, usualDistance } from "../selectors/state.ts"
 import { announcedOf, isAnnounced } from "./causes/announcements.ts"
 import { causeFields } from "./causes/cause.ts"
@@ -122,6 +122,16 @@ export class DueSample {
 
   get requests(): ReadonlyArray<StateRequest> {
     return this.#openCall !== null ? [this.#openCall] : this.#open.flatMap((member) => this.#missing(member))
+  }
+
+  /** How the plugins' functions among `requests` fared. */
+  runsIn({ unread }: StateAnswers): ReadonlyArray<Outcome> {
+    const { route: interest } = this
+    const { call, reads } = interest.watched
+    if (this.#openCall !== null) return [{ interest, read: call!.read, why: unread.get(this.#openCall.key) }]
+    return reads.flatMap((read, i) =>
+      isComputed(read) ? this.#open.map(({ requests }) => ({ interest, read, why: unread.get(requests[i]!.key) })) : [],
+    )
   }
 
   /** Keeps the answers to `requests`. Returns whether that changed the sample. */

@@ -3,15 +3,16 @@ import type { Answers } from "../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../shared/json-rpc/index.ts"
 import { DEFER_AFTER_MS } from "../reading/background-reads.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
-import type { Chain, Reading } from "../reading/chain.ts"
+import { awaited, type Chain, type Reading } from "../reading/chain.ts"
 import { blockOfHeight, isBlock } from "../reading/gaps.ts"
 import type { ReadCheck } from "../reading/state/read-check.ts"
 import { readState } from "../reading/state/reader.ts"
-import { readAnywhere } from "../reading/state/stored-reads.ts"
+import { readAnywhere } from "../reading/state/anywhere.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { Row } from "../selectors/each.ts"
 import { mayChangeWithTime, type StateAnswers, stateRequest, type Unread } from "../selectors/reads/request.ts"
+import { allReadsOf } from "../selectors/state.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import { DueSample } from "./due-sample.ts"
 import type { Fork } from "./fork.ts"
@@ -75,8 +76,9 @@ export class SampleReader {
     deferred?: BatchDeferrals,
   ) {
     const due = yield* deferred === undefined ? this.#load(wanted) : this.#attemptOnce(fork, wanted, deferred)
+    const chain = deferred === undefined ? this.#chain : awaited(this.#chain)
     for (let failures = 0; due.some(({ isOpen }) => isOpen);) {
-      failures = (yield* this.#attempt(due, (_, block, requests) => readAnywhere(this.#chain, block, requests)))
+      failures = (yield* this.#attempt(due, (_, block, requests) => readAnywhere(chain, block, requests)))
         ? 1
         : failures + 1
       if (due.every(({ isComplete }) => isComplete)) break
@@ -120,7 +122,7 @@ export class SampleReader {
     wanted: ReadonlyArray<Wanted>,
     deferred: BatchDeferrals,
   ) {
-    for (const { route } of wanted) deferred.deferIfElsewhere(route.id, route.watched.reads)
+    for (const { route } of wanted) deferred.deferIfIndirect(route.id, allReadsOf(route.watched))
     const due = yield* this.#load(wanted.filter(({ route }) => !deferred.isDeferred(route.id)))
     const deferrable = due.filter(({ route }) => deferred.mayDefer(route.id))
     yield* this.#attempt(deferrable, readStateWithTimeout())
@@ -149,7 +151,7 @@ export class SampleReader {
     read: (...args: Parameters<typeof readState>) => Reading<StateAnswers>,
   ) {
     const open = due.filter(({ isOpen }) => isOpen).toSorted((a, b) => b.sample.block.number - a.sample.block.number)
-    const [nodes, answers] = [this.#nodes, this.#answers]
+    const [nodes, answers, check] = [this.#nodes, this.#answers, this.#check]
     const failed = new Map<StateRoute, ReadonlyArray<Unread>>()
     let hasRead = false
     const readBlock = Effect.fnUntraced(function* (samples: ReadonlyArray<DueSample>) {
@@ -162,6 +164,7 @@ export class SampleReader {
           samples[0]!.sample.block,
           some.flatMap(({ requests }) => requests),
         )
+        yield* check.noteRuns(some.flatMap((one) => one.runsIn(state)))
         for (const one of some) if (yield* one.accept(state)) changed.add(one)
       })
       const unlisted = asked.filter(({ awaitsMembers }) => awaitsMembers)

@@ -7,7 +7,7 @@ import type { Chain, Reading } from "../reading/chain.ts"
 import { listingVerdict } from "../reading/state/read-problems.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
-import { isOwn, type Unread } from "../selectors/reads/request.ts"
+import { isDirect, type Unread } from "../selectors/reads/request.ts"
 import { reachOf, usualDistance } from "../selectors/state.ts"
 import type { Header } from "../wire/header.ts"
 import { readBaselines } from "./baseline.ts"
@@ -38,9 +38,9 @@ const UNTIMED = "the nodes give no timestamp for the block or its parent; set ev
 const skippedFor = ({ route, sample: { block } }: DueSample, reason: string | null): ReadonlyArray<Skipped> =>
   reason === null ? [] : [{ interest: route.id, from: block.number, to: block.number, count: 1, reason }]
 
-const reasonOf = ({ isGone, reason, network }: Unread): string =>
+const reasonOf = ({ isGone, reason, network, isOfFunction }: Unread): string =>
   (network === undefined ? "" : `on network "${network}", `) +
-  (isGone ? GONE : `no node answered the reads (${reason})`)
+  (isGone ? GONE : isOfFunction ? reason : `no node answered the reads (${reason})`)
 
 const skippedOf = (one: DueSample): ReadonlyArray<Skipped> =>
   skippedFor(one, one.unread === null ? one.problem : reasonOf(one.unread))
@@ -317,7 +317,7 @@ export class Sampler {
     const isGone = to - from >= LONG_RANGE && (yield* this.reader.isGone(fork, from, states))
     for (const route of states) {
       const { id: interest, watched } = route
-      if (isGone && watched.reads.some(isOwn)) {
+      if (isGone && watched.reads.some(isDirect)) {
         const count = yield* countSampled(fork, from, watched.every)
         if (count > 0) gone.push({ interest, from, to, count, reason: GONE })
         continue

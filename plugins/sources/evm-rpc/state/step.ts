@@ -2,7 +2,7 @@ import { hash } from "node:crypto"
 import { type FieldValue, oncePerObject } from "../../../../core/plugin/index.ts"
 import type { Member } from "../reading/state/read-check.ts"
 import type { Read } from "../selectors/reads/read.ts"
-import { isOwn, type StateRequest } from "../selectors/reads/request.ts"
+import { isDirect, type StateRequest } from "../selectors/reads/request.ts"
 import type { WatchedState } from "../selectors/state.ts"
 import type { MemberAnswers, Sample } from "./sample.ts"
 
@@ -62,7 +62,7 @@ export class Step {
   get isChange(): boolean {
     const { key, blocksAgo } = this.request
     const before = this.before.answers[key]
-    return isOwn(this.request) && blocksAgo === 0 && before !== undefined && before !== this.after.answers[key]
+    return isDirect(this.request) && blocksAgo === 0 && before !== undefined && before !== this.after.answers[key]
   }
 
   /** Negative for a rise, and zero unless both values are integers. */

@@ -1,4 +1,10 @@
-import { durationMs, formatAmount, type WordedAmount, type WordingContext } from "../../../../core/plugin/index.ts"
+import {
+  durationMs,
+  extensionsOf,
+  formatAmount,
+  type WordedAmount,
+  type WordingContext,
+} from "../../../../core/plugin/index.ts"
 import { type AddressBook, plainValue, type Value } from "../../../shared/worded-values.ts"
 import { readCalls } from "../selectors/call.ts"
 import { eventsOf, readEvents } from "../selectors/event.ts"
@@ -40,7 +46,12 @@ export const onlyAddress = (written: unknown): string | undefined => {
 
 const parse = (selector: Selector): Selected => {
   const written = "reads" in selector ? selector.reads : {}
-  const reads = new Map(parseReads(written, { get: () => null, keys: () => [] }, []).map((read) => [read.name, read]))
+  const reads = new Map(
+    parseReads(written, { get: () => null, keys: () => [] }, [], extensionsOf(selector)).map((read) => [
+      read.name,
+      read,
+    ]),
+  )
   if (selector.kind === "state") {
     const { ago, window } = selector
     return { ...NOTHING, reads, hasAgo: ago !== undefined, ...(window && { windowMs: durationMs(window) }) }

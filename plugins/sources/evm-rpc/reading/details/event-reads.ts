@@ -1,7 +1,8 @@
 import { Effect } from "effect"
 import type { FieldValue } from "../../../../../core/plugin/index.ts"
-import { isOwn, type StateAnswers, type Unread } from "../../selectors/reads/request.ts"
+import { isComputed, isDirect, type StateAnswers, type Unread } from "../../selectors/reads/request.ts"
 import type { Chain } from "../chain.ts"
+import { readFunctions } from "../functions/values.ts"
 import type { EventAnswer } from "../state/read-check.ts"
 import { readState } from "../state/reader.ts"
 import { type BlockReads, loadReads, storeReads } from "../state/stored-reads.ts"
@@ -19,11 +20,12 @@ const bind = (draft: Draft) =>
 type Bound = ReturnType<typeof bind>
 
 /** Leaves out the reads that have no answer yet. */
-const valuesOf = (bound: Bound, known: BlockReads["known"]): FieldValue => {
+const valuesOf = (bound: Bound, known: BlockReads["known"], unread: StateAnswers["unread"]): FieldValue => {
   const values: Record<string, FieldValue> = Object.create(null)
   for (const { read, request } of bound)
     if (request === null) values[read.name] = null
     else if (known.has(request.key)) values[read.name] = read.decode(known.get(request.key)!)
+    else if (read.isOptional && unread.has(request.key)) values[read.name] = null
   return values
 }
 
@@ -43,16 +45,33 @@ export const addReads = Effect.fnUntraced(function* (chain: Chain, drafts: Reado
       for (const [key, answer] of state.answers) known.set(key, answer)
       for (const [key, why] of state.unread) unread.set(key, why)
       if (state.answers.size > 0) changed.set(block.hash, { block, known })
-      for (const [i, draft] of ofBlock.entries()) draft.fields["reads"] = valuesOf(bound[i]!, known)
+      for (const [i, draft] of ofBlock.entries()) draft.fields["reads"] = valuesOf(bound[i]!, known, unread)
     }
     const missing = (reads: Bound) =>
-      reads.flatMap(({ request }) => (request === null || known.has(request.key) ? [] : [request]))
-    note(yield* readState(chain.nodes, block, bound.flatMap(missing).filter(isOwn)))
-    // An event that this network's answers rule out neither asks another network nor waits for it.
-    const elsewhere = ofBlock.flatMap(({ interest, fields }, i) => {
-      const requests = missing(bound[i]!)
-      return requests.length > 0 && !requests.some(isOwn) && interest.mayMatch(fields) ? requests : []
-    })
+      reads.flatMap(({ read, request }) =>
+        request === null || known.has(request.key) || (read.isOptional && unread.has(request.key)) ? [] : [request],
+      )
+    // An event that the answers so far rule out runs no function, and neither asks another network nor waits for it.
+    const stillNeeded = () =>
+      ofBlock.flatMap(({ interest, fields }, i) => {
+        const requests = missing(bound[i]!)
+        return requests.length > 0 && !requests.some(isDirect) && interest.mayMatch(fields) ? requests : []
+      })
+    note(yield* readState(chain.nodes, block, bound.flatMap(missing).filter(isDirect)))
+    // Before other networks, because the nodes may have dropped this block's state by the end of that wait.
+    const computed = stillNeeded().filter(isComputed)
+    if (computed.length > 0) {
+      note(yield* readFunctions(chain, block, computed))
+      const outcomes = ofBlock.flatMap(({ interest }, i) =>
+        bound[i]!.flatMap(({ read, request }) =>
+          request !== null && (known.has(request.key) || unread.has(request.key))
+            ? [{ interest, read, why: unread.get(request.key) }]
+            : [],
+        ),
+      )
+      yield* chain.readCheck.noteRuns(outcomes)
+    }
+    const elsewhere = stillNeeded().filter((request) => !isComputed(request))
     if (elsewhere.length > 0) {
       const { wait, ...state } = yield* chain.peers.read(block, elsewhere)
       note(state)
@@ -65,9 +84,7 @@ export const addReads = Effect.fnUntraced(function* (chain: Chain, drafts: Reado
         if (request === null) continue
         else if (known.has(request.key))
           answered.get(draft)!.push({ cursor: draft.event.cursor, read, request, answer: known.get(request.key)! })
-        else if (unread.has(request.key) && read.isOptional)
-          Object.assign(draft.fields["reads"]!, { [read.name]: null })
-        else if (unread.has(request.key)) failed.set(draft, unread.get(request.key)!)
+        else if (unread.has(request.key) && !read.isOptional) failed.set(draft, unread.get(request.key)!)
     }
     return failed
   })

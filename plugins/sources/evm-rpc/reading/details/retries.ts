@@ -24,7 +24,8 @@ export type Retrying = (
   attempt: (drafts: ReadonlyArray<Draft>) => Effect.Effect<ReadonlyMap<Draft, Unread>, RpcFailure | SourceRefused>,
 ) => Effect.Effect<void, RpcFailure | SourceRefused>
 
-const explain = ({ number }: BlockId, { isGone, reason, network }: Unread): string => {
+const explain = ({ number }: BlockId, { isGone, reason, network, isOfFunction }: Unread): string => {
+  if (isOfFunction === true) return reason
   const [node, block, urls] =
     network === undefined
       ? ["node", `block ${number}`, "urls"]

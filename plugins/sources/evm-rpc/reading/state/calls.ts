@@ -100,14 +100,15 @@ const METHODS = {
   nonce: "eth_getTransactionCount",
 }
 
-export const singleCall = ({ kind, address, data }: StateRequest, block: BlockParameter): Call => {
+export const singleCall = ({ kind, address, data, written }: StateRequest, block: BlockParameter): Call => {
   if (kind === "storage") return { method: "eth_getStorageAt", params: [address, data, block] }
   if (kind !== "view" && kind !== "call") return { method: METHODS[kind], params: [address, block] }
-  return { method: "eth_call", params: [{ to: address, data }, block], resultOfError: executionError }
+  const params = [written?.transaction ?? { to: address, data }, block, ...(written?.overrides ?? [])]
+  return { method: "eth_call", params, resultOfError: executionError }
 }
 
 /** More counts as a revert. As a failure, it would let any contract delay a network. */
-const MAX_ANSWER_BYTES = 2 ** 20
+export const MAX_ANSWER_BYTES = 2 ** 20
 
 const isHex = (result: unknown): result is string =>
   typeof result === "string" && result.startsWith("0x") && areDigits(result, 2)

@@ -13,7 +13,14 @@ import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { MAX_MEMBERS, type Row } from "../../selectors/each.ts"
 import type { Read } from "../../selectors/reads/read.ts"
-import { isOwn, type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
+import {
+  isComputed,
+  isOwn,
+  joinStates,
+  type StateRequest,
+  stateRequest,
+  type Unread,
+} from "../../selectors/reads/request.ts"
 import { lackingHashes } from "../../wire/code.ts"
 import { codeAt, fetchLatestHeader } from "../block-reads.ts"
 import type { Peers } from "./peers.ts"
@@ -44,6 +51,13 @@ export interface EventAnswer {
   readonly answer: string | null
 }
 
+/** How one attempt at a read ended. Without `why`, it has a value. */
+export interface Outcome {
+  readonly interest: Pick<Interest<unknown>, "id" | "selector">
+  readonly read: Read
+  readonly why: Unread | undefined
+}
+
 /** What is known about the reads of one monitor. */
 interface Status {
   readonly interest: Interest<unknown>
@@ -58,7 +72,7 @@ interface Status {
   failures: number
 }
 
-/** The reads of one monitor that need no sample or event. */
+/** The reads of one monitor that need no sample or event. A plugin's function is never tried. */
 interface Trial {
   readonly status: Status
   readonly requests: ReadonlyArray<StateRequest>
@@ -128,7 +142,7 @@ export class ReadCheck {
       const faults = new Map<string, ReadFault>()
       for (const { key, requests } of members) {
         const request = requests[i]!
-        const fault = request.blocksAgo > block ? null : faultOf(read, answerOf(request, key))
+        const fault = request.blocksAgo > block || isComputed(read) ? null : faultOf(read, answerOf(request, key))
         if (fault !== null) faults.set(hasEach ? key : request.address, fault)
       }
       return [`reads.${read.name}`, verdictOf(read, faults, hasEach ? members.length : null)] as const
@@ -149,6 +163,17 @@ export class ReadCheck {
     }
     return status.newest === newest ? Effect.void : this.#tellOfEvents(status, status.dueAt > 0)
   }
+
+  /** Shows the failure of a plugin's function from its first attempt on, and until it gives a value again. */
+  readonly noteRuns = Effect.fnUntraced(function* (this: ReadCheck, outcomes: ReadonlyArray<Outcome>) {
+    const ran = outcomes.filter(({ read, why }) => isComputed(read) && (why === undefined || why.isOfFunction))
+    for (const own of Map.groupBy(ran, ({ interest, read }) => `${interest.id} ${read.name}`).values()) {
+      const { interest, read, why } = own.find((one) => one.why !== undefined) ?? own[0]!
+      const status = this.#statusOf(interest.id, interest.selector)
+      const verdict: Verdict = { level: read.isOptional ? "warning" : "error", problem: why?.reason ?? null }
+      if (status !== undefined) yield* this.#send(status, `function of ${read.name}`, verdict)
+    }
+  })
 
   /** Runs the trials that are due. They share requests, except those that got no answers before or read another network. */
   readonly tryDue: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
@@ -184,8 +209,7 @@ export class ReadCheck {
       yield* readState(this.#nodes, latest, all.filter(isOwn)),
       ...(yield* this.#peers.readLatest(all.filter((request) => !isOwn(request)))),
     ]
-    const answers = new Map(parts.flatMap((part) => [...part.answers]))
-    const unread = new Map(parts.flatMap((part) => [...part.unread]))
+    const { answers, unread } = joinStates(parts)
     for (const { status, requests, judge } of trials) {
       const why = unread.get(requests.find(({ key }) => unread.has(key))?.key ?? "")
       if (why === undefined) yield* judge(latest.number, ({ key }) => answers.get(key) ?? null)
@@ -205,7 +229,7 @@ export class ReadCheck {
     if (call === null) return this.#trialOfMembers(status, route, route.membersAt(head))
     return {
       status,
-      requests: [call.request],
+      requests: isComputed(call.request) ? [] : [call.request],
       judge: (block, answerOf) => {
         const listed = answerOf(call.request)
         const rows = (call.keysOf(listed) ?? []).map((key) => ({ key }))
@@ -223,7 +247,7 @@ export class ReadCheck {
     })
     return {
       status,
-      requests: members.flatMap(({ requests }) => requests),
+      requests: members.flatMap(({ requests }) => requests.filter((request) => !isComputed(request))),
       judge: (block, answerOf) =>
         // The head may be lower than a sample that was judged, and the next trial must still be set.
         Effect.andThen(this.#schedule(status, status.problemSince !== null), () =>

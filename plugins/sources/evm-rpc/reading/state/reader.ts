@@ -2,7 +2,15 @@ import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../../core/plugin/index.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
-import { allUnread, isOwn, type StateAnswers, type StateRequest, type Unread } from "../../selectors/reads/request.ts"
+import {
+  allUnread,
+  isDirect,
+  joinStates,
+  type StateAnswers,
+  type StateRequest,
+  temporarily,
+  type Unread,
+} from "../../selectors/reads/request.ts"
 import type { Header } from "../../wire/header.ts"
 import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
 import { blockOfHeight, heightReader } from "../gaps.ts"
@@ -13,14 +21,24 @@ import { exceedsLimit, hasDropped, lacksState } from "./refusals.ts"
 const BLOCKS_AT_ONCE = 4
 
 /** Reads the state after a block, or after an earlier one of its fork. There is no value before the first block. */
-export const readState = Effect.fnUntraced(function* (
+export const readState = (
   nodes: Nodes,
   block: ReadBlock,
   requests: ReadonlyArray<StateRequest>,
+): Effect.Effect<StateAnswers, SourceRefused> =>
+  // These nodes would answer any other too, and wrongly.
+  requests.every(isDirect)
+    ? readAtDistances(nodes, block, requests, (at, some) => readAfter(nodes, at, some))
+    : Effect.die(new Error("a read of another network or of a plugin was sent to these nodes"))
+
+/** Finds the block that each request's `blocksAgo` names, and calls `read` with it. */
+export const readAtDistances = Effect.fnUntraced(function* (
+  nodes: Nodes,
+  block: ReadBlock,
+  requests: ReadonlyArray<StateRequest>,
+  read: (block: ReadBlock, requests: ReadonlyArray<StateRequest>) => Effect.Effect<StateAnswers, SourceRefused>,
 ): Effect.fn.Return<StateAnswers, SourceRefused> {
-  // These nodes would answer it, and for the wrong chain.
-  if (!requests.every(isOwn)) return yield* Effect.die(new Error("a read of another network was sent to this one"))
-  if (requests.every(({ blocksAgo }) => blocksAgo === 0)) return yield* readAfter(nodes, block, requests)
+  if (requests.every(({ blocksAgo }) => blocksAgo === 0)) return yield* read(block, requests)
   const byDistance = Map.groupBy(requests, ({ blocksAgo }) => blocksAgo)
   const distances = [...byDistance.keys()].filter((back) => back > 0 && back <= block.number)
   const earlier = yield* nodes
@@ -30,19 +48,13 @@ export const readState = Effect.fnUntraced(function* (
       Effect.cached,
     )
   const readGroup = Effect.fnUntraced(function* ([back, group]: readonly [number, ReadonlyArray<StateRequest>]) {
-    if (back === 0) return yield* readAfter(nodes, block, group)
+    if (back === 0) return yield* read(block, group)
     if (back > block.number) return { answers: new Map(group.map(({ key }) => [key, null])), unread: new Map() }
     const blocks = yield* earlier
-    if (blocks instanceof Map) return yield* readAfter(nodes, blocks.get(back)!, group)
-    return allUnread(group, { isGone: false, isTemporary: true, exceedsLimits: false, reason: blocks.reason })
+    if (blocks instanceof Map) return yield* read(blocks.get(back)!, group)
+    return allUnread(group, temporarily(blocks.reason))
   })
-  const parts: ReadonlyArray<StateAnswers> = yield* Effect.forEach(byDistance, readGroup, {
-    concurrency: BLOCKS_AT_ONCE,
-  })
-  return {
-    answers: new Map(parts.flatMap(({ answers }) => [...answers])),
-    unread: new Map(parts.flatMap(({ unread }) => [...unread])),
-  }
+  return joinStates(yield* Effect.forEach(byDistance, readGroup, { concurrency: BLOCKS_AT_ONCE }))
 })
 
 /** What one node leaves unanswered is asked of the next, once, so a read that no node serves does not affect the others. */

@@ -1,84 +1,32 @@
 import { Schema } from "effect"
-import type { AbiParameter } from "viem"
-import { encodeAbiParameters, toFunctionSelector } from "viem/utils"
-import type { FieldType, PeerUse, Problem, RecordType } from "../../../../../core/plugin/index.ts"
-import { isWord, type NamedParameter, nameParameters, parameterProblems, recordOf } from "../../wire/abi.ts"
+import { encodeAbiParameters } from "viem/utils"
+import type {
+  ExtensionUse,
+  FieldType,
+  FindExtension,
+  PeerUse,
+  Problem,
+  RecordType,
+} from "../../../../../core/plugin/index.ts"
+import { isWord, type NamedParameter, recordOf } from "../../wire/abi.ts"
 import { delegateIn } from "../../wire/code.ts"
 import { abiParameter } from "../../wire/decode.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
-import { readItems, Signature, Signatures } from "../items.ts"
-import { entriesOf, type JsonItem, looksLikeJson, readParameters } from "../json-abi.ts"
-import { DeclaredTypes, elementary, ParameterReader } from "../parameters.ts"
-import { expectedSignature, orMessage } from "../signatures.ts"
-import { Tokens } from "../solidity.ts"
+import { Signature, Signatures } from "../items.ts"
+import { elementary } from "../parameters.ts"
 import { hasPlaceholder, parseArgument, type Placeholders, type ValueOf } from "./arguments.ts"
-import { ACCOUNT_KINDS, type AccountKind, type StateRequest, stateRequest } from "./request.ts"
+import { functionOf, type PluginFunction } from "./plugin.ts"
+import { ACCOUNT_KINDS, type AccountKind, pluginRequest, type StateRequest, stateRequest } from "./request.ts"
+import { parseFunction, type ReadFunction } from "./signature.ts"
 import { type Decode, exactFit, outputDecoder, slotDecoder } from "./values.ts"
-
-/** The function that a read calls. */
-interface ReadFunction {
-  readonly selector4: string
-  readonly inputs: ReadonlyArray<NamedParameter>
-  readonly outputs: ReadonlyArray<NamedParameter>
-  readonly isView: boolean
-}
-
-/** What a signature says after its inputs. A string says what is wrong with the outputs. */
-interface Returns {
-  readonly outputs: ReadonlyArray<AbiParameter> | string
-  readonly isView: boolean
-}
-
-export const READ_FUNCTION = "function totalSupply() view returns (uint256)"
-
-const EXPECTED = `expected a signature such as ${READ_FUNCTION}`
-
-const VIEW: ReadonlySet<unknown> = new Set(["view", "pure", "constant"])
-
-const returnsOfText = (text: string): Returns => {
-  const tokens = new Tokens(text)
-  while (tokens.peek() !== "(") tokens.take()
-  let isView = false
-  for (tokens.skipGroup("(", ")"); tokens.peek() !== ""; tokens.skipGroup("(", ")")) {
-    const word = tokens.take()
-    if (word === "returns")
-      return { isView, outputs: orMessage(() => new ParameterReader(new DeclaredTypes()).list(tokens, false)) }
-    isView ||= VIEW.has(word)
-  }
-  return { isView, outputs: [] }
-}
-
-const returnsOfJson = ({ outputs, stateMutability, constant }: JsonItem): Returns => ({
-  outputs: readParameters(outputs ?? [], "outputs"),
-  isView: VIEW.has(stateMutability) || constant === true,
-})
-
-/** Parses a function with its outputs. Null if it has errors, which are added to `problems`. */
-const parseFunction = (path: string, written: typeof Signature.Type, problems: Array<Problem>): ReadFunction | null => {
-  const refuse = (messages: ReadonlyArray<string>) => {
-    for (const message of messages) problems.push({ path, message })
-    return null
-  }
-  const found: Array<Problem> = []
-  const [item] = readItems("function", { function: written }, found)
-  if (item === undefined)
-    return refuse(found.map(({ message }) => message.replace(expectedSignature("function"), EXPECTED)))
-  const returns =
-    typeof written === "string" && !looksLikeJson(written)
-      ? returnsOfText(written)
-      : returnsOfJson(entriesOf(written)[0] as JsonItem)
-  if (typeof returns.outputs === "string") return refuse([returns.outputs])
-  if (returns.outputs.length === 0) return refuse([`the return type is missing; ${EXPECTED}`])
-  const outputs = nameParameters(returns.outputs)
-  const wrong = parameterProblems(outputs)
-  if (wrong.length > 0) return refuse(wrong)
-  return { selector4: toFunctionSelector(item.abi), inputs: item.parameters, outputs, isView: returns.isView }
-}
 
 /** One struct instead of a union of three, so that an error can name the key that is missing or does not belong. */
 const WrittenRead = Schema.Struct({
   address: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract to call." }),
   function: Schema.optionalKey(Signature).annotateKey({ description: "The signature of the function to call." }),
+  plugin: Schema.optionalKey(Schema.String).annotateKey({
+    description: "The name of your own function, which a plugin defines with evmFunction.",
+  }),
   args: Schema.optionalKey(Schema.Array(Schema.Unknown)).annotateKey({ description: "The call's arguments." }),
   balance: Schema.optionalKey(Schema.String).annotateKey({ description: "The address whose balance is read." }),
   code: Schema.optionalKey(Schema.String).annotateKey({
@@ -141,8 +89,9 @@ export interface Read {
   readonly name: string
   readonly kind: StateRequest["kind"]
   readonly type: FieldType
-  /** In lower case, or a placeholder with its `$`. */
+  /** In lower case, or a placeholder with its `$`. Empty with a `plugin`. */
   readonly address: string
+  readonly plugin: PluginFunction | undefined
   /** The same for the address whose coin or tokens it counts; null unless it reads a balance. */
   readonly holder: string | null
   readonly isOptional: boolean
@@ -151,7 +100,7 @@ export interface Read {
   readonly unit: string | undefined
   /** Null for the monitor's own. */
   readonly network: string | null
-  /** Null unless it calls a function. */
+  /** Null unless it calls a contract's function. */
   readonly selector4: string | null
   /** Whether its arguments or slot have no placeholder. */
   readonly hasFixedData: boolean
@@ -170,6 +119,7 @@ const MAX_NETWORKS = 16
 
 const KEYS = {
   function: ["address", "function", "args"],
+  plugin: ["plugin", "args"],
   balance: ["balance"],
   code: ["code"],
   nonce: ["nonce"],
@@ -181,12 +131,19 @@ const KEYS = {
 interface Form {
   readonly kind: StateRequest["kind"]
   readonly selector4?: string
+  readonly plugin?: PluginFunction
   readonly outputs: ReadonlyArray<NamedParameter>
   readonly decode: Decode
   readonly data: (valueOf: ValueOf, misfits: Array<Problem>) => string
 }
 
-type ParseForm = (path: string, read: WrittenRead, placeholders: Placeholders, problems: Array<Problem>) => Form | null
+type ParseForm = (
+  path: string,
+  read: WrittenRead,
+  placeholders: Placeholders,
+  problems: Array<Problem>,
+  find: FindExtension,
+) => Form | null
 
 export const parameter = (type: string, components: ReadonlyArray<NamedParameter> = []): NamedParameter => ({
   name: "value",
@@ -199,23 +156,39 @@ const accountForm =
   (kind: AccountKind): ParseForm =>
   () => ({ kind, outputs: [parameter("uint256")], decode: slotDecoder("uint256"), data: () => "" })
 
+const callForm = (
+  { selector4, inputs, outputs }: ReadFunction,
+  path: string,
+  read: WrittenRead,
+  placeholders: Placeholders,
+  problems: Array<Problem>,
+): Form => {
+  const args = parseArgument(`${path}.args`, parameter("tuple", inputs), read.args ?? [], placeholders, problems)
+  const abi = inputs.map(abiParameter)
+  return {
+    kind: "call",
+    outputs,
+    decode: outputDecoder(outputs),
+    data: (valueOf, misfits) => {
+      const values = args(valueOf, misfits) as ReadonlyArray<unknown>
+      return misfits.length > 0 ? "" : selector4 + encodeAbiParameters(abi, values).slice(2)
+    },
+  }
+}
+
 const FORMS: Record<keyof typeof KEYS, ParseForm> = {
   function: (path, read, placeholders, problems) => {
     const parsed = parseFunction(`${path}.function`, read.function!, problems)
     if (parsed === null) return null
-    const { selector4, inputs, outputs, isView } = parsed
-    const args = parseArgument(`${path}.args`, parameter("tuple", inputs), read.args ?? [], placeholders, problems)
-    const abi = inputs.map(abiParameter)
-    return {
-      kind: isView ? "view" : "call",
-      selector4,
-      outputs,
-      decode: outputDecoder(outputs),
-      data: (valueOf, misfits) => {
-        const values = args(valueOf, misfits) as ReadonlyArray<unknown>
-        return misfits.length > 0 ? "" : selector4 + encodeAbiParameters(abi, values).slice(2)
-      },
-    }
+    const { selector4, isView } = parsed
+    return { ...callForm(parsed, path, read, placeholders, problems), kind: isView ? "view" : "call", selector4 }
+  },
+  plugin: (path, read, placeholders, problems, find) => {
+    const found = find(read.plugin!)
+    const plugin = "reason" in found ? found.reason : functionOf(found)
+    if (typeof plugin !== "string") return { ...callForm(plugin, path, read, placeholders, problems), plugin }
+    problems.push({ path: `${path}.plugin`, message: plugin })
+    return null
   },
   balance: accountForm("balance"),
   code: accountForm("code"),
@@ -266,14 +239,16 @@ const parseRead = (
   read: Reads[string],
   placeholders: Placeholders,
   problems: Array<Problem>,
+  find: FindExtension,
 ): Read | null => {
   const path = `reads.${name}`
   problems.push(...nameProblems(path, name))
-  const kind = (["function", ...ACCOUNT_KINDS, "storage"] as const).find((key) => read[key] !== undefined)
+  const kind = (["plugin", "function", ...ACCOUNT_KINDS, "storage"] as const).find((key) => read[key] !== undefined)
   if (kind === undefined) {
     problems.push({
       path,
-      message: "expected address and function, or balance, or code, or nonce, or delegate, or storage and slot",
+      message:
+        "expected address and function, or balance, or code, or nonce, or delegate, or storage and slot, or plugin",
     })
     return null
   }
@@ -286,16 +261,20 @@ const parseRead = (
     if (!KEYS[kind].includes(key) && Object.values(KEYS).flat().includes(key))
       problems.push({ path: `${path}.${key}`, message: `cannot be combined with ${kind}; leave it out` })
   const target = kind === "function" ? "address" : kind
-  const address = parseArgument(`${path}.${target}`, parameter("address"), read[target], placeholders, problems)
-  const form = FORMS[kind](path, read, placeholders, problems)
+  const address =
+    kind === "plugin"
+      ? () => ""
+      : parseArgument(`${path}.${target}`, parameter("address"), read[target], placeholders, problems)
+  const form = FORMS[kind](path, read, placeholders, problems, find)
   if (form === null) return null
   const record = recordOf(form.outputs)
-  const { selector4 = null } = form
+  const { selector4 = null, plugin } = form
   const holder = selector4 === BALANCE_OF ? read.args?.[0] : read.balance
   return {
     name,
     kind: form.kind,
-    address: canonical(read[target] ?? ""),
+    address: plugin ? "" : canonical(read[target] ?? ""),
+    plugin,
     holder: typeof holder === "string" ? canonical(holder) : null,
     isOptional: read.optional === true,
     decimals,
@@ -308,13 +287,10 @@ const parseRead = (
     decode: form.decode,
     request: (valueOf) => {
       const misfits: Array<Problem> = []
-      const request = stateRequest(
-        form.kind,
-        address(valueOf, misfits) as string,
-        form.data(valueOf, misfits),
-        blocksAgo,
-        network,
-      )
+      const [to, data] = [address(valueOf, misfits) as string, form.data(valueOf, misfits)]
+      const request = plugin
+        ? pluginRequest(plugin, data, blocksAgo, network)
+        : stateRequest(form.kind, to, data, blocksAgo, network)
       return misfits.length === 0 ? request : { problem: `${misfits[0]!.path}: ${misfits[0]!.message}` }
     },
   }
@@ -325,19 +301,26 @@ export const parseReads = (
   written: Reads,
   placeholders: Placeholders,
   problems: Array<Problem>,
+  find: FindExtension,
 ): ReadonlyArray<Read> => {
   const { size } = new Set(peersOf(written).map(({ network }) => network))
   if (size > MAX_NETWORKS) {
     const message = `name ${size} other networks, but the limit is ${MAX_NETWORKS}; split the monitor`
     problems.push({ path: "reads", message })
   }
-  return Object.entries(written).flatMap(([name, read]) => parseRead(name, read, placeholders, problems) ?? [])
+  return Object.entries(written).flatMap(([name, read]) => parseRead(name, read, placeholders, problems, find) ?? [])
 }
 
 /** The other networks that reads name. */
 export const peersOf = (written: Reads = {}): ReadonlyArray<PeerUse> =>
   Object.entries(written).flatMap(([name, { network }]) =>
     network === undefined ? [] : [{ network, path: `reads.${name}.network` }],
+  )
+
+/** The plugins that reads name. */
+export const pluginsOf = (written: Reads = {}, prefix = "reads."): ReadonlyArray<ExtensionUse> =>
+  Object.entries(written).flatMap(([name, { plugin, args = [] }]) =>
+    plugin === undefined ? [] : [{ name: plugin, path: `${prefix}${name}.plugin`, hasArguments: args.length > 0 }],
   )
 
 /** The paths of the keys that only affect messages. */

@@ -1,3 +1,6 @@
+import { hash } from "node:crypto"
+import type { PluginFunction } from "./plugin.ts"
+
 /** What can be read of any address. `code` is the size of its code, and `delegate` its first 23 bytes. */
 export const ACCOUNT_KINDS = ["balance", "code", "nonce", "delegate"] as const
 export type AccountKind = (typeof ACCOUNT_KINDS)[number]
@@ -13,6 +16,10 @@ export interface StateRequest {
   readonly blocksAgo: number
   /** The other network that is asked, at the time of that block; null for the monitor's own. */
   readonly network: string | null
+  /** Set if a plugin answers the call, and no contract. */
+  readonly plugin?: PluginFunction | undefined
+  /** The parameters of a `call` that has more than an address and data. */
+  readonly written?: { readonly transaction: object; readonly overrides: ReadonlyArray<unknown> }
   /** Equal for equal requests. */
   readonly key: string
 }
@@ -32,6 +39,26 @@ export const stateRequest = (
   key: `${kind} ${address} ${data}${blocksAgo === 0 ? "" : ` -${blocksAgo}`}${network === null ? "" : ` @${network}`}`,
 })
 
+/** The key covers the outputs, so that a stored value is never decoded with another signature. */
+export const pluginRequest = (
+  plugin: PluginFunction,
+  data: string,
+  blocksAgo: number,
+  network: string | null,
+): StateRequest => {
+  const checksum = hash("sha256", JSON.stringify(plugin.outputs) + data, "base64url")
+  return { ...stateRequest("call", plugin.name, checksum, blocksAgo, network), data, plugin }
+}
+
+/** Is among the answers at a block if the function used the web for one of them. */
+export const webKey = (name: string): string => `web ${name}`
+
+/** Whether the network's own nodes answer a read or request. A batch waits for no other. */
+export const isDirect = ({ network, plugin }: Pick<StateRequest, "network" | "plugin">): boolean =>
+  network === null && plugin === undefined
+
+export const isComputed = ({ plugin }: Pick<StateRequest, "plugin">): boolean => plugin !== undefined
+
 /** Whether a read or request is for the monitor's own network. */
 export const isOwn = ({ network }: Pick<StateRequest, "network">): boolean => network === null
 
@@ -48,7 +75,23 @@ export interface Unread {
   readonly reason: string
   /** Set if the nodes are those of another network. */
   readonly network?: string
+  /** Set if a plugin's function failed, and not the nodes. `reason` then names it. */
+  readonly isOfFunction?: boolean
+  readonly hasHung?: boolean
 }
+
+export const temporarily = (reason: string): Unread => ({
+  isGone: false,
+  isTemporary: true,
+  exceedsLimits: false,
+  reason,
+})
+
+export const functionFailure = (name: string, reason: string): Unread => ({
+  ...temporarily(`function "${name}" failed: ${reason}`),
+  isTemporary: false,
+  isOfFunction: true,
+})
 
 /** Whether a wait may help. A call that exceeds limits is retried without one, because a URL may lead to several machines. */
 export const mayChangeWithTime = ({ isGone, exceedsLimits }: Unread): boolean => !isGone && !exceedsLimits
@@ -59,6 +102,11 @@ export interface StateAnswers {
   readonly answers: ReadonlyMap<string, string | null>
   readonly unread: ReadonlyMap<string, Unread>
 }
+
+export const joinStates = (parts: ReadonlyArray<StateAnswers>): StateAnswers => ({
+  answers: new Map(parts.flatMap(({ answers }) => [...answers])),
+  unread: new Map(parts.flatMap(({ unread }) => [...unread])),
+})
 
 export const allUnread = (requests: ReadonlyArray<StateRequest>, why: Unread): StateAnswers => ({
   answers: new Map(),

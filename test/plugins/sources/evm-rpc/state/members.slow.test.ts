@@ -41,7 +41,10 @@ describe("members from the chain", () => {
     for (const [each, expected] of [
       [{ address: REGISTRY }, /^each.function: is missing; .* returns \(address\[\]\)$/],
       [{ function: OWNERS.function }, /^each.address: expected .*address/],
-      [{ ...OWNERS, list: "owners" }, /^each: expected a table, or either list, or factory, or address and function$/],
+      [
+        { ...OWNERS, list: "owners" },
+        /^each: expected a table, or either list, or factory, or address and function, or plugin$/,
+      ],
       [{ ...OWNERS, address: "$key" }, /^each.address: '\$key' is not a placeholder/],
       [{ ...OWNERS, args: [1] }, /^each.args: expected one value for each parameter/],
       [{ ...OWNERS, function: "getOwners()" }, /^each.function: .* such as function getOwners\(\) view/],

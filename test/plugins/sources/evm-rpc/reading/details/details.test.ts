@@ -390,7 +390,7 @@ describe("a monitor is refused", () => {
     [{ nonce: "$to" }, "n.nonce: '$to' is not a placeholder of this selector, which has $address"],
     [
       { address: "$address" },
-      "expected address and function, or balance, or code, or nonce, or delegate, or storage and slot",
+      "expected address and function, or balance, or code, or nonce, or delegate, or storage and slot, or plugin",
     ],
   ] as const)("for the read %j", ([n, message]) => assert.include(problemsOf({ ...transfers, reads: { n } }), message))
 

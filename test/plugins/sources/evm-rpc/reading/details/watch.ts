@@ -1,6 +1,6 @@
 import { Context, Effect } from "effect"
 import { DeadLetters, type HostSink } from "../../../../../../core/index.ts"
-import evmRpc from "../../../../../../plugins/sources/evm-rpc/index.ts"
+import evmRpc, { type EvmFunction } from "../../../../../../plugins/sources/evm-rpc/index.ts"
 import { waitForCheckpoint } from "../../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../../support/runtime.ts"
 import { waitUntil } from "../../../../../support/wait.ts"
@@ -18,7 +18,7 @@ export const monitor = (id: string, selector: object, predicate?: string) => ({
 export const watch = Effect.fnUntraced(function* (
   config: object,
   monitors: ReadonlyArray<any>,
-  { path = ":memory:", journalDepth = 1024, plugin = evmRpc } = {},
+  { path = ":memory:", journalDepth = 1024, plugin = evmRpc, functions = [] as ReadonlyArray<EvmFunction> } = {},
 ) {
   const standing = new Map<string, any>()
   const retracted: Array<any> = []
@@ -32,7 +32,7 @@ export const watch = Effect.fnUntraced(function* (
   const networks = [{ id: "mainnet", module: "evm-rpc", journalDepth, config: { ...quick, start: 1, ...config } }]
   const runtime = yield* startRuntime({
     path,
-    plugins: [plugin],
+    plugins: [plugin, ...functions],
     resources: { networks, monitors, sinks: [{ id: "alerts", deliver }] },
   })
   const matches = (id: string) => [...standing.values()].filter((match) => match.monitor === id)

@@ -1,0 +1,118 @@
+import { type Context, Effect, Result, Semaphore } from "effect"
+import { decodeAbiParameters } from "viem/utils"
+import { callExtension, type Egress, type Secrets, type SourceRefused } from "../../../../../core/plugin/index.ts"
+import type { Nodes } from "../../rpc/nodes.ts"
+import type { PluginFunction } from "../../selectors/reads/plugin.ts"
+import {
+  allUnread,
+  functionFailure,
+  joinStates,
+  type StateAnswers,
+  type StateRequest,
+  temporarily,
+  type Unread,
+  webKey,
+} from "../../selectors/reads/request.ts"
+import { servedHeader } from "../details/retries.ts"
+import type { BlockId } from "../state/block-proof.ts"
+import { encodeResult } from "./result.ts"
+import { Session } from "./session.ts"
+
+/** The time of one run without its waits for nodes, which depend on their rate limit. */
+const OWN_TIME_MS = 10_000
+const TICK_MS = 100
+const LIMITS = { timeoutMs: 300_000, maxRequests: 100 }
+
+/** For one block. */
+const RUNS_AT_ONCE = 8
+
+export interface FunctionHost {
+  readonly chainId: number
+  readonly services: Context.Context<Egress | Secrets>
+}
+
+const untilOverdue = Effect.fnUntraced(function* (name: string, session: Session) {
+  for (let used = 0; used < OWN_TIME_MS; used += session.isWaiting ? 0 : TICK_MS) yield* Effect.sleep(TICK_MS)
+  const why = functionFailure(name, `it timed out after ${OWN_TIME_MS / 1000} s`)
+  return yield* Effect.fail<Unread>({ ...why, hasHung: true })
+})
+
+/** Runs the functions of plugins on one network. It stores nothing. */
+export class FunctionRunner {
+  readonly #nodes: Nodes
+  readonly #host: FunctionHost
+  readonly #requestsAtOnce: number
+  readonly #permits = new Map<string, Semaphore.Semaphore>()
+
+  /** @param requestsAtOnce for all runs of one function, so that the network's own requests do not queue behind them */
+  constructor(nodes: Nodes, host: FunctionHost, requestsAtOnce: number) {
+    this.#nodes = nodes
+    this.#host = host
+    this.#requestsAtOnce = requestsAtOnce
+  }
+
+  /**
+   * Answers requests that have a `plugin`, at exactly this block.
+   *
+   * @param around wraps each run
+   */
+  run(
+    block: BlockId,
+    requests: ReadonlyArray<StateRequest>,
+    around: AroundRun = (_, run) => run,
+  ): Effect.Effect<StateAnswers, SourceRefused> {
+    const runOne = (request: StateRequest) =>
+      this.#run(request.plugin!, block, request).pipe(
+        Effect.catch((why) => ("_tag" in why ? Effect.fail(why) : Effect.succeed(allUnread([request], why)))),
+      )
+    return Effect.forEach(requests, (one) => around(one, runOne(one)), { concurrency: RUNS_AT_ONCE }).pipe(
+      Effect.map(joinStates),
+    )
+  }
+
+  readonly #run = Effect.fnUntraced(function* (
+    this: FunctionRunner,
+    { name, extension, abi, outputs, run }: PluginFunction,
+    at: BlockId,
+    { key, data }: StateRequest,
+  ): Effect.fn.Return<StateAnswers, Unread | SourceRefused> {
+    const { clientOf } = yield* Effect.promise(() => import("./client.ts"))
+    const timestamp = at.timestamp ?? (yield* this.#timeOf(at))
+    const block = { number: BigInt(at.number), hash: at.hash, timestamp: BigInt(timestamp) }
+    const session = new Session(name, this.#nodes, at)
+    const client = clientOf(session, this.#host.chainId)
+    const permits = this.#permits.get(name) ?? Semaphore.makeUnsafe(this.#requestsAtOnce)
+    this.#permits.set(name, permits)
+    const { value, usedWeb } = yield* callExtension(extension, LIMITS, (tools) =>
+      run(abi.length === 0 ? [] : decodeAbiParameters(abi, `0x${data.slice(10)}`), { ...tools, client, block }),
+    ).pipe(
+      Effect.provideContext(this.#host.services),
+      Effect.mapError(({ kind, reason }): Unread => ({
+        ...functionFailure(name, reason),
+        isTemporary: kind === "threw",
+        hasHung: kind === "timeout",
+      })),
+      Effect.raceFirst(Effect.raceFirst(session.serve(permits), untilOverdue(name, session))),
+      Effect.ensuring(Effect.sync(() => session.end())),
+    )
+    const answer = encodeResult(outputs, value)
+    if (Result.isFailure(answer)) return yield* Effect.fail(functionFailure(name, answer.failure))
+    const answers = new Map<string, string | null>([[key, answer.success]])
+    if (usedWeb) answers.set(webKey(name), null)
+    return { answers, unread: new Map() }
+  })
+
+  #timeOf(block: BlockId): Effect.Effect<number, Unread | SourceRefused> {
+    return servedHeader(this.#nodes, block).pipe(
+      Effect.catchTag("RpcFailure", ({ reason }) => Effect.fail(temporarily(reason))),
+      Effect.flatMap(({ timestamp }) =>
+        timestamp === null ? Effect.fail(temporarily("the block has no timestamp")) : Effect.succeed(timestamp),
+      ),
+    )
+  }
+}
+
+export type AroundRun = (
+  request: StateRequest,
+  run: Effect.Effect<StateAnswers, SourceRefused>,
+) => Effect.Effect<StateAnswers, SourceRefused>

@@ -1,0 +1,56 @@
+import type { Effect } from "effect"
+import type { AbiParameter, AbiParameterToPrimitiveType, Hex, PublicClient } from "viem"
+import { ExtensionPlugin, type ExtensionTools, PluginRefused, type Problem } from "../../../../core/plugin/index.ts"
+import { parseFunction } from "../selectors/reads/signature.ts"
+import type { At, ItemOf, Returned } from "./abi.ts"
+
+/** What `run` gets beside its arguments. */
+export interface EvmFunctionTools<SecretName extends string = never> extends ExtensionTools<SecretName> {
+  /** Reads the chain as it was at `block`, through the network's nodes. */
+  readonly client: PublicClient
+  /** As in viem. `timestamp` is in seconds. */
+  readonly block: { readonly number: bigint; readonly hash: Hex; readonly timestamp: bigint }
+}
+
+type Primitives<All> = {
+  readonly [I in keyof All]: All[I] extends AbiParameter ? AbiParameterToPrimitiveType<All[I], "outputs"> : never
+}
+
+type ArgumentsOf<One> = string extends At<One, "name"> ? ReadonlyArray<any> : Primitives<At<One, "inputs">>
+
+/** Several results are a list, or an object by their names. */
+type ResultOf<One, All = At<One, "outputs">> =
+  string extends At<One, "name">
+    ? unknown
+    : All extends readonly [infer Only extends AbiParameter]
+      ? AbiParameterToPrimitiveType<Only, "outputs">
+      : Primitives<All> | Returned<One>
+
+export interface EvmFunctionDefinition<Signature extends string, SecretName extends string, Result> {
+  /** Such as `function worth(address token) returns (uint256)`. It names the plugin, and types `run`. */
+  readonly signature: Signature
+  /** References such as `env:PRICE_KEY`. `run` gets their values under the same names. */
+  readonly secrets?: Readonly<Record<SecretName, string>>
+  readonly run: (
+    args: ArgumentsOf<ItemOf<Signature>>,
+    tools: EvmFunctionTools<SecretName>,
+  ) => Result | PromiseLike<Result> | Effect.Effect<Result, unknown>
+}
+
+export interface EvmFunction<Signature extends string = string> extends ExtensionPlugin {
+  readonly signature: Signature
+}
+
+/** Defines a plugin that monitors read like a contract's function. Make the result the file's default export. */
+export const evmFunction = <const Signature extends string, SecretName extends string = never>({
+  signature,
+  secrets,
+  run,
+}: EvmFunctionDefinition<Signature, SecretName, ResultOf<ItemOf<Signature>>>): EvmFunction<Signature> => {
+  const problems: Array<Problem> = []
+  const parsed = parseFunction("signature", typeof signature === "string" ? signature : "", problems)
+  if (parsed === null) throw new PluginRefused({ reason: `evmFunction: signature: ${problems[0]!.message}` })
+  if (typeof run !== "function") throw new PluginRefused({ reason: "evmFunction: run: expected a function" })
+  const plugin = ExtensionPlugin.make({ name: parsed.name, extends: "evm-rpc", signature, secrets, content: run })
+  return { ...plugin, signature }
+}
