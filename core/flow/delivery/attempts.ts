@@ -39,7 +39,7 @@ export interface Delivered {
   readonly receipts: ReadonlyMap<number, Receipt> | null
 }
 
-/** How the attempts of one delivery ended. `GivenUp`: a drain began, so there is no outcome and the row stays as it is. */
+/** How the attempts of one delivery ended. `GivenUp`: a drain began or it gave way, so the row stays as it is. */
 export type DeliveryResult = Delivered | Dead | { readonly _tag: "GivenUp" }
 
 export const GIVEN_UP = { _tag: "GivenUp" } as const

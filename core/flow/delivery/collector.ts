@@ -72,6 +72,8 @@ export interface CollectorOptions {
   readonly takeMore: Effect.Effect<boolean, NetworkFault>
   /** Whether the throttle lets the unit at this place go. */
   readonly admits: (place: number) => boolean
+  /** How many of the first units are tried again without the less severe ones behind them. */
+  readonly countSevere: (units: ReadonlyArray<Unit>) => number
   readonly markOffered: (units: ReadonlyArray<Unit>) => Effect.Effect<void, NetworkFault>
 }
 
@@ -137,6 +139,9 @@ export const makeCollector = (options: CollectorOptions): Collector => {
         return false
       }
       offers.answered(run.units.slice(start, start + (isUncertain(answer) ? size : 1)))
+      // The receiver may fail because of a warning that shares a message with a critical match.
+      const severe = isUncertain(answer) ? options.countSevere(run.units.slice(start, start + size)) : size
+      if (severe < size) offers.limit = severe
       if (size === 1 || !mayBlameAnother(answer)) return false
       offers.limit = Math.ceil(size / 2)
       return true

@@ -33,6 +33,8 @@ export interface SendOptions extends CallOptions {
   readonly draining: Draining
   /** Called after each failed attempt that will be retried. If the sink is blocked, that is logged already. */
   readonly onRetry: (reason: string, attempt: number, isBlocked: boolean) => Effect.Effect<void>
+  /** Asked before each retry. If true, the rows are given up, so that others can go first. */
+  readonly givesWay?: Effect.Effect<boolean, NetworkFault>
   /** Whether a refusal of `file:` secrets is retried until the wait for new ones ends, whatever `retry` says. */
   readonly waitsForSecret?: boolean
   /** Waits until the caller's failed retractions are stored, so that the resender knows them; null if they are. */
@@ -188,7 +190,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
       if (dead.cause !== "transient" || attempt >= retry.maxAttempts) return dead
       const waitMs = retryDelayMs(retry, attempt, yield* Random.next, retryAfterOf(failure))
       yield* beforeRetry(dead.reason, attempt, waitMs, options, isBlocked(failure))
-      if (draining.isBegun) return GIVEN_UP
+      if (draining.isBegun || (options.givesWay !== undefined && (yield* options.givesWay))) return GIVEN_UP
     }
   })
 

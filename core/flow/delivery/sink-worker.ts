@@ -152,6 +152,13 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     })
   }
 
+  const countSevere: Queue["countSevere"] = (units) => {
+    if (!sortsBySeverity()) return units.length
+    const urgency = urgencyOfUnit(units[0]!, urgencyOf)
+    const milder = units.findIndex((unit) => urgencyOfUnit(unit, urgencyOf) < urgency)
+    return milder === -1 ? units.length : milder
+  }
+
   /** A sink with a rate has few attempts, and should not spend them on the first parts of a block. */
   const untilComplete = (): Effect.Effect<unknown> | null => {
     const { runtime, paused } = handle
@@ -173,7 +180,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       if (units.length === 0) return
       if (limit() === 1) {
         if (!inFlight.isEmpty) yield* inFlight.untilNone()
-        return yield* deliver(units, { takeMore, overtake })
+        return yield* deliver(units, { takeMore, overtake, countSevere })
       }
       // Offer all in one commit, unless a throttle admits them one by one.
       if (handle.paused === null && handle.runtime?.throttle === null) {

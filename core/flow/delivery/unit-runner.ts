@@ -65,6 +65,8 @@ export interface Queue {
   readonly takeMore: (add: (units: ReadonlyArray<Unit>) => void) => Effect.Effect<boolean, NetworkFault>
   /** Puts more severe units before the next one of a run. Returns whether it has changed the run; null if none can be. */
   readonly overtake: (run: Pick<Run, "units" | "next">) => Effect.Effect<boolean, NetworkFault> | null
+  /** How many of the first units are at least as severe as the very first. All, if the sink ignores severity. */
+  readonly countSevere: (units: ReadonlyArray<Unit>) => number
 }
 
 /** Delivers units through the sink's current runtime. */
@@ -127,6 +129,8 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const window = new ThrottleWindow()
   const inFlight = new Set<InFlight>()
+  /** Units that gave way between two attempts. Their retries go on where they were. */
+  const overtaken = new WeakSet<Unit>()
   const offerStored = Latch.makeUnsafe(true)
   let lastOutcomeAt = 0
   /** The refusal that was logged last, so that it is logged only once. */
@@ -158,7 +162,12 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     hasUnwrittenFailure ? Effect.map(settler.written, () => void (hasUnwrittenFailure = false)) : null
 
   /** Sends a unit with its retries, and adds the attempts to it. */
-  const send = (unit: Unit, runtime: SinkRuntime, collector?: Collector): Effect.Effect<DeliveryResult, NetworkFault> =>
+  const send = (
+    unit: Unit,
+    runtime: SinkRuntime,
+    collector: Collector | undefined,
+    givesWay: Effect.Effect<boolean, NetworkFault>,
+  ): Effect.Effect<DeliveryResult, NetworkFault> =>
     Effect.suspend(() => {
       const allowed = policy.next(runtime)
       if (allowed === null) return Effect.succeed(SINK_DOWN)
@@ -168,7 +177,8 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       const rows = unit.items.map(({ row }) => row)
       const sending = sender.send(rows, runtime, {
         retry,
-        earlier: earlierOf(unit),
+        earlier: earlierOf(unit) + (overtaken.has(unit) ? unit.attempts : 0),
+        givesWay,
         progress,
         draining,
         waitsForSecret: true,
@@ -323,6 +333,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       takeMore: run.queue?.takeMore((units) => run.units.push(...units)) ?? Effect.succeed(false),
       admits: (place) => admits(window, admission, run.units, place, clock.currentTimeMillisUnsafe()),
       markOffered: offer,
+      countSevere: (units) => run.queue?.countSevere(units) ?? units.length,
     })
   }
 
@@ -333,6 +344,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   ): Effect.fn.Return<"continue" | "given up", NetworkFault> {
     const { throttle } = admission
     const collector = collectorFor(run, admission, runtime)
+    const givesWay = Effect.suspend(() => run.queue?.overtake(run) ?? Effect.succeed(false))
     // A run that keeps growing must drop its finished units now and then.
     for (const first = run.next; run.next < admission.end && run.next < MAX_BACKLOG.rows;) {
       const overtaking = run.next > first && run.queue?.overtake(run)
@@ -344,9 +356,13 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         continue
       }
       run.units[run.next] = unit
-      const result = yield* send(unit, runtime, collector)
+      const result = yield* send(unit, runtime, collector, givesWay)
       policy.ended(result)
-      if (result._tag === "GivenUp") return "given up"
+      if (result._tag === "GivenUp") {
+        if (draining.isBegun) return "given up"
+        overtaken.add(unit)
+        break
+      }
       if (result._tag === "Dead") {
         if (yield* fail(run, unit, result, runtime)) continue
         return "continue"

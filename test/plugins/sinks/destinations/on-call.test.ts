@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { SinkPlugin } from "../../../../core/plugin/index.ts"
+import { type Sink, type SinkEvent, SinkPlugin, Transient } from "../../../../core/plugin/index.ts"
 import { faults } from "../../../../core/services/health/faults/faults.ts"
 import alertmanager from "../../../../plugins/sinks/alertmanager/index.ts"
 import pagerduty from "../../../../plugins/sinks/pagerduty/index.ts"
@@ -84,6 +84,39 @@ describe("a backlog", () => {
       const expected = (destination ? blocks.toReversed() : blocks).flat().map(({ name }) => name)
       yield* waitUntil("all are sent", () => sent.length >= expected.length)
       assert.isTrue(sent.join() === expected.join())
+    }),
+  )
+
+  it.live.each(["alone", "together"])("lets critical pages pass a warning that keeps failing, sent %s", (mode) =>
+    Effect.gen(function* () {
+      const feed = new ScriptedFeed()
+      const service = { isBroken: true, failures: 0, sent: [] as Array<string> }
+      const post = (all: ReadonlyArray<SinkEvent>) =>
+        Effect.suspend(() => {
+          const names = all.map((event) => (event.type === "match" ? event.monitor : event.type))
+          if (service.isBroken && names.includes("warning"))
+            return Effect.fail(new Transient({ reason: `HTTP 500, failure ${++service.failures}` }))
+          service.sent.push(...names)
+          return Effect.succeed(names.length)
+        })
+      const one: Sink = { timeoutMs: 1_000, deliver: (event) => post([event]) }
+      const many: Sink = { ...one, deliverMany: (backlog) => post(backlog.map(({ event }) => event)) }
+      const plugin = SinkPlugin.make({
+        name: "choking",
+        config: pagerduty.config,
+        destination: true,
+        durable: true,
+        make: () => Effect.succeed(mode === "alone" ? one : many),
+      })
+      const sink = { config: { routing_key: ROUTING_KEY }, retry: { initialBackoffMs: 5, maxBackoffMs: 20 } }
+      yield* startSeverities(feed, plugin, sink)
+      feed.append(events("warning"))
+      yield* waitUntil("the failure", () => service.failures > 0)
+      feed.append([...events("info"), ...events("critical", 2)])
+      yield* waitUntil("the pages", () => service.sent.length === 2)
+      service.isBroken = false
+      yield* waitUntil("the rest", () => service.sent.length === 4)
+      assert.deepStrictEqual(service.sent, ["critical", "critical", "warning", "info"])
     }),
   )
 
