@@ -37,13 +37,14 @@ const backOff = (failures: number, stopped: AbortSignal): Promise<void> =>
  * Runs a subscription to `feed` across lost connections and restores.
  *
  * @param query takes `$after`, and selects `position`
+ * @param convert also gets the position from which the item would be read again
  */
 export const followFeed = <Item extends Positioned, A>(
   endpoint: Endpoint,
   query: string,
   variables: object,
   options: Omit<FeedOptions, "url" | "token" | "timeoutMs">,
-  convert: (item: Item) => A,
+  convert: (item: Item, before: string | null) => ReadonlyArray<A>,
 ): AsyncGenerator<A | Reset, void, undefined> => {
   const { signal, onConnect, onRetry = logRetry, onWarning = refuseWarning } = options
   const returned = new AbortController()
@@ -80,7 +81,7 @@ export const followFeed = <Item extends Positioned, A>(
           after = message.position
           if (message.type === "start") break
           failures = 0
-          yield convert(message.item)
+          for (const step of convert(message.item, start)) if (!stopped.aborted) yield step
         }
       }
     }

@@ -15,7 +15,7 @@ const QUERY = `subscription ($network: ID, $monitor: ID, $after: String) {
   feed(network: $network, monitor: $monitor, after: $after, checkpoints: false, strict: true) {
     position
     ... on MatchEmitted {
-      emissionCursor { primary secondary }
+      life late emissionCursor { primary secondary }
       match { id monitor network cursor { primary secondary } event sum count alert { status key since id reminder update reason } }
     }
     ... on MatchRetracted { matchId }
@@ -38,7 +38,12 @@ interface ApiMatch extends Pick<Match, "id" | "monitor" | "network" | "event"> {
 }
 
 type Item = { readonly position: string } & (
-  | { readonly match: ApiMatch; readonly emissionCursor: ApiMatch["cursor"] | null }
+  | {
+      readonly match: ApiMatch
+      readonly life: number
+      readonly late: boolean
+      readonly emissionCursor: ApiMatch["cursor"] | null
+    }
   | { readonly matchId: string }
 )
 
@@ -61,14 +66,15 @@ const matchOf = ({ cursor, alert, sum, count, ...same }: ApiMatch): Match => ({
   ...(typeof count === "number" && { count }),
 })
 
-const changeOf = (item: Item): FeedChange =>
-  "match" in item
-    ? {
-        type: "apply",
-        match: matchOf({ ...item.match, cursor: item.emissionCursor ?? item.match.cursor }),
-        position: item.position,
-      }
-    : { type: "revert", matchId: item.matchId, position: item.position }
+const changesOf = (item: Item, before: string | null): ReadonlyArray<FeedChange> => {
+  const { position } = item
+  if (!("match" in item)) return [{ type: "revert", matchId: item.matchId, position }]
+  const match = matchOf({ ...item.match, cursor: item.emissionCursor ?? item.match.cursor })
+  const apply = { type: "apply", match, position } as const
+  // A lost database may have shown an earlier life, in a block that no reset covers. Only the consumer knows.
+  const mayBeHeld = item.late && item.life > 1 && before !== null
+  return mayBeHeld ? [{ type: "revert", matchId: match.id, position: before }, apply] : [apply]
+}
 
 /**
  * The changes of a server's feed, in order. It connects when the loop starts, and again after a failure, without a gap or
@@ -78,5 +84,5 @@ export const follow = <Event = AnyEvent>(
   options: FollowOptions,
 ): AsyncGenerator<FeedChange<Event>, void, undefined> => {
   const { network, monitor } = options
-  return followFeed(endpointOf(options), QUERY, { network, monitor }, options, changeOf)
+  return followFeed(endpointOf(options), QUERY, { network, monitor }, options, changesOf)
 }

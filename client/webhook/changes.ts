@@ -20,8 +20,15 @@ const heldAt = async (records: Records, id: string): Promise<Cursor | null> => {
 const retract = async (records: Records, matchId: string, life: number): Promise<Array<Change>> => {
   if (life < (await lifeOf(records, matchId))) return []
   const held = await heldAt(records, matchId)
+  const isInherited = await records.isInherited(matchId)
+  // A retraction that has overtaken its match looks the same, and a revert of that would take away what was never counted.
+  if (isInherited === null) {
+    console.warn(
+      `blockwatcher: match ${matchId} is retracted, but the store has never seen it. If earlier code counted it, undo it yourself, and give receive the option holds.`,
+    )
+  }
   records.set("match", matchId, { life })
-  return held === null ? [] : [{ type: "revert", matchId }]
+  return held === null && !isInherited ? [] : [{ type: "revert", matchId }]
 }
 
 /** Whether a match is a late request of a lost database. The restored one does not know it, and could never retract it. */
@@ -55,16 +62,29 @@ const trackAlert = async (
   return known?.resolution === undefined ? [] : retract(records, known.resolution, generation)
 }
 
+const trackProgress = async (records: Records, { match, life }: Member, { generation, timestamp }: Origin) => {
+  if (generation === null || life <= generation) return
+  const known = await records.get("progress", match.network)
+  if (known !== undefined && known.generation > generation) return
+  records.set("progress", match.network, {
+    generation,
+    cursor: known?.generation === generation && isAfter(known.cursor, match.cursor) ? known.cursor : match.cursor,
+    timestamp: Math.max(timestamp, known?.timestamp ?? 0),
+  })
+}
+
 const apply = async (records: Records, member: Member, origin: Origin): Promise<Array<Change>> => {
   const { match, life } = member
   const { id, network, cursor, alert } = match
   if (life <= (await lifeOf(records, id)) || (await isFromLostDatabase(records, member, origin.timestamp))) return []
   const held = await heldAt(records, id)
+  const isInherited = await records.isInherited(id)
+  await trackProgress(records, member, origin)
   records.set("match", id, { life, applied: { network, cursor, resets: (await resetsOf(records, network)).length } })
   const changes = await trackAlert(records, member, origin)
-  if (held === null) return [...changes, { type: "apply", match }]
+  if (held === null && !isInherited) return [...changes, { type: "apply", match }]
   // The caller needs the current cursor for resets, and may have closed the alert.
-  const isNews = alert !== undefined || isAfter(held, cursor) || isAfter(cursor, held)
+  const isNews = held === null || alert !== undefined || isAfter(held, cursor) || isAfter(cursor, held)
   return isNews ? [...changes, { type: "revert", matchId: id }, { type: "apply", match }] : changes
 }
 
@@ -74,9 +94,22 @@ const supersedes = (known: Reset, { id, generation, after }: Reset): boolean => 
   return known.generation > generation || (known.generation === generation && !isAfter(known.after, after))
 }
 
+/** Whether a reset would undo matches that were sent after it, as when the server has stopped waiting for it. */
+const isOvertaken = async (records: Records, network: string, { generation, after, timestamp }: Reset) => {
+  const progress = await records.get("progress", network)
+  if (progress === undefined || generation === null || progress.generation < generation) return false
+  if (progress.generation === generation && !isAfter(progress.cursor, after)) return false
+  if (timestamp !== progress.timestamp) return timestamp < progress.timestamp
+  // Within one second, go by the usual order: a generation's first reset precedes its matches, and a further one follows them.
+  return !(await resetsOf(records, network)).some((known) => known.generation === generation)
+}
+
 const applyReset = async (records: Records, network: string, reset: Reset): Promise<Array<Change>> => {
   const resets = await resetsOf(records, network)
   if (resets.some((known) => supersedes(known, reset))) return []
+  // Refused rather than ignored: a server that does wait for it sends it again, with a later timestamp.
+  if (await isOvertaken(records, network, reset))
+    throw new ReceiveError("EXPIRED", `this reset of network ${network} is older than matches that it would undo`)
   records.set("resets", network, [...resets, reset])
   return [{ type: "reset", network, after: reset.after }]
 }

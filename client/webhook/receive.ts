@@ -3,7 +3,7 @@ import { changesOf } from "./changes.ts"
 import { readDelivery } from "./delivery.ts"
 import { ReceiveError } from "./error.ts"
 import type { WebhookRequest } from "./request.ts"
-import { Records, type Store } from "./store.ts"
+import { type Holds, Records, type Store } from "./store.ts"
 import { type Secrets, verify } from "./verify.ts"
 
 export interface ReceiveOptions {
@@ -11,6 +11,8 @@ export interface ReceiveOptions {
   readonly secrets: Secrets
   /** Commit its writes together with what you make of the changes. It is used only once the request is verified. */
   readonly store: Store
+  /** Whether your own data has a match now. Pass it if other code counted matches before this store was first used. */
+  readonly holds?: Holds | undefined
 }
 
 /** The end of the last call with each store. A `Map` has no transactions that would keep requests apart. */
@@ -22,7 +24,7 @@ const turns = new WeakMap<Store, Promise<unknown>>()
  */
 export const receive = async <Event = AnyEvent>(
   request: WebhookRequest,
-  { secrets, store }: ReceiveOptions,
+  { secrets, store, holds }: ReceiveOptions,
 ): Promise<Array<Change<Event>>> => {
   if (typeof store?.get !== "function" || typeof store.set !== "function") {
     throw new ReceiveError("BAD_STORE", "receive needs a store with get(key) and set(key, value), such as a Map")
@@ -30,7 +32,7 @@ export const receive = async <Event = AnyEvent>(
   const delivery = await readDelivery(await verify(request, secrets))
   // From here on, only the store is waited for. A synchronous database thus holds its lock within one task.
   const result = Promise.resolve(turns.get(store)).then(async () => {
-    const records = new Records(store)
+    const records = new Records(store, holds)
     const changes = await changesOf(records, delivery)
     await records.save()
     return changes

@@ -9,6 +9,8 @@ export interface Store {
   set(key: string, value: string): unknown
 }
 
+export type Holds = (matchId: string) => boolean | PromiseLike<boolean>
+
 /** What a store holds as JSON, under the key `KIND:ID`. Users' databases keep this, so it must stay readable. */
 interface Kinds {
   readonly match: {
@@ -19,6 +21,8 @@ interface Kinds {
   }
   /** By network, oldest first. */
   readonly resets: ReadonlyArray<Reset>
+  /** By network: the highest cursor and timestamp of the matches that its newest restored database has found. */
+  readonly progress: { readonly generation: number; readonly cursor: Cursor; readonly timestamp: number }
   readonly alert: {
     /** The match that last resolved it. */
     readonly resolution?: string
@@ -39,11 +43,22 @@ const parse = (key: string, text: unknown): unknown => {
 /** One request's view of a store. Writes wait for `save`, so that a refused request changes nothing. */
 export class Records {
   readonly #store: Store
+  readonly #holds: Holds | undefined
   readonly #values = new Map<string, unknown>()
   readonly #changed = new Set<string>()
 
-  constructor(store: Store) {
+  constructor(store: Store, holds: Holds | undefined) {
     this.#store = store
+    this.#holds = holds
+  }
+
+  /** Whether the caller holds a match that the store has never seen. Null if the caller cannot be asked. */
+  async isInherited(matchId: string): Promise<boolean | null> {
+    if ((await this.get("match", matchId)) !== undefined) return false
+    if (this.#holds === undefined) return null
+    const answer = typeof this.#holds === "function" ? await this.#holds(matchId) : null
+    if (typeof answer === "boolean") return answer
+    throw new ReceiveError("BAD_STORE", "holds must be a function that returns true or false, not a row or a count")
   }
 
   async get<Kind extends keyof Kinds>(kind: Kind, id: string): Promise<Kinds[Kind] | undefined> {

@@ -83,6 +83,25 @@ describe("receive", () => {
     }),
   )
 
+  it("takes over the matches of an earlier receiver, or warns that it cannot", async () => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {})
+    onTestFinished(() => warn.mockRestore())
+    const retraction = signed("a-r", '{"type":"retracted","match_id":"a"}', '{"life":1}')
+    const revert: Change = { type: "revert", matchId: "a" }
+    const holds = async (id: string) => id === "a"
+    const store = new Map()
+    assert.deepStrictEqual(await outcomeOf(retraction, { store, holds }), [revert])
+    for (const late of [retraction, aRequest()]) assert.deepStrictEqual(await outcomeOf(late, { store, holds }), [])
+    assert.deepStrictEqual(await outcomeOf(aRequest(), { holds }), [revert, ...APPLIED])
+    assert.deepStrictEqual(await outcomeOf(aRequest(), { holds: () => false }), APPLIED)
+    assert.deepStrictEqual(await outcomeOf(retraction, { holds: () => false }), [])
+    for (const wrong of [() => [], true])
+      assert.strictEqual(await outcomeOf(retraction, { holds: wrong as never }), "BAD_STORE")
+    assert.isEmpty(warn.mock.calls)
+    assert.deepStrictEqual(await outcomeOf(retraction), [])
+    assert.include(warn.mock.calls.join(), "match a ")
+  })
+
   it("stops reading an endless body", async () => {
     const chunk = new Uint8Array(2 ** 20)
     const body = new ReadableStream({ pull: (controller) => controller.enqueue(chunk) })

@@ -90,7 +90,7 @@ export const runTail = Effect.fnUntraced(function* ({ url, network, monitor, sev
       },
       onWarning: ({ message }) => terminal.error(oneLine(message)),
     },
-    (item: ResultOf<typeof LIVE>["feed"]) => item,
+    (item: ResultOf<typeof LIVE>["feed"]) => [item],
   )
   const following = Stream.fromAsyncIterable(steps, (error) => error).pipe(
     Stream.runForEach((step) => {

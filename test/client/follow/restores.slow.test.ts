@@ -140,6 +140,25 @@ describe("follow after a restore", () => {
     }),
   )
 
+  it.live("reverts a match of a lost backfill before it applies it again, also if the consumer stops in between", () =>
+    Effect.gen(function* () {
+      const { pay, backup, restoreFrom, gives, runtime } = yield* setUp(["a"])
+      const only = { monitor: "past" }
+      yield* pay(1)
+      yield* resourcesOf(runtime()).putMonitor(allTransfers([], { id: "past", network: "a" }))
+      const file = yield* Effect.andThen(pay(1), backup)
+      const backfill = () => resourcesOf(runtime()).backfillMonitor("past", { from: 1, to: 1, sinks: [] })
+      yield* backfill()
+      const before = yield* gives("0", ["a 2", "a 1"], only)
+      yield* restoreFrom(file)
+      yield* backfill()
+      const between = yield* gives(before, ["reset a 2", "revert"], only)
+      const after = yield* gives(between, ["revert", "a 1"], only)
+      yield* pay(1)
+      yield* gives(after, ["a 3"], only)
+    }),
+  )
+
   it.live("gives no reset for a network that kept its progress", () =>
     Effect.gen(function* () {
       const { pay, backup, restoreFrom, gives, runtime } = yield* setUp(["a", "b"])
