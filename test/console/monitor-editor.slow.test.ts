@@ -2,12 +2,14 @@ import { Effect } from "effect"
 import type { Locator, Page } from "playwright-core"
 import type { Address } from "viem"
 import { assert, describe, it } from "vitest"
+import { evmFunction } from "../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { openZeppelin, StandardContracts } from "../support/standard-contracts.ts"
 import { assertAccessible, assertFitsPhone, choose, fill, press, reach, useConsole } from "./support.ts"
 
 const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
+const WORTH = "function worth(address token, uint256 amount) returns (uint256)"
 const PUT = "mutation ($input: MonitorInput!) { putMonitor(input: $input) { id } }"
 
 const shows = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor()
@@ -29,6 +31,7 @@ describe("the monitor editor", () => {
       stuck.always({ kind: "hang" })
       const config = { chain_id: 31_337, urls: [node.url], confirmations: 0, abi_services: false }
       return {
+        plugins: [evmFunction({ signature: WORTH, run: async ([, amount]) => amount })],
         resources: {
           networks: [
             { id: "local", module: "evm-rpc", config },
@@ -189,6 +192,23 @@ describe("the monitor editor", () => {
         await page.getByLabel("Depth").selectOption({ label: "any" })
         await page.getByRole("textbox", { name: "Involves" }).fill(ACCOUNT)
         await addRead(page, "Nonce", "$to")
+      },
+    },
+    {
+      kind: "Call",
+      selector: {
+        address: ACCOUNT,
+        function: OWNERS,
+        reads: { usd: { plugin: "worth", args: [ACCOUNT, "1000000000000000000001"] } },
+      },
+      write: async (page: Page) => {
+        await page.getByRole("textbox", { name: "Address", exact: true }).fill(ACCOUNT)
+        await page.getByLabel("Functions", { exact: true }).fill(OWNERS)
+        const read = await addRow(page, "Reads", "usd")
+        await unfold(read)
+        await read.getByLabel("Plugin", { exact: true }).selectOption({ label: "worth" })
+        await shows(page, WORTH)
+        await read.getByRole("textbox", { name: "Arguments" }).fill(`${ACCOUNT}\n1000000000000000000001`)
       },
     },
     {

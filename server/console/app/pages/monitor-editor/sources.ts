@@ -12,6 +12,8 @@ export const SOURCES = graphql(`
       kind
       name
       selectorSchema
+      extends
+      signature
     }
     presets {
       module
@@ -24,9 +26,21 @@ export type Sources = ResultOf<typeof SOURCES>
 export const moduleOf = ({ networks }: Sources, network: string): string | undefined =>
   networks.find(({ id }) => id === network)?.module
 
+/** Makes each key `plugin` of a schema a choice among these extensions. */
+const offering = (schema: JsonSchema, extensions: Sources["plugins"]): JsonSchema => {
+  const signatures = new Map(extensions.map(({ name, signature }) => [name, signature ?? name]))
+  return JSON.parse(JSON.stringify(schema), (key, value) =>
+    key === "plugin" && value?.type === "string"
+      ? { ...value, enum: [...signatures.keys()], enumDescriptions: [...signatures.values()] }
+      : value,
+  )
+}
+
 export const selectorSchemaOf = (sources: Sources, network: string): JsonSchema | null => {
   const module = moduleOf(sources, network)
-  return sources.plugins.find(({ kind, name }) => kind === "source" && name === module)?.selectorSchema ?? null
+  const schema = sources.plugins.find(({ kind, name }) => kind === "source" && name === module)?.selectorSchema ?? null
+  const extensions = sources.plugins.filter((plugin) => plugin.extends === module)
+  return schema === null || extensions.length === 0 ? schema : offering(schema, extensions)
 }
 
 /** The schema of each kind of selector. Empty unless the key `kind` tells them apart. */

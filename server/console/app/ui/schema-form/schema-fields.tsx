@@ -141,7 +141,8 @@ const startOf = (shape: Shape | undefined): unknown => {
 
 /** The control for one value. For a union, it first asks which of its shapes the value has. */
 export const SchemaField = ({ schema, ...given }: ControlProps & { readonly schema: JsonSchema }) => {
-  const props = { description: schema.description, fallback: schema.default, ...given }
+  const ofChoice = schema.enumDescriptions?.[schema.enum?.indexOf(given.value) ?? -1]
+  const props = { description: ofChoice ?? schema.description, fallback: schema.default, ...given }
   const { label, value, onChange } = props
   const isSecret = schema.writeOnly === true
   const shapes = shapesOf(schema)

@@ -6,6 +6,8 @@ export interface JsonSchema {
   readonly default?: unknown
   readonly writeOnly?: boolean
   readonly enum?: ReadonlyArray<unknown>
+  /** One for each value of `enum`. */
+  readonly enumDescriptions?: ReadonlyArray<string>
   readonly anyOf?: ReadonlyArray<JsonSchema>
   readonly maximum?: number
   readonly items?: JsonSchema | false
