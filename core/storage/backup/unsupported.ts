@@ -96,6 +96,7 @@ const inMonitorAt0018 = ({ selector }: MonitorDefinition, module: string | undef
   return [
     ...unknownKeys("selector", selector, SELECTOR_KEYS[kind]?.concat(SELECTOR_KEYS_0018[kind]!)),
     ...included(selector, "calls"),
+    ...(Predicate.hasProperty(selector["each"], "plugin") ? ["selector.each.plugin"] : []),
     ...entriesOf(selector["logs"]).flatMap(([name, list]) =>
       name.startsWith("_")
         ? [`selector.logs.${name}`]

@@ -60,6 +60,7 @@ it.live("a downgrade names what the last release cannot run, and nothing else", 
         logs: { _a: {}, b: { event: "*", optional: true } },
         reads: { x: { code: "$to", optional: true } },
       }),
+      monitor("k", { kind: "state", each: { plugin: "all" }, reads: { x: { plugin: "debt", args: [] } } }),
     ]
     const sinks = ["email", "own", "slack"].map((id) => ({ id, module: id, config: { mention: {}, oauth2: {} } }))
     sql(file, ...table("monitors", later).slice(1), ...table("sinks", sinks).slice(1))
@@ -67,6 +68,7 @@ it.live("a downgrade names what the last release cannot run, and nothing else", 
       'monitor "h": selector.window, selector.include, selector.reads.x.decimals, selector.reads.x.unit, selector.reads.x.trusted',
       'monitor "i": the selector kind funds',
       'monitor "j": calls in selector.include, selector.logs._a, selector.logs.b.optional, selector.reads.x.optional',
+      'monitor "k": selector.each.plugin, selector.reads.x.plugin',
       'sink "email": config.oauth2',
       'sink "slack": config.mention',
     ])
