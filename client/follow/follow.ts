@@ -66,13 +66,16 @@ const matchOf = ({ cursor, alert, sum, count, ...same }: ApiMatch): Match => ({
   ...(typeof count === "number" && { count }),
 })
 
+/** A restored database counts lives from the seconds since 2025. Reorganisations alone never get this far. */
+const RESTORED_LIVES = 1_000_000
+
 const changesOf = (item: Item, before: string | null): ReadonlyArray<FeedChange> => {
   const { position } = item
   if (!("match" in item)) return [{ type: "revert", matchId: item.matchId, position }]
   const match = matchOf({ ...item.match, cursor: item.emissionCursor ?? item.match.cursor })
   const apply = { type: "apply", match, position } as const
   // A lost database may have shown an earlier life, in a block that no reset covers. Only the consumer knows.
-  const mayBeHeld = item.late && item.life > 1 && before !== null
+  const mayBeHeld = item.late && item.life > RESTORED_LIVES && before !== null
   return mayBeHeld ? [{ type: "revert", matchId: match.id, position: before }, apply] : [apply]
 }
 
