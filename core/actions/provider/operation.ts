@@ -1,7 +1,6 @@
 import { type Effect, Schema } from "effect"
 import type { Problem } from "../../model/problem.ts"
 import { effectOf } from "../../plugin/guard/call.ts"
-import { asyncProblems } from "../../plugin/guard/shape.ts"
 import { nameProblems, refuseInvalid } from "../error.ts"
 
 /**
@@ -38,12 +37,12 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
   readonly keyLastsMs?: number | undefined
   readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R>
   /** Whether the provider did nothing and stored this error under the key, so that the next attempt needs another. */
-  needsNewKey?(error: NoInfer<E>): boolean
+  needsNewKey?(error: NoInfer<E>): boolean | PromiseLike<boolean>
 }
 
 export const operationProblems = (definition: Omit<Operation, "call">): ReadonlyArray<Problem> => {
   const { name, repeat, refusal, keyLastsMs } = definition
-  const problems = [...nameProblems(name), ...asyncProblems({ needsNewKey: definition.needsNewKey })]
+  const problems = [...nameProblems(name)]
   if (!["keyed", "safe", "never"].includes(repeat)) {
     problems.push({ path: "repeat", message: `must be "keyed", "safe" or "never", not ${JSON.stringify(repeat)}` })
   }

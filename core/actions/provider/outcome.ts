@@ -4,7 +4,7 @@
  */
 import { Cause, Effect, Result, Schema } from "effect"
 import { problemsText } from "../../model/problem.ts"
-import { immediate } from "../../plugin/guard/shape.ts"
+import { effectOf } from "../../plugin/guard/call.ts"
 import { payloadProblems } from "../payload-problems.ts"
 import type { RecordedCall } from "../store/calls.ts"
 import { NothingDone } from "./error.ts"
@@ -42,11 +42,19 @@ export const encodeValue = (
 export const encodeFailure = (operation: Operation, cause: Cause.Cause<unknown>): string =>
   `${Cause.hasFails(cause) ? "error" : "defect"} ${JSON.stringify(takeSnapshot(Cause.squash(cause), classesOf(operation)))}`
 
+/** Without an answer the key stays, which cannot pay twice. The action's timeout ends the wait. */
+const needsNewKey = (operation: Operation, error: unknown): Effect.Effect<boolean> =>
+  effectOf("needsNewKey", async () => operation.needsNewKey?.(error)).pipe(Effect.orDie, Effect.interruptible)
+
 /**
  * What a failure proves about a call, or null if it may have taken effect.
  * @param repeated whether an earlier request with the same key may have taken effect
  */
-export const provenOutcome = (operation: Operation, cause: Cause.Cause<unknown>, repeated: boolean): Outcome | null => {
+export const provenOutcome = Effect.fnUntraced(function* (
+  operation: Operation,
+  cause: Cause.Cause<unknown>,
+  repeated: boolean,
+): Effect.fn.Return<Outcome | null> {
   if (!cause.reasons.every(Cause.isFailReason)) return null
   const errors = cause.reasons.map(({ error }) => error)
   if (operation.refusal !== undefined && errors.every(Schema.is(operation.refusal))) {
@@ -54,11 +62,11 @@ export const provenOutcome = (operation: Operation, cause: Cause.Cause<unknown>,
     return { state: "refused", result: `refusal ${JSON.stringify(json)}` }
   }
   if (operation.repeat === "safe") return null
-  if (errors.every((error) => immediate("needsNewKey", operation.needsNewKey?.(error))))
+  if (operation.needsNewKey && (yield* Effect.forEach(errors, (error) => needsNewKey(operation, error))).every(Boolean))
     return { state: "key_spent", result: NO_RESULT }
   const nothingDone = !repeated && errors.every((error) => error instanceof NothingDone)
   return nothingDone ? { state: "not_done", result: NO_RESULT } : null
-}
+})
 
 const decode = (schema: Schema.Codec<unknown, unknown>, json: unknown) =>
   Schema.decodeUnknownResult(Schema.toCodecJson(schema))(json)

@@ -227,9 +227,9 @@ export class RunCalls {
             result: JSON.stringify(json) ?? null,
           }))
         }
-        return Effect.succeed(
-          sent || repeated ? provenOutcome(operation, exit.cause, repeated) : { state: "not_done", result: NO_RESULT },
-        )
+        return sent || repeated
+          ? provenOutcome(operation, exit.cause, repeated)
+          : Effect.succeed({ state: "not_done", result: NO_RESULT })
       }
       const exit = yield* Effect.uninterruptibleMask((restore) =>
         Effect.gen({ self: this }, function* () {

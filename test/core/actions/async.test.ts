@@ -186,13 +186,39 @@ describe("a promise", () => {
     }),
   )
 
-  it("is refused where the result is needed at once", () => {
-    const late = (async () => "") as never
-    assert.throws(
-      () => Provider.operation({ ...operation, call: late, needsNewKey: late }),
-      /needsNewKey: cannot be async/,
-    )
-  })
+  it.live("gives a call a new key only if needsNewKey resolves to true", () =>
+    Effect.gen(function* () {
+      const answers = [
+        async () => false,
+        () => Promise.reject(new Error("down")),
+        () => new Promise<boolean>(() => {}),
+        async () => true,
+      ]
+      const keys: Array<string> = []
+      const pay = Provider.operation({
+        ...operation,
+        repeat: "keyed",
+        call: async (_, { key }) => (keys.push(key) > answers.length ? "paid" : Promise.reject(new Error("failed"))),
+        needsNewKey: async () => answers[keys.length - 1]!(),
+      })
+      const retry = { initialBackoffMs: 1, maxBackoffMs: 1 }
+      const pays = Action.make({
+        name: "pays",
+        on: Noted,
+        calls: { pay },
+        retry,
+        timeoutMs: 2000,
+        run: ({ calls }) => calls.pay(""),
+      })
+      const { actions, until } = yield* start(world, [pays])
+      yield* actions.emit(Noted, { text: "a" })
+      yield* until("succeeded", "pays")
+      assert.deepStrictEqual(
+        keys.map((key) => key === keys[0]),
+        [true, true, true, true, false],
+      )
+    }),
+  )
 })
 
 const warningsOf = Effect.fnUntraced(function* <E, R>(work: Effect.Effect<unknown, E, R>) {
