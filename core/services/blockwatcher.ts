@@ -116,11 +116,6 @@ const MayStart = Context.Reference<Effect.Effect<unknown, unknown>>("blockwatche
   defaultValue: () => Effect.void,
 })
 
-/** Waits briefly until the new networks have fixed their starts. */
-const StartsFixed = Context.Reference<Effect.Effect<void>>("blockwatcher/StartsFixed", {
-  defaultValue: () => Effect.void,
-})
-
 /** The running engine. */
 export class Blockwatcher extends Context.Service<
   Blockwatcher,
@@ -199,7 +194,9 @@ export class Blockwatcher extends Context.Service<
         Effect.forkScoped(Effect.andThen(Effect.flatten(MayStart), sendFaults(conditions))),
       ),
     )
-    const runtime = faultAlerts.pipe(
+    // The program may pay next, and a network without a start would begin after the payment.
+    const startsFixed = Layer.effectDiscard(Engine.use(({ untilStartsFixed }) => untilStartsFixed))
+    const runtime = Layer.merge(faultAlerts, startsFixed).pipe(
       Layer.provideMerge(exposed),
       Layer.provide(engine),
       Layer.provideMerge(actions),
@@ -222,11 +219,7 @@ export class Blockwatcher extends Context.Service<
   /** Starts a runtime in a program without Effect. Rejects if it cannot start. */
   static readonly start = (
     options: RuntimeOptions<unknown, Action<unknown, Scope.Scope>, unknown, Storage>,
-  ): Promise<Started> =>
-    startLayer(
-      Layer.tap(Blockwatcher.layer(options), (services) => Context.get(services, StartsFixed)),
-      Blockwatcher,
-    )
+  ): Promise<Started> => startLayer(Blockwatcher.layer(options), Blockwatcher)
 }
 
 /** Without entities there are no tables to prepare, so `PrepareFailed` cannot happen. */
@@ -293,9 +286,5 @@ const start = Effect.fnUntraced(function* <S>(
     health: Effect.provideContext(Effect.flatMap(ownConditions, healthOf), own),
     troubles: Effect.provideContext(currentTroubles, own),
     conditions: Effect.provideContext(allOwnConditions, own),
-  }).pipe(
-    Context.add(RenamedMonitors, renamed),
-    Context.add(MayStart, mayStart),
-    Context.add(StartsFixed, engine.untilStartsFixed),
-  )
+  }).pipe(Context.add(RenamedMonitors, renamed), Context.add(MayStart, mayStart))
 })

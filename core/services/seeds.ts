@@ -104,7 +104,7 @@ const makeSeeds = Effect.fnUntraced(function* () {
   })
 
   return Seeds.of({
-    apply: (files, options) => engine.exclusively(apply(files, true, options)),
+    apply: (files, options) => Effect.tap(engine.exclusively(apply(files, true, options)), engine.untilStartsFixed),
     check: (files) => engine.exclusively(apply(files, false)),
   })
 })

@@ -11,6 +11,8 @@ import type { SourceRefused } from "../../plugin/contract/error.ts"
 import type { Source, SourceRecord } from "../../plugin/contract/source.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { CREDIBLE_MS } from "./lag/head-age.ts"
+import type { NetworkCondition } from "./network-condition.ts"
+import { gapRecord, gapText, isGapRecord } from "./start-gap.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** Callers wait this long for a start. One that takes longer is late. */
@@ -19,63 +21,83 @@ export const PROMPT_START_MS = 5000
 /** On a chain whose clock is further ahead, old blocks would pass for new ones. */
 const AHEAD_MS = 5000
 
+/** The head of a chain with a correct clock is often this old, so doubts within this time are only logged. */
+const USUAL_AGE_MS = 30_000
+
 const KEY = "blockwatcher:due"
 
 export const isDueRecord = ({ key }: SourceRecord): boolean => key === KEY
 
 /** A network without a start has only the few records of the runtime. */
-export const readDue = OwnedNetwork.use(({ network, storage }) =>
-  Effect.map(storage.records(network, { after: null, limit: 100 }), (records) => records.find(isDueRecord)),
-)
+const readRecords = OwnedNetwork.use(({ network, storage }) => storage.records(network, { after: null, limit: 100 }))
+
+export const readDue = Effect.map(readRecords, (records) => records.find(isDueRecord))
 
 /** Stores that a network without a start should be reading by now, and returns since when. */
-export const noteDue = Effect.gen(function* () {
+export const noteDue = Effect.fnUntraced(function* (condition: NetworkCondition) {
   const { owner, storage } = yield* OwnedNetwork
-  const now = Math.floor(yield* Clock.currentTimeMillis)
+  const since = Math.floor(condition.startAwaitedSince ?? (yield* Clock.currentTimeMillis))
   const earlier = yield* readDue
   if (earlier !== undefined) return { since: Number(earlier.value), isRetry: true }
-  const records = [{ key: KEY, value: `${now}`, cursor: startOf(0) }]
+  const records = [{ key: KEY, value: `${since}`, cursor: startOf(0) }]
   yield* storage.changeStart(owner, { moveTo: null, records, forget: [] })
-  return { since: now, isRetry: false }
+  return { since, isRetry: false }
 })
 
-/** The first block from `since` on, and `to` at the latest. Null if the chain's times cannot tell. */
-const firstBlockSince = Effect.fnUntraced(function* ({ blockAt }: Source<unknown>, since: number, to: number) {
+/**
+ * Finds the first block from `since` on, and `to` at the latest. The chain's clock may lag by as much as its head is old,
+ * and then that block is `earliest`. Null if the chain's times cannot tell.
+ */
+const firstBlockSince = Effect.fnUntraced(function* ({ blockAt, head }: Source<unknown>, since: number, to: number) {
   if (blockAt === undefined) return null
-  const timed = (primary: number) => Effect.flatMap(blockAt(primary), (block) => withTime(blockAt, block, to))
-  const { time } = yield* timed(to)
-  if (time === null || time > (yield* Clock.currentTimeMillis) + AHEAD_MS || time < since - CREDIBLE_MS) return null
-  return (yield* firstRecentBlock(timed, since, { from: 0, to }))?.primary ?? to
+  const latest = head === undefined ? to : (yield* head).latest
+  const timed = (primary: number) => Effect.flatMap(blockAt(primary), (block) => withTime(blockAt, block, latest))
+  const { time } = yield* timed(latest)
+  const now = yield* Clock.currentTimeMillis
+  if (time === null || time > now + AHEAD_MS || time < since - CREDIBLE_MS) return null
+  const firstFrom = (ms: number) =>
+    Effect.map(firstRecentBlock(timed, ms, { from: 0, to: Math.min(to, latest) }), (block) => block?.primary ?? to)
+  const ageMs = Math.max(0, now - time)
+  return { first: yield* firstFrom(since), earliest: yield* firstFrom(since - ageMs), ageMs }
 })
 
-/** Resolves a start that depends on the time. If that is late, it goes back, or says what may be missing. */
+/** Resolves a start that may depend on the time. If that is late, it goes back, or says what may be missing. */
 export const startWhenDue = Effect.fnUntraced(function* (
   source: Source<unknown>,
   resolve: Effect.Effect<Cursor, SourceRefused>,
 ) {
   const { network, catalog, condition } = yield* SupervisedNetwork
+  const { owner, storage } = yield* OwnedNetwork
   const plugin = (yield* Plugins).source(catalog.networks.get(network)!.definition.module)
-  const { since, isRetry } = yield* noteDue
+  const { since, isRetry } = yield* noteDue(condition)
   const resolved = yield* resolve
   const isLate = isRetry || condition.isStartLate || (yield* Clock.currentTimeMillis) - since >= PROMPT_START_MS
   const to = nextOf(resolved)
-  if (!isLate || to <= 0) return resolved
-  const found = yield* firstBlockSince(source, since, to).pipe(
+  // A source that does not say where it starts may have a fixed start, which must not move.
+  const mayMove = source.configuredStart !== undefined
+  if (!isLate || to <= (mayMove ? 0 : 1)) return resolved
+  const search: ReturnType<typeof firstBlockSince> = mayMove ? firstBlockSince(source, since, to) : Effect.succeed(null)
+  const found = yield* search.pipe(
     // Waits out another outage, so that only a node that lacks the blocks uses up the attempts.
     Effect.tapError(() => resolve),
     Effect.retry({ schedule: backoffSchedule(500, 10_000), times: 4 }),
     Effect.result,
   )
-  const first = Result.getOrNull(found) ?? to
+  const blocks = Result.getOrNull(found)
+  const first = blocks?.first ?? to
   const late = `the network could not start at ${new Date(since).toISOString()}`
   if (first < to) yield* Effect.logInfo(`${late}; it catches up from block ${first}`)
   const margin = plugin?.sinceMargin ?? 0
-  const warn = (why: string, from: number | string = "BLOCK") => {
-    condition.missedAtStart = `${late}, and matches before block ${first} may be missing: ${why}. To deliver them, run \`blockwatcher backfill MONITOR --from ${from} --sink SINK\``
-  }
-  if (Result.isFailure(found)) warn(found.failure.reason)
-  else if (found.success === null) warn("the times of its blocks do not tell which are new")
-  // Reading the margin would deliver matches from before the network existed.
-  else if (margin > 0 && first > 0) warn("the times of its blocks are not exact", Math.max(0, first - margin))
+  // Reading these blocks could deliver matches from before the network existed.
+  const from = blocks && Math.max(0, Math.min(blocks.earliest, first - margin))
+  const gap = { since, startedAt: yield* Clock.currentTimeMillis, from, first }
+  const why = Result.isFailure(found) ? found.failure.reason : "the times of its blocks do not tell which are new"
+  if (from !== first) yield* Effect.logWarning(`${gapText(gap)} (${why})`)
+  const isFault =
+    blocks === null
+      ? mayMove || source.scan !== undefined
+      : from !== first && (margin > 0 || blocks.ageMs > USUAL_AGE_MS)
+  const forget = (yield* readRecords).filter(isGapRecord)
+  yield* storage.changeStart(owner, { moveTo: null, records: isFault ? [gapRecord(gap)] : [], forget })
   return first < to ? startOf(first) : resolved
 })

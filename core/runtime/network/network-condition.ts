@@ -65,8 +65,12 @@ export class NetworkCondition {
   lateness: Lateness | null = null
   /** Why a setting has no effect. */
   warning: string | null = null
+  /** Opens when the start of a new network no longer depends on the time. */
+  readonly startFixed = Latch.makeUnsafe(false)
   /** Whether fixing the start has failed or taken long. Nobody waits for it then. */
   isStartLate = false
+  /** When a caller began to wait for the start in vain, in ms. */
+  startAwaitedSince: number | null = null
   /** What a late start may have missed. */
   missedAtStart: string | null = null
   checkpoint: CheckpointView | null = null
@@ -120,7 +124,7 @@ export class NetworkCondition {
       state: this.#state(working),
       conditions: this.#conditions(readiness, working, now),
       waitingFor: this.source?.waitingFor ?? null,
-      warning: this.warning,
+      warning: [this.missedAtStart, this.warning].filter((text) => text !== null).join("; ") || null,
       checkpoint: this.checkpoint,
       head: status.head,
       ...this.lag,

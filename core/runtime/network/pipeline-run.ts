@@ -156,7 +156,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
     condition.refreshed.notify()
     const readiness = readinessOf(catalog, sinks, network)
     const isHeld = readiness._tag === "Broken" || readiness._tag === "Waiting"
-    if (isHeld && pipeline.committed() === null) yield* Effect.provideService(noteDue, OwnedNetwork, owned)
+    if (isHeld && pipeline.committed() === null) yield* Effect.provideService(noteDue(condition), OwnedNetwork, owned)
     if (readiness._tag === "Broken") {
       yield* stopSource
       return yield* fail(readiness.reason)

@@ -37,6 +37,7 @@ import type { NetworkCondition, RunningSource } from "./network-condition.ts"
 import { isRestoreRecord, needsReset, sendResets } from "./resets.ts"
 import { rewindCommand } from "./rewind-command.ts"
 import { SourceCache } from "./source-cache.ts"
+import { isGapRecord, showGap } from "./start-gap.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** A source gets up to this many anchors to verify its resume, or more if the journal is deeper. */
@@ -114,7 +115,7 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const key = `${sourceRevisionOf(definition)} ${condition.pauseChanges} ${(yield* Plugins).version} ${condition.secretChanges}`
   condition.status.reading = false
   const build = Effect.tapError(buildTrackedSource(definition), () =>
-    pipeline.committed() === null ? noteDue : Effect.void,
+    pipeline.committed() === null ? noteDue(condition) : Effect.void,
   )
   return yield* cache
     .run(key, build, (source) => Effect.scoped(runOnce(pipeline, source)))
@@ -136,12 +137,12 @@ const isStartRecord = ({ key }: SourceRecord): boolean => key === KEY
 
 /** Records that the configured start is in effect, at a cursor that no rollback removes. */
 const startChange = (
-  { setting }: ConfiguredStart,
+  configured: ConfiguredStart | undefined,
   previous: SourceRecord | undefined,
   moveTo: Cursor | null,
 ): StartChange => ({
   moveTo,
-  records: [{ key: KEY, value: setting, cursor: startOf(0) }],
+  records: configured === undefined ? [] : [{ key: KEY, value: configured.setting, cursor: startOf(0) }],
   forget: previous === undefined ? [] : [previous],
 })
 
@@ -165,9 +166,11 @@ const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const anchors = yield* storage.anchors(network, cursor.primary, limit)
   const all = yield* readRecords
   const row = yield* storage.pipeline(network)
-  const records = all.filter((record) => !isStartRecord(record) && !isDueRecord(record) && !isRestoreRecord(record))
+  const records = all.filter(
+    (record) => ![isStartRecord, isDueRecord, isGapRecord, isRestoreRecord].some((is) => is(record)),
+  )
   const resume: Resume = { cursor, anchors, depth, records, start: row?.start ?? null }
-  return { resume, startRecord: all.find(isStartRecord), isResetDue: needsReset(all) }
+  return { resume, startRecord: all.find(isStartRecord), gap: all.find(isGapRecord), isResetDue: needsReset(all) }
 })
 
 /** Applies a changed start if nothing was read yet, which ends this run. Otherwise returns why it has no effect, if so. */
@@ -243,18 +246,18 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   status.source = null
   if (pipeline.committed() === null) {
     const resolve = resolveStart(source, condition)
-    const start = source.configuredStart?.cursor === null ? yield* startWhenDue(source, resolve) : yield* resolve
+    if (source.configuredStart?.cursor) yield* condition.startFixed.open
+    const start = source.configuredStart?.cursor ? yield* resolve : yield* startWhenDue(source, resolve)
     yield* pipeline.begin(start)
-    if (source.configuredStart !== undefined) {
-      const change = startChange(source.configuredStart, yield* readDue, null)
-      yield* storage.changeStart(owner, change)
-    }
+    yield* condition.startFixed.open
+    yield* storage.changeStart(owner, startChange(source.configuredStart, yield* readDue, null))
     status.source = null
   }
-  const { resume, startRecord, isResetDue } = yield* readResume(pipeline)
-  const warning = (yield* applyStart(source, resume, startRecord)) ?? condition.missedAtStart
+  const { resume, startRecord, gap, isResetDue } = yield* readResume(pipeline)
+  const warning = yield* applyStart(source, resume, startRecord)
   if (warning !== null && warning !== condition.warning) yield* Effect.logWarning(warning)
   condition.warning = warning
+  if (gap !== undefined) yield* showGap(gap)
   if (isResetDue) yield* sendResets(resume.cursor)
   const running = yield* publish(pipeline, source)
   const { reports } = running

@@ -6,7 +6,7 @@ import type { FeedHub } from "../../history/feed/hub.ts"
 import { exposeGauges, NetworkMetrics } from "../../flow/ownership/metrics.ts"
 import { InterestVersions } from "../../flow/pipeline/interest-versions.ts"
 import type { Egress } from "../../plugin/egress.ts"
-import { Plugins } from "../../plugin/registry.ts"
+import type { Plugins } from "../../plugin/registry.ts"
 import type { Secrets } from "../../plugin/secrets.ts"
 import { NotOwner, type StorageError } from "../../storage/error.ts"
 import { type NewInvalidation, Storage } from "../../storage/storage.ts"
@@ -46,7 +46,7 @@ export interface Supervisor {
   readonly ownership: Effect.Effect<Ownership, Conflict | NotOwner>
   /** Waits while the network is being claimed, unless the database fails. A restart after a fault happens at once. */
   readonly untilClaimed: Effect.Effect<void>
-  /** Waits briefly while a new network of blocks fixes its start, so that every later block is read. */
+  /** Waits briefly while a new network fixes its start, so that every later block is read. */
   readonly untilStartFixed: Effect.Effect<void>
   /**
    * Drains the network, stops it and releases its lease. With `finish`, it first sends all pending retractions, however long
@@ -65,7 +65,6 @@ export const makeSupervisor = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Supervisor, never, Scope.Scope | Storage | Plugins | FeedHub | Egress | Secrets> {
   const { network, catalog, sinks } = options
   const storage = yield* Storage
-  const plugins = yield* Plugins
   const clock = yield* Clock.Clock
   const mailbox = yield* makeMailbox
   const interests = new InterestVersions()
@@ -126,16 +125,24 @@ export const makeSupervisor = Effect.fnUntraced(function* (
 
   const isFixingStart = () =>
     (condition.checkpoint ?? condition.failure ?? condition.ending) === null &&
+    !condition.startFixed.isOpen() &&
     !condition.isStartLate &&
     !condition.paused &&
-    plugins.source(catalog.networks.get(network)?.definition.module ?? "")?.blockTimes &&
     readinessOf(catalog, sinks, network)._tag === "Ready"
 
   const untilStartFixed = Effect.gen(function* () {
+    const since = clock.currentTimeMillisUnsafe()
     for (let waitedMs = 0; isFixingStart(); waitedMs += START_POLL_MS) {
-      if (waitedMs >= PROMPT_START_MS) condition.isStartLate = true
+      if (waitedMs >= PROMPT_START_MS || (condition.fault ?? condition.status.storage) !== null) {
+        condition.isStartLate = true
+        condition.startAwaitedSince = since
+        return
+      }
       // In real time, because a caller who waits here cannot advance a test's clock.
-      else yield* Effect.promise(() => setTimeout(START_POLL_MS))
+      yield* Effect.raceFirst(
+        condition.startFixed.await,
+        Effect.promise(() => setTimeout(START_POLL_MS)),
+      )
     }
   })
 

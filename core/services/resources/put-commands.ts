@@ -70,23 +70,25 @@ export const makePutCommands = Effect.fnUntraced(function* (
     revisionOf: (id: string) => string | undefined,
     take: (set: CheckedSet) => { readonly id: string; readonly revision: string; readonly view: A } | undefined,
   ) =>
-    engine.exclusively(
-      Effect.gen(function* () {
-        const checked = yield* Effect.provideContext(checkOne(engine, kind, input), context)
-        const taken = take(checked)!
-        const stored = revisionOf(taken.id)
-        if (options.ifRevision !== undefined && options.ifRevision !== (stored ?? "")) {
-          return yield* revisionConflict(`${kind} "${taken.id}"`, stored, options.ifRevision)
-        }
-        yield* Effect.provideContext(checkConflicts(engine, checked), context)
-        if (options.validateOnly === true) return taken.view
-        const records = catalog.seeds.takeOver(kind, taken.id)
-        yield* taken.revision === stored && records.length === 0
-          ? engine.retry(kind, taken.id)
-          : engine.put(checked, records)
-        return taken.view
-      }),
-    )
+    engine
+      .exclusively(
+        Effect.gen(function* () {
+          const checked = yield* Effect.provideContext(checkOne(engine, kind, input), context)
+          const taken = take(checked)!
+          const stored = revisionOf(taken.id)
+          if (options.ifRevision !== undefined && options.ifRevision !== (stored ?? "")) {
+            return yield* revisionConflict(`${kind} "${taken.id}"`, stored, options.ifRevision)
+          }
+          yield* Effect.provideContext(checkConflicts(engine, checked), context)
+          if (options.validateOnly === true) return taken.view
+          const records = catalog.seeds.takeOver(kind, taken.id)
+          yield* taken.revision === stored && records.length === 0
+            ? engine.retry(kind, taken.id)
+            : engine.put(checked, records)
+          return taken.view
+        }),
+      )
+      .pipe(Effect.tap(options.validateOnly === true ? Effect.void : engine.untilStartsFixed))
 
   return {
     putNetwork: Effect.fn("Resources.putNetwork")(function* (input, options = {}) {

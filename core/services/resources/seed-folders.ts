@@ -65,7 +65,7 @@ export const makeSeedFolderCommands = Effect.gen(function* () {
     const read = yield* readSeedFiles(files, { isStrict: true })
     // A plan that stores nothing would never notice that it is stale.
     yield* engine.sync
-    return yield* engine.exclusively(
+    const applied = yield* engine.exclusively(
       Effect.gen(function* () {
         const { plan, set, deleted, records } = yield* Effect.provideContext(planSeeds(engine, read, options), context)
         if (options.ifPlan !== undefined && options.ifPlan !== plan.id) {
@@ -82,6 +82,8 @@ export const makeSeedFolderCommands = Effect.gen(function* () {
         return plan
       }),
     )
+    if (options.dryRun !== true) yield* engine.untilStartsFixed
+    return applied
   })
 
   const exportSeeds = Effect.gen(function* () {

@@ -104,7 +104,7 @@ const ofOrphans = ({ id, orphans }: NetworkConditions): ReadonlyArray<Fault> =>
 const ofWarning = ({ id, warning: text }: NetworkConditions): ReadonlyArray<Fault> =>
   text === null
     ? []
-    : [faultOf(id, { cause: "network_warning", severity: "warning", text, remedy: "Correct its definition." })]
+    : [faultOf(id, { cause: "network_warning", severity: "warning", text, remedy: "Do what the warning says." })]
 
 export const networkFaults = (network: NetworkConditions, troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> => [
   ...readingFaults(network, troubles),

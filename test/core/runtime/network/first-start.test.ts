@@ -68,6 +68,46 @@ describe("a new network that starts at the latest block", () => {
     }),
   )
 
+  it.live.each([
+    ["the layer is built", true],
+    ["the layer is built", false],
+    ["putMonitor", true],
+  ] as const)("misses nothing after %s (block times: %s)", ([step, blockTimes]) =>
+    Effect.gen(function* () {
+      const { paid, options, mine } = yield* makeWorld()
+      const { plugins, resources } = options()
+      const monitor = { ...resources.monitors[0]!, selector: { to: "alice" } }
+      const runtime = yield* startRuntime({
+        plugins: [{ ...plugins[0]!, blockTimes }],
+        resources: { ...resources, monitors: step === "putMonitor" ? [] : [monitor] },
+      })
+      if (step === "putMonitor") yield* resourcesOf(runtime).putMonitor(monitor)
+      mine()
+      yield* waitForCheckpoint(runtime, "test", 13)
+      assert.includeMembers(paid, [11, 12, 13])
+    }),
+  )
+
+  it.live("warns after an outage if the chain's clock lags, across restarts and until a backfill", () =>
+    Effect.gen(function* () {
+      const { node, paid, options, mine } = yield* makeWorld(-HOUR)
+      const path = yield* databaseFile
+      const { plugins, resources } = options()
+      const monitors = [{ ...resources.monitors[0]!, selector: { to: "alice" } }]
+      const start = startRuntime({ path, plugins, resources: { ...resources, monitors } })
+      node.fault = () => ({ code: -28, message: "Loading" })
+      yield* Effect.scoped(Effect.tap(start, untilError))
+      mine()
+      node.fault = () => undefined
+      yield* Effect.scoped(Effect.tap(start, (first) => waitForCheckpoint(first, "test", 13)))
+      const runtime = yield* start
+      yield* waitForNetwork(runtime, "it runs", ({ state }) => state === "RUNNING")
+      assert.match((yield* networkNow(runtime, "test")).warning ?? "", /before block 13 may be missing.*--from 11 /)
+      yield* resourcesOf(runtime).backfillMonitor("paid", { from: 11, sinks: ["mine"] })
+      yield* waitForNetwork(runtime, "all is well", ({ warning }) => warning === null && paid.includes(11))
+    }),
+  )
+
   it.live("has its start when Blockwatcher.start returns", () =>
     Effect.gen(function* () {
       const { options } = yield* makeWorld()
