@@ -39,7 +39,7 @@ export const limitToEffective = (
 ) => {
   const skipped = new Map<string, Skipped>()
   const events = late.map((event): SourceEvent => {
-    const { cursor, index, time } = event
+    const { cursor, index, time, sample = false } = event
     const { primary } = cursor
     const interests = event.interests.filter((interest) => {
       const monitor = monitors.get(interest)
@@ -49,7 +49,7 @@ export const limitToEffective = (
         skipped.set(`${primary} ${interest}`, { interest, from: primary, to: primary, count: 1, reason })
       return false
     })
-    return { cursor, index, time, interests, fields: () => event.fields() }
+    return { cursor, index, time, sample, interests, fields: () => event.fields() }
   })
   return { events, skipped: [...skipped.values()] }
 }

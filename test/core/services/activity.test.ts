@@ -252,6 +252,41 @@ for (const { name, make } of databases) {
       }),
     )
 
+    it.live("keeps a sample that is found late", () =>
+      Effect.gen(function* () {
+        const feed = new ScriptedFeed()
+        feed.append([transfer(1)])
+        const source = scriptedSource(feed)
+        const late: typeof source = {
+          ...source,
+          make: (config) =>
+            Effect.map(source.make(config), (made) => ({
+              ...made,
+              run: (run) =>
+                made.run({
+                  ...run,
+                  emit: (batch) =>
+                    Effect.andThen(
+                      run.emit({ ...batch, events: [] }),
+                      run.late({ ...batch, events: batch.events.map((one) => ({ ...one, sample: true })) }),
+                    ),
+                }),
+            })),
+        }
+        const start = yield* processes
+        const { untilMonitor } = yield* start({
+          plugins: [late],
+          resources: { networks: [network("net")], monitors: [monitor("all")] },
+        })
+        const stored = yield* waitFor(
+          "the sample is stored",
+          untilMonitor("all", {}),
+          ({ lastSample }) => lastSample !== null,
+        )
+        assert.containSubset(stored, { lastSample: { args: { value: "1" } } })
+      }),
+    )
+
     it.live("answers through GraphQL, with one read for all monitors of a list", () =>
       Effect.gen(function* () {
         const feed = new ScriptedFeed()
