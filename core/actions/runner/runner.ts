@@ -5,7 +5,7 @@ import { Shutdown } from "../../base/shutdown.ts"
 import { deliveryKey } from "../keys.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
-import { forget, readOldEvents, readSucceeded, removeEvents, type Settled } from "../store/sweep.ts"
+import { forget, readKept, readOldEvents, readSucceeded, removeEvents, type Settled } from "../store/sweep.ts"
 import { readBacklog } from "../store/views.ts"
 import { makeClaim } from "./claims.ts"
 import type { Job } from "./job.ts"
@@ -51,12 +51,17 @@ const CLOSE_MS = 2_000
 /** Rows that one step may touch, which keeps it to a few ms. */
 const STEP = 200
 
+/** How many deliveries a sweep remembers to look at again. The records of further ones may stay. */
+const MAX_PASSED = 100_000
+
 /**
  * Removes the events that finished more than `retentionMs` ago. The records of a succeeded delivery are removed after
  * half that time, because they can only be found through its event, and networks prune the events of matches.
  */
 const makeSweep = (store: Store, written: Store, retentionMs: number): Effect.Effect<void, StoreFailed> => {
   let seen = 0
+  /** The deliveries of matches that still needed their records when the scan passed them. */
+  const passed: Array<Settled> = []
 
   const forgetRecords = (over: ReadonlyArray<Settled>) => {
     if (over.length === 0) return Effect.void
@@ -67,12 +72,23 @@ const makeSweep = (store: Store, written: Store, retentionMs: number): Effect.Ef
 
   const forgetSucceeded: Effect.Effect<void, StoreFailed> = Effect.gen(function* () {
     const before = (yield* Clock.currentTimeMillis) - retentionMs / 2
-    const { over, last, more } = yield* store.read("read succeeded deliveries", (session) =>
+    const { over, kept, last, more } = yield* store.read("read succeeded deliveries", (session) =>
       readSucceeded(session, seen, before, STEP),
     )
     yield* forgetRecords(over)
     seen = last
+    if (passed.length < MAX_PASSED) passed.push(...kept.filter(({ matchId }) => matchId !== null))
     if (more) yield* Effect.andThen(Effect.yieldNow, forgetSucceeded)
+  })
+
+  const forgetPassed = Effect.gen(function* () {
+    const some = passed.slice(0, STEP)
+    if (some.length === 0) return
+    const before = (yield* Clock.currentTimeMillis) - retentionMs / 2
+    const pks = some.map(({ pk }) => pk)
+    const kept = yield* store.read("read kept deliveries", (session) => readKept(session, pks, before))
+    yield* forgetRecords(some.filter(({ pk }) => !kept.has(pk)))
+    passed.push(...passed.splice(0, STEP).filter(({ pk }) => kept.has(pk)))
   })
 
   const removeOld: Effect.Effect<void, StoreFailed> = Effect.gen(function* () {
@@ -84,7 +100,7 @@ const makeSweep = (store: Store, written: Store, retentionMs: number): Effect.Ef
     if (seqs.length === STEP) yield* Effect.andThen(Effect.yieldNow, removeOld)
   })
 
-  return Effect.andThen(forgetSucceeded, removeOld)
+  return Effect.all([forgetPassed, forgetSucceeded, removeOld], { discard: true })
 }
 
 /**

@@ -8,35 +8,53 @@ export interface Settled extends DeliveryName {
 
 type Row = { readonly [column: string]: unknown }
 
+const DELIVERIES = `select d.pk, d.action, d.state, d.created_at, d.settled_at, e.id as event, e.match_id
+  from blockwatcher_action_deliveries d join blockwatcher_events e on e.seq = d.event_seq`
+
+const deliveryOf = (row: Row): Settled => ({
+  pk: Number(row["pk"]),
+  action: row["action"] as string,
+  event: row["event"] as string,
+  matchId: row["match_id"] as string | null,
+})
+
+const hasSucceeded = (row: Row, before: number): boolean =>
+  row["state"] === "succeeded" && Number(row["settled_at"]) < before
+
 /**
  * Scans a page of the deliveries created before `before`, in key order. Returns those that succeeded before that time,
- * and the last key. The others may still be retried and need their recorded calls.
+ * and the last key. The others are `kept`: they may still be retried and need their recorded calls.
  */
 export const readSucceeded = async (
   session: Session,
   after: number,
   before: number,
   limit: number,
-): Promise<{ readonly over: ReadonlyArray<Settled>; readonly last: number; readonly more: boolean }> => {
-  const rows = await session.all<Row>(
-    `select d.pk, d.action, d.state, d.created_at, d.settled_at, e.id as event, e.match_id
-      from blockwatcher_action_deliveries d join blockwatcher_events e on e.seq = d.event_seq
-      where d.pk > ? order by d.pk limit ?`,
-    [after, limit],
-  )
+): Promise<{
+  readonly over: ReadonlyArray<Settled>
+  readonly kept: ReadonlyArray<Settled>
+  readonly last: number
+  readonly more: boolean
+}> => {
+  const rows = await session.all<Row>(`${DELIVERIES} where d.pk > ? order by d.pk limit ?`, [after, limit])
   const young = rows.findIndex((row) => Number(row["created_at"]) >= before)
   const old = young < 0 ? rows : rows.slice(0, young)
-  const over = old.filter((row) => row["state"] === "succeeded" && Number(row["settled_at"]) < before)
   return {
-    over: over.map((row) => ({
-      pk: Number(row["pk"]),
-      action: row["action"] as string,
-      event: row["event"] as string,
-      matchId: row["match_id"] as string | null,
-    })),
+    over: old.filter((row) => hasSucceeded(row, before)).map(deliveryOf),
+    kept: old.filter((row) => !hasSucceeded(row, before)).map(deliveryOf),
     last: old.length === 0 ? after : Number(old.at(-1)!["pk"]),
     more: rows.length === limit && young < 0,
   }
+}
+
+/** Those of the keys whose deliveries still exist, and did not succeed before `before`. */
+export const readKept = async (
+  session: Session,
+  pks: ReadonlyArray<number>,
+  before: number,
+): Promise<ReadonlySet<number>> => {
+  const rows = await session.all<Row>(`${DELIVERIES} where d.pk in ${places(1, pks.length)}`, pks)
+  return new Set(rows.filter((row) => !hasSucceeded(row, before)).map((row) => Number(row["pk"])))
 }
 
 /** Deletes the records of deliveries and the run counters of subjects. */

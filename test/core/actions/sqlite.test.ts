@@ -1,9 +1,11 @@
 import { assert, describe } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/sqlite"
-import { Effect } from "effect"
+import { Clock, Duration, Effect, Schema } from "effect"
 import { Action } from "../../../core/actions/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
+import { Provider } from "../../../core/actions/provider.ts"
 import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
+import { waitFor } from "../../support/wait.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { actionsContract } from "./contract.ts"
 import { AT_ONCE, Noted, testOn, Transfers, writeMatch } from "./contract/fixtures.ts"
@@ -75,5 +77,45 @@ testOn(own)("a commit that SQLite rolls back does not mark the delivery as succe
     yield* actions.emit(Noted, { text: "a" })
     yield* until("succeeded", "credit")
     assert.lengthOf(yield* sql("select id from credits"), 1)
+  }),
+)
+
+testOn(another)("records are removed if their delivery succeeds or is pruned after a sweep has passed it", (world) =>
+  Effect.gen(function* () {
+    const pay = Provider.operation({
+      name: "pay",
+      repeat: "never",
+      input: Schema.String,
+      output: Schema.String,
+      call: () => Effect.succeed("paid"),
+    })
+    const action = Action.make({ name: "pays", on: Transfers, calls: { pay }, run: ({ calls }) => calls.pay("a") })
+    const ids = ["late", "pruned", "failed", "prompt"]
+    const states = new Map(ids.map((id) => [id, { canonical: true, life: 1 }]))
+    const table = "blockwatcher_action_deliveries"
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        const first = yield* start(world, [action], { states })
+        for (const id of ids) yield* writeMatch(first, ["pays"], { id })
+        yield* first.until("succeeded", "pays", 4)
+        yield* first.runtimeSql(`update ${table} set settled_at = 1, state = iif(match_id = 'prompt', state, 'failed')`)
+      }),
+    )
+    const real = yield* Clock.Clock
+    const hurried: Clock.Clock = Object.assign(Object.create(real), {
+      sleep: (time: Duration.Duration) => real.sleep(Duration.toSeconds(time) === 10 ? Duration.millis(20) : time),
+    })
+    const { sql, runtimeSql } = yield* Effect.provideService(start(world, [action]), Clock.Clock, hurried)
+    const untilLeft = (count: number) =>
+      waitFor(
+        `${count} calls are left`,
+        sql("select 1 from blockwatcher_provider_calls"),
+        ({ length }) => length === count,
+      )
+    yield* untilLeft(3)
+    yield* runtimeSql(`update ${table} set state = 'succeeded' where match_id = 'late'`)
+    yield* untilLeft(2)
+    yield* runtimeSql(`delete from ${table} where match_id = 'pruned'`)
+    yield* untilLeft(1)
   }),
 )
