@@ -13,6 +13,7 @@ import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
 import { GraphqlServer } from "../../server/http.ts"
 import { freePort } from "../support/free-port.ts"
+import { waitForCheckpoint } from "../support/network.ts"
 import { launchNode } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { resourcesOf, type Runtime, startRuntime } from "../support/runtime.ts"
@@ -201,6 +202,25 @@ describe("blockwatcher status", () => {
 
       yield* resourcesOf(runtime).putRoute(parse(/hint .*\n.*Save `(.*)`/.exec(firing.stdout)![1]!))
       assert.notInclude((yield* run(url, ["status"])).stdout, "hint")
+    }),
+  )
+
+  it.live("exits with 0 if more alerts are silenced than a page holds", () =>
+    Effect.gen(function* () {
+      const logs = Array.from({ length: 201 }, (_, i) => transfer(1, 2, 3 + i, 4))
+      const node = yield* simulatedNode(new SimulatedChain().mine(3).mine(1, logs))
+      const chat = yield* startReceiver()
+      const runtime = yield* start({
+        networks: [network("net", [node.url])],
+        sinks: [{ id: "chat", module: "slack", config: { url: chat.origin } }],
+        silences: [{ id: "known", match: {}, until: new Date(Date.now() + 600_000).toISOString() }],
+        monitors: [
+          monitor("large", "net", ["chat"], { predicate: "args.value > 1", gate: { type: "edge", by: "args.to" } }),
+        ],
+      })
+      yield* waitForCheckpoint(runtime, "net", 4)
+      const { code, stdout, stderr } = yield* run(yield* serve(runtime), ["status", "--json"])
+      assert.deepStrictEqual([code, stderr, JSON.parse(stdout).alertCount], [0, "", 201])
     }),
   )
 })

@@ -1,7 +1,7 @@
-import { Effect, type Option, Result } from "effect"
+import { Effect, Option, Result } from "effect"
 import { failed } from "../client/command-failed.ts"
 import { send } from "../client/command.ts"
-import { type Operation, operation, type ResultOf } from "../client/operation.ts"
+import { operation, type ResultOf } from "../client/operation.ts"
 import { type Hint, hintsOf, ROUTING } from "./hints.ts"
 
 const FAULTS = operation(`{ faults { kind resource cause severity text remedy since } }`)
@@ -10,8 +10,12 @@ const RESOURCES = operation(`{
     networks { id state error waitingFor lag lagSeconds checkpoint { cursor { primary } updatedAt } monitorCount deadLetterCount }
     sinks { id module state backlog oldestWaitingAt lastDeliveredAt }
     silences { id until comment }
-    alerts(first: 200) {
+  }`)
+
+const ALERTS = operation(`query ($after: String) {
+    alerts(first: 200, after: $after) {
       totalCount
+      pageInfo { hasNextPage endCursor }
       edges { node { id monitor network alert { since } message { severity title text } silences { id } } }
     }
   }`)
@@ -21,7 +25,7 @@ type Resources = ResultOf<typeof RESOURCES>
 export type Fault = ResultOf<typeof FAULTS>["faults"][number]
 export type Network = Resources["networks"][number]
 export type Sink = Resources["sinks"][number]
-export type Alert = Resources["alerts"]["edges"][number]["node"]
+export type Alert = ResultOf<typeof ALERTS>["alerts"]["edges"][number]["node"]
 
 export interface Status {
   readonly faults: ReadonlyArray<Fault>
@@ -38,23 +42,39 @@ export interface Status {
 
 const WAIT = "20 seconds"
 
-const askFor = <A>(url: Option.Option<string>, query: Operation<A, {}>) =>
-  Effect.timeoutOrElse(send(url, query, {}), {
+/** Further alerts count as not silenced. */
+const MAX_ALERTS = 10_000
+
+const inTime = <A, E, R>(request: Effect.Effect<A, E, R>) =>
+  Effect.timeoutOrElse(request, {
     duration: WAIT,
     orElse: () =>
       Effect.fail(failed(`the server did not answer within ${WAIT}; check that it is not frozen or overloaded`)),
   })
 
+const readResources = Effect.fnUntraced(function* (url: Option.Option<string>) {
+  const resources = yield* inTime(send(url, RESOURCES, {}))
+  const alerts: Array<Alert> = []
+  for (let after = Option.none<string>(); ;) {
+    const page: ResultOf<typeof ALERTS> = yield* inTime(send(url, ALERTS, { after }))
+    const { edges, pageInfo, totalCount } = page.alerts
+    alerts.push(...edges.map(({ node }) => node))
+    if (!pageInfo.hasNextPage) return { ...resources, alerts, alertCount: alerts.length }
+    // Without a silence, the count says how many need attention.
+    if (resources.silences.length === 0 || alerts.length >= MAX_ALERTS)
+      return { ...resources, alerts, alertCount: Math.max(totalCount!, alerts.length + 1) }
+    after = Option.some(pageInfo.endCursor!)
+  }
+})
+
 /** The faults are asked for on their own, because the rest needs the database. */
 export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string>) {
-  const { faults } = yield* askFor(url, FAULTS)
-  const rest = yield* Effect.result(askFor(url, RESOURCES))
+  const { faults } = yield* inTime(send(url, FAULTS, {}))
+  const rest = yield* Effect.result(readResources(url))
   if (Result.isSuccess(rest)) {
-    const { alerts, ...resources } = rest.success
-    const nodes = alerts.edges.map(({ node }) => node)
     // A server that cannot send faults refuses this query, and needs no hint.
-    const hints = yield* Effect.match(askFor(url, ROUTING), { onSuccess: hintsOf, onFailure: () => [] })
-    return { faults, ...resources, alerts: nodes, alertCount: alerts.totalCount!, hints, unread: null } satisfies Status
+    const hints = yield* Effect.match(inTime(send(url, ROUTING, {})), { onSuccess: hintsOf, onFailure: () => [] })
+    return { faults, ...rest.success, hints, unread: null } satisfies Status
   }
   if (faults.length === 0) return yield* Effect.fail(rest.failure)
   const nothing = { networks: [], sinks: [], silences: [], alerts: [], alertCount: 0, hints: [] }
