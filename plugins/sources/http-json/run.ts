@@ -13,11 +13,14 @@ const BATCH = 200
 /** A failed poll is repeated after this time, if `every` is longer. */
 const AFTER_FAILURE_MS = 60_000
 
-const IGNORES_LINK =
-  "the service names a further page in a Link header, which is not read; set the network's next_link to true to read it, or to false if the first page is enough"
+const ignoredLink = ({ items, next }: Settings): string => {
+  const first = items === undefined ? "set items and " : next === undefined ? "" : "remove next and "
+  return `the service names a further page in a Link header, which is not read; in the network's config, ${first}set next_link to true to read it, or set next_link to false to ignore it`
+}
 
 /** Emits an answer as one primary. The secondary counts its comparisons. */
 const emitAnswer = Effect.fnUntraced(function* (
+  settings: Settings,
   run: SourceRun<Selector>,
   memory: Memory,
   answer: Answer,
@@ -45,7 +48,10 @@ const emitAnswer = Effect.fnUntraced(function* (
   memory.expire(answer.failure === null ? time : null)
   for (const forget of Arrays.chunksOf(memory.takeObsolete(), BATCH)) yield* emit(nextCursor(), { forget })
   yield* emit(endOf(time), { decoding: readers.flatMap((reader) => reader.decoding()) })
-  const warnings = Object.entries({ id: answer.elements.warning, pages: answer.ignoresLink ? IGNORES_LINK : null })
+  const warnings = Object.entries({
+    id: answer.elements.warning,
+    pages: answer.ignoresLink ? ignoredLink(settings) : null,
+  })
   for (const interest of interests) {
     for (const [subject, problem] of warnings)
       yield* run.report?.({ interest, subject, level: "warning", problem }) ?? Effect.void
@@ -77,7 +83,7 @@ export const runPolls = Effect.fnUntraced(function* (settings: Settings, times: 
       time = Math.max(time + 1, yield* Clock.currentTimeMillis)
       times.add(time)
       yield* run.polled?.({ latest: time, confirmed: time, time, intervalMs: settings.everyMs }) ?? Effect.void
-      yield* emitAnswer(run, memory, answer, times.at(time))
+      yield* emitAnswer(settings, run, memory, answer, times.at(time))
     }
     yield* report(failure?.reason ?? null)
     const elapsed = Math.max(0, (yield* Clock.currentTimeMillis) - started)

@@ -66,12 +66,16 @@ export const isTokenStandard = ({ signature, parameters }: WatchedEvent): boolea
   TOKEN_EVENTS.has(signature) &&
   parameters.every(({ indexed, name }, i) => (i < 2 ? indexed : !indexed || /id$/i.test(name)))
 
+/** One selector tells its forms apart by their count of topics. */
+const wayToWatchBoth = (event: WatchedEvent, log: Log): string =>
+  event.topics === log.topics.length ? "use a monitor for each form" : "list both forms"
+
 const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
   `logs of ${event.signature} from ${evmAddress.format(log.address)} do not decode as the selector describes them: the one in block ${log.block} ` +
   `has ${log.topics.length - 1} indexed arguments and ${(log.data.length - 2) / 2} bytes of data. ` +
   (fitting.length === 0
     ? "No placement of 'indexed' fits it; check the address and the contract's ABI"
-    : `Put 'indexed' where the contract has it, or list both forms. Signatures that would fit: ${fitting.join(" or ")}`)
+    : `Put 'indexed' where the contract has it, or ${wayToWatchBoth(event, log)}. Signatures that would fit: ${fitting.join(" or ")}`)
 
 /** What the logs of one batch show. */
 class Results {

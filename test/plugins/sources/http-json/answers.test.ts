@@ -150,6 +150,17 @@ describe("the next page", () => {
     }),
   )
 
+  it.effect.each([
+    [{ ...LIST, next: "next" }, "remove next and set next_link to true"],
+    [{}, "set items and set next_link to true"],
+  ] as const)("is advised in a way that the config accepts: %j", ([config, advice]) =>
+    Effect.gen(function* () {
+      const polls = yield* serving(config, { "/list": { headers: { link: "<?2>; rel=next" }, body: [{ id: 1 }] } })
+      yield* polls.run()
+      assert.include(polls.warnings.get("pages"), advice)
+    }),
+  )
+
   it.effect.each(["//127.0.0.1:81/", "\\\\127.0.0.1:81/", "https://127.0.0.1/"])("is not requested at %s", (link) =>
     Effect.gen(function* () {
       const polls = yield* linked({ next_link: true, headers: { key: "env:KEY" } }, `<${link}>; rel=next`)

@@ -46,6 +46,8 @@ describe("the error of a monitor", () => {
       assert.include(factory, CREATED)
       assert.hasAllKeys(errors, ["few", "many", "misplaced", "one-of-two"])
       for (const error of Object.values(errors)) assert.include(error, `would fit: ${TRANSFER}`)
+      assert.include(errors["few"], "list both forms")
+      assert.include(errors["misplaced"], "a monitor for each form")
 
       const refused = yield* Effect.flip(resources.testMonitor(monitorOf("new", at(1, UNINDEXED)), 1))
       assert.include(refused.message, TRANSFER)
