@@ -90,20 +90,26 @@ const resolvedAt = Effect.fnUntraced(function* (
 /** Searched for an implementation that only an explorer knows. */
 const FIRST_SLOTS = Array.from({ length: 8 }, (_, i) => toHex(i, { size: 32 }))
 
-/** A proxy that uses no standard slot. */
+/**
+ * A proxy that uses no standard slot.
+ *
+ * @param passed the addresses on the way here. An outer proxy may answer a getter itself, and then names one of them.
+ */
 const unusualAt = Effect.fnUntraced(function* (
   reader: Reader,
   address: string,
   code: Buffer,
+  passed: Route["codes"],
   named: string | undefined,
 ): Effect.fn.Return<Proxy | undefined, SourceError> {
   if (!canDelegate(code)) return undefined
   for (const getter of GETTERS.filter((name) => hasFunction(code, `${name}()`))) {
     const { target } = yield* reader.ask({ target: view(address, `${getter}()`, "address") })
-    if (isSet(target)) return { kind: "custom", implementations: [target], pointer: { getter } }
+    if (isSet(target) && !passed.has(target)) return { kind: "custom", implementations: [target], pointer: { getter } }
   }
   const resolved = hasFunction(code, "getAddress(string)") ? yield* resolvedAt(reader, address) : undefined
-  if (resolved !== undefined || named === undefined) return resolved
+  if (resolved !== undefined && !passed.has(resolved.implementations[0]!)) return resolved
+  if (named === undefined || passed.has(named)) return undefined
   const stored = yield* reader.ask(Object.fromEntries(FIRST_SLOTS.map((slot) => [slot, inSlot(address, slot)])))
   const slot = FIRST_SLOTS.find((one) => stored[one] === named)
   return { kind: "custom", implementations: [named], ...(slot !== undefined && { pointer: { slot } }) }
@@ -171,12 +177,14 @@ export const followProxies = Effect.fnUntraced(function* (
   const stop = (note: string) => ({ ...route, notes: [...route.notes, note] })
   for (;;) {
     const unused = candidates.filter((candidate) => !route.proxies.includes(candidate))
+    const unexplained = canDelegate(code) && !DELEGATING.some((one) => hasFunction(code, one))
+    // An upgradeable factory or beacon also delegates and has such a getter, but does not run the code that it names.
+    const mayBeUnusual = route.proxies.length === 0 || unexplained
     const proxy =
       inCode(code) ??
       usedBy(code, unused, unused.length === candidates.length) ??
-      (route.proxies.length === 0 ? yield* unusualAt(reader, address, code, named) : undefined)
-    if (proxy === undefined)
-      return { ...route, unexplained: canDelegate(code) && !DELEGATING.some((one) => hasFunction(code, one)) }
+      (mayBeUnusual ? yield* unusualAt(reader, address, code, route.codes, named) : undefined)
+    if (proxy === undefined) return { ...route, unexplained }
     if (route.proxies.length === MAX_PROXIES) return stop(`only the first ${MAX_PROXIES} proxies were followed`)
     route.proxies.push(proxy)
     const [next] = proxy.implementations

@@ -7,6 +7,7 @@ import { seedYaml } from "../../../../../core/definitions/seeds/write.ts"
 import { Feed } from "../../../../../core/index.ts"
 import { ADMIN_SLOTS, SLOTS } from "../../../../../plugins/sources/evm-rpc/inspection/proxies.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
+import control from "../../../../support/contracts/Control.json" with { type: "json" }
 import { graphql, graphqlData } from "../../../../support/graphql.ts"
 import { startServe, temporaryFolder, writeFiles } from "../../../../support/process.ts"
 import { respond, startReceiver } from "../../../../support/receiver.ts"
@@ -39,6 +40,10 @@ it.live("odd contracts are not taken for more than they are, and proxies are fol
     assert.deepStrictEqual(yield* kindsOf(outer), ["eip-1967", "eip-1167"])
     yield* wait(() => node.client.setStorageAt({ address: outer, index: SLOTS["eip-1967"], value: pad(outer) }))
     assert.include((yield* inspect(outer)).notes[0], "the proxies lead back to")
+    outer = yield* wait(async () => chain.clone(await chain.deploy(control.CompoundDelegator)))
+    yield* wait(() => chain.send(outer, "point(address)", token))
+    assert.deepStrictEqual(yield* kindsOf(outer), ["eip-1167", "custom"])
+    assert.include(JSON.stringify(yield* generate(outer, "proxy-upgraded")), "comptrollerImplementation()")
     outer = token
     for (let i = 0; i < 6; i++) outer = yield* wait(() => chain.clone(outer))
     const deep = yield* inspect(outer)
