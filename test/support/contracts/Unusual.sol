@@ -11,6 +11,7 @@ contract Minter {
     mapping(address => mapping(address => uint256)) public allowance;
 
     event Issue(uint256 amount);
+    event Redeem(uint256 amount);
     event Transfer(address indexed from, address indexed to, uint256 value);
     event Approval(address indexed owner, address indexed spender, uint256 value);
 
@@ -18,6 +19,18 @@ contract Minter {
         totalSupply += value;
         if (transfers) emit Transfer(address(0), msg.sender, value);
         if (issues) emit Issue(value);
+    }
+
+    function mintAndBurn(uint256 unlogged, uint256 burned, bool transfers, bool redeems) external {
+        totalSupply = totalSupply + unlogged - burned;
+        if (transfers) emit Transfer(msg.sender, address(0), burned);
+        if (redeems) emit Redeem(burned);
+    }
+
+    // As with USDT, this leaves the supply as it is.
+    function sendToZero(uint256 value) external {
+        balanceOf[address(0)] += value;
+        emit Transfer(msg.sender, address(0), value);
     }
 
     function permit(address owner, address spender, uint256 value) public {

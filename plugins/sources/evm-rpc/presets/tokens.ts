@@ -82,11 +82,12 @@ export const largeMint = preset({
         include: ["transaction", "minted"],
         reads: { supply: { address, function: "function totalSupply() view returns (uint256)", decimals, unit } },
       },
-      predicate: `has(previous.reads.supply) && has(reads.supply) && ${rise} >= ${least} && (!has(minted) || ${rise} - ${logged} >= ${least})`,
+      predicate: `has(previous.reads.supply) && has(reads.supply) && (has(minted) ? ${rise} + minted.burns - ${logged} : ${rise}) >= ${least}`,
       message: `The ${DEFAULT_SENTENCE}. ${limit}`,
       comments: {
         selector: "The supply itself is read, because tokens can be minted without any event.",
-        predicate: "Only the part of a rise counts that the token did not log, so that no mint is reported twice.",
+        predicate:
+          "Logged mints are left out, so that none is reported twice. Burns are added, so that they hide none.",
       },
     }
     return [byTransfer, ...(issues ? [byIssue] : []), bySupply]

@@ -65,7 +65,7 @@ export const CAUSE_FIELDS: RecordType["fields"] = {
 }
 
 export const MINTED_FIELDS: RecordType["fields"] = {
-  minted: { kind: "record", optional: true, fields: { transfers: INT, issues: INT } },
+  minted: { kind: "record", optional: true, fields: { transfers: INT, issues: INT, burns: INT } },
 }
 
 export const windowProblems = (selector: Written, reads: ReadonlyArray<Read>): ReadonlyArray<Problem> => [

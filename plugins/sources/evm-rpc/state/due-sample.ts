@@ -16,6 +16,7 @@ import { reachOf, usualDistance } from "../selectors/state.ts"
 import { announcedOf, isAnnounced } from "./causes/announcements.ts"
 import { causeFields } from "./causes/cause.ts"
 import { mintedOf } from "./causes/minted.ts"
+import type { Unexplained } from "./causes/searches.ts"
 import { decodeSample, type MemberAnswers, type Sample, type SampleBlock } from "./sample.ts"
 import { Step } from "./step.ts"
 import { extremesOf } from "./window.ts"
@@ -43,7 +44,7 @@ export class DueSample {
   /** Why the last attempt left members unread. */
   unread: Unread | null = null
   /** The changes since the last sample whose transaction a match needs. `events` finds them. */
-  readonly unexplained: Array<Step> = []
+  readonly unexplained: Array<Unexplained> = []
   /** Each read of each member since the last sample, if the selector asks about changes. `events` finds them too. */
   readonly steps: Array<Step> = []
   /** Null while the members are not known. */
@@ -206,15 +207,18 @@ export class DueSample {
       this.steps.push(...steps)
       // A deployment that is found later turns a change into none.
       const changes = () => steps.filter(({ isChange }) => isChange)
+      // A mint and a burn can cancel out.
+      const open = watched.includesMinted ? steps.filter(({ isTraceable }) => isTraceable) : changes()
+      const isWanted = () => !watched.includesMinted || mayHit?.({ ...fields(), minted: mintedOf(open[0]) }) !== false
       // The sender of an announced change must not be blamed for a silent one, and it is not known yet which is which.
-      if (isExplained && changes().length > 0 && mayHit?.(fields()) !== false)
-        this.unexplained.push(...(announcers.size === 0 ? changes().slice(0, 1) : changes()))
+      if (isExplained && open.length > 0 && mayHit?.(fields()) !== false)
+        for (const step of announcers.size === 0 ? open.slice(0, 1) : open) this.unexplained.push({ step, isWanted })
       return {
         ...shared,
         fields: () => ({
           ...fields(before && { block: before.block, answers: answersBefore(steps) }),
           announced: announcedOf(watched, changes()),
-          minted: mintedOf(changes()[0]),
+          minted: mintedOf(open[0]),
           ...causeFields(changes().find((step) => !isAnnounced(watched, step)) ?? changes()[0]),
         }),
       }

@@ -58,11 +58,16 @@ export class Step {
     return deployed == null ? this.#sampled : (JSON.parse(deployed) as MemberAnswers)
   }
 
+  /** Whether its blocks are those between its two answers. */
+  get isTraceable(): boolean {
+    const { key, blocksAgo } = this.request
+    return isDirect(this.request) && blocksAgo === 0 && this.before.answers[key] !== undefined
+  }
+
   /** Whether something in its blocks has changed the answer. */
   get isChange(): boolean {
-    const { key, blocksAgo } = this.request
-    const before = this.before.answers[key]
-    return isDirect(this.request) && blocksAgo === 0 && before !== undefined && before !== this.after.answers[key]
+    const { key } = this.request
+    return this.isTraceable && this.before.answers[key] !== this.after.answers[key]
   }
 
   /** Negative for a rise, and zero unless both values are integers. */

@@ -223,5 +223,5 @@ export type EvmState<Options, Written = At<Options, "reads">> = Flat<
     (Options extends { readonly window: string } ? Window<Written> : unknown) &
     Announced<Having<Written, "announced_by">> &
     Including<Options, "transaction", Cause> &
-    Including<Options, "minted", { minted: Flat<{ transfers: bigint; issues: bigint }> | null }>
+    Including<Options, "minted", { minted: Flat<{ transfers: bigint; issues: bigint; burns: bigint }> | null }>
 >

@@ -56,7 +56,7 @@ export type Payment = Common &
 export type Sample = Common & {
   readonly kind: "state"
   readonly announced?: Readonly<Record<string, { readonly complete: boolean }>>
-  readonly minted?: { readonly transfers: string } | null
+  readonly minted?: { readonly transfers: string; readonly burns?: string } | null
   readonly key?: string | boolean
   readonly previous: { readonly reads: JsonObject; readonly block?: Common["block"] } | null
   readonly highest?: JsonObject | null

@@ -174,7 +174,7 @@ const withUnlogged = (worded: WordedEvent, { minted, reads = {}, previous }: Sam
   const [name = ""] = Object.keys(reads)
   const [now, before] = [reads[name], previous?.reads[name]]
   if (!minted || typeof now !== "string" || typeof before !== "string") return worded
-  const rest = BigInt(now) - BigInt(before) - BigInt(minted.transfers)
+  const rest = BigInt(now) - BigInt(before) - BigInt(minted.transfers) + BigInt(minted.burns ?? 0)
   const amount = inUnitOf(context.selected.reads.get(name), rest, context)
   return rest > 0n ? { ...worded, text: `${worded.text}: ${amount} were minted without a Transfer event` } : worded
 }

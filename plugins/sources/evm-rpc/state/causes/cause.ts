@@ -8,7 +8,7 @@ import { ZERO_ADDRESS } from "../../wire/values.ts"
 import type { Fork } from "../fork.ts"
 import type { Step } from "../step.ts"
 import { AT_ONCE, changedBlocks, succeeded, transactionsIn } from "./changed-blocks.ts"
-import { findMinted } from "./minted.ts"
+import { findMinted, mintedOf } from "./minted.ts"
 import { logsIn, type Outflow, outflowsOf, tokensSentBy, totalOf } from "./outflows.ts"
 import { type ChangedSample, runSearches } from "./searches.ts"
 
@@ -73,21 +73,23 @@ const byElimination = Effect.fnUntraced(function* (chain: Chain, fork: Fork, ste
 const causeOf = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step) {
   const transfers = (yield* transfersOf(chain, fork, step)) ?? []
   // A small transfer beside a change that logged nothing is not its cause.
-  const isExplained = totalOf(transfers) * 2n > (step.fall < 0n ? -step.fall : step.fall)
+  const change = step.fall < 0n ? (mintedOf(step)?.burns ?? 0n) - step.fall : step.fall
+  const isExplained = totalOf(transfers) * 2n > change
   const cause = isExplained ? yield* byTransfers(chain, fork, step, transfers) : yield* byElimination(chain, fork, step)
   return cause && JSON.stringify(cause)
 })
 
 /** Notes and stores the causes that the events of these samples need. */
 export const findCauses = (chain: Chain, fork: Fork, due: ReadonlyArray<ChangedSample>): Effect.Effect<void> => {
-  const searches = due
-    .filter(({ route }) => route.watched.includesTransaction)
-    .flatMap(({ sample, unexplained }) =>
-      unexplained
-        .filter(({ isChange }) => isChange)
-        .map((step) => ({ sample, step, what: "cause" as const, find: causeOf(chain, fork, step) })),
-    )
-  return Effect.andThen(findMinted(chain, due), runSearches(chain, TIMEOUT, searches))
+  const searches = () =>
+    due
+      .filter(({ route }) => route.watched.includesTransaction)
+      .flatMap(({ sample, unexplained }) =>
+        unexplained
+          .filter(({ step, isWanted }) => step.isChange && isWanted())
+          .map(({ step }) => ({ sample, step, what: "cause" as const, find: causeOf(chain, fork, step) })),
+      )
+  return Effect.andThen(findMinted(chain, due), () => runSearches(chain, TIMEOUT, searches()))
 }
 
 /** The fields `transaction` and `outflow` of a sample. */

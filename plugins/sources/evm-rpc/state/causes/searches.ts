@@ -6,11 +6,17 @@ import { encodeSample, type Sample } from "../sample.ts"
 import type { Finding, Step } from "../step.ts"
 import { AT_ONCE } from "./changed-blocks.ts"
 
+export interface Unexplained {
+  readonly step: Step
+  /** Whether its event may still be a hit, once `minted` is known. */
+  readonly isWanted: () => boolean
+}
+
 /** A sample, with the changes since the last one about which its events need to know more. */
 export interface ChangedSample {
   readonly route: StateRoute
   readonly sample: Sample
-  readonly unexplained: ReadonlyArray<Step>
+  readonly unexplained: ReadonlyArray<Unexplained>
   readonly steps: ReadonlyArray<Step>
 }
 

@@ -51,6 +51,14 @@ it.live("each mint and each payment to a Safe is reported once", () =>
     yield* hear(() => mint(999n)().then(mint(999n, "Transfer")).then(mint(999n, "Issue")))
     yield* hear(() => mint(1000n, "Transfer")().then(mint(2000n)), ordinary, /2,000 USDT were minted without/)
 
+    const mintAndBurn = (unlogged: bigint, burned: bigint, transfers: boolean, redeems: boolean) => () =>
+      chain.send(token, "mintAndBurn(uint256,uint256,bool,bool)", unlogged * ONE, burned * ONE, transfers, redeems)
+    yield* hear(() => chain.send(token, "sendToZero(uint256)", 5000n * ONE))
+    yield* hear(mintAndBurn(999n, 2000n, true, true))
+    for (const burned of [1n, 1000n, 3000n])
+      yield* hear(mintAndBurn(1000n, burned, true, false), /: 1,000 USDT were minted without/)
+    yield* hear(mintAndBurn(1000n, 500n, false, true), /: 1,000 USDT were minted without/)
+
     const payer = yield* wait(() => chain.safe("1.4.1"))
     yield* wait(() => chain.transact({ to: payer, value: parseEther("300") }))
     for (const [version, depth] of [
