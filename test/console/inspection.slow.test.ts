@@ -207,6 +207,14 @@ describe("the dead letters", () => {
     await waitUntilAsync("the retraction arrives", () => archive.words().includes("-7"))
   })
 
+  it("are linked from an action's fault, in the state that it names", async () => {
+    const page = await app.open("/")
+    await page.getByRole("list", { name: "Faults" }).waitFor()
+    for (const more of await page.getByRole("button", { name: /^Show / }).all()) await more.click()
+    await page.getByRole("listitem").filter({ hasText: "2 failed deliveries" }).getByRole("link").click()
+    await sees(page, "the books are closed")
+  })
+
   it("are followed by the deliveries to actions, which are resolved, cancelled and retried", async () => {
     const page = await app.open("/dead-letters?sink=ledger&deliveries=parked")
     const first = page.getByRole("table", { name: "Deliveries to actions" }).getByRole("row").nth(1)

@@ -41,7 +41,7 @@ export const paths = {
   lists: view("/lists"),
   list: item("/lists"),
   newList: view("/new-list"),
-  /** `network`, `sink`, `monitor`, `group` */
+  /** `network`, `sink`, `monitor`, `group`, `deliveries` */
   deadLetters: view("/dead-letters"),
   /** `actor`, `resource` */
   auditLog: view("/audit-log"),

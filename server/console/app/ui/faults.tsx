@@ -30,12 +30,13 @@ export type Fault = ResultOf<typeof FAULTS>["faults"][number]
 /** All faults. The components of a page share one request. */
 export const useFaults = () => useApi(FAULTS, {}, { everyMs: 5_000 })
 
-const pageOf = ({ kind, resource }: Fault): string | undefined => {
+const pageOf = ({ kind, resource, cause }: Fault): string | undefined => {
   if (kind === "ROUTE") return paths.routes()
   if (kind === "SILENCE") return paths.silences()
-  if (kind === "ACTION") return paths.deadLetters()
+  if (cause === "action_parked") return paths.deadLetters({ deliveries: "parked" })
+  if (cause === "action_failed") return paths.deadLetters({ deliveries: "failed" })
   if (kind === "MONITOR") return resource === null ? paths.monitors({ problems: "true" }) : paths.monitor(resource)
-  if (kind === "SERVER" || resource === null) return undefined
+  if (kind === "SERVER" || kind === "ACTION" || resource === null) return undefined
   return kind === "SINK" ? paths.sink(resource) : paths.network(resource)
 }
 
