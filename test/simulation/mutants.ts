@@ -38,6 +38,8 @@ export interface Mutant {
   readonly needsRepairs?: boolean
   /** Needs the monitors of `--more-rules` in a world with rules. */
   readonly needsMoreRules?: boolean
+  /** Needs the function of `--functions` in a world with rules. */
+  readonly needsFunctions?: boolean
   readonly script?: Options["script"]
   /** The search starts at this seed, which usually catches it quickly. */
   readonly firstSeed?: number

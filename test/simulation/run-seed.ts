@@ -37,6 +37,8 @@ export interface Options {
   readonly repairs?: boolean
   /** Adds the monitors of `rules/more-rules.ts`, and the network that they read, to a seed with rules. */
   readonly moreRules?: boolean
+  /** Adds the function of `rules/quotes.ts` to a seed with rules, in place of the monitors that no edit affects. */
+  readonly functions?: boolean
   /** Plays rounds of these kinds only. */
   readonly only?: ReadonlySet<Event["_tag"]>
   /** Replaces the seed's rounds; it has to start the driver. */
@@ -199,6 +201,7 @@ export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {
       hasBackfills: options.backfills === true || mutant?.needsBackfills === true,
       hasRepairs: options.repairs === true || mutant?.needsRepairs === true,
       hasMoreRules: options.moreRules === true || mutant?.needsMoreRules === true,
+      hasFunctions: options.functions === true || mutant?.needsFunctions === true,
       mutant: mutant ?? null,
       trace: trace ?? null,
     })

@@ -16,7 +16,8 @@ import { parseKind } from "./schedule.ts"
  * kinds only; --repeat R plays each of the --seeds R times; --rules plays only seeds with rules; --routing plays only
  * seeds that allow routes and silences, and adds them; --backfills adds backfills to the same seeds, and
  * --repairs an operator who makes mistakes and repairs them;
- * --more-rules plays only seeds with rules, and adds further monitors; --postgres uses PostgreSQL.
+ * --more-rules plays only seeds with rules, and adds further monitors; --functions plays the same seeds with a
+ * plugin's function; --postgres uses PostgreSQL.
  */
 
 const { values } = parseArgs({
@@ -32,6 +33,7 @@ const { values } = parseArgs({
     backfills: { type: "boolean", default: false },
     repairs: { type: "boolean", default: false },
     "more-rules": { type: "boolean", default: false },
+    functions: { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
     workers: { type: "string" },
   },
@@ -39,7 +41,7 @@ const { values } = parseArgs({
 
 const isWorker = process.env["SIMULATION_WORKER"] !== undefined
 
-const needsRules = values.rules || values["more-rules"]
+const needsRules = values.rules || values["more-rules"] || values.functions
 const needsPlainSeed = values.routing || values.backfills || values.repairs
 if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRouting(Number(values.seed)))))
   throw new Error(
@@ -51,6 +53,7 @@ const options = {
   backfills: values.backfills,
   repairs: values.repairs,
   moreRules: values["more-rules"],
+  functions: values.functions,
   postgres: values.postgres && (isWorker || values.seed !== undefined) ? await Postgres.start() : undefined,
   ...(values.mutant === undefined ? {} : { mutant: MUTANTS[Number(values.mutant)]! }),
   ...(values.only === undefined ? {} : { only: new Set(values.only.split(",").map(parseKind)) }),

@@ -176,6 +176,7 @@ export const startLife = (world: World): Effect.Effect<Life> =>
           simulatedSink(life, world),
           simulatedSink(life, world, true),
           simulatedPager(life, world),
+          ...(world.rules?.quotes ? [world.rules.quotes.plugin] : []),
         ],
         ...(life.number > 1 ? {} : { resources: definitions(world) }),
         ...(world.hasLedger

@@ -100,6 +100,7 @@ export class World {
     readonly chain: SimulatedChain
     readonly routing: Routing | null
     readonly hasBackfills: boolean
+    readonly hasFunctions: boolean
     readonly repairs: Repairs | null
     readonly other: OtherNetwork | null
     readonly mutant: Mutant | null
@@ -119,7 +120,7 @@ export class World {
     const lineup = lineupOf(seed)
     this.providers =
       lineup === null ? null : new Providers({ seed, lineup, chain, nodes, log: (text) => this.log(text) })
-    this.rules = hasRules(seed) ? new Rules(this) : null
+    this.rules = hasRules(seed) ? new Rules(this, options.hasFunctions) : null
     const all = lineup === null ? MONITORS : PROVIDER_MONITORS.filter(({ gate }) => lineup.gates || gate === null)
     // One is enough next to the many monitors of rules, routes or backfills.
     const own = all.filter(
@@ -270,6 +271,7 @@ export const makeWorld = (options: {
   readonly hasBackfills: boolean
   readonly hasRepairs: boolean
   readonly hasMoreRules: boolean
+  readonly hasFunctions: boolean
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null
 }): Effect.Effect<World, never, Scope.Scope> =>

@@ -68,7 +68,8 @@ function* wrongAlerts(monitor: RuleMonitor, held: ReadonlyArray<Member>, history
  * @param feed the matches of these monitors in the feed
  */
 export const checkRules = Effect.fnUntraced(function* (world: World, life: Life, feed: ReadonlyArray<MatchView>) {
-  const { monitors, history } = world.rules!
+  const { monitors, history, quotes } = world.rules!
+  quotes?.check()
   const { held } = world.receivers.get(RULES_SINK.id)!
   for (const monitor of monitors) {
     const own = [...held.values()].filter((match) => match.monitor === monitor.id)

@@ -2,10 +2,16 @@ import { indexInBlock } from "../../../server/devnet/simulated/faults/numbering.
 import type { Member } from "../receivers.ts"
 import { ROUTED_ALERTS } from "../routing/setup.ts"
 import { describe } from "./expected.ts"
+import { functionMonitors } from "./function-monitors.ts"
 import { RULE_MONITORS } from "./monitors.ts"
 import { MORE_RULES } from "./more-rules.ts"
 
-const BY_ID = new Map([...RULE_MONITORS, ...MORE_RULES, ...ROUTED_ALERTS].map((monitor) => [monitor.id, monitor]))
+const BY_ID = new Map(
+  [...RULE_MONITORS, ...MORE_RULES, ...functionMonitors(() => NaN), ...ROUTED_ALERTS].map((monitor) => [
+    monitor.id,
+    monitor,
+  ]),
+)
 
 export const isRuleMonitor = (id: string): boolean => BY_ID.has(id)
 

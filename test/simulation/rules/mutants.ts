@@ -154,6 +154,13 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
     }),
   },
   {
+    name: "a function runs again for a block that has its value",
+    ...killedAt("mint:after"),
+    needsFunctions: true,
+    shows: /^quoted.* has two values/,
+    storage: () => ({ answers: () => Effect.succeed([]) }),
+  },
+  {
     name: "hits with the same value of distinct count separately",
     ...killedAt("mint:after"),
     needsMoreRules: true,

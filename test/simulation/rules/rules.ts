@@ -10,6 +10,7 @@ import { type Edit, History } from "./history.ts"
 import { EDITED, LIMITS, LISTS, RULE_MONITORS, type RuleMonitor } from "./monitors.ts"
 import { readsOther } from "./other-reads.ts"
 import { MORE_RULES } from "./more-rules.ts"
+import { Quotes } from "./quotes.ts"
 
 /** One seed of three has state, native transfers, lists and gates over time. A quarter of those has several nodes. */
 export const hasRules = (seed: number): boolean => [2, 3, 9, 11].includes(seed % 12)
@@ -20,12 +21,17 @@ export const nextBlock = ({ primary, secondary }: Cursor): number => primary + N
 const deferralsIn = (records: ReadonlyArray<SourceRecord> = []) =>
   records.filter(({ key }) => key === DEFERRED).map(deferralOf)
 
+/** The kills need these monitors to reach their points. */
+const followsEdits = ({ id, keys, isReadAgain }: RuleMonitor) =>
+  id === EDITED.id || keys !== undefined || isReadAgain === true
+
 const START: Cursor = { primary: 0, secondary: 2 ** 31 - 1 }
 
 /** The monitors of a world with rules. It watches the runtimes to record how far they were at each change. */
 export class Rules {
   readonly monitors: ReadonlyArray<RuleMonitor>
   readonly history: History
+  readonly quotes: Quotes | null
   /** No monitor needs whole blocks, so the source catches up in ranges of logs. */
   readonly readsRanges: boolean
   /** The monitor and the block hash of each deferral. */
@@ -46,12 +52,15 @@ export class Rules {
   #emitted = 0
   readonly #world: World
 
-  constructor(world: World) {
+  constructor(world: World, hasFunctions: boolean) {
     this.#world = world
     this.history = new History(world.chain, { ...LISTS, [EDITED.id]: [LIMITS[0]] })
     this.readsRanges = world.seed % 12 === 3
     const hasTimes = world.providers?.lineup.gates ?? true
-    this.monitors = [...RULE_MONITORS, ...(world.hasMoreRules ? MORE_RULES : [])].filter(
+    this.quotes = hasFunctions ? new Quotes(world) : null
+    const quoted = hasTimes ? this.quotes?.monitors : undefined
+    const basic = quoted === undefined ? RULE_MONITORS : [...RULE_MONITORS.filter(followsEdits), ...quoted]
+    this.monitors = [...basic, ...(world.hasMoreRules ? MORE_RULES : [])].filter(
       ({ selector, gate }) =>
         !(this.readsRanges && "depth" in selector) &&
         !(world.hasLateFinds && selector.kind === "event") &&
