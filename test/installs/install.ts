@@ -15,6 +15,7 @@ const companions = (effect: string) => [
   `@effect/platform-node@${effect}`,
   `@effect/platform-node-shared@${effect}`,
   `@mikro-orm/core@${manifest.dependencies["@mikro-orm/core"]}`,
+  `viem@${manifest.dependencies.viem}`,
 ]
 
 /** A repository with the files of the checkout, including changes that are not committed. */

@@ -52,7 +52,7 @@ const kindOf = (value: Record<string, unknown>): string | undefined => {
 
 const PLUGINS = Object.fromEntries(
   codeBlocks("ts")
-    .filter(({ code }) => /^export default \w+Plugin/m.test(code))
+    .filter(({ code }) => /^export default (\w+Plugin|evmFunction)/m.test(code))
     .map(({ code }, i) => [`plugins/${i}.ts`, code]),
 )
 
@@ -144,7 +144,9 @@ describe("in the docs,", () => {
         return `${name.includes("WS_") ? origin.replace("http", "ws") : origin}/${name}`
       }
       const env = {
-        ...Object.fromEntries([...seeds.matchAll(/env:(\w+)/g)].map(([, name]) => [name, secret(name!)])),
+        ...Object.fromEntries(
+          [...(seeds + JSON.stringify(PLUGINS)).matchAll(/env:(\w+)/g)].map(([, name]) => [name, secret(name!)]),
+        ),
         BLOCKWATCHER_SEEDS_DIR: "seeds",
         BLOCKWATCHER_PLUGINS_DIR: "plugins",
         BLOCKWATCHER_SCRIPTS_DIR: ".",
