@@ -5,13 +5,13 @@ import { Config, Console, Effect, FileSystem, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { RESERVED_NAMES } from "../../core/plugin/loader/builtin.ts"
 import { CommandFailed } from "./client/command-failed.ts"
-import { filesOf } from "./plugin/templates.ts"
+import { filesOf, type Kind, KINDS, usageOf } from "./plugin/templates.ts"
 
 const create = Command.make(
   "new",
   {
-    kind: Argument.Literals("kind", ["sink", "source"]).pipe(Argument.withDescription("sink or source.")),
-    name: Argument.String("name").pipe(Argument.withDescription("The name that resources use as their module.")),
+    kind: Argument.Literals("kind", KINDS).pipe(Argument.withDescription("sink, source or function.")),
+    name: Argument.String("name").pipe(Argument.withDescription("The name that resources use for it.")),
     dir: Flag.String("dir").pipe(
       Flag.withDescription("The plugin directory. By default BLOCKWATCHER_PLUGINS_DIR, or else my-plugins."),
       Flag.optional,
@@ -22,7 +22,7 @@ const create = Command.make(
     const configured = yield* Config.String("BLOCKWATCHER_PLUGINS_DIR").pipe(Config.withDefault(""))
     const directory = Option.getOrElse(dir, () => configured) || "my-plugins"
     const folder = join(directory, name)
-    const reason = nameProblem(name, folder)
+    const reason = nameProblem(kind, name, folder)
     if (reason !== null) return yield* new CommandFailed({ reason })
     yield* fileSystem.makeDirectory(folder, { recursive: true })
     for (const [file, text] of Object.entries(filesOf(kind, name)))
@@ -32,18 +32,19 @@ const create = Command.make(
         `Wrote the ${kind} plugin ${join(folder, "index.ts")} and its test.`,
         `  test it  npx blockwatcher plugin test ${quoted(folder)}`,
         `  load it  BLOCKWATCHER_PLUGINS_DIR=${quoted(directory)} npx blockwatcher serve`,
-        `  use it   in a ${kind === "sink" ? "sink" : "network"}: { "id": "${name}", "module": "${name}", "config": {} }`,
+        `  use it   ${usageOf(kind, name)}`,
       ].join("\n"),
     )
   }),
-).pipe(Command.withDescription("Writes a working plugin with its conformance test."))
+).pipe(Command.withDescription("Writes a working plugin with its test."))
 
 const quoted = (path: string): string => (/\s/.test(path) ? `"${path}"` : path)
 
-const nameProblem = (name: string, folder: string): string | null => {
+const nameProblem = (kind: Kind, name: string, folder: string): string | null => {
   if (!/^[A-Za-z0-9][\w.-]{0,127}$/.test(name)) {
     return `the name ${JSON.stringify(name)} must be 1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit; use --dir for the directory`
   }
+  if (kind === "function" && /^\d/.test(name)) return `the name of a function must start with a letter, unlike ${name}`
   if (RESERVED_NAMES.includes(name)) return `${name} is a built-in plugin; choose another name`
   const existing = ["", ".ts", ".js", ".mjs"].map((extension) => folder + extension).find((path) => existsSync(path))
   return existing === undefined ? null : `${existing} already exists; choose another name`

@@ -107,13 +107,14 @@ describe("blockwatcher plugin new", () => {
   const run = (...args: Array<string>) =>
     Effect.provide(Command.runWith(plugin, { version: "" })(args), NodeServices.layer)
 
-  it.effect("writes a sink and a source that pass their conformance tests in a folder without packages", () =>
+  it.effect("writes a sink, a source and a function that pass their tests in a folder without packages", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
-      for (const kind of ["sink", "source"]) yield* run("new", kind, `my-${kind}`, "--dir", join(cwd, "all"))
+      for (const kind of ["sink", "source", "function"])
+        yield* run("new", kind, `my-${kind}`, "--dir", join(cwd, "all"))
       const tests = yield* launchNode([BIN, "plugin", "test", "all"], { cwd, env: {} })
       yield* tests.ended
-      assert.match(tests.output.stdout, /pass 20\n.*fail 0/, tests.output.stdout + tests.output.stderr)
+      assert.match(tests.output.stdout, /pass 22\n.*fail 0/, tests.output.stdout + tests.output.stderr)
     }),
   )
 

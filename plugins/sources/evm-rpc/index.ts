@@ -40,9 +40,10 @@ import { missedPayments } from "./traces/dialects.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
 
-export * from "./typed/function.ts"
+export { type EvmFunction, evmFunction, type EvmFunctionDefinition, type EvmFunctionTools } from "./typed/function.ts"
 export * from "./typed/monitors.ts"
 export type * from "./typed/payloads.ts"
+export * from "./typed/test-function.ts"
 export type EvmRpcConfig = Input<typeof Config.Encoded>
 export type EvmRpcSelector = Input<typeof Selector.Encoded>
 

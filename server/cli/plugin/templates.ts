@@ -1,9 +1,22 @@
+export const KINDS = ["sink", "source", "function"] as const
+
+export type Kind = (typeof KINDS)[number]
+
 /** The files of a new plugin, by name. */
-export const filesOf = (kind: "sink" | "source", name: string): Readonly<Record<string, string>> => ({
+export const filesOf = (kind: Kind, name: string): Readonly<Record<string, string>> => ({
   "package.json": `{ "private": true, "type": "module" }\n`,
-  "index.test.ts": kind === "sink" ? SINK_TEST : SOURCE_TEST,
-  "index.ts": kind === "sink" ? sink(name) : source(name),
+  "index.test.ts": { sink: SINK_TEST, source: SOURCE_TEST, function: FUNCTION_TEST }[kind],
+  "index.ts": { sink, source, function: evmFunction }[kind](name),
 })
+
+/** Where and how a resource names the new plugin. */
+export const usageOf = (kind: Kind, name: string): string =>
+  kind === "function"
+    ? `in a selector of transfers: reads: { share: { plugin: ${functionName(name)}, args: [$address, $args.value] } }`
+    : `in a ${kind === "sink" ? "sink" : "network"}: { "id": "${name}", "module": "${name}", "config": {} }`
+
+/** A signature allows neither `-` nor `.`, so `total-debt` holds the function `totalDebt`. */
+const functionName = (name: string): string => name.replaceAll(/[-.]+(.?)/g, (_, next: string) => next.toUpperCase())
 
 const sink = (name: string) => `import { Console, Effect, Schema } from "effect"
 import { SinkPlugin } from "blockwatcher/plugin"
@@ -113,4 +126,39 @@ const checks = sourceConformance({
   range: { from: 100, to: 199 },
 })
 for (const { name, effect } of checks) test(name, () => Effect.runPromise(effect))
+`
+
+const evmFunction = (name: string) => `import { erc20Abi } from "viem"
+import { evmFunction } from "blockwatcher/plugins/evm-rpc"
+
+// An amount's share of its token's supply, in whole percent, for a predicate such as reads.share >= 5.
+// Use it ${usageOf("function", name)}
+export default evmFunction({
+  signature: "function ${functionName(name)}(address token, uint256 amount) returns (uint256)",
+  // The client reads the chain at the event's block. There are also block, fetch, secrets and signal.
+  // Throw if you cannot know the answer: the call is retried, and the monitor shows the error.
+  run: async ([token, amount], { client }) => {
+    const supply = await client.readContract({ address: token, abi: erc20Abi, functionName: "totalSupply" })
+    return amount === 0n ? 0n : amount >= supply ? 100n : (100n * amount) / supply
+  },
+})
+`
+
+const FUNCTION_TEST = `import assert from "node:assert/strict"
+import { test } from "node:test"
+import { testFunction } from "blockwatcher/plugins/evm-rpc"
+import plugin from "./index.ts"
+
+const TOKEN = "0x1111111111111111111111111111111111111111"
+
+// Stands in for the chain. You can also give block, fetch and secrets.
+const withSupply = (supply: bigint) => ({ client: { readContract: async () => supply } })
+
+test("50 of 1000 tokens are 5%", async () => {
+  assert.equal(await testFunction(plugin, [TOKEN, 50n], withSupply(1000n)), 5n)
+})
+
+test("a burn of the last tokens is 100%", async () => {
+  assert.equal(await testFunction(plugin, [TOKEN, 50n], withSupply(0n)), 100n)
+})
 `

@@ -16,10 +16,10 @@ type Primitives<All> = {
   readonly [I in keyof All]: All[I] extends AbiParameter ? AbiParameterToPrimitiveType<All[I], "outputs"> : never
 }
 
-type ArgumentsOf<One> = string extends At<One, "name"> ? ReadonlyArray<any> : Primitives<At<One, "inputs">>
+export type ArgumentsOf<One> = string extends At<One, "name"> ? ReadonlyArray<any> : Primitives<At<One, "inputs">>
 
 /** Several results are a list, or an object by their names. */
-type ResultOf<One, All = At<One, "outputs">> =
+export type ResultOf<One, All = At<One, "outputs">> =
   string extends At<One, "name">
     ? unknown
     : All extends readonly [infer Only extends AbiParameter]

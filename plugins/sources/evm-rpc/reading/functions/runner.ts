@@ -19,9 +19,9 @@ import { encodeResult } from "./result.ts"
 import { Session } from "./session.ts"
 
 /** The time of one run without its waits for nodes, which depend on their rate limit. */
-const OWN_TIME_MS = 10_000
+export const OWN_TIME_MS = 10_000
 const TICK_MS = 100
-const LIMITS = { timeoutMs: 300_000, maxRequests: 100 }
+export const LIMITS = { timeoutMs: 300_000, maxRequests: 100 }
 
 /** For one block. */
 const RUNS_AT_ONCE = 8
