@@ -2,7 +2,7 @@ import { Context, Effect, Layer, type Stream } from "effect"
 import type { StorageError } from "../storage/error.ts"
 import { type MatchDelivery, type MatchReference, Storage } from "../storage/storage.ts"
 import type { FeedHub } from "../history/feed/hub.ts"
-import type { FeedListener, FoundMatch, HoldingSilence, MatchRetracted } from "../history/feed/item.ts"
+import type { FeedListener, FoundMatch, HoldingSilence, MatchHistory, MatchRetracted } from "../history/feed/item.ts"
 import { defaultLimits, makeFeed } from "../history/feed/make.ts"
 import { type JsonReads, type TypedReads, withTypedReads } from "../history/feed/typed.ts"
 import { Engine } from "../runtime/engine/engine.ts"
@@ -18,6 +18,8 @@ interface FeedLookups {
   ) => Stream.Stream<CheckpointView, StorageError>
   /** The match that a retraction undid; null if it is no longer stored. */
   readonly retractedMatch: (item: MatchRetracted) => Effect.Effect<MatchView | null, StorageError>
+  /** How far back `matches` reaches, on one network or on each. */
+  readonly history: (network?: string) => Effect.Effect<ReadonlyArray<MatchHistory>, StorageError>
   /** The newest life of a match; null if it is no longer stored. */
   readonly match: (id: string) => Effect.Effect<FoundMatch | null, StorageError>
   /** What became of each match at its sinks, as far as that is still stored. */

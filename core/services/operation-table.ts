@@ -171,6 +171,7 @@ const OPERATIONS = {
     checkpoints: { ...local, endless: true },
     retractedMatch: local,
     matches: local,
+    history: local,
     match: local,
     alerts: local,
     deliveries: local,

@@ -105,6 +105,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   feedStates: [],
   feedEnds: [],
   matchKeys: [],
+  scanMatches: [],
   positionInPeriod: [],
   matchRows: [],
   matchById: [],

@@ -67,6 +67,8 @@ export interface MatchFilter {
   readonly monitor?: string
   /** Only matches of monitors that have one of these severities now. A deleted monitor has none. */
   readonly severity?: ReadonlyArray<Severity>
+  /** Only matches with this whole value in their event: a transaction's hash, an address, or an explorer's link to one. */
+  readonly search?: string
   /** Only matches with `since` <= event time < `until`, in ms since 1970. */
   readonly since?: number
   readonly until?: number
@@ -98,6 +100,15 @@ export interface MatchPage<Event = JsonObject> {
   readonly hasPreviousPage: boolean
   /** The cursor after the last item. A subscription can continue from that of the last page without a gap. */
   readonly endCursor: string
+}
+
+/** How far back the matches of a network reach. */
+export interface MatchHistory {
+  readonly network: string
+  /** The event time after which every match is kept, in ms since 1970. Null without matches, or without times. */
+  readonly since: number | null
+  /** Whether older matches have left the feed. */
+  readonly trimmed: boolean
 }
 
 export interface AlertsRequest {

@@ -22,6 +22,7 @@ import {
   oldestOf,
   stalenessWithResets,
 } from "./position.ts"
+import { matchHistory } from "./reach.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"
@@ -135,6 +136,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
     retractedMatch,
     matches: (request: MatchesRequest) =>
       withStorage(Effect.andThen(syncFor(request), matchesPage(request, catalog.monitors))),
+    history: (network?: string) => withStorage(matchHistory(network)),
     match: (id: string) => withStorage(findMatch(id)),
     alerts: (request: AlertsRequest) => withStorage(alertsPage(request)),
     deliveries: (matches: ReadonlyArray<MatchReference>) => withStorage(deliveriesOf(matches)),

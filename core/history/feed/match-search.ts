@@ -2,10 +2,14 @@ import { Effect } from "effect"
 import type { MonitorTable } from "../../definitions/monitor-table.ts"
 import { type MatchKey, type PositionRange, Storage } from "../../storage/storage.ts"
 import type { MatchFilter } from "./item.ts"
+import { type SearchTerm, searchTermOf } from "./search-term.ts"
 import { awaitSlice } from "./time-slices.ts"
 
 /** The keys of one step, which keep it to a few ms. */
 const MAX_KEYS = 1024
+
+/** The payloads that one step of a search parses. */
+const MAX_PAYLOADS = 256
 
 /** Looking up this many costs less than the steps of a scan that may find nothing. */
 const FEW_MONITORS = 128
@@ -18,6 +22,7 @@ export class MatchSearch {
   readonly network: string
   readonly #filter: MatchFilter
   readonly #monitors: MonitorTable
+  readonly #term: SearchTerm | null
   /** What is not read yet; null at the end. */
   #range: PositionRange | null
   /** The size of the next step of each kind. */
@@ -33,6 +38,7 @@ export class MatchSearch {
     this.network = range.network
     this.#filter = filter
     this.#monitors = monitors
+    this.#term = searchTermOf(filter.search)
     const isExcluded = filter.monitor !== undefined && !this.#hasSeverity(filter.monitor)
     this.#range = isExcluded || range.after >= range.upTo ? null : range
     this.#isOutsidePeriod = (range.newestFirst ? filter.until : filter.since) !== undefined
@@ -60,6 +66,10 @@ export class MatchSearch {
         if (this.#range === null) return
       }
       const range = this.#range
+      if (this.#term !== null) {
+        yield* this.#scanFor(this.#term, range)
+        continue
+      }
       const monitors = this.#monitorsToAsk()
       const way = monitors === undefined ? "scan" : "lookup"
       const limit = Math.min(this.#limits[way], MAX_KEYS)
@@ -73,6 +83,25 @@ export class MatchSearch {
       this.#limits[way] = limit * 4
     }
   })
+
+  /** The database finds the payloads that contain the term's text. Only those are parsed, to rule out parts of other values. */
+  #scanFor(term: SearchTerm, range: PositionRange) {
+    return Effect.gen({ self: this }, function* () {
+      const storage = yield* Storage
+      const { monitor, since, until } = this.#filter
+      const { keys, reached } = yield* storage.scanMatches(range, MAX_PAYLOADS, term.text)
+      const candidates = keys.filter((key) => key.monitor === (monitor ?? key.monitor) && this.#passes(key))
+      const rows = yield* storage.matchRows(candidates.map(({ pk }) => pk))
+      const hits = new Set(rows.filter(({ payload }) => term.isIn(payload)).map(({ pk }) => pk))
+      this.#found = candidates.filter(({ pk }) => hits.has(pk)).toReversed()
+      this.#range = reached === null ? null : startingAt(range, reached + (range.newestFirst ? -1 : 1))
+      if (this.#range === null || (monitor ?? since ?? until) === undefined) return
+      // The indexes skip what is of other monitors or times.
+      const [next] = yield* storage.matchKeys(this.#range, 1, monitor === undefined ? undefined : [monitor])
+      this.#range = next === undefined ? null : startingAt(range, next.position)
+      this.#isOutsidePeriod = next !== undefined && !this.#isInPeriod(next)
+    })
+  }
 
   /** For a severity, all matches are scanned until that has cost as much as a lookup for each of its monitors. */
   #monitorsToAsk(): ReadonlyArray<string> | undefined {

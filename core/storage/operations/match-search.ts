@@ -1,4 +1,4 @@
-/* Finds stored matches by position, monitor, time and id. A search reads keys first, and payloads only for its result. */
+/* Finds stored matches by position, monitor, time, text and id. A search reads keys first, and payloads only for its result. */
 import type { Cursor } from "../../model/cursor.ts"
 import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { MatchEntity } from "../entities/rows.ts"
@@ -34,6 +34,13 @@ export interface MatchRow {
   readonly payload: string
 }
 
+/** One step of a scan for a text. */
+export interface TextScan {
+  readonly keys: ReadonlyArray<MatchKey>
+  /** The last position that was looked at; null if the range has no matches. */
+  readonly reached: number | null
+}
+
 export interface MatchSearchOperations {
   /** The first `limit` matches of a range, or of these monitors in it. Each monitor costs a lookup. */
   readonly matchKeys: (
@@ -41,6 +48,8 @@ export interface MatchSearchOperations {
     limit: number,
     monitors?: ReadonlyArray<string>,
   ) => Read<ReadonlyArray<MatchKey>>
+  /** Up to `limit` matches whose payload contains a text in any case, from as much of a range as takes a few ms. */
+  readonly scanMatches: (range: PositionRange, limit: number, text: string) => Read<TextScan>
   /** The position of a range's first match with `since` <= event time < `until`, or null. */
   readonly positionInPeriod: (range: PositionRange, since: number, until: number) => Read<number | null>
   /** The rows that still exist, in no order. */
@@ -80,6 +89,22 @@ const positionsOfEach = (order: Order): Sql => ({
   postgres: `SELECT n.* FROM unnest($5::text[]) u(id)
     CROSS JOIN LATERAL (${ofMonitor(POSITION, "u.id", order).postgres}) n`,
 })
+
+/** What one step of a scan for a text may read. An index of the payloads would slow down every commit. */
+const SCAN = { rows: 2048, bytes: 4_000_000 }
+
+/** Both databases know the size of a payload without reading it. */
+const extent = (order: Order) => sql`SELECT ${order === "ASC" ? "max" : "min"}(position), sum(size) FROM (
+  SELECT position, octet_length(payload) AS size FROM matches ${indexedBy("matches_position")}
+  WHERE ${IN_RANGE} ORDER BY position ${order} LIMIT $4) n`
+
+const HAS_TEXT: Sql = {
+  sqlite: `payload LIKE '%' || replace(replace(replace($5, '!', '!!'), '%', '!%'), '_', '!_') || '%' ESCAPE '!'`,
+  postgres: `strpos(lower(payload COLLATE "C"), lower($5::text COLLATE "C")) > 0`,
+}
+
+const keysWithText = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedBy("matches_position")}
+  WHERE ${IN_RANGE} AND ${HAS_TEXT} ORDER BY position ${order} LIMIT $4`
 
 /** Steps from span to span, past the gaps that pruning and restores leave, and asks each for the period. */
 const inPeriod = (order: Order): Sql => {
@@ -123,6 +148,10 @@ export const matchSearchSql = {
     postgres: `SELECT n.* FROM unnest($2::bigint[]) u(at) CROSS JOIN LATERAL (SELECT ${KEY.postgres} FROM matches
       WHERE network = $1 AND position BETWEEN u.at AND u.at ORDER BY position LIMIT 1) n`,
   },
+  oldestExtent: extent("ASC"),
+  newestExtent: extent("DESC"),
+  oldestWithText: keysWithText("ASC"),
+  newestWithText: keysWithText("DESC"),
   oldestInPeriod: inPeriod("ASC"),
   newestInPeriod: inPeriod("DESC"),
   matchRows: sql`SELECT ${ROW} FROM matches WHERE pk ${anyOf("$1")}`,
@@ -172,8 +201,30 @@ function* keysOf(
   return yield* KEY.all(newestFirst ? newestKeysOf : oldestKeysOf, network, after, upTo, limit, monitors[0]!)
 }
 
+function* scanFor(range: PositionRange, limit: number, text: string, rows = SCAN.rows): Queries<TextScan> {
+  const { network, after, upTo, newestFirst } = range
+  const { oldestExtent, newestExtent, oldestWithText, newestWithText } = matchSearchSql
+  const sizes = yield* all<[number | null, number]>(
+    newestFirst ? newestExtent : oldestExtent,
+    network,
+    after,
+    upTo,
+    rows,
+  )
+  const [end, bytes] = sizes[0]!
+  if (end === null) return { keys: [], reached: null }
+  if (bytes > SCAN.bytes && rows > 1)
+    return yield* scanFor(range, limit, text, Math.ceil(rows * Math.min(SCAN.bytes / bytes, 0.5)))
+  const found = newestFirst
+    ? yield* KEY.all(newestWithText, network, end - 1, upTo, limit, text)
+    : yield* KEY.all(oldestWithText, network, after, end, limit, text)
+  return { keys: found, reached: found[limit - 1]?.position ?? end }
+}
+
 export const matchSearchOperations = ({ read }: Database): MatchSearchOperations => ({
   matchKeys: (range, limit, monitors) => read("matchKeys", () => keysOf(range, limit, monitors)),
+
+  scanMatches: (range, limit, text) => read("scanMatches", () => scanFor(range, limit, text)),
 
   positionInPeriod: ({ network, after, upTo, newestFirst }, since, until) =>
     read("positionInPeriod", function* () {

@@ -1,4 +1,11 @@
-import { type AlertPage, Feed, type FoundMatch, type MatchPage } from "../../../core/services/feed.ts"
+import { searchProblem } from "../../../core/history/feed/search-term.ts"
+import {
+  type AlertPage,
+  Feed,
+  type FoundMatch,
+  type MatchHistory,
+  type MatchPage,
+} from "../../../core/services/feed.ts"
 import type { MatchDelivery } from "../../../core/storage/storage.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { invalid } from "../errors.ts"
@@ -63,6 +70,26 @@ const MatchConnectionType = builder.objectRef<MatchPage | AlertPage>("MatchConne
   }),
 })
 
+const MatchHistoryType = builder.objectRef<MatchHistory>("MatchHistory").implement({
+  description: "How far back the matches of a network reach.",
+  fields: (t) => ({
+    network: t.exposeID("network", { description: "The network's id." }),
+    since: t.expose("since", {
+      type: "DateTime",
+      nullable: true,
+      description: "Every match with a later `time` is kept. Null if there is no match, or the source has no times.",
+    }),
+    trimmed: t.exposeBoolean("trimmed", { description: "Whether older matches have left the feed." }),
+  }),
+})
+
+/** Throws INVALID for a text that names no single value. */
+const searchOf = (search: string | null | undefined) => {
+  const message = searchProblem(search ?? "")
+  if (message !== null) throw invalid([{ path: "search", message }])
+  return defined({ search })
+}
+
 /** Throws INVALID for a period that ends before it begins. */
 const periodOf = (since: Date | null | undefined, until: Date | null | undefined) => {
   if (since != null && until != null && until < since)
@@ -88,6 +115,12 @@ builder.queryFields((t) => {
         ...page,
         last: t.arg.int({ required: false, description: "Reads the newest 1 to 1000 matches. It overrides `first`." }),
         before: t.arg.string({ required: false, description: "The `startCursor` of the page after this one." }),
+        search: t.arg.string({
+          required: false,
+          description:
+            "Only matches with this whole value anywhere in their event: a transaction's hash, an address, or an " +
+            "explorer's link to one. Hex and bech32 may be in any case. A blank text selects all.",
+        }),
         since: t.arg({ type: "DateTime", required: false, description: "Only matches whose `time` is this or later." }),
         until: t.arg({ type: "DateTime", required: false, description: "Only matches whose `time` is before this." }),
         severity: t.arg({
@@ -101,10 +134,11 @@ builder.queryFields((t) => {
           description: "Also shows retracted matches. One that became canonical again has an edge for each life.",
         }),
       },
-      resolve: (_, { first, last, after, since, until, severity, includeRetracted, ...rest }, context) => {
+      resolve: (_, { first, last, after, search, since, until, severity, includeRetracted, ...rest }, context) => {
         const request = {
           ...defined({ ...rest, severity: severities(severity) }),
           ...periodOf(since, until),
+          ...searchOf(search),
           ...(includeRetracted === true && { includeRetracted }),
           ...(last == null ? { first: pageSize(first) } : { last: pageSize(last, "last") }),
           after: after ?? null,
@@ -114,6 +148,16 @@ builder.queryFields((t) => {
           Feed.use((feed) => feed.matches(request)),
         )
       },
+    }),
+    matchHistory: t.field({
+      type: [MatchHistoryType],
+      description: "How far back `matches` reaches on each network. A search finds nothing that has left the feed.",
+      args: { network: t.arg.id({ required: false, description: "Only this network." }) },
+      resolve: (_, { network }, context) =>
+        readPage(
+          context,
+          Feed.use((feed) => feed.history(network ?? undefined)),
+        ),
     }),
     match: t.field({
       type: MatchType,

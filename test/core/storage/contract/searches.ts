@@ -101,6 +101,42 @@ export const searches = (test: Test): void => {
       )
     }))
 
+  test("a search finds whole values in every step of its scan, from both ends", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      const address = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
+      const hits = [1, 2048, 2049, 2050, ...Array.from({ length: 300 }, (_, i) => 2400 + i), 4400, 4500]
+      const eventAt = (n: number) => ({
+        args: { to: [[hits.includes(n) ? address : n % 7 === 0 ? `${address}00` : "0x"]] },
+        memo: n === 9 ? 'É%_!"\\x' : "x".repeat(n === 3000 ? 4_100_000 : 1),
+      })
+      const all = Array.from({ length: 4500 }, (_, i) => {
+        const [n, id] = [i + 1, `m${i + 1}`]
+        const payload = JSON.stringify({ id, event: eventAt(n) })
+        return match(at(n), { id, monitor: monitorAt(n), time: n, sinks: [], payload })
+      })
+      yield* storage.mint(owner, batch(all))
+      yield* rollBack(owner, at(4450))
+      const cases: ReadonlyArray<readonly [MatchFilter, ReadonlyArray<number>]> = [
+        [{ includeRetracted: true }, hits],
+        [{ since: 2699 }, [2699, 4400]],
+        [{ until: 2050 }, [1, 2048, 2049]],
+        [{ monitor: "rare", includeRetracted: true }, [2500, 4500]],
+        [{ severity: ["critical"] }, [2500]],
+        [{ search: 'É%_!"\\x' }, [9]],
+        ...["%", "_", "\0", address.slice(0, -2)].map((search) => [{ search }, []] as const),
+      ]
+      for (const [given, expected] of cases) {
+        const filter = { search: address.toLowerCase(), ...given }
+        const first = yield* matchesPage({ ...filter, first: 2 }, monitors)
+        const later = yield* matchesPage({ ...filter, first: 999, after: first.endCursor }, monitors)
+        const last = yield* matchesPage({ ...filter, last: 2 }, monitors)
+        const earlier = yield* matchesPage({ ...filter, last: 999, before: last.items[0]?.cursor ?? null }, monitors)
+        const ids = expected.map((n) => `m${n}`)
+        assert.deepStrictEqual([first, later, earlier, last].flatMap(idsOf), [...ids, ...ids], JSON.stringify(given))
+      }
+    }))
+
   test("the newest matches of several networks are merged by time, and every cursor divides them", () =>
     Effect.gen(function* () {
       for (const [id, times] of Object.entries({ a: [1, 4, 5, 9], b: [2, 3, 8], c: [6, 7], empty: [] })) {

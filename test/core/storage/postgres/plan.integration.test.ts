@@ -138,6 +138,8 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["matchDeliveries", "deliveries_journal", "AND (match_pk = matches.pk)"],
     ...["oldest", "newest"].flatMap((end): ReadonlyArray<readonly [string, string, string]> => [
       [`${end}Keys`, "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
+      [`${end}Extent`, "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
+      [`${end}WithText`, "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
       [`${end}KeysOf`, "matches_monitor_position", 'network = $1) AND (monitor = $5) AND ("position" > $2)'],
       [`${end}Positions`, "matches_monitor_position", 'network = $1) AND (monitor = u.id) AND ("position" > $2)'],
       [`${end}InPeriod`, "matches_time", ".n) AND (event_time >= $4) AND (event_time < $5)"],
