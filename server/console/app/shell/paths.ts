@@ -13,6 +13,7 @@ export const paths = {
   /** `network`, `monitor`, `severity` */
   matches: view("/matches"),
   match: item("/matches"),
+  transaction: (network: string, hash: string) => item(`/transactions/${encodeURIComponent(network)}`)(hash),
   /** `text`, `network`, `problems` */
   monitors: view("/monitors"),
   /** `transaction` asks why that did not fire. */

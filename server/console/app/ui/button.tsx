@@ -37,15 +37,12 @@ const writeClipboard = async (text: string): Promise<void> => {
   if (!isCopied) throw new Error("the browser refused")
 }
 
+export const copy = (text: string): void =>
+  void writeClipboard(text).then(
+    () => toast("Copied."),
+    () => toast("The browser refused to copy. Select the text instead.", "bad"),
+  )
+
 export const CopyButton = ({ text, children = "Copy" }: { readonly text: string; readonly children?: ReactNode }) => (
-  <Button
-    onPress={() =>
-      writeClipboard(text).then(
-        () => toast("Copied."),
-        () => toast("The browser refused to copy. Select the text instead.", "bad"),
-      )
-    }
-  >
-    {children}
-  </Button>
+  <Button onPress={() => copy(text)}>{children}</Button>
 )

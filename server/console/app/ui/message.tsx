@@ -1,7 +1,10 @@
 import { graphql, type ResultOf } from "../api/graphql.ts"
+import { paths } from "../shell/paths.ts"
 import { Badge, SeverityBadge } from "./badge.tsx"
+import { LinkButton } from "./button.tsx"
+import { Identifier, WordedValue } from "./identifiers.tsx"
 import { Facts } from "./page.tsx"
-import { ExternalLink, formatTime } from "./values.tsx"
+import { ExactTime, ExternalLink, formatInteger } from "./values.tsx"
 
 export const WholeMessage = graphql(`
   fragment WholeMessage on Message {
@@ -49,31 +52,62 @@ const unbroken = (text: string) =>
 export const MessageText = ({ text, isRetracted }: { readonly text: string; readonly isRetracted?: boolean }) =>
   isRetracted ? <s>{unbroken(text)}</s> : unbroken(text)
 
+interface Origin {
+  readonly network: string
+  readonly event: unknown
+}
+
+/** Sources of chains put these into their events. */
+const placeOf = (match: Origin | undefined) => {
+  const { transaction, block } = (match?.event ?? {}) as Partial<Record<string, Record<string, unknown> | null>>
+  const [hash, number] = [transaction?.["hash"], block?.["number"]]
+  const page = match && typeof hash === "string" ? paths.transaction(match.network, hash) : undefined
+  return { hash, page, block: Number.isSafeInteger(number) ? String(number) : undefined }
+}
+
+const TransactionButton = ({ match }: { readonly match: Origin }) => {
+  const { page } = placeOf(match)
+  return (
+    page !== undefined && (
+      <div>
+        <LinkButton href={page}>See what the transaction did</LinkButton>
+      </div>
+    )
+  )
+}
+
+const Field = ({ value, url, match }: Message["fields"][number] & { readonly match: Origin | undefined }) => {
+  const { hash, page, block } = placeOf(match)
+  if (value === hash) return <Identifier value={value} href={page} url={url} />
+  return <WordedValue value={value === block ? formatInteger(value) : value} url={url} />
+}
+
 /** A match as a destination gets it. The server renders it. */
 export const MessageCard = ({
   message,
+  match,
   isRetracted,
 }: {
   readonly message: Message
+  /** With it, the card leads to the page of its transaction. */
+  readonly match?: Origin
   readonly isRetracted?: boolean
 }) => (
   <article className="message panel padded stack">
     <div className="row">
       {isRetracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}
       <strong>{message.title}</strong>
-      {message.time !== null && <span className="muted">{formatTime(Date.parse(message.time))}</span>}
+      {message.time !== null && (
+        <span className="muted">
+          <ExactTime value={message.time} />
+        </span>
+      )}
     </div>
     <p className="lead">
       <MessageText text={message.text} isRetracted={isRetracted} />
     </p>
-    <Facts
-      items={message.fields.map(({ name, value, url }) => [
-        name,
-        <span key={name} className="code">
-          <ExternalLink href={url}>{value}</ExternalLink>
-        </span>,
-      ])}
-    />
+    {match && <TransactionButton match={match} />}
+    <Facts items={message.fields.map((field) => [field.name, <Field key={field.name} {...field} match={match} />])} />
     {message.links.some(leadsElsewhere) && (
       <div className="row message-links">
         {message.links.filter(leadsElsewhere).map(({ name, url }) => (

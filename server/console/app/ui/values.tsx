@@ -43,6 +43,21 @@ export const Time = ({
   )
 }
 
+const calendar = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long", timeZone: "UTC" })
+
+/** `14 Nov 2023, 22:13:20 UTC (4 min ago)`, with the reader's own time as its tooltip. */
+export const ExactTime = ({ value }: { readonly value: string }) => {
+  const [now, date] = [useNow(), new Date(value)]
+  return (
+    <span>
+      <time dateTime={value} title={date.toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" })}>
+        {calendar.format(date)}
+      </time>{" "}
+      <span className="muted unbroken">({relative(now - date.getTime())})</span>
+    </span>
+  )
+}
+
 /** Makes characters visible that would hide or reorder the text around them. */
 export const visible = (text: string): string =>
   text.replaceAll(

@@ -91,7 +91,7 @@ const Details = ({ match }: { readonly match: Found }) => (
       </Notice>
     )}
     <div className="match-summary">
-      <MessageCard message={match.message} isRetracted={match.retracted} />
+      <MessageCard message={match.message} match={match} isRetracted={match.retracted} />
       <Origin match={match} />
     </div>
     <Section title="What happened at each sink">
