@@ -7,7 +7,7 @@ const MAX_LABELS = 32
 const MAX_LABEL_LENGTH = 500
 const MAX_NAMES = 10_000
 const MAX_NAME_LENGTH = 100
-const MAX_COMMENT_LENGTH = 1_000
+export const MAX_COMMENT_LENGTH = 1_000
 const MAX_URL_LENGTH = 200
 
 const isBlank = (value: unknown): boolean =>

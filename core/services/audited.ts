@@ -7,6 +7,7 @@ import { Cluster } from "../runtime/cluster/cluster.ts"
 import { StorageError } from "../storage/error.ts"
 import { AuditLog } from "./audit-log.ts"
 import { DeadLetters } from "./dead-letters.ts"
+import { Feed } from "./feed.ts"
 import { type Services, wrapOperations } from "./operation-table.ts"
 import { Resources } from "./resources.ts"
 
@@ -38,6 +39,7 @@ export const auditedServices = Effect.gen(function* () {
   return Context.make(Resources, audited("resources", yield* Resources)).pipe(
     Context.add(DeadLetters, audited("deadLetters", yield* DeadLetters)),
     Context.add(Actions, audited("actions", yield* Actions, asStoreFailed)),
+    Context.add(Feed, audited("feed", yield* Feed)),
     Context.add(Cluster, audited("cluster", yield* Cluster)),
   )
 })

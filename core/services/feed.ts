@@ -1,8 +1,19 @@
 import { Context, Effect, Layer, type Stream } from "effect"
 import type { StorageError } from "../storage/error.ts"
 import { type MatchDelivery, type MatchReference, Storage } from "../storage/storage.ts"
+import type { InvalidPosition, NotFound, Refused, StalePosition } from "../definitions/error.ts"
+import type { AskedMatch } from "../history/feed/acknowledge.ts"
 import type { FeedHub } from "../history/feed/hub.ts"
-import type { FeedListener, FoundMatch, HoldingSilence, MatchHistory, MatchRetracted } from "../history/feed/item.ts"
+import type {
+  AcknowledgementState,
+  AcknowledgeRequest,
+  FeedListener,
+  FoundMatch,
+  HoldingSilence,
+  MatchHistory,
+  MatchRetracted,
+  Unacknowledged,
+} from "../history/feed/item.ts"
 import { defaultLimits, makeFeed } from "../history/feed/make.ts"
 import { type JsonReads, type TypedReads, withTypedReads } from "../history/feed/typed.ts"
 import { Engine } from "../runtime/engine/engine.ts"
@@ -26,6 +37,16 @@ interface FeedLookups {
   readonly deliveries: (
     matches: ReadonlyArray<MatchReference>,
   ) => Effect.Effect<ReadonlyArray<ReadonlyArray<MatchDelivery>>, StorageError>
+  /** Records that the `Actor` has seen matches. Returns how many had not been acknowledged before. */
+  readonly acknowledge: (
+    request: AcknowledgeRequest,
+  ) => Effect.Effect<number, Refused | NotFound | InvalidPosition | StalePosition | StorageError>
+  /** Who acknowledged each of these matches. */
+  readonly acknowledgements: (
+    matches: ReadonlyArray<AskedMatch>,
+  ) => Effect.Effect<ReadonlyArray<AcknowledgementState>, StorageError>
+  /** The critical matches that nobody has acknowledged, for the `first` monitors that matched last; by default 50. */
+  readonly unacknowledged: (first?: number) => Effect.Effect<Unacknowledged, StorageError>
   /** The silences that hold for a monitor now. Each of its destinations is under the one that ends last. */
   readonly silences: (monitor: string) => Effect.Effect<ReadonlyArray<HoldingSilence>>
 }

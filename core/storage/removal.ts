@@ -98,7 +98,8 @@ export const removeNetwork = async (
     await setImmediate()
   }
   for (const table of ["matches", "gate_hits", "source_records", "receipts"]) await deleteRows(table)
-  for (const table of ["alert_states", "alert_reminders"]) await inChunks(em, deleteChunk(table)[database], network)
+  for (const table of ["alert_states", "alert_reminders", "spared_matches"])
+    await inChunks(em, deleteChunk(table)[database], network)
   for (const table of SMALL_TABLES) await execute(em, `DELETE FROM ${table} WHERE network = ?`, network)
   await execute(em, RESET_NETWORK, network)
 }

@@ -1,5 +1,6 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { Context, type Effect, type Scope } from "effect"
+import { type AcknowledgementOperations, acknowledgementOperations } from "./operations/acknowledgements.ts"
 import { alertOperations, type AlertOperations } from "./operations/alerts.ts"
 import type { StorageError } from "./error.ts"
 import type { Identity } from "./generation.ts"
@@ -74,6 +75,7 @@ export interface StorageOperations
     LetterGroupOperations,
     OutboxOperations,
     FeedOperations,
+    AcknowledgementOperations,
     LookupOperations,
     MatchSearchOperations,
     OpenAlertOperations,
@@ -118,6 +120,7 @@ export const sharedOperations = (database: Database) => ({
   ...letterGroupOperations(database),
   ...outboxOperations(database),
   ...feedOperations(database),
+  ...acknowledgementOperations(database),
   ...lookupOperations(database),
   ...matchSearchOperations(database),
   ...openAlertOperations(database),

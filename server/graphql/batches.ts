@@ -7,8 +7,8 @@ import type { Services } from "./services.ts"
 /** The `extensions` of a field that reads the database. The check of an operation's cost does not run its resolver. */
 export const READS_DATABASE = { readsDatabase: true }
 
-interface Batch<A> {
-  readonly ids: Array<string>
+interface Batch<A, Id> {
+  readonly ids: Array<Id>
   readonly results: Promise<ReadonlyArray<A>>
 }
 
@@ -18,17 +18,17 @@ interface Batch<A> {
  *
  * @param read returns a result for each id, in their order
  */
-export const batched = <A, Args = void>(
-  read: (ids: ReadonlyArray<string>, args: Args) => Effect.Effect<ReadonlyArray<A>, EngineError, Services>,
+export const batched = <A, Args = void, Id = string>(
+  read: (ids: ReadonlyArray<Id>, args: Args) => Effect.Effect<ReadonlyArray<A>, EngineError, Services>,
 ) => {
-  const open = new WeakMap<GraphqlContext, Map<string, Batch<A>>>()
+  const open = new WeakMap<GraphqlContext, Map<string, Batch<A, Id>>>()
 
-  return (context: GraphqlContext, id: string, args: Args): Promise<A> => {
-    const batches = open.get(context) ?? new Map<string, Batch<A>>()
+  return (context: GraphqlContext, id: Id, args: Args): Promise<A> => {
+    const batches = open.get(context) ?? new Map<string, Batch<A, Id>>()
     open.set(context, batches)
     const key = JSON.stringify([args])
     if (!batches.has(key)) {
-      const ids: Array<string> = []
+      const ids: Array<Id> = []
       const results = new Promise((resolve) => setImmediate(resolve)).then(() => {
         batches.delete(key)
         return readPage(context, read(ids, args))

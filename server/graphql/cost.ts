@@ -47,9 +47,9 @@ type Field = GraphQLField<unknown, unknown>
 type Arguments = Readonly<Record<string, unknown>>
 type Selection = ReadonlyMap<string, ReadonlyArray<FieldNode>>
 
-/** The length of an unknown list. The size of a page is an argument of the field that contains its `edges`. */
+/** The length of an unknown list. The size of a page is an argument of the field that contains its `edges` or `groups`. */
 const assumedLength = ({ name }: Field, args: Arguments, outer: Arguments): number => {
-  const [{ first, last }, max] = name === "edges" ? [outer, MAX_PAGE] : [args, MAX_LIST_PAGE]
+  const [{ first, last }, max] = name === "edges" || name === "groups" ? [outer, MAX_PAGE] : [args, MAX_LIST_PAGE]
   const size = last ?? first
   return size === undefined ? ASSUMED.items : Math.max(0, Math.min(Number(size ?? MAX_PAGE), max))
 }

@@ -61,6 +61,58 @@ describe("matches in GraphQL", () => {
     }),
   )
 
+  it.live("are acknowledged once, singly or as far as somebody has looked, with who and when", () =>
+    Effect.gen(function* () {
+      const { feed, runtime, url, ask } = yield* serve
+      const acknowledge = (args: string) =>
+        Effect.map(ask(`mutation { acknowledge(${args}) }`), (data) => data.acknowledge)
+      const waiting = Effect.map(
+        ask(`{ unacknowledged { cursor groups { monitor count newest { id event } } } }`),
+        (data) => data.unacknowledged,
+      )
+      yield* waitForCheckpoint(runtime, "test", 0)
+      feed.append([transfer(1), transfer(2), transfer(3)])
+      yield* waitForCheckpoint(runtime, "test", 1)
+      const { cursor, groups } = yield* waiting
+      assert.containSubset(groups, [{ monitor: "all", count: 3 }])
+      const { id } = groups[0].newest
+
+      for (const [args, code] of [
+        ["match: null", "INVALID"],
+        [`search: " "`, "INVALID"],
+        [`match: ""`, "NOT_FOUND"],
+        [`match: "${id}", monitor: "all"`, "INVALID"],
+        [`match: "${id}", comment: "${"x".repeat(1001)}"`, "INVALID"],
+        [`upTo: "nonsense"`, "INVALID_POSITION"],
+      ]) {
+        const { errors } = yield* Effect.promise(() => graphql(url, `mutation { acknowledge(${args}) }`, {}))
+        assert.strictEqual(errors[0]?.extensions?.code, code, args)
+      }
+
+      const before = Date.now()
+      assert.strictEqual(yield* acknowledge(`match: " ${id.toUpperCase()}", comment: " Planned "`), 1)
+      assert.strictEqual(yield* acknowledge(`match: "${id}", comment: "Again"`), 0)
+      const { match, auditLog } =
+        yield* ask(`{ match(id: "${id}") { needsAcknowledgement acknowledgement { by at comment } }
+        auditLog(last: 1) { edges { node { actor operation resource } } } }`)
+      const { by, at, comment } = match.acknowledgement
+      assert.deepStrictEqual([comment, match.needsAcknowledgement], ["Planned", false])
+      assert.isAtLeast(Date.parse(at), before - 1000)
+      assert.deepStrictEqual(auditLog.edges[0].node, { actor: by, operation: "acknowledge", resource: id })
+
+      feed.append([transfer(4)])
+      yield* waitForCheckpoint(runtime, "test", 2)
+      assert.strictEqual(yield* acknowledge(`severity: CRITICAL, upTo: "${cursor}"`), 2)
+      assert.deepStrictEqual(
+        (yield* waiting).groups.map(({ count, newest }: any) => [count, newest.event.args.value]),
+        [[1, "4"]],
+      )
+      const { seen, unseen } = yield* ask(`{ seen: matches(acknowledged: true) { edges { cursor } }
+        unseen: matches(acknowledged: false, last: 9) { edges { cursor } } }`)
+      assert.deepStrictEqual([seen.edges.length, unseen.edges.length], [3, 5])
+    }),
+  )
+
   it.live("name the silences that keep them from destinations", () =>
     Effect.gen(function* () {
       const { feed, runtime, ask } = yield* serve

@@ -38,6 +38,9 @@ const MAX_NAMES = 20
 const NAMES = new Set([
   "network",
   "monitor",
+  "match",
+  "search",
+  "severity",
   "sink",
   "sinks",
   "action",
@@ -100,7 +103,7 @@ const subjectOf = (operation: string, args: Arguments): Pick<AuditRequest, "kind
   if (kind !== undefined) return { kind, resource: isResourceId(id) ? id : null }
   const other = kindAmong(OTHER_KINDS)
   if (other !== undefined) return { kind: other, resource: isName(id) ? id : null }
-  const selected = ["network", "sink", "monitor", "action"].find((name) => isName(args[name]))
+  const selected = ["match", "network", "sink", "monitor", "action"].find((name) => isName(args[name]))
   return selected === undefined ? { kind: null, resource: null } : { kind: selected, resource: String(args[selected]) }
 }
 

@@ -59,17 +59,26 @@ const itemOf = (cursor: string, { key, row }: Found & { readonly row: MatchRow }
 })
 
 /** The positions that a request covers. */
-interface Extent {
+export interface Extent {
   readonly after: Positions
   readonly upTo: Positions
 }
 
-const searchesOf = (request: MatchesRequest, monitors: MonitorTable, { after, upTo }: Extent, expected: number) =>
+/** Spared matches have gaps after them. So they are for those who look for something, and not for who reads the feed in order. */
+const showsSpared = ({ last, acknowledged, search = "" }: MatchesRequest): boolean =>
+  last !== undefined || acknowledged !== undefined || search.trim() !== ""
+
+export const searchesOf = (
+  request: MatchesRequest,
+  monitors: MonitorTable,
+  { after, upTo }: Extent,
+  expected: number,
+) =>
   Array.from(upTo)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([network, end]) => {
       const range = { network, after: after.get(network) ?? 0, upTo: end, newestFirst: request.last !== undefined }
-      return new MatchSearch(range, request, monitors, expected)
+      return new MatchSearch({ ...range, withSpared: showsSpared(request) }, request, monitors, expected)
     })
 
 /** The oldest matches, network by network. The first page records the newest positions, and later pages stop there. */
@@ -162,7 +171,11 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (given: MatchesRe
   const page = yield* (isLast ? lastPage : firstPage)(request, monitors, { after: after.positions, upTo })
 
   if (after.positions.size > 0) {
-    const filter = itemFilter(request, ["match"], monitors)
+    const filter = itemFilter(
+      request,
+      after.bound !== null && !isLast && showsSpared(request) ? [] : ["match"],
+      monitors,
+    )
     const stale = staleness(after.positions, filter, yield* storage.feedStates(network, after.positions))
     if (stale !== null) return yield* stale
   }

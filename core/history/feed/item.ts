@@ -1,3 +1,4 @@
+import type { Acknowledgement } from "../../model/acknowledgement.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Severity } from "../../model/message.ts"
@@ -73,6 +74,8 @@ export interface MatchFilter {
   readonly since?: number
   readonly until?: number
   readonly includeRetracted?: boolean
+  /** False leaves out resolutions and reminders without a new event too, because their firing match stands for them. */
+  readonly acknowledged?: boolean
 }
 
 export interface MatchesRequest extends MatchFilter {
@@ -109,6 +112,35 @@ export interface MatchHistory {
   readonly since: number | null
   /** Whether older matches have left the feed. */
   readonly trimmed: boolean
+}
+
+/** Names one `match` by its id, or selects many with a filter. */
+export interface AcknowledgeRequest extends Omit<MatchFilter, "acknowledged"> {
+  readonly match?: string
+  readonly comment?: string
+  /** Only matches up to this cursor, so that one that was found after the caller looked stays unacknowledged. */
+  readonly upTo?: string
+}
+
+export interface AcknowledgementState {
+  readonly acknowledgement: Acknowledgement | null
+  /** False once the match is acknowledged, retracted or pruned. */
+  readonly isNeeded: boolean
+}
+
+/** The matches of one critical monitor that nobody has acknowledged. */
+export interface UnacknowledgedGroup {
+  readonly newest: FoundMatch
+  /** At most 100. */
+  readonly count: number
+  readonly hasMore: boolean
+}
+
+export interface Unacknowledged {
+  readonly groups: ReadonlyArray<UnacknowledgedGroup>
+  readonly hasMore: boolean
+  /** For the `upTo` of a request without `network`. */
+  readonly cursor: string
 }
 
 export interface AlertsRequest {

@@ -3,11 +3,20 @@ import type { StorageError } from "../../storage/error.ts"
 import { type MatchReference, Storage } from "../../storage/storage.ts"
 import type { Catalog } from "../../definitions/catalog.ts"
 import { type Conflict, InvalidPosition } from "../../definitions/error.ts"
+import { acknowledge, acknowledgementsOf, type AskedMatch } from "./acknowledge.ts"
 import { checkpointPull } from "./checkpoints.ts"
 import { makeFilterWatch } from "./filter-watch.ts"
 import { matchesPage } from "./history.ts"
 import { FeedHub } from "./hub.ts"
-import type { AlertsRequest, FeedListener, FeedRequest, MatchesRequest, MatchFilter, MatchRetracted } from "./item.ts"
+import type {
+  AcknowledgeRequest,
+  AlertsRequest,
+  FeedListener,
+  FeedRequest,
+  MatchesRequest,
+  MatchFilter,
+  MatchRetracted,
+} from "./item.ts"
 import { LiveLog } from "./live-log.ts"
 import { deliveriesOf, findMatch, silencesOf } from "./lookups.ts"
 import { alertsPage } from "./open-alerts.ts"
@@ -27,6 +36,7 @@ import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"
 import { type Acceptance, Subscription } from "./subscription.ts"
+import { makeUnacknowledged } from "./unacknowledged.ts"
 import { matchView } from "./view.ts"
 
 /** The capacity of the live log and the size of a page from storage, in items. */
@@ -51,6 +61,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
   const log = new LiveLog(limits.log)
   const shared = { withStorage, log, pages: new RecentPages(), tokens: new RecentTokens(storage.databaseId) }
   const watchFilter = yield* makeFilterWatch(catalog, Effect.ignore(sync))
+  const unacknowledged = makeUnacknowledged(catalog.monitors)
   let checkpointReaders = 0
 
   for (const { network, position } of yield* storage.feedEnds()) announcements.shown(network, position)
@@ -140,6 +151,11 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
     match: (id: string) => withStorage(findMatch(id)),
     alerts: (request: AlertsRequest) => withStorage(alertsPage(request)),
     deliveries: (matches: ReadonlyArray<MatchReference>) => withStorage(deliveriesOf(matches)),
+    acknowledge: (request: AcknowledgeRequest) =>
+      withStorage(Effect.andThen(syncFor(request), acknowledge(request, catalog.monitors))),
+    acknowledgements: (matches: ReadonlyArray<AskedMatch>) => withStorage(acknowledgementsOf(matches)),
+    unacknowledged: (first?: number) =>
+      withStorage(Effect.andThen(syncFor({ severity: ["critical"] }), unacknowledged(first))),
     silences: (monitor: string) => silencesOf(catalog, monitor),
   }
 })

@@ -75,7 +75,7 @@ export class MatchSearch {
       const limit = Math.min(this.#limits[way], MAX_KEYS)
       const keys = yield* storage.matchKeys(range, limit, monitors)
       const last = keys.at(-1)
-      this.#found = keys.filter((key) => this.#passes(key)).toReversed()
+      this.#found = (yield* this.#select(keys)).toReversed()
       this.#range = last === undefined ? null : startingAt(range, last.position + (range.newestFirst ? -1 : 1))
       if (keys.length < limit) this.#range = null
       this.#isOutsidePeriod = last !== undefined && !this.#isInPeriod(last)
@@ -90,7 +90,7 @@ export class MatchSearch {
       const storage = yield* Storage
       const { monitor, since, until } = this.#filter
       const { keys, reached } = yield* storage.scanMatches(range, MAX_PAYLOADS, term.text)
-      const candidates = keys.filter((key) => key.monitor === (monitor ?? key.monitor) && this.#passes(key))
+      const candidates = yield* this.#select(keys.filter((key) => key.monitor === (monitor ?? key.monitor)))
       const rows = yield* storage.matchRows(candidates.map(({ pk }) => pk))
       const hits = new Set(rows.filter(({ payload }) => term.isIn(payload)).map(({ pk }) => pk))
       this.#found = candidates.filter(({ pk }) => hits.has(pk)).toReversed()
@@ -111,6 +111,18 @@ export class MatchSearch {
     const ids = Array.from(new Set(severity), (one) => this.#monitors.idsWith(this.network, one))
     const lookups = ids.reduce((sum, { length }) => sum + length, 0)
     return lookups <= Math.max(FEW_MONITORS, this.#scanned) ? ids.flat() : undefined
+  }
+
+  #select(keys: ReadonlyArray<MatchKey>) {
+    return Effect.gen({ self: this }, function* () {
+      const { acknowledged } = this.#filter
+      const passed = keys.filter((key) => this.#passes(key))
+      if (acknowledged === undefined) return passed
+      const rows = yield* (yield* Storage).attentionOf(passed.map(({ pk }) => pk))
+      const wanted = rows.filter((row) => (acknowledged ? row.acknowledgement !== null : row.isUnacknowledged))
+      const pks = new Set(wanted.map(({ pk }) => pk))
+      return passed.filter(({ pk }) => pks.has(pk))
+    })
   }
 
   #passes(key: MatchKey): boolean {

@@ -177,6 +177,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
         keepFrom: catalog.lists.keepFrom(network),
         deferralKey: sourcePluginOf(network)?.deferralKey,
         feedRetention: settings.feedRetention,
+        isCritical: (monitor) => catalog.monitors.severityOf(network, monitor) === "critical",
         actionRetention: settings.actionRetentionMs,
       }),
     }).pipe(Scope.provide(own), Effect.provideService(UsePeer, sourcesBeside.usePeer), Effect.provideContext(context)),

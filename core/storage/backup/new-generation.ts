@@ -18,13 +18,16 @@ const moveFeed = (native: Native, network: string, first: number): number => {
   const [oldest] = column<number>(
     native,
     `SELECT min(oldest) FROM (SELECT feed_position + 1 AS oldest FROM pipelines WHERE network = ?
-      UNION ALL SELECT min(coalesce(position, ended_position)) FROM matches WHERE network = ?)`,
+      UNION ALL SELECT min(coalesce(position, ended_position)) FROM matches WHERE network = ?
+      UNION ALL SELECT min(position) FROM spared_matches WHERE network = ?)`,
+    network,
     network,
     network,
   )
   const by = first + 1 - oldest!
   for (const update of [
     `UPDATE matches SET position = position + ${by}, ended_position = ended_position + ${by}`,
+    `UPDATE spared_matches SET position = position + ${by}`,
     `UPDATE feed_trims SET position = position + ${by}`,
     `UPDATE pipelines SET feed_position = feed_position + ${by}`,
   ]) {

@@ -12,6 +12,7 @@ export const NETWORK_TABLES = [
   "alert_states",
   "alert_reminders",
   "matches",
+  "spared_matches",
   "deliveries",
   "receipts",
   "open_incidents",

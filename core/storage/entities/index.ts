@@ -25,6 +25,7 @@ import {
   MatchEntity,
   PipelineEntity,
   SourceRecordEntity,
+  SparedMatchEntity,
 } from "./rows.ts"
 
 /** Every table that MikroORM knows. An explicit list: nothing is discovered from files. */
@@ -39,6 +40,7 @@ export const entities = [
   ListMarkEntity,
   PipelineEntity,
   MatchEntity,
+  SparedMatchEntity,
   DeliveryEntity,
   DeadLetterCountEntity,
   GateHitEntity,

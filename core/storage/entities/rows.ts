@@ -51,6 +51,19 @@ export const MatchEntity = defineEntity({
     keptPrimary: p.bigint("number").fieldName("kept_primary").nullable(),
     keptSecondary: p.bigint("number").fieldName("kept_secondary").nullable(),
     payload: p.text(),
+    acknowledgement: p.text().nullable(),
+  },
+})
+
+/** A critical match that left the feed at `position` before anybody had acknowledged it. */
+export const SparedMatchEntity = defineEntity({
+  name: "SparedMatch",
+  tableName: "spared_matches",
+  properties: {
+    matchPk: p.bigint("number").fieldName("match_pk").primary().autoincrement(false),
+    network: p.text(),
+    monitor: p.text(),
+    position: p.bigint("number"),
   },
 })
 

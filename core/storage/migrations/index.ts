@@ -19,6 +19,7 @@ import { Reminders } from "./0017-reminders.ts"
 import { ChangeLog } from "./0018-resource-changes.ts"
 import { Repairs } from "./0019-repairs.ts"
 import { FaultAlerts } from "./0020-fault-alerts.ts"
+import { Acknowledgements } from "./0021-acknowledgements.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -42,6 +43,7 @@ export const migrations = [
   { name: "0018-resource-changes", class: ChangeLog },
   { name: "0019-repairs", class: Repairs },
   { name: "0020-fault-alerts", class: FaultAlerts },
+  { name: "0021-acknowledgements", class: Acknowledgements },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

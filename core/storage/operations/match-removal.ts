@@ -18,8 +18,9 @@ const PLACE = rowOf({
   keptAt: computed<number>("coalesce(m.kept_primary, m.primary_pos)"),
   isRetracted: m.ended.map(Boolean),
   effective: computed<number | null>("(SELECT o.effective_primary FROM monitors o WHERE o.id = m.monitor)"),
-  // A feed item or an event that refers to it.
+  // A feed item, a note that it is spared, or an event that refers to it.
   reference: computed<number | null>(`coalesce(m.position, m.ended_position,
+    (SELECT s.position FROM spared_matches s WHERE s.match_pk = m.pk),
     (SELECT e.seq FROM blockwatcher_events e WHERE e.match_id = m.id AND e.life = m.life LIMIT 1))`),
 })
 

@@ -1,9 +1,9 @@
 /* Finds stored matches by position, monitor, time, text and id. A search reads keys first, and payloads only for its result. */
 import type { Cursor } from "../../model/cursor.ts"
 import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
-import { MatchEntity } from "../entities/rows.ts"
+import { MatchEntity, SparedMatchEntity } from "../entities/rows.ts"
 import { all, type Database, type Queries, type Read } from "../queries.ts"
-import { anyOf, FENCE, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
+import { amongJson, anyOf, FENCE, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
 
 /** A network's feed positions with `after` < position <= `upTo`, and the end from which they are read. */
 export interface PositionRange {
@@ -11,6 +11,8 @@ export interface PositionRange {
   readonly after: number
   readonly upTo: number
   readonly newestFirst: boolean
+  /** Also covers the matches that pruning has spared, at their former positions. A scan takes them whatever their text. */
+  readonly withSpared?: boolean
 }
 
 /** What a search needs to know about a match in the feed. */
@@ -66,11 +68,10 @@ const m = columnsOf(MatchEntity)
 const COMMON = { pk: m.pk, time: m.eventTime, isRetracted: m.ended.map(Boolean) }
 const PLACE = { position: m.position.narrow<number>(), monitor: m.monitor }
 const POSITION = rowOf(PLACE)
-const KEY = rowOf({
-  ...COMMON,
-  ...PLACE,
-  isDelayed: computed("CAST(late > 0 OR kept_primary IS NOT NULL AS integer)").map(Boolean),
-})
+const IS_DELAYED = computed("CAST(late > 0 OR kept_primary IS NOT NULL AS integer)").map(Boolean)
+const KEY = rowOf({ ...COMMON, ...PLACE, isDelayed: IS_DELAYED })
+const s = columnsOf(SparedMatchEntity, "s")
+const SPARED_KEY = rowOf({ ...COMMON, position: s.position, monitor: s.monitor, isDelayed: IS_DELAYED })
 const ROW = rowOf({ ...COMMON, life: m.life, cursor: cursorIn(m), payload: m.payload })
 
 type Order = "ASC" | "DESC"
@@ -89,6 +90,17 @@ const positionsOfEach = (order: Order): Sql => ({
   postgres: `SELECT n.* FROM unnest($5::text[]) u(id)
     CROSS JOIN LATERAL (${ofMonitor(POSITION, "u.id", order).postgres}) n`,
 })
+
+const ITS_MATCH: Sql = {
+  sqlite: "CROSS JOIN matches m ON m.pk = s.match_pk",
+  postgres: "CROSS JOIN LATERAL (SELECT * FROM matches WHERE pk = s.match_pk OFFSET 0) m",
+}
+
+const spared = (
+  order: Order,
+) => sql`SELECT ${SPARED_KEY} FROM spared_matches s ${indexedBy("spared_matches_position")} ${ITS_MATCH}
+  WHERE s.network = $1 AND s.position > $2 AND s.position <= $3 AND (s.monitor ${amongJson("$5")} OR $5 IS NULL)
+  AND (m.event_time >= $6 AND m.event_time < $7 OR $6 IS NULL) ORDER BY s.position ${order} LIMIT $4`
 
 /** What one step of a scan for a text may read. An index of the payloads would slow down every commit. */
 const SCAN = { rows: 2048, bytes: 4_000_000 }
@@ -148,6 +160,8 @@ export const matchSearchSql = {
     postgres: `SELECT n.* FROM unnest($2::bigint[]) u(at) CROSS JOIN LATERAL (SELECT ${KEY.postgres} FROM matches
       WHERE network = $1 AND position BETWEEN u.at AND u.at ORDER BY position LIMIT 1) n`,
   },
+  oldestSpared: spared("ASC"),
+  newestSpared: spared("DESC"),
   oldestExtent: extent("ASC"),
   newestExtent: extent("DESC"),
   oldestWithText: keysWithText("ASC"),
@@ -221,15 +235,57 @@ function* scanFor(range: PositionRange, limit: number, text: string, rows = SCAN
   return { keys: found, reached: found[limit - 1]?.position ?? end }
 }
 
+/** Call it after reading the feed. A match that is spared in between is then found twice, and not missed. */
+function* sparedKeys(
+  { network, after, upTo, newestFirst, withSpared }: PositionRange,
+  limit: number,
+  {
+    monitors,
+    since,
+    until,
+  }: { readonly monitors?: ReadonlyArray<string> | undefined; readonly since?: number; readonly until?: number } = {},
+): Queries<ReadonlyArray<MatchKey>> {
+  if (withSpared !== true) return []
+  const statement = newestFirst ? matchSearchSql.newestSpared : matchSearchSql.oldestSpared
+  const named = monitors === undefined ? null : JSON.stringify(monitors)
+  return yield* SPARED_KEY.all(statement, network, after, upTo, limit, named, since ?? null, until ?? null)
+}
+
+const merged = (
+  { newestFirst }: PositionRange,
+  limit: number,
+  ofFeed: ReadonlyArray<MatchKey>,
+  others: ReadonlyArray<MatchKey>,
+) =>
+  others.length === 0
+    ? ofFeed
+    : [...new Map([...ofFeed, ...others].map((key) => [key.pk, key])).values()]
+        .toSorted((a, b) => (newestFirst ? -1 : 1) * (a.position - b.position))
+        .slice(0, limit)
+
+function* scanWithSpared(range: PositionRange, limit: number, text: string): Queries<TextScan> {
+  const { keys: ofFeed, reached } = yield* scanFor(range, limit, text)
+  const scanned =
+    reached === null ? range : { ...range, ...(range.newestFirst ? { after: reached - 1 } : { upTo: reached }) }
+  const found = merged(range, limit, ofFeed, yield* sparedKeys(scanned, limit))
+  return { keys: found, reached: found[limit - 1]?.position ?? reached ?? found.at(-1)?.position ?? null }
+}
+
 export const matchSearchOperations = ({ read }: Database): MatchSearchOperations => ({
-  matchKeys: (range, limit, monitors) => read("matchKeys", () => keysOf(range, limit, monitors)),
+  matchKeys: (range, limit, monitors) =>
+    read("matchKeys", function* () {
+      return merged(range, limit, yield* keysOf(range, limit, monitors), yield* sparedKeys(range, limit, { monitors }))
+    }),
 
-  scanMatches: (range, limit, text) => read("scanMatches", () => scanFor(range, limit, text)),
+  scanMatches: (range, limit, text) => read("scanMatches", () => scanWithSpared(range, limit, text)),
 
-  positionInPeriod: ({ network, after, upTo, newestFirst }, since, until) =>
+  positionInPeriod: (range, since, until) =>
     read("positionInPeriod", function* () {
+      const { network, after, upTo, newestFirst } = range
       const statement = newestFirst ? matchSearchSql.newestInPeriod : matchSearchSql.oldestInPeriod
-      return (yield* all<[number]>(statement, network, after, upTo, since, until))[0]?.[0] ?? null
+      const found = (yield* all<[number]>(statement, network, after, upTo, since, until)).flat()
+      for (const { position } of yield* sparedKeys(range, 1, { since, until })) found.push(position)
+      return found.length === 0 ? null : (newestFirst ? Math.max : Math.min)(...found)
     }),
 
   matchRows: (pks) => read("matchRows", () => ROW.all(matchSearchSql.matchRows, pks)),

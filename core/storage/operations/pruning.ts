@@ -9,6 +9,7 @@ import { matchCountSql } from "./match-counts.ts"
 import { MatchRemoval } from "./match-removal.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts, SWEPT_RECEIPT } from "./receipts.ts"
 import { heldFrom, runningRereads } from "./rereads.ts"
+import { type IsCritical, releaseSpared, spare } from "./spared-matches.ts"
 import { makeSweep, type Swept, sweptAt } from "./sweep.ts"
 
 export interface PruneInput {
@@ -22,6 +23,8 @@ export interface PruneInput {
   readonly actionRetention: number
   /** In feed items. */
   readonly feedRetention: number
+  /** Selects the monitors whose unacknowledged matches outlast the feed. By default, none. */
+  readonly isCritical?: IsCritical
   /** About how many rows one call may touch. A match is always removed with all its deliveries. */
   readonly limit: number
   /** Finds the alerts of receipts. Without it, addresses are taken as hex. */
@@ -113,13 +116,15 @@ function* trimFeed(
   bound: number,
   upTo: number,
   limit: number,
+  isCritical: IsCritical,
 ): Queries<number> {
   const found = yield* item.all(oldest, network, upTo, limit)
   const stays = found.findIndex(({ keptAt }) => keptAt >= bound)
   const items = stays === -1 ? found : found.slice(0, stays)
   const pks = items.map(({ pk }) => pk)
   yield* run(trim, pks)
-  yield* removal.among(pks)
+  const displaced = kind === "match" ? yield* spare(network, items, isCritical) : []
+  yield* removal.among([...new Set([...pks, ...displaced])])
   const newest = new Map(items.map(({ position, monitor }) => [monitor, position]))
   const kinds = Array.from(newest, () => kind)
   yield* run(pruneSql.putTrims, network, [...newest.keys()], kinds, [...newest.values()])
@@ -138,10 +143,19 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   const receipts = makeSweep(SWEPT_RECEIPT, receiptSql.sweepReceipts)
 
   /** Removes the matches that outlasted their feed items, as for a dead letter, or never had one. */
-  const sweepMatches = (network: string, removal: MatchRemoval, bound: number, limit: number, now: number) =>
+  const sweepMatches = (
+    network: string,
+    removal: MatchRemoval,
+    bound: number,
+    limit: number,
+    now: number,
+    isCritical: IsCritical,
+  ) =>
     matches(network, bound, limit, now, {
       *narrow(rows) {
-        const removed = yield* removal.among(rows.map(({ pk }) => pk))
+        const pks = rows.map(({ pk }) => pk)
+        yield* releaseSpared(pks, isCritical, now)
+        const removed = yield* removal.among(pks)
         return rows.filter(({ pk }) => removed.has(pk))
       },
     })
@@ -191,12 +205,12 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     const { id, checkpoint, feedPosition } = network
     if (checkpoint === null) return false
     const jobs = yield* runningRereads(id)
-    const { deferralKey, keepFrom = Infinity } = input
+    const { deferralKey, keepFrom = Infinity, isCritical = () => false } = input
     const deferred = deferralKey === undefined ? [] : yield* all<[number]>(pruneSql.oldestRecord, id, deferralKey)
     const held = [keepFrom, ...jobs.map(heldFrom), ...deferred.map(([primary]) => primary)]
     const bound = Math.min(checkpoint.primary - input.journalDepth, ...held)
     const removal = new MatchRemoval(network, jobs, bound)
-    const swept = yield* sweepMatches(id, removal, bound, input.limit, now)
+    const swept = yield* sweepMatches(id, removal, bound, input.limit, now, isCritical)
     let left = input.limit - ROWS_PER_MATCH * swept.over.length
     let removed = swept.over.length
     const remove = (count: number) => {
@@ -205,7 +219,8 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     }
     const upTo = feedPosition - input.feedRetention
     for (const kind of FEED) {
-      if (left > 0) remove(ROWS_PER_MATCH * (yield* trimFeed(id, removal, kind, bound, upTo, matchesIn(left))))
+      if (left > 0)
+        remove(ROWS_PER_MATCH * (yield* trimFeed(id, removal, kind, bound, upTo, matchesIn(left), isCritical)))
     }
     if (left > 0) remove(yield* removeAnchors(id, bound, left))
     if (left > 0) remove(yield* run(pruneSql.deleteAnswers, id, bound, left))

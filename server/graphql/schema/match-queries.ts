@@ -1,4 +1,3 @@
-import { searchProblem } from "../../../core/history/feed/search-term.ts"
 import {
   type AlertPage,
   Feed,
@@ -8,13 +7,12 @@ import {
 } from "../../../core/services/feed.ts"
 import type { MatchDelivery } from "../../../core/storage/storage.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
-import { invalid } from "../errors.ts"
 import { defined, pageSize } from "../input.ts"
 import { pacedList } from "../paced.ts"
 import { readPage } from "../run.ts"
+import { filterArgs, filterOf } from "./match-filter.ts"
 import { type MatchNode, MatchType } from "./match.ts"
 import { PageInfoType } from "./page-info.ts"
-import { severities, SeverityType } from "./severity.ts"
 
 interface MatchEdge {
   readonly cursor: string
@@ -83,20 +81,6 @@ const MatchHistoryType = builder.objectRef<MatchHistory>("MatchHistory").impleme
   }),
 })
 
-/** Throws INVALID for a text that names no single value. */
-const searchOf = (search: string | null | undefined) => {
-  const message = searchProblem(search ?? "")
-  if (message !== null) throw invalid([{ path: "search", message }])
-  return defined({ search })
-}
-
-/** Throws INVALID for a period that ends before it begins. */
-const periodOf = (since: Date | null | undefined, until: Date | null | undefined) => {
-  if (since != null && until != null && until < since)
-    throw invalid([{ path: "until", message: `is ${until.toISOString()}, which is before "since"; swap them` }])
-  return defined({ since: since?.getTime(), until: until?.getTime() })
-}
-
 builder.queryFields((t) => {
   const page = {
     network: t.arg.id({ required: false, description: "Only matches of this network." }),
@@ -115,31 +99,17 @@ builder.queryFields((t) => {
         ...page,
         last: t.arg.int({ required: false, description: "Reads the newest 1 to 1000 matches. It overrides `first`." }),
         before: t.arg.string({ required: false, description: "The `startCursor` of the page after this one." }),
-        search: t.arg.string({
+        ...filterArgs(),
+        acknowledged: t.arg.boolean({
           required: false,
           description:
-            "Only matches with this whole value anywhere in their event: a transaction's hash, an address, or an " +
-            "explorer's link to one. Hex and bech32 may be in any case. A blank text selects all.",
-        }),
-        since: t.arg({ type: "DateTime", required: false, description: "Only matches whose `time` is this or later." }),
-        until: t.arg({ type: "DateTime", required: false, description: "Only matches whose `time` is before this." }),
-        severity: t.arg({
-          type: [SeverityType],
-          required: false,
-          description: "Only matches of monitors that have one of these severities now. A deleted monitor has none.",
-        }),
-        includeRetracted: t.arg.boolean({
-          required: false,
-          defaultValue: false,
-          description: "Also shows retracted matches. One that became canonical again has an edge for each life.",
+            "Only acknowledged matches, or only the others. False also leaves out resolutions, and reminders without `update`.",
         }),
       },
-      resolve: (_, { first, last, after, search, since, until, severity, includeRetracted, ...rest }, context) => {
+      resolve: (_, { first, last, after, before, acknowledged, ...filter }, context) => {
         const request = {
-          ...defined({ ...rest, severity: severities(severity) }),
-          ...periodOf(since, until),
-          ...searchOf(search),
-          ...(includeRetracted === true && { includeRetracted }),
+          ...filterOf(filter),
+          ...defined({ before, acknowledged }),
           ...(last == null ? { first: pageSize(first) } : { last: pageSize(last, "last") }),
           after: after ?? null,
         }
