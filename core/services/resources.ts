@@ -109,7 +109,7 @@ export class Resources extends Context.Service<
       /** What `rewindNetwork` would retract for good, or send for the first time; nothing is stored or sent. */
       readonly previewRewind: (id: string, to: Cursor, options?: RewindOptions) => Change<RewindPreview>
       /** The extensions whose arguments whoever gives this input would choose. */
-      readonly pluginsFedBy: (input: CallerInput) => Effect.Effect<ReadonlyArray<string>, StorageError>
+      readonly pluginsFedBy: (input: CallerInput) => Effect.Effect<ReadonlyArray<string>, Conflict | StorageError>
       readonly rechecks: RecheckCommands["rechecks"]
       readonly recheckNetwork: RecheckCommands["recheckNetwork"]
       readonly cancelRecheck: RecheckCommands["cancelRecheck"]

@@ -37,7 +37,7 @@ import { checkRecords, type Effective, isAmong, type Progress, splitAt } from ".
 import { withSilences } from "../../rules/gates/silences.ts"
 import { makeSkippedReporter } from "./skipped.ts"
 import { StaleBatch } from "./stale-batch.ts"
-import { gapsIn } from "./suspended.ts"
+import { gapsIn, missedBreaches } from "./suspended.ts"
 
 /** Matches what the source emits, commits it, and enqueues the rows for the sink workers. */
 export interface Processor {
@@ -421,7 +421,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       records = []
     }
     if (!alerts.isUsed(monitors)) return
-    yield* alerts.late(monitors, matched.observations, batch.resume, onFound)
+    const overtaken = yield* alerts.late(monitors, matched.observations, batch.resume, onFound)
+    yield* skipped.note(monitors, missedBreaches(overtaken, monitors))
     yield* reportUndecodable(metrics, matched)
   })
 

@@ -33,3 +33,21 @@ export const gapsIn = (
     return from > to ? [] : [{ interest, from, to, count: to - from + 1, reason: GAP }]
   })
 }
+
+const BREACH =
+  "the predicate held while the monitor lacked its plugin, and that ended before an alert could fire. Look at it in a " +
+  "backtest, then disable and enable the monitor to clear this error"
+
+/** No recheck can repair such a range. */
+export const isMissedBreach = ({ reason }: SkippedRange): boolean => reason === BREACH
+
+/** A gate cannot fire for a hit that is older than what it has seen. One in a gap must not go unnoticed. */
+export const missedBreaches = (
+  overtaken: ReadonlyArray<{ readonly monitor: string; readonly cursor: Cursor }>,
+  monitors: ReadonlyMap<string, TrackedMonitor>,
+): ReadonlyArray<Skipped> =>
+  overtaken.flatMap(({ monitor, cursor: { primary } }) => {
+    const gap = gapOf(monitors.get(monitor)!)
+    const isInGap = gap !== undefined && gap.from <= primary && primary <= gap.to
+    return isInGap ? [{ interest: monitor, from: primary, to: primary, count: 1, reason: BREACH }] : []
+  })

@@ -143,6 +143,12 @@ export class Fold {
     this.#write(series, { ...EMPTY, series: series.id, key, cursor, seen: cursor, since })
   }
 
+  /** Whether `observe` ignores it for a newer observation, although no alert of its key is firing. */
+  isOvertaken(series: OpenSeries, { key, cursor }: Observation): boolean {
+    const stored = this.#stored.get(nameOfKey({ series: series.id, key }))
+    return stored?.firing === null && isAfter(stored.seen, cursor)
+  }
+
   observe(series: OpenSeries, observation: Observation): void {
     const { key, cursor } = observation
     if (series.keyLists?.hasKey(key) === false) return

@@ -17,7 +17,7 @@ import { waitFor } from "../../support/wait.ts"
 const worth = (result: string, returns = "uint256") => `import { evmFunction } from "blockwatcher/plugins/evm-rpc"
 export default evmFunction({ signature: "function worth(uint256 n) returns (${returns})", run: async ([n]) => ${result} })`
 
-const setUp = Effect.fnUntraced(function* (code: string, address: unknown = addressOf(1)) {
+const setUp = Effect.fnUntraced(function* (code: string, address: unknown = addressOf(1), gate?: { type: "edge" }) {
   const chain = new SimulatedChain().mine(1, [created(1)])
   const node = yield* simulatedNode(chain)
   const [folder, path] = [yield* temporaryFolder, yield* databaseFile]
@@ -31,7 +31,14 @@ const setUp = Effect.fnUntraced(function* (code: string, address: unknown = addr
   const reads = { usd: { plugin: "worth", args: ["$args.value"] } }
   const monitors = [
     { id: "plain", network: "test", selector, sinks: [] },
-    { id: "usd", network: "test", selector: { ...selector, address, reads }, predicate: "reads.usd > 0", sinks: ["s"] },
+    {
+      id: "usd",
+      network: "test",
+      selector: { ...selector, address, reads },
+      predicate: "reads.usd > 0",
+      ...(gate && { gate }),
+      sinks: ["s"],
+    },
   ]
   const options = { path, plugins: [evmRpc], pluginDirectories: [folder], reloadPlugins: true }
   const pay = (value: number) => chain.mine(1, [transfer(1, 2, 3, value)]).head.number
@@ -110,6 +117,23 @@ describe.concurrent("a monitor whose function", () => {
       )
       yield* receives(1, 2, 3)
       yield* shows(runtime, /^$/)
+    }),
+  )
+
+  it.live("was missing still reports a breach that began and ended meanwhile", () =>
+    Effect.gen(function* () {
+      const { start, restart, write, remove, pay, passes, receives } = yield* setUp(worth("n"), addressOf(1), {
+        type: "edge",
+      })
+      yield* Effect.scoped(Effect.flatMap(start, (runtime) => passes(runtime, 0)))
+      remove()
+      pay(5)
+      yield* Effect.scoped(Effect.flatMap(restart, (runtime) => passes(runtime, 0)))
+      yield* write(worth("n"))
+      pay(0)
+      const runtime = yield* restart
+      // On a slow machine, the recheck can come before the newest block.
+      yield* Effect.race(shows(runtime, /^block 3 was skipped: the predicate held[^;]*$/), receives(5, 0))
     }),
   )
 

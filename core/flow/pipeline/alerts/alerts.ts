@@ -263,7 +263,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       )
     }, Effect.provideContext(services)),
 
-    /** Folds and commits late observations. */
+    /** Folds and commits late observations. Returns the hits of `edge` gates that came too late to fire. */
     late: Effect.fnUntraced(function* (
       all: Monitors,
       observations: ReadonlyArray<Observation>,
@@ -272,6 +272,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     ) {
       yield* beginLate(all, observations)
       const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
+      const overtaken: Array<Observation> = []
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]
         const observed = [...new Set(items.map(({ monitor }) => monitor))]
@@ -280,9 +281,15 @@ export const makeAlerts = Effect.fnUntraced(function* (
           yield* readStates(open, items),
           payloads.map((payload) => JSON.parse(payload)),
         )
-        for (const observation of items.filter(isObservation)) fold.observe(open.get(observation.monitor)!, observation)
+        for (const observation of items.filter(isObservation)) {
+          const series = open.get(observation.monitor)!
+          if (series.gate.gate.type === "edge" && isHit(observation) && fold.isOvertaken(series, observation))
+            overtaken.push(observation)
+          fold.observe(series, observation)
+        }
         if (fold.hasChanges) yield* commitLate({ anchors, matches: [], alerts: fold.take() }, onFound)
       }
+      return overtaken
     }, Effect.provideContext(services)),
   }
 })

@@ -2,6 +2,7 @@ import { Clock, Effect, Result, Stream } from "effect"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { withReadOnlyAnswers } from "../../../../flow/pipeline/answers.ts"
 import { skippedOfMonitor } from "../../../../flow/pipeline/skipped.ts"
+import { isMissedBreach } from "../../../../flow/pipeline/suspended.ts"
 import type { LateBatch, RecheckedPiece } from "../../../../plugin/contract/source.ts"
 import { heldFrom } from "../../../../storage/operations/rereads.ts"
 import type { Recheck, RecheckPlan } from "../../../../storage/storage.ts"
@@ -173,7 +174,10 @@ const forgetSkipped = Effect.fnUntraced(function* ({ monitors }: RecheckPlan, pr
   const repaired = (yield* SupervisedNetwork).catalog
     .enabledMonitorsOf(network)
     .flatMap(({ active }) => (Result.isSuccess(active) ? [active.success.compiled] : []))
-    .filter(({ id, skipped }) => checked.has(id) && skipped.forget((blocks) => progress.hasChecked(id, blocks)))
+    .filter(
+      ({ id, skipped }) =>
+        checked.has(id) && skipped.forget((blocks) => !isMissedBreach(blocks) && progress.hasChecked(id, blocks)),
+    )
   if (repaired.length > 0) yield* storage.putSkipped(owner, repaired.map(skippedOfMonitor))
 })
 
