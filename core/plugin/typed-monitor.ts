@@ -4,7 +4,8 @@ import { type Input, withoutBigints } from "../model/input.ts"
 import type { Severity } from "../model/message.ts"
 import { type Problem, under } from "../model/problem.ts"
 import { MonitorDefinition } from "../model/resource.ts"
-import { decodeConfig } from "./config/decode-config.ts"
+import { decodeSelector } from "./config/decode-selector.ts"
+import type { FindExtension } from "./contract/extension.ts"
 import type { SourcePlugin } from "./contract/source.ts"
 
 type Written = Omit<typeof MonitorDefinition.Encoded, "severity"> & { readonly severity?: Severity | null | undefined }
@@ -33,6 +34,8 @@ export type MonitorOf<Options, Payload> = TypedMonitor<
 export interface MonitorTyping<Selector> extends Pick<SourcePlugin<unknown, Selector>, "selector" | "describe"> {
   /** What tells apart the events of a valid selector. By default, they have the selector's `kind`. */
   readonly variants?: (selector: Selector) => Variants
+  /** The extensions that the options hold. No runtime has loaded any yet. */
+  readonly findExtension?: FindExtension
 }
 
 type SchemaResult<A> = Result.Result<Schema.Codec<A, any>, ReadonlyArray<Problem>>
@@ -56,7 +59,7 @@ export const typedMonitor = <Selector>(
   const selector = { ...Record.filter(given, (_, key) => !isOfMonitor(key)), ...tag }
   const monitor = { ...Record.filter(given, (_, key) => isOfMonitor(key)), selector } as unknown as TypedMonitor<never>
   const read = (): SchemaResult<unknown> =>
-    Result.flatMap(decodeConfig(source.selector, selector), (decoded) => {
+    Result.flatMap(decodeSelector(source, selector), (decoded) => {
       const described = source.describe(decoded)
       if ("problems" in described) return Result.fail(described.problems)
       const variants = source.variants?.(decoded) ?? new Map([["", [tag]]])

@@ -18,6 +18,9 @@ interface Compiled {
   readonly lists: LogLists | null
 }
 
+/** What tells whether an answer may lack logs. */
+export type WantedLogs = Pick<LogRouting, "filters" | "expectedValues" | "misses">
+
 /** Compiles log interests. `followed` are the factories whose children are known. */
 export const compileLogs = (
   wanted: ReadonlyArray<{ readonly id: string; readonly watched: WatchedEvents }>,

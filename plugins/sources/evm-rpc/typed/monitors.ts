@@ -2,36 +2,42 @@ import { type Exactly, type MonitorOf, typedMonitor } from "../../../../core/plu
 import { describeSelector, Selector } from "../selectors/selector.ts"
 import type { CallOptions, EventOptions, OptionsOf } from "./options.ts"
 import type { EvmBlock, EvmCall, EvmEvent, EvmNativeTransfer, EvmState, EvmTransaction } from "./payloads.ts"
+import { withNamedPlugins } from "./plugins.ts"
 import { variantsOf, withNamedItems } from "./signatures.ts"
 
 const typing = { selector: Selector, describe: describeSelector, variants: variantsOf }
 
+const monitorOf = (kind: Selector["kind"], options: object) => {
+  const { named, find } = withNamedPlugins(options)
+  return typedMonitor({ ...typing, findExtension: find }, kind, named)
+}
+
 /** A monitor of logs. `event` is a signature or several; with `abi`, it is a name or several. */
 export const evmEvent = <const Options extends object>(
   options: Exactly<Options, EventOptions<Options>>,
-): MonitorOf<Options, EvmEvent<Options>> => typedMonitor(typing, "event", withNamedItems("event", options))
+): MonitorOf<Options, EvmEvent<Options>> => monitorOf("event", withNamedItems("event", options))
 
 /** A monitor of calls. `function` is a signature or several; with `abi`, it is a name or several. */
 export const evmCall = <const Options extends object>(
   options: Exactly<Options, CallOptions<Options>>,
-): MonitorOf<Options, EvmCall<Options>> => typedMonitor(typing, "call", withNamedItems("function", options))
+): MonitorOf<Options, EvmCall<Options>> => monitorOf("call", withNamedItems("function", options))
 
 /** A monitor of transactions. */
 export const evmTransaction = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"transaction">>,
-): MonitorOf<Options, EvmTransaction<Options>> => typedMonitor(typing, "transaction", options)
+): MonitorOf<Options, EvmTransaction<Options>> => monitorOf("transaction", options)
 
 /** A monitor of payments in the chain's own coin. */
 export const evmNativeTransfer = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"native_transfer">>,
-): MonitorOf<Options, EvmNativeTransfer<Options>> => typedMonitor(typing, "native_transfer", options)
+): MonitorOf<Options, EvmNativeTransfer<Options>> => monitorOf("native_transfer", options)
 
 /** A monitor of every block. */
 export const evmBlock = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"block">>,
-): MonitorOf<Options, EvmBlock> => typedMonitor(typing, "block", options)
+): MonitorOf<Options, EvmBlock> => monitorOf("block", options)
 
 /** A monitor that samples the state of contracts. */
 export const evmState = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"state">>,
-): MonitorOf<Options, EvmState<Options>> => typedMonitor(typing, "state", options)
+): MonitorOf<Options, EvmState<Options>> => monitorOf("state", options)

@@ -4,8 +4,21 @@ import type { ArgumentFilter } from "../selectors/argument-filter.ts"
 import type { Selector } from "../selectors/selector.ts"
 import type { ItemKind } from "../selectors/signatures.ts"
 import type { At, ByName, Each, Item, ItemsIn, Selected } from "./abi.ts"
+import type { EvmFunction } from "./function.ts"
 
-export type OptionsOf<Kind> = MonitorOptions<Extract<typeof Selector.Encoded, { readonly kind: Kind }>>
+/** In place of its name, `plugin` takes the function itself, which has the types. */
+type OrFunction<Read> =
+  Read extends ReadonlyArray<unknown>
+    ? Read
+    : { [K in keyof Read]: K extends "plugin" ? Read[K] | EvmFunction : Read[K] }
+
+type EachOrFunction<Reads> = { [Name in keyof Reads]: OrFunction<Reads[Name]> }
+
+type WithFunctions<Keys> = {
+  [K in keyof Keys]: K extends "reads" ? EachOrFunction<Keys[K]> : K extends "each" ? OrFunction<Keys[K]> : Keys[K]
+}
+
+export type OptionsOf<Kind> = MonitorOptions<WithFunctions<Extract<typeof Selector.Encoded, { readonly kind: Kind }>>>
 
 type OneOrMore<A> = A | ReadonlyArray<A>
 

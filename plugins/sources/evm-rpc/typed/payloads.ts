@@ -52,17 +52,21 @@ type AnnouncedCall = {
   readonly token: Token
 }
 
-type ReadValue<Read> = Read extends { readonly function: infer Signature }
-  ? Returned<ItemOf<Signature>>
-  : Read extends { readonly storage: string }
-    ? "type" extends keyof Read
-      ? ValueOf<Read>
-      : Hex
-    : Read extends { readonly delegate: string }
-      ? Address
-      : Read extends { readonly balance: string } | { readonly code: string } | { readonly nonce: string }
-        ? bigint
-        : unknown
+/** A read of the function of a contract or of a plugin. */
+type Calling<Signature> = { readonly function: Signature } | { readonly plugin: { readonly signature: Signature } }
+
+type ReadValue<Read> =
+  Read extends Calling<infer Signature>
+    ? Returned<ItemOf<Signature>>
+    : Read extends { readonly storage: string }
+      ? "type" extends keyof Read
+        ? ValueOf<Read>
+        : Hex
+      : Read extends { readonly delegate: string }
+        ? Address
+        : Read extends { readonly balance: string } | { readonly code: string } | { readonly nonce: string }
+          ? bigint
+          : unknown
 
 /** A read is null if it reverts, or if its answer does not decode. */
 type Reads<Written> = Flat<{ [Name in keyof Written]: ReadValue<Written[Name]> | null }>
@@ -207,7 +211,7 @@ type Key<Members> = Members extends {
   readonly factory: { readonly event: infer Signature; readonly param: infer Name }
 }
   ? AsKey<At<At<Decoded<ItemOf<Signature>>, "args">, Name>>
-  : Members extends { readonly function: infer Signature }
+  : Members extends Calling<infer Signature>
     ? AsKey<MemberOf<Returned<ItemOf<Signature>>>>
     : Members extends List | { readonly list: string }
       ? string

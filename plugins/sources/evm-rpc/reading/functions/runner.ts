@@ -16,7 +16,7 @@ import {
 import { servedHeader } from "../details/retries.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import { encodeResult } from "./result.ts"
-import { Session } from "./session.ts"
+import { orUnread, Session } from "./session.ts"
 
 /** The time of one run without its waits for nodes, which depend on their rate limit. */
 export const OWN_TIME_MS = 10_000
@@ -25,6 +25,9 @@ export const LIMITS = { timeoutMs: 300_000, maxRequests: 100 }
 
 /** For one block. */
 const RUNS_AT_ONCE = 8
+
+/** After this many in a row, the other runs of an attempt fail too. Otherwise thousands would keep the error back for hours. */
+const MAX_HANGS = 2 * RUNS_AT_ONCE
 
 export interface FunctionHost {
   readonly chainId: number
@@ -52,7 +55,7 @@ export class FunctionRunner {
   }
 
   /**
-   * Answers requests that have a `plugin`, at exactly this block.
+   * Answers requests of one `plugin`, at exactly this block.
    *
    * @param around wraps each run
    */
@@ -61,10 +64,17 @@ export class FunctionRunner {
     requests: ReadonlyArray<StateRequest>,
     around: AroundRun = (_, run) => run,
   ): Effect.Effect<StateAnswers, SourceRefused> {
+    let hangs: ReadonlyArray<Unread> = []
     const runOne = (request: StateRequest) =>
-      this.#run(request.plugin!, block, request).pipe(
-        Effect.catch((why) => ("_tag" in why ? Effect.fail(why) : Effect.succeed(allUnread([request], why)))),
-      )
+      Effect.gen({ self: this }, function* () {
+        if (hangs.length >= MAX_HANGS) return allUnread([request], hangs[0]!)
+        const state = yield* this.#run(request.plugin!, block, request).pipe(
+          Effect.catch((why) => ("_tag" in why ? Effect.fail(why) : Effect.succeed(allUnread([request], why)))),
+        )
+        const why = state.unread.get(request.key)
+        hangs = why?.hasHung === true ? [...hangs, why] : []
+        return state
+      })
     return Effect.forEach(requests, (one) => around(one, runOne(one)), { concurrency: RUNS_AT_ONCE }).pipe(
       Effect.map(joinStates),
     )
@@ -104,7 +114,7 @@ export class FunctionRunner {
 
   #timeOf(block: BlockId): Effect.Effect<number, Unread | SourceRefused> {
     return servedHeader(this.#nodes, block).pipe(
-      Effect.catchTag("RpcFailure", ({ reason }) => Effect.fail(temporarily(reason))),
+      orUnread,
       Effect.flatMap(({ timestamp }) =>
         timestamp === null ? Effect.fail(temporarily("the block has no timestamp")) : Effect.succeed(timestamp),
       ),

@@ -8,7 +8,9 @@ import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { functionFailure, type StateRequest, temporarily, type Unread } from "../../selectors/reads/request.ts"
 import type { Log } from "../../wire/logs.ts"
 import { blockByNumber, headerOrNull, lacks } from "../block-reads.ts"
+import { servedHeader } from "../details/retries.ts"
 import { logsOfRange } from "../logs/log-reads.ts"
+import { logsOfHeaders } from "../logs/near-head.ts"
 import type { Range } from "../range-reads.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import { readState } from "../state/reader.ts"
@@ -78,9 +80,7 @@ export class Session {
     const round = Effect.all([
       this.#answer(this.#states, (requests) => this.#readStates(requests)),
       this.#answer(this.#calls, (calls) => this.#onFork((node) => sendCalls(node, calls))),
-      this.#answer(this.#logs, (queries) =>
-        this.#onFork((node) => Effect.forEach(queries, (one) => logsOf(node, one))),
-      ),
+      this.#answer(this.#logs, (queries) => Effect.forEach(queries, (one) => this.#readLogs(one))),
     ])
     return Effect.gen({ self: this }, function* () {
       yield* this.#asked.await
@@ -129,6 +129,24 @@ export class Session {
     })
   }
 
+  readonly #readLogs = Effect.fnUntraced(function* (
+    this: Session,
+    { from, to, ...filter }: Range & LogFilter,
+  ): Effect.fn.Return<ReadonlyArray<Log>, Unread | SourceRefused> {
+    const [filters, last] = [[filter], Math.min(to, this.block.number - 1)]
+    const earlier =
+      from > last ? [] : (yield* this.#onFork((node) => logsOfRange(node, from, last, filters, null))).logs
+    if (last === to) return earlier
+    // A node may have the header of a new block before its logs.
+    const wanted = { filters, expectedValues: 0, misses: () => false }
+    const { logs } = yield* orUnread(
+      Effect.flatMap(servedHeader(this.#nodes, this.block), (header) =>
+        logsOfHeaders(this.#nodes, [header], wanted, null),
+      ),
+    )
+    return [...earlier, ...logs]
+  })
+
   /** Reads from a node that has the block both before and afterwards. */
   #onFork<A>(read: (node: RpcNode) => Effect.Effect<A, RpcFailure>): Answering<A> {
     const { number, hash } = this.block
@@ -138,11 +156,12 @@ export class Session {
     })
     const ask = (node: RpcNode) =>
       hasBlock(node).pipe(Effect.andThen(Effect.mapError(read(node), withoutBlame)), Effect.tap(hasBlock(node)))
-    return this.#nodes
-      .use(ask, { from: number })
-      .pipe(Effect.catchTag("RpcFailure", ({ reason }) => Effect.fail(temporarily(reason))))
+    return orUnread(this.#nodes.use(ask, { from: number }))
   }
 }
+
+export const orUnread = <A>(read: Effect.Effect<A, RpcFailure | SourceRefused>): Answering<A> =>
+  Effect.catchTag(read, "RpcFailure", ({ reason }) => Effect.fail(temporarily(reason)))
 
 /** Refusing a function's call must not bench a node that serves blocks and logs. */
 const withoutBlame = (failure: RpcFailure): RpcFailure =>
@@ -154,6 +173,3 @@ const sendCalls = Effect.fnUntraced(function* ({ client }: RpcNode, calls: Reado
   if (refused === undefined) return results
   return yield* client.failure("missing", `${refused.method}: the node does not have what was asked for`)
 })
-
-const logsOf = (node: RpcNode, { from, to, ...filter }: Range & LogFilter) =>
-  Effect.map(logsOfRange(node, from, to, [filter], null), ({ logs }) => logs)

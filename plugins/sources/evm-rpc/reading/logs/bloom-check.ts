@@ -1,5 +1,5 @@
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
-import type { LogRouting } from "../../routing/log-routing.ts"
+import type { WantedLogs } from "../../routing/log-routing.ts"
 import type { LogTraits } from "../../rpc/nodes.ts"
 import { Bloom, bloomBits, type BloomBits } from "../../wire/bloom.ts"
 import type { Header } from "../../wire/header.ts"
@@ -9,7 +9,7 @@ import type { Log } from "../../wire/logs.ts"
 const BY_CHANCE = 0.1
 
 /** Whether the bloom announces wanted logs that did not come, and is too sparse to do so by chance. */
-export const probablyLacksLogs = ({ bloom }: Header, logs: ReadonlyArray<Log>, routing: LogRouting): boolean =>
+export const probablyLacksLogs = ({ bloom }: Header, logs: ReadonlyArray<Log>, routing: WantedLogs): boolean =>
   bloom !== null && routing.expectedValues * new Bloom(bloom).byChance <= BY_CHANCE && routing.misses(bloom, logs)
 
 const filterBits = new WeakMap<LogFilter, ReadonlyArray<BloomBits>>()
@@ -28,7 +28,7 @@ export const admits = (bloom: Bloom, filter: LogFilter): boolean => {
 export const possiblyLacksLogs = (
   block: Header,
   logs: ReadonlyArray<Log>,
-  routing: LogRouting,
+  routing: WantedLogs,
   traits: LogTraits,
 ): boolean => {
   const { filters } = routing

@@ -1,7 +1,7 @@
 import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../../core/plugin/index.ts"
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
-import type { LogRouting } from "../../routing/log-routing.ts"
+import type { WantedLogs } from "../../routing/log-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
@@ -49,22 +49,22 @@ const LATE_BLOCKS = 16
 const readsWhole = ({ logs }: RpcNode): boolean => logs.unprovenScore > UNPROVEN.readWhole && !logs.needsFilter
 
 /** The filters with which to ask this node for new blocks. */
-export const filtersAtHead = (node: RpcNode, { filters }: LogRouting): ReadonlyArray<LogFilter> =>
+export const filtersAtHead = (node: RpcNode, { filters }: WantedLogs): ReadonlyArray<LogFilter> =>
   filters.length > 0 && readsWhole(node) ? UNFILTERED : filters
 
 const byBlock = (logs: ReadonlyArray<Log>) => Map.groupBy(logs, ({ block }) => block)
 
-const wanted = (logs: ReadonlyArray<Log>, { filters }: LogRouting): ReadonlyArray<Log> =>
+const wanted = (logs: ReadonlyArray<Log>, { filters }: WantedLogs): ReadonlyArray<Log> =>
   logs.filter((log) => filters.some((filter) => passes(filter, log)))
 
-const readFiltered = (node: RpcNode, blocks: ReadonlyArray<Header>, { filters }: LogRouting) =>
+const readFiltered = (node: RpcNode, blocks: ReadonlyArray<Header>, { filters }: WantedLogs) =>
   Effect.flatMap(logsOfBlocks(node, blocks, filters), (logs) => renumber(node, logs))
 
 /** All logs of the blocks; only the wanted ones if the node insists on a filter. */
 const readWhole = Effect.fnUntraced(function* (
   node: RpcNode,
   blocks: ReadonlyArray<Header>,
-  routing: LogRouting,
+  routing: WantedLogs,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   if (node.logs.needsFilter) return yield* readFiltered(node, blocks, routing)
   const whole = yield* Effect.result(logsOfBlocks(node, blocks, UNFILTERED))
@@ -76,7 +76,7 @@ const readWhole = Effect.fnUntraced(function* (
 })
 
 /** The blocks for which neither the header nor the answer rules out that logs are missing. */
-const unprovenBlocks = (blocks: ReadonlyArray<Header>, { logs, by }: AnsweredLogs, routing: LogRouting) => {
+const unprovenBlocks = (blocks: ReadonlyArray<Header>, { logs, by }: AnsweredLogs, routing: WantedLogs) => {
   const answered = byBlock(logs)
   return blocks.filter((block) => {
     const own = answered.get(block.number) ?? []
@@ -94,7 +94,7 @@ const including = ({ address, topics }: LogFilter, log: Log): LogFilter => ({
 const readWithKnownLog = Effect.fnUntraced(function* (
   node: RpcNode,
   block: Header,
-  { filters }: LogRouting,
+  { filters }: WantedLogs,
 ): Effect.fn.Return<ReceiptLogs, RpcFailure> {
   const sample = yield* sampleReceipts(node, block)
   if (typeof sample === "string" || sample.length === 0) return sample
@@ -107,7 +107,7 @@ const readWithKnownLog = Effect.fnUntraced(function* (
 const explainEmpty = Effect.fnUntraced(function* (
   node: RpcNode,
   block: Header,
-  routing: LogRouting,
+  routing: WantedLogs,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   const traits = node.logs
   let receipts = yield* logsInReceipts(node, block)
@@ -146,7 +146,7 @@ const readAgain = Effect.fnUntraced(function* (
   nodes: Nodes,
   blocks: ReadonlyArray<Header>,
   first: AnsweredLogs,
-  routing: LogRouting,
+  routing: WantedLogs,
 ) {
   let logs = wanted(first.logs, routing)
   const count = logs.length
@@ -189,7 +189,7 @@ const readAgain = Effect.fnUntraced(function* (
 export const logsOfHeaders = Effect.fnUntraced(function* (
   nodes: Nodes,
   blocks: ReadonlyArray<Header>,
-  routing: LogRouting,
+  routing: WantedLogs,
   known: AnsweredLogs | null,
 ): Effect.fn.Return<BlockLogs, RpcFailure | SourceRefused> {
   if (routing.filters.length === 0) return { logs: [], by: null }
