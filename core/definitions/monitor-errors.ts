@@ -10,9 +10,9 @@ export const joined = (texts: ReadonlyArray<string | null | undefined>): string 
 export const errorsWithoutWaits = ({ active, suspended, error }: MonitorEntry): ReadonlyArray<string> => {
   if (Result.isFailure(active)) return active.failure.map(problemText).concat(suspended?.skipped.error ?? [])
   const { findings, skipped, lists } = active.success.compiled
-  return [error, ...findings.problems("error"), skipped.error, ...(lists?.errors.values() ?? [])].filter(
-    (text) => text !== null,
-  )
+  // The source may have reported the cause of a dead letter or a skip while it still retried.
+  const found = findings.problems("error").filter((text) => ![error, skipped.error].some((one) => one?.endsWith(text)))
+  return [error, ...found, skipped.error, ...(lists?.errors.values() ?? [])].filter((text) => text !== null)
 }
 
 /** A monitor's `error`: why it misses events, and what it waits for. */

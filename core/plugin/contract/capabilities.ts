@@ -28,6 +28,8 @@ export interface RecheckRequest<Selector> extends Pick<Resume, "anchors" | "reco
   readonly interests: InterestSet<Selector>
   /** What runs have stored. Its `put` stores nothing. */
   readonly answers?: Answers
+  /** Does store, for an answer that could differ when it is read again. */
+  readonly keep?: Answers["put"]
 }
 
 /** One piece of a recheck: the primaries after the previous piece, up to and including `to`. */

@@ -1,6 +1,7 @@
 import { Effect, type Scope, Stream } from "effect"
+import type { Answers } from "../contract/answers.ts"
 import type { Located } from "../contract/locate.ts"
-import type { Source, SourceRun } from "../contract/source.ts"
+import type { RecheckRequest, Source, SourceRun } from "../contract/source.ts"
 import { awaitable } from "./awaitable.ts"
 import { callHook, memberOf, streamHook } from "./call.ts"
 import { asDefect, asRunError, asSourceError } from "./failures.ts"
@@ -10,17 +11,19 @@ import * as shapes from "./source-shapes.ts"
 
 const ask = (hook: string, expected: Shape, call: () => unknown) => callHook(hook, call, asSourceError, expected)
 
-const read = <Request extends Pick<SourceRun<unknown>, "answers" | "waiting">>(
+const read = <Request extends Pick<SourceRun<unknown>, "answers" | "waiting"> & Pick<RecheckRequest<unknown>, "keep">>(
   hook: string,
   expected: Shape,
   request: Request,
   call: (request: Request) => unknown,
 ) =>
   Effect.map(Effect.context<never>(), (services) => {
-    const { answers, waiting } = request
+    const { answers, keep, waiting } = request
+    const expose = (plain: Answers) => exposeAnswers(plain, (effect) => awaitable(effect, services))
     const given = {
       ...request,
-      ...(answers && { answers: exposeAnswers(answers, (effect) => awaitable(effect, services)) }),
+      ...(answers && keep && { keep: expose({ ...answers, put: keep }).put }),
+      ...(answers && { answers: expose(answers) }),
       ...(waiting && { waiting: (reason: unknown) => awaitable(waiting(reasonOf(reason)), services) }),
     }
     return streamHook(hook, () => call(given), asSourceError, expected)

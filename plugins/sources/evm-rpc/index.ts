@@ -121,7 +121,8 @@ export default SourcePlugin.make({
       fingerprint,
       inspect,
       forecast: (interests) => forecast(chain, config, interests),
-      recheck: (request) => rereads.afterDeferrals(request, (part) => recheckChain(chainWith(part.answers), part)),
+      recheck: (request) =>
+        rereads.afterDeferrals(request, (part) => recheckChain({ ...chainWith(part.answers), keep: part.keep }, part)),
     }
   }),
 })

@@ -52,21 +52,21 @@ const interestsFor = (stored: Lists, entries: Entries, monitors: ReadonlyArray<A
   })
 }
 
-const readsPeers = ({ active: { peers = [] } }: Affected): boolean => peers.length > 0
+const mayWait = ({ active: { peers = [], extensions = [] } }: Affected): boolean => peers.length + extensions.length > 0
 
 type Range = { readonly from: number; readonly to: number }
 type IsNew = (event: SourceEvent, monitor: Affected) => boolean
 
 /**
  * Scans committed primaries for the monitors that these entries affect, and returns when their matches are stored. Storage
- * leaves out the matches that it has. Monitors that read other networks come last, because they may have to wait.
+ * leaves out the matches that it has. Monitors that read other networks or extensions come last, because they may have to wait.
  *
  * @param isNew whether an event may be new to a monitor
  */
 export const readAgain = (running: RunningSource, entries: Entries, range: Range, isNew: IsNew = () => true) =>
   Effect.andThen(
-    readFor((monitor) => !readsPeers(monitor), running, entries, range, isNew),
-    readFor(readsPeers, running, entries, range, isNew),
+    readFor((monitor) => !mayWait(monitor), running, entries, range, isNew),
+    readFor(mayWait, running, entries, range, isNew),
   )
 
 const readFor = Effect.fnUntraced(function* (

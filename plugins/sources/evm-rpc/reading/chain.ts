@@ -29,11 +29,14 @@ export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 export interface Chain {
   /** What was read earlier and stored, because nodes drop it. */
   readonly answers: Answers
+  /** Stores the values of functions in a recheck, whose `answers` store nothing. */
+  readonly keep?: Answers["put"] | undefined
   readonly nodes: Nodes
   readonly peers: Peers
   readonly functions: FunctionRunner
   /** The values of functions that are being computed, by block hash and key. Each ends with the failures of its read. */
   readonly computing: Map<string, Deferred.Deferred<StateAnswers["unread"]>>
+  /** Wraps each run of a function. `awaited` sets it to the next one. */
   readonly aroundRun?: AroundRun
   readonly aroundAwaitedRun: AroundRun
   /** Is told the answers of reads. Only that of a run reports anything. */

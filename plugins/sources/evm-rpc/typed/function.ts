@@ -42,11 +42,16 @@ export interface EvmFunction<Signature extends string = string> extends Extensio
 }
 
 /** Defines a plugin that monitors read like a contract's function. Make the result the file's default export. */
-export const evmFunction = <const Signature extends string, SecretName extends string = never>({
+export const evmFunction = <
+  const Signature extends string,
+  SecretName extends string = never,
+  // Without it, the compiler would widen a returned tuple before it knows the signature.
+  const Result extends ResultOf<ItemOf<Signature>> = ResultOf<ItemOf<Signature>>,
+>({
   signature,
   secrets,
   run,
-}: EvmFunctionDefinition<Signature, SecretName, ResultOf<ItemOf<Signature>>>): EvmFunction<Signature> => {
+}: EvmFunctionDefinition<Signature, SecretName, Result>): EvmFunction<Signature> => {
   const problems: Array<Problem> = []
   const parsed = parseFunction("signature", typeof signature === "string" ? signature : "", problems)
   if (parsed === null) throw new PluginRefused({ reason: `evmFunction: signature: ${problems[0]!.message}` })

@@ -1,6 +1,6 @@
 import { Clock, Effect, Result, Stream } from "effect"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
-import { withReadOnlyAnswers } from "../../../../flow/pipeline/answers.ts"
+import { withAnswers, withReadOnlyAnswers } from "../../../../flow/pipeline/answers.ts"
 import { skippedOfMonitor } from "../../../../flow/pipeline/skipped.ts"
 import { isMissedBreach } from "../../../../flow/pipeline/suspended.ts"
 import type { LateBatch, RecheckedPiece } from "../../../../plugin/contract/source.ts"
@@ -150,7 +150,9 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
   const to = Math.min(progress.to, lastRead(running))
   if (progress.next <= to) {
     const request = { from: progress.next, to, interests: running.interests(), ...(yield* running.recorded) }
-    yield* withReadOnlyAnswers(network, (answers) => Stream.runForEach(recheck({ ...request, answers }), take))
+    yield* withAnswers(({ put: keep }) =>
+      withReadOnlyAnswers(network, (answers) => Stream.runForEach(recheck({ ...request, answers, keep }), take)),
+    )
   }
   progress.advance(progress.to, "retracted during the recheck; the network reads these blocks again by itself")
 }, Effect.scoped)

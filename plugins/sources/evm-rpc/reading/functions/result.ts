@@ -1,5 +1,5 @@
 import { Predicate, Result } from "effect"
-import { encodeAbiParameters } from "viem/utils"
+import { encodeAbiParameters, isHex } from "viem/utils"
 import { topicOf } from "../../selectors/argument-filter.ts"
 import { itemType, type NamedParameter } from "../../wire/abi.ts"
 import { abiParameter } from "../../wire/decode.ts"
@@ -38,9 +38,12 @@ const checked = (path: string, parameter: NamedParameter, value: unknown): unkno
     return BigInt(String(value))
   }
   if (typeof value === "string" && value.length > 2 * MAX_ANSWER_BYTES) throw new RangeError(TOO_LARGE)
+  // `topicOf` would hash these.
+  if (typeof value === "string" && type === "string") return value
+  if (type === "bytes" && isHex(value) && value.length % 2 === 0) return value.toLowerCase()
   if ((typeof value !== "string" && typeof value !== "boolean") || "expected" in topicOf(parameter, value))
     throw misfit(type)
-  return typeof value === "string" && type !== "string" ? value.toLowerCase() : value
+  return typeof value === "string" ? value.toLowerCase() : value
 }
 
 /** What a contract with these outputs would answer, or why the value does not fit them. */

@@ -23,7 +23,8 @@ const once = Effect.fnUntraced(function* <E>(
   requests: Requests,
   compute: (requests: Requests) => Effect.Effect<StateAnswers, E>,
 ): Effect.fn.Return<StateAnswers, E> {
-  const { computing } = chain
+  const { computing, keep: put = chain.answers.put } = chain
+  const storing = { ...chain, answers: { ...chain.answers, put } }
   const idOf = ({ key }: StateRequest) => `${block.hash} ${key}`
   const answers = new Map<string, string | null>()
   const unread = new Map<string, Unread>()
@@ -36,7 +37,7 @@ const once = Effect.fnUntraced(function* <E>(
     const missing = own.filter(({ key }) => !known.has(key))
     if (missing.length === 0) return
     const state = yield* compute(missing)
-    if (state.answers.size > 0) yield* storeReads(chain, [{ block, known: new Map(state.answers) }])
+    if (state.answers.size > 0) yield* storeReads(storing, [{ block, known: new Map(state.answers) }])
     for (const [key, answer] of state.answers) answers.set(key, answer)
     for (const [key, why] of state.unread) unread.set(key, why)
   })

@@ -1,7 +1,8 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { parseAbi } from "viem"
-import { evmFunction } from "../../../../../plugins/sources/evm-rpc/index.ts"
+import { assertMonitor } from "../../../../../core/services/trials/assert-monitor.ts"
+import evmRpc, { evmFunction } from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
 import { listen } from "../../../../support/listen.ts"
@@ -41,6 +42,12 @@ describe("a read of a plugin's function", () => {
       assert.deepStrictEqual(events("a")[0].reads.w, { usd: "9", isLarge: false })
       assert.deepStrictEqual(events("b")[3].reads.w, { usd: "16", isLarge: true })
       yield* resources.explain("a", { block: 4 })
+      const items = yield* Stream.runCollect(resources.backtest(monitors[0], { from: 1, to: 4 }, { saveTest: true }))
+      assert.include(JSON.stringify(items.at(-1)), "isLarge")
+      const test = [{ args: { value: 5n }, reads: { n: 1n, w: { usd: 7n } }, expect: "match" }] as const
+      yield* Effect.promise(() =>
+        assertMonitor({ monitor: monitors[0] as any, plugins: [evmRpc, worth], events: test }),
+      )
       assert.deepStrictEqual(runs.toSorted(), [3n, 4n])
     }),
   )
@@ -58,13 +65,14 @@ describe("a read of a plugin's function", () => {
           run: async ([coin], { fetch }) => BigInt(await (await fetch(`${url}/${coin}`)).text()),
         }),
       ]
-      const now = { plugin: "price", args: ["$key"] }
+      const now = { plugin: "price", args: ["$key"], decimals: 2, unit: "USD" }
       const reads = { now, before: { ...now, blocks_ago: 1 } }
       const prices: any = monitor("prices", { kind: "state", every: 1, window: "1h", each: { plugin: "coins" }, reads })
-      const { events, resources } = yield* watch({ url: node.url }, [prices], { functions })
+      const { events, matches, resources } = yield* watch({ url: node.url }, [prices], { functions })
       yield* waitUntil("all are sampled", () => events("prices").length === 8)
       for (const { reads: values, previous } of events("prices").slice(2))
         assert.strictEqual(values.before, previous.reads.now)
+      assert.match((yield* resources.message(matches("prices")[0])).text, /^now of eth is 0\.\d+ USD/)
       const problemsOf = (definition: any) =>
         Effect.map(Stream.runCollect(resources.backtest(definition, { from: 1, to: 4 })), (items) =>
           items.findLast((item) => item._tag === "BacktestProgress")!.problems.join(),

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { encodeAbiParameters } from "viem"
 import type { SinkEvent } from "../../../../../core/index.ts"
 import evmMempool from "../../../../../plugins/sources/evm-mempool/index.ts"
-import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
+import evmRpc, { type EvmFunction } from "../../../../../plugins/sources/evm-rpc/index.ts"
 import type { ChainOptions } from "../../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
@@ -33,6 +33,7 @@ export const MEMBERS = {
 interface Options {
   readonly path?: string
   readonly journalDepth?: number
+  readonly functions?: ReadonlyArray<EvmFunction>
   /** Keys for the config of each network. */
   readonly net?: object
   readonly base?: object
@@ -57,11 +58,11 @@ export const twoChains = Effect.fnUntraced(function* (options: ChainOptions = {}
   })
   const start = Effect.fnUntraced(function* (
     monitors: ReadonlyArray<any>,
-    { path = ":memory:", journalDepth = 1024, ...of }: Options = {},
+    { path = ":memory:", journalDepth = 1024, functions = [], ...of }: Options = {},
   ) {
     const runtime = yield* startRuntime({
       path,
-      plugins: [evmRpc, evmMempool],
+      plugins: [evmRpc, evmMempool, ...functions],
       resources: {
         networks: [{ ...networkOf("net", of.net), journalDepth }, networkOf("base", of.base)],
         sinks: [{ id: "mine", deliver }],
