@@ -2,6 +2,7 @@ import { Lists } from "../flow/lists/lists.ts"
 import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { endOf, type SilenceDefinition } from "../model/routing.ts"
+import type { CompiledGate } from "../rules/gates/observation.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type MonitorEntry, MonitorTable } from "./monitor-table.ts"
 import { MonitorTotals } from "./monitor-totals.ts"
@@ -104,10 +105,24 @@ export class Catalog {
     return isLive ? this.effectiveSinks(definition) : null
   }
 
-  /** Of the silences that hold for a monitor and a sink at a time in ms, the one that ends last. */
-  silenceOf(monitor: MonitorDefinition, sink: string, now: number): Silence | undefined {
+  /** Null also if the monitor does not compile. */
+  gateOf(monitor: string): CompiledGate | null {
+    const active = this.monitors.get(monitor)?.active
+    return active?._tag === "Success" ? (active.success.compiled.gate ?? null) : null
+  }
+
+  /**
+   * Of the silences that hold for a monitor and a sink at a time in ms, the one that ends last.
+   * @param key as the monitor's gate stores it. Without it, only silences of the whole monitor count.
+   */
+  silenceOf(monitor: MonitorDefinition, sink: string, now: number, key?: string): Silence | undefined {
     if (this.silences.all.size === 0) return undefined
-    const silence = this.silences.of(monitor).find(({ sinks }) => sinks?.has(sink) ?? true)
+    const gate = key === undefined ? null : this.gateOf(monitor.id)
+    const silence = this.silences
+      .of(monitor)
+      .find(
+        ({ sinks, keys }) => (sinks?.has(sink) ?? true) && (keys === null || (gate !== null && keys.has(gate, key!))),
+      )
     return silence !== undefined && silence.end > now && this.isDestination(sink) ? silence : undefined
   }
 

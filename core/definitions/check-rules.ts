@@ -63,5 +63,19 @@ export const checkSilence = (
     sinks.isDestination(id)
       ? null
       : `sink "${id}" is not a destination, so it cannot be silenced: a silence holds only for messages to people`
-  return checked(definition, [...problems, ...(isExpired ? [past] : []), ...namedSinkProblems(input, sinks, refusal)])
+  const ofFaults =
+    definition?.faults === true && definition.match.keys !== undefined
+      ? [
+          {
+            path: "faults",
+            message: "cannot be combined with match.keys, because a fault has no key; remove one of them",
+          },
+        ]
+      : []
+  return checked(definition, [
+    ...problems,
+    ...ofFaults,
+    ...(isExpired ? [past] : []),
+    ...namedSinkProblems(input, sinks, refusal),
+  ])
 }

@@ -11,6 +11,7 @@ import {
   distinctSyntax,
   keyOfText,
   keySyntax,
+  parseKey,
 } from "../rules/gates/key.ts"
 import { type CompiledPredicate, compilePredicate, predicateSyntax } from "../rules/predicate/predicate.ts"
 import { limitOf } from "../rules/gates/resolve-gate.ts"
@@ -133,6 +134,7 @@ export const compileGate = (
   const expressions: GateExpressions = {
     keyOf: by?.keyOf ?? (() => ""),
     formatKey: by?.type.kind === "address" ? shape.address.format : (key) => key,
+    parseKey: (text) => (by === undefined ? null : parseKey(by.type, shape.address, text)),
     resolves: expression("resolves", compilePredicate)?.evaluate,
     repeatWhen: expression("repeatWhen", compilePredicate)?.evaluate,
     opens: expression("opens", compilePredicate)?.evaluate,

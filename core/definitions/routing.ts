@@ -1,3 +1,4 @@
+import { normalValue } from "../model/lists.ts"
 import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import {
@@ -7,6 +8,7 @@ import {
   sinksOfRoutes,
   withRoutedSinks,
 } from "../model/routing.ts"
+import type { GateExpressions } from "../rules/gates/observation.ts"
 import type { Stored } from "../storage/stored.ts"
 
 export type Rule = RouteDefinition | SilenceDefinition
@@ -65,18 +67,38 @@ export class Rules<D extends Rule, Summary, Resolved> {
 /** `of` gives the sinks that a monitor reaches. */
 export const makeRoutes = () => new Rules(sinksOfRoutes, withRoutedSinks)
 
+/** The keys of a silence. Each gate reads them by the type of its `by`. */
+export class SilencedKeys {
+  readonly written: ReadonlyArray<string>
+  readonly #parsed = new WeakMap<GateExpressions, ReadonlySet<string>>()
+
+  constructor(written: ReadonlyArray<string>) {
+    this.written = written
+  }
+
+  /** @param key as the gate stores it */
+  has(gate: GateExpressions, key: string): boolean {
+    if (!this.#parsed.has(gate))
+      this.#parsed.set(gate, new Set(this.written.flatMap((text) => gate.parseKey(text) ?? []).map(normalValue)))
+    return this.#parsed.get(gate)!.has(normalValue(key))
+  }
+}
+
 export interface Silence {
   readonly id: string
   /** In ms since 1970. */
   readonly end: number
   /** Null for every destination. */
   readonly sinks: ReadonlySet<string> | null
+  /** Null for all matches. */
+  readonly keys: SilencedKeys | null
 }
 
 const silenceOf = (definition: SilenceDefinition): Silence => ({
   id: definition.id,
   end: endOf(definition),
   sinks: definition.sinks === undefined ? null : new Set(definition.sinks),
+  keys: definition.match.keys === undefined ? null : new SilencedKeys(definition.match.keys),
 })
 
 /** `of` gives the silences that select a monitor, the one that ends last first. Some may have expired. */

@@ -1,3 +1,4 @@
+import { defang } from "../base/defang.ts"
 import { firstFew } from "../base/text.ts"
 import { MatchIndex } from "../model/match-index.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
@@ -11,14 +12,30 @@ export const quoted = (ids: ReadonlyArray<string>): string => firstFew(ids, MAX_
 const unknown = (key: string, kind: string, ids: ReadonlyArray<string>): ReadonlyArray<string> =>
   ids.length === 0 ? [] : [`match.${key}: there is no ${kind} ${quoted(ids)}`]
 
+const keysOf = (rule: Rule): ReadonlyArray<string> => ("until" in rule ? (rule.match.keys ?? []) : [])
+
+/** Keys may come from a chain. */
+const quotedKeys = (keys: Iterable<string>): string => quoted(Array.from(keys, (key) => defang(key, 130)))
+
 /** For each of these routes or silences, why it may not do what was meant. It takes at most one pass over the monitors. */
 export const ruleWarnings = (catalog: Catalog, rules: ReadonlyArray<Rule>): ReadonlyArray<ReadonlyArray<string>> => {
   if (rules.length === 0) return []
   const selecting = new Set<Rule>()
-  const index = new MatchIndex(rules, (found) => found.forEach((rule) => selecting.add(rule)))
+  /** The keys that no selected monitor can have. */
+  const unusable = new Map(rules.filter((rule) => keysOf(rule).length > 0).map((rule) => [rule, keysOf(rule)]))
+  const index = new MatchIndex(rules, (found) => {
+    for (const rule of found) selecting.add(rule)
+    return found.filter((rule) => unusable.has(rule))
+  })
   for (const { stored } of catalog.monitors.values()) {
-    if (selecting.size === rules.length) break
-    index.of(stored.definition)
+    if (selecting.size === rules.length && unusable.size === 0) break
+    for (const rule of index.of(stored.definition)) {
+      const gate = catalog.gateOf(stored.definition.id)
+      if (gate === null) continue
+      const left = unusable.get(rule)?.filter((key) => gate.parseKey(key) === null) ?? []
+      if (left.length === 0) unusable.delete(rule)
+      else unusable.set(rule, left)
+    }
   }
   return rules.map((rule) => {
     const { monitors = [], networks = [], labels } = rule.match
@@ -37,6 +54,9 @@ export const ruleWarnings = (catalog: Catalog, rules: ReadonlyArray<Rule>): Read
         networks.filter((id) => !catalog.networks.has(id)),
       ),
       ...(selecting.has(rule) || isForFaults ? [] : ["it selects no monitor"]),
+      ...(selecting.has(rule) && unusable.has(rule)
+        ? [`match.keys: no selected monitor has a gate whose "by" can be ${quotedKeys(unusable.get(rule)!)}`]
+        : []),
       ...(reachesNobody ? ["faults: they go only to destinations, such as slack, and none of its sinks is one"] : []),
       ...silenced.flatMap((id) =>
         catalog.isDestination(id) ? [] : [`sink "${id}" is no longer a destination, so it is not silenced`],
@@ -55,13 +75,20 @@ export const unroutedWarning = (catalog: Catalog, monitor: MonitorDefinition): R
       ]
     : []
 
-/** Says until when which of a monitor's sinks are silenced. */
+/** Says until when which of a monitor's sinks and keys are silenced. */
 export const silenceWarnings = (catalog: Catalog, monitor: MonitorDefinition, now: number): ReadonlyArray<string> => {
   if (catalog.silences.all.size === 0) return []
   const bySilence = Map.groupBy(catalog.effectiveSinks(monitor), (sink) => catalog.silenceOf(monitor, sink, now))
-  return [...bySilence].flatMap(([silence, sinks]) =>
+  const ofKeys = catalog.silences.of(monitor).flatMap(({ id, end, keys }) => {
+    const own = keys?.written.filter((key) => end > now && catalog.gateOf(monitor.id)?.parseKey(key) != null) ?? []
+    if (own.length === 0) return []
+    const subject = own.length === 1 ? `key ${quotedKeys(own)} is` : `keys ${quotedKeys(own)} are`
+    return [`its ${subject} silenced until ${new Date(end).toISOString()} by silence "${id}"`]
+  })
+  const ofSinks = [...bySilence].flatMap(([silence, sinks]) =>
     silence === undefined
       ? []
       : [`it is silenced for ${quoted(sinks)} until ${new Date(silence.end).toISOString()} by silence "${silence.id}"`],
   )
+  return [...ofSinks, ...ofKeys.slice(0, MAX_NAMES)]
 }

@@ -4,7 +4,7 @@ import { parseTime, TIME_PATTERN } from "./time.ts"
 import { Comment, SEVERITIES, WrittenLabels, WrittenSeverity } from "./wording.ts"
 
 /** A list that is not empty. One value stands for a list of it. */
-const oneOrMore = <A extends string>(item: Schema.Codec<A, string>, name: string, ifEmpty: string) =>
+const oneOrMore = <A extends string, E>(item: Schema.Codec<A, E>, name: string, ifEmpty: string) =>
   Schema.Union([
     Schema.Array(item).check(Schema.isMinLength(1, { message: `is an empty list, ${ifEmpty}` })),
     item.pipe(
@@ -73,9 +73,32 @@ const Time = Schema.String.annotate({ jsonSchema: { pattern: TIME_PATTERN } })
     ),
   )
 
+const MAX_KEYS = 1000
+
+/** YAML reads `7` and `true` as a number and a boolean. */
+const Key = Schema.Union([Schema.String, Schema.Int, Schema.Boolean]).pipe(
+  Schema.decodeTo(
+    Schema.String.check(Schema.isPattern(/\S/, { message: "is blank; name a key" }), Schema.isMaxLength(1000)),
+    SchemaTransformation.transform<string, string | number | boolean>({ decode: String, encode: (key) => key }),
+  ),
+)
+
+/** Selects monitors, and with `keys` only a part of their matches. */
+export const SilenceMatch = Schema.Struct({
+  ...MonitorMatch.fields,
+  keys: Schema.optionalKey(
+    oneOrMore(Key, "a key", "so the silence would do nothing; name a key, or remove this to silence all").check(
+      Schema.makeFilter(({ length }) =>
+        length <= MAX_KEYS ? undefined : `has ${length} keys; at most ${MAX_KEYS} are accepted`,
+      ),
+    ),
+  ).annotateKey({ description: "Only the matches for which the `by` of the monitor's gate has one of these values." }),
+})
+export type SilenceMatch = typeof SilenceMatch.Type
+
 export const SilenceDefinition = Schema.Struct({
   id: OwnId,
-  match: MonitorMatch.annotateKey({ description: "The monitors that are silenced. `{}` selects all." }),
+  match: SilenceMatch.annotateKey({ description: "The monitors that are silenced. `{}` selects all." }),
   until: Time.annotateKey({
     description:
       "When the silence ends, as an RFC 3339 time with its zone. The API refuses a past time, and an expired seed has no effect.",

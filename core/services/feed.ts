@@ -47,8 +47,8 @@ interface FeedLookups {
   ) => Effect.Effect<ReadonlyArray<AcknowledgementState>, StorageError>
   /** The critical matches that nobody has acknowledged, for the `first` monitors that matched last; by default 50. */
   readonly unacknowledged: (first?: number) => Effect.Effect<Unacknowledged, StorageError>
-  /** The silences that hold for a monitor now. Each of its destinations is under the one that ends last. */
-  readonly silences: (monitor: string) => Effect.Effect<ReadonlyArray<HoldingSilence>>
+  /** The silences that hold now for a whole monitor, or for one key. Each of its destinations is under the one that ends last. */
+  readonly silences: (monitor: string, key?: string) => Effect.Effect<ReadonlyArray<HoldingSilence>>
 }
 
 /** The durable, ordered, bounded log of matches and retractions. */

@@ -29,12 +29,17 @@ export const deliveriesOf = Effect.fnUntraced(function* (matches: ReadonlyArray<
   return found
 })
 
-export const silencesOf = (catalog: Catalog, monitor: string): Effect.Effect<ReadonlyArray<HoldingSilence>> =>
+export const silencesOf = (
+  catalog: Catalog,
+  monitor: string,
+  shownKey?: string,
+): Effect.Effect<ReadonlyArray<HoldingSilence>> =>
   Effect.map(Clock.currentTimeMillis, (now) => {
     const definition = catalog.monitors.get(monitor)?.stored.definition
     if (definition === undefined) return []
+    const key = shownKey === undefined ? undefined : (catalog.gateOf(monitor)?.parseKey(shownKey) ?? undefined)
     const held = catalog.effectiveSinks(definition).flatMap((sink) => {
-      const silence = catalog.silenceOf(definition, sink, now)
+      const silence = catalog.silenceOf(definition, sink, now, key)
       return silence === undefined ? [] : [{ sink, silence }]
     })
     return Array.from(

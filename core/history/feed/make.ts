@@ -156,6 +156,6 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
     acknowledgements: (matches: ReadonlyArray<AskedMatch>) => withStorage(acknowledgementsOf(matches)),
     unacknowledged: (first?: number) =>
       withStorage(Effect.andThen(syncFor({ severity: ["critical"] }), unacknowledged(first))),
-    silences: (monitor: string) => silencesOf(catalog, monitor),
+    silences: (monitor: string, key?: string) => silencesOf(catalog, monitor, key),
   }
 })

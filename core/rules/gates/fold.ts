@@ -45,6 +45,8 @@ export interface OpenSeries extends Series {
   oldestReminded: number
   /** No firing key waits for the silence of another sink to end; null until that is read. It also saves asking. */
   silenced: Set<string> | null
+  /** The exceptions: firing keys that only a silence of keys holds, with the sinks that missed them. */
+  silencedKeys?: ReadonlyMap<string, ReadonlyArray<string>>
 }
 
 /** What one transaction stores. */
@@ -219,21 +221,21 @@ export class Fold {
   send(series: OpenSeries, state: KeyState, outbox: string | undefined): void {
     const { unsent, ...stored } = state.firing!
     const isRepeat = unsent === "repeat"
-    const firing = isRepeat ? stored : { ...stored, ...this.#sinksOf(series) }
+    const firing = isRepeat ? stored : { ...stored, ...this.#sinksOf(series, state.key) }
     const sinks = firing.sinks.filter((sink) => this.#sinks.hasSink(sink) && !(isRepeat && sink === outbox))
     this.#matches.push({ ...this.#match(series, firing.alert.id, state.cursor, { ...firing, sinks }), isRepeat })
     this.#put.set(rowName(state), { ...state, firing })
   }
 
-  /** Whether no silence covers one of the sinks any more. */
-  isAnyFree(series: Series, sinks: ReadonlyArray<string>): boolean {
-    return this.#divide(series, sinks).sinks.length > 0
+  /** Whether no silence covers one of the sinks any more, for a key or else for the whole monitor. */
+  isAnyFree(series: Series, sinks: ReadonlyArray<string>, key?: string): boolean {
+    return this.#divide(series, sinks, key).sinks.length > 0
   }
 
   /** Adds the firing match of an alert for the sinks that missed it and whose silence has ended. */
   unsilence(series: Series, state: KeyState): void {
     const { silenced: missed, ...firing } = state.firing!
-    const { sinks: free, silenced } = this.#divide(series, missed!)
+    const { sinks: free, silenced } = this.#divide(series, missed!, state.key)
     const sinks = free.filter(this.#sinks.hasSink)
     const match = this.#match(series, firing.alert.id, state.cursor, { ...firing, sinks })
     if (sinks.length > 0) this.#matches.push({ ...match, isUnsilenced: true })
@@ -253,7 +255,7 @@ export class Fold {
     const { alert, sinks: told, silenced: missed = [] } = firing
     // An update that is found late may be older than the last reminder.
     const reminded = { number: nextReminder(firing), time: Math.max(time, remindedAt(firing)) }
-    const { sinks: free, silenced = [] } = this.#divide(series, this.#sinks.sinksOf(series.monitor) ?? [])
+    const { sinks: free, silenced = [] } = this.#divide(series, this.#sinks.sinksOf(series.monitor) ?? [], last.key)
     const waiting = [...new Set([...missed, ...free, ...silenced])].filter((sink) => !told.includes(sink))
     for (const sink of waiting) series.silenced?.add(sink)
     this.#emit(series, id, cursor, {
@@ -314,20 +316,20 @@ export class Fold {
     { id, event }: Shown,
   ): Firing {
     const alert: Alert = { status: "firing", key: series.gate.formatKey(at.key), since: seconds(since), id }
-    const firing = { alert, event, time: at.time, ...this.#sinksOf(series) }
+    const firing = { alert, event, time: at.time, ...this.#sinksOf(series, at.key) }
     this.#emit(series, id, at.cursor, firing)
     return firing
   }
 
   /** Decides the sinks of a new alert. */
-  #sinksOf(series: OpenSeries): Pick<Firing, "sinks" | "silenced"> {
-    const divided = this.#divide(series, this.#sinks.sinksOf(series.monitor) ?? [])
+  #sinksOf(series: OpenSeries, key: string): Pick<Firing, "sinks" | "silenced"> {
+    const divided = this.#divide(series, this.#sinks.sinksOf(series.monitor) ?? [], key)
     for (const sink of divided.silenced ?? []) series.silenced?.add(sink)
     return divided
   }
 
-  #divide({ monitor }: Series, sinks: ReadonlyArray<string>): Pick<Firing, "sinks" | "silenced"> {
-    return divideSinks(this.#sinks.silencesAt(this.#clock.currentTimeMillisUnsafe()), monitor, sinks)
+  #divide({ monitor }: Series, sinks: ReadonlyArray<string>, key?: string): Pick<Firing, "sinks" | "silenced"> {
+    return divideSinks(this.#sinks.silencesAt(this.#clock.currentTimeMillisUnsafe()), monitor, sinks, key)
   }
 
   #emit(series: Series, id: string, cursor: Cursor, firing: Firing): void {

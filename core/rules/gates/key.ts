@@ -25,6 +25,28 @@ export const keyOfText = (text: string): string =>
     ? text
     : hash("sha512", Buffer.from(text, "utf16le"), "hex")
 
+/** Reads a key as a person writes it, or as an alert shows it. Null if no value of the type has it. */
+export const parseKey = (
+  { kind }: CompiledKey["type"],
+  address: EventShape["address"],
+  written: string,
+): string | null => {
+  const text = written.trim()
+  const lower = text.toLowerCase()
+  const hex = /^(0x)?[\da-f]+$/.test(lower) ? lower.replace(/^(0x)?/, "0x") : null
+  switch (kind) {
+    case "address":
+      return address.parse(text) ?? (hex === null ? null : address.parse(hex))
+    case "int":
+      return /^(-?\d+|0x[\da-f]+)$/.test(lower) ? String(BigInt(lower)) : null
+    case "bool":
+      return lower === "true" || lower === "false" ? lower : null
+    default:
+      if (/^[\da-f]{128}$/.test(text)) return text
+      return kind === "bytes" ? hex && keyOfText(hex) : keyOfText(written)
+  }
+}
+
 const KINDS: ReadonlySet<string> = new Set(["string", "bytes", "address", "bool", "int"])
 
 const PURPOSE: Purpose = {

@@ -9,6 +9,8 @@ export interface GateExpressions {
   readonly keyOf: (fields: Fields) => string
   /** Shows a key as events show its value. */
   readonly formatKey: (key: string) => string
+  /** The key that a person means by a text. Null if no event can have it. */
+  readonly parseKey: (text: string) => string | null
   readonly resolves: ((fields: Fields) => boolean) | undefined
   readonly repeatWhen: ((fields: Fields) => boolean) | undefined
   readonly opens: ((fields: Fields) => boolean) | undefined

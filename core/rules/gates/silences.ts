@@ -1,15 +1,16 @@
 import type { NewMatch } from "./emission.ts"
 
-/** Those of the sinks that a silence covers for a monitor. */
-export type Silences = (monitor: string, sinks: ReadonlyArray<string>) => ReadonlyArray<string>
+/** Those of the sinks that a silence covers for a whole monitor, or for one key of its gate. */
+export type Silences = (monitor: string, sinks: ReadonlyArray<string>, key?: string) => ReadonlyArray<string>
 
 /** Divides sinks into those that get a match now and those that are silenced. */
 export const divideSinks = (
   silences: Silences | null,
   monitor: string,
   sinks: ReadonlyArray<string>,
+  key?: string,
 ): Pick<NewMatch, "sinks" | "silenced"> => {
-  const silenced = silences?.(monitor, sinks) ?? []
+  const silenced = silences?.(monitor, sinks, key) ?? []
   return silenced.length === 0 ? { sinks } : { sinks: sinks.filter((sink) => !silenced.includes(sink)), silenced }
 }
 
@@ -22,12 +23,13 @@ export const withSilences = <M extends NewMatch>(
   matches: ReadonlyArray<M>,
 ): ReadonlyArray<M> => {
   if (silences === null) return matches
-  const ofMonitor = new Map<string, Pick<NewMatch, "sinks" | "silenced">>()
+  const known = new Map<string, Pick<NewMatch, "sinks" | "silenced">>()
   return matches.map((match) => {
-    const { monitor, sinks, failure, series } = match
+    const { monitor, sinks, failure, series, gate } = match
     if (failure !== undefined || series !== undefined) return match
-    if (!ofMonitor.has(monitor)) ofMonitor.set(monitor, divideSinks(silences, monitor, sinks))
-    const divided = ofMonitor.get(monitor)!
+    const name = gate === undefined ? monitor : `${monitor} ${gate.key}`
+    if (!known.has(name)) known.set(name, divideSinks(silences, monitor, sinks, gate?.key))
+    const divided = known.get(name)!
     return divided.silenced === undefined ? match : { ...match, ...divided }
   })
 }

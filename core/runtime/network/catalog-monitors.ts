@@ -21,9 +21,9 @@ export const catalogMonitors = (
   }
   const silencedAt =
     (now: number): Silences =>
-    (monitor, among) => {
+    (monitor, among, key) => {
       const definition = catalog.monitors.get(monitor)?.stored.definition
-      return definition === undefined ? [] : among.filter((sink) => catalog.silenceOf(definition, sink, now))
+      return definition === undefined ? [] : among.filter((sink) => catalog.silenceOf(definition, sink, now, key))
     }
   return NetworkMonitors.of({
     interests,

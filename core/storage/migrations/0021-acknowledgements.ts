@@ -21,7 +21,12 @@ export class Acknowledgements extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  override down(): void {
+  /** Earlier releases refuse a silence with `keys`, and without them it would hold for whole monitors. So it ends. */
+  override async down(): Promise<void> {
+    for (const { id, definition } of await this.execute("select id, definition from silences")) {
+      if (JSON.parse(String(definition)).match?.keys !== undefined)
+        await this.execute("delete from silences where id = ?", [id])
+    }
     for (const statement of undo(statements(dialectOf(this.driver)))) this.addSql(statement)
   }
 }

@@ -125,13 +125,13 @@ export const MatchType = builder.objectRef<MatchNode>("Match").implement({
     }),
     silences: t.field({
       type: [HoldingSilenceType],
-      description: "The silences that keep its monitor's matches from destinations now.",
+      description: "The silences that keep its monitor's matches, or those of its alert's key, from destinations now.",
       extensions: NOT_SHARED,
-      resolve: ({ monitor }, _, context, info) =>
+      resolve: ({ monitor, alert }, _, context, info) =>
         readDetail(
           context,
           info,
-          Feed.use((feed) => feed.silences(monitor)),
+          Feed.use((feed) => feed.silences(monitor, alert?.key)),
         ),
     }),
   }),

@@ -25,7 +25,7 @@ builder.objectFields(MonitorType, (t) => ({
   }),
   silences: t.field({
     type: [HoldingSilenceType],
-    description: "The silences that keep its matches from destinations now.",
+    description: "The silences that keep all its matches from destinations now. `warning` names those of single keys.",
     extensions: READS_DATABASE,
     resolve: ({ id }, _, context) =>
       run(

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { endOf, type MonitorMatch } from "../../../core/model/routing.ts"
+import { endOf, type SilenceMatch } from "../../../core/model/routing.ts"
 import { Resources, type RouteView, type SilenceView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
@@ -19,15 +19,17 @@ const MATCH = {
   labels: 'The monitor has all of these labels, such as { team: "security" }.',
   networks: "The monitor watches one of these networks.",
   monitors: "The monitor has one of these ids.",
+  keys: "Only in a silence: narrows it to the matches for which the gate's `by` has one of these values.",
 }
 
-const MatcherType = builder.objectRef<MonitorMatch>("Matcher").implement({
+const MatcherType = builder.objectRef<SilenceMatch>("Matcher").implement({
   description: MATCH.type,
   fields: (t) => ({
     severity: t.expose("severity", { type: [SeverityType], nullable: true, description: MATCH.severity }),
     labels: t.expose("labels", { type: "JSON", nullable: true, description: MATCH.labels }),
     networks: t.exposeIDList("networks", { nullable: true, description: MATCH.networks }),
     monitors: t.exposeIDList("monitors", { nullable: true, description: MATCH.monitors }),
+    keys: t.exposeStringList("keys", { nullable: true, description: MATCH.keys }),
   }),
 })
 
@@ -38,6 +40,7 @@ export const MatcherInput = builder.inputType("MatcherInput", {
     labels: t.field({ type: "JSON", required: false, description: MATCH.labels }),
     networks: t.idList({ required: false, description: MATCH.networks }),
     monitors: t.idList({ required: false, description: MATCH.monitors }),
+    keys: t.stringList({ required: false, description: MATCH.keys }),
   }),
 })
 

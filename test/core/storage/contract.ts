@@ -1,6 +1,7 @@
 import { describe } from "@effect/vitest"
 import type { Layer } from "effect"
 import type { Storage } from "../../../core/storage/storage.ts"
+import { acknowledging } from "./contract/acknowledging.ts"
 import { actions } from "./contract/actions.ts"
 import { activity } from "./contract/activity.ts"
 import { answers } from "./contract/answers.ts"
@@ -38,6 +39,7 @@ const parts = {
   feed,
   searches,
   paging,
+  acknowledging,
   retracting,
   deadRetractions,
   takenBack,

@@ -181,7 +181,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
 
     /** Whether an alert may be waiting for the end of a silence, or for room at a sink. */
     isAnyWaiting: (): boolean =>
-      isResolving || open.values().some(({ silenced }) => silenced !== null && silenced.size > 0),
+      isResolving ||
+      open.values().some(({ silenced, silencedKeys }) => (silenced?.size ?? 0) + (silencedKeys?.size ?? 0) > 0),
 
     /** Whether `resolveEnded` may end such a wait. */
     mayBeDue: (): boolean => isResolving || open.values().some((series) => mayHaveEnded(fold, series)),

@@ -6,11 +6,34 @@ import type { Fold, OpenSeries } from "../../../rules/gates/fold.ts"
 
 /** Whether a silence may have ended for an alert of the series. It does not ask the database. */
 export const mayHaveEnded = (fold: Fold, series: OpenSeries): boolean =>
-  series.silenced === null || (series.silenced.size > 0 && fold.isAnyFree(series, [...series.silenced]))
+  series.silenced === null ||
+  (series.silenced.size > 0 && fold.isAnyFree(series, [...series.silenced])) ||
+  [...(series.silencedKeys ?? [])].some(([key, sinks]) => fold.isAnyFree(series, sinks, key))
+
+/** The next keys to send, among those that these groups of sinks missed. If there are none, `held` has all the others. */
+const nextFreeKeys = Effect.fnUntraced(function* (
+  fold: Fold,
+  series: OpenSeries,
+  groups: ReadonlyArray<ReadonlyArray<string>>,
+) {
+  const { network, storage } = yield* OwnedNetwork
+  const held = new Map<string, ReadonlyArray<string>>()
+  for (const sinks of groups) {
+    for (let limit = COMMIT_SIZE, isFull = true; isFull; limit *= 2) {
+      const states = yield* storage.silencedKeys(network, series.id, sinks, limit)
+      const free = states.filter(({ key }) => fold.isAnyFree(series, sinks, key))
+      if (free.length > 0) return { free: free.slice(0, COMMIT_SIZE), held }
+      for (const { key } of states) held.set(key, sinks)
+      isFull = states.length === limit
+    }
+  }
+  return { free: [], held }
+})
 
 /**
  * Sends firing alerts to the sinks whose silence has ended. Keys that the same sinks missed are read together, and leave
- * their group in the transaction that sends them. So no key is read while it must wait, and a restart needs no position.
+ * their group in the transaction that sends them. So no key is read while its whole monitor must wait, and a restart needs
+ * no position.
  */
 export const sendUnsilenced = Effect.fnUntraced(function* (
   fold: Fold,
@@ -21,10 +44,14 @@ export const sendUnsilenced = Effect.fnUntraced(function* (
   while (true) {
     const groups = yield* storage.silencedSinks(network, series.id)
     series.silenced = new Set(groups.flat())
-    const free = groups.find((sinks) => fold.isAnyFree(series, sinks))
-    if (free === undefined) return
-    for (const state of yield* storage.silencedKeys(network, series.id, free, COMMIT_SIZE))
-      fold.unsilence(series, state)
+    const open = groups.filter((sinks) => fold.isAnyFree(series, sinks))
+    const { free, held } = yield* nextFreeKeys(fold, series, open)
+    if (free.length === 0) {
+      series.silenced = new Set(groups.filter((sinks) => !open.includes(sinks)).flat())
+      series.silencedKeys = held
+      return
+    }
+    for (const state of free) fold.unsilence(series, state)
     yield* commitLate({ anchors: [], matches: [], alerts: fold.take() })
   }
 })

@@ -312,3 +312,56 @@ describe("a retracted resolution leaves a destination right", () => {
     }),
   )
 })
+
+describe("a silence of keys", () => {
+  it.live("holds only their alerts, also behind many others and after a restart, and sends them when it ends", () =>
+    Effect.gen(function* () {
+      const world = yield* makeWorld(yield* DATABASES.SQLite, { ...EDGE, sinks: [] })
+      const toPeople = (...keys: ReadonlyArray<number>) =>
+        world.tells({ pager: keys.map((key) => `+${key}`), chat: keys.map((key) => `+${key}`) })
+      const many = Array.from({ length: 110 }, (_, i) => 100 + i)
+      yield* world.silence("one", { match: { monitors: "all", keys: " 0x7 " } })
+      yield* world.silence("many", { match: { keys: many } }, 3 * HOUR)
+      yield* world.mine(...many, 7, 8)
+      yield* toPeople(8)
+      yield* world.silence("whole")
+      yield* world.mine(9)
+      yield* world.resources().deleteSilence("whole")
+      yield* toPeople(9)
+      yield* world.stop
+      yield* world.start()
+      yield* world.mine(10)
+      yield* toPeople(10)
+      world.jump(HOUR)
+      yield* toPeople(7)
+    }),
+  )
+
+  it.live("holds only their digests, takes any spelling of an address, and never holds a monitor without keys", () =>
+    Effect.gen(function* () {
+      const world = yield* makeWorld(inMemory)
+      const { warning } = yield* world.silence("odd", { match: { keys: [1] } })
+      assert.include(warning, "match.keys")
+      yield* world.mine(1)
+      yield* world.tells(all("+1"))
+
+      const gate = { type: "threshold", count: 2, window: "1h" }
+      yield* world.edit({ gate: { ...gate, by: "args.value % 2" } })
+      yield* world.mine()
+      yield* world.mine(2, 3, 4, 5)
+      yield* world.tells({ ...all("+2 +4"), hook: ["+2 +4", "+3 +5"] })
+
+      yield* world.edit({ gate: { ...gate, by: "args.to" } })
+      yield* world.mine()
+      const { to } = (yield* world.shown)[0]!.match.event["args"] as { readonly to: string }
+      for (const key of [to.toUpperCase(), ` ${to.slice(2)}\n`]) {
+        assert.isNull((yield* world.silence("odd", { match: { keys: key } })).warning)
+        yield* world.mine(6, 7)
+        yield* world.tells({ hook: ["+6 +7"] })
+      }
+
+      for (const wrong of [{ match: { keys: [] } }, { match: { keys: " " } }, { match: { keys: 1 }, faults: true }])
+        assert.strictEqual((yield* Effect.flip(world.silence("wrong", wrong)))._tag, "Refused")
+    }),
+  )
+})

@@ -14,7 +14,10 @@ describe.each(DATABASES)("on %s", (name) => {
       const resources = {
         sinks: [{ id: "log", module: "log", config: {} }],
         routes: [{ ...route, faults: true }],
-        silences: [{ ...silence, faults: false }],
+        silences: [
+          { ...silence, faults: false },
+          { ...silence, id: "of-one-key", match: { keys: ["7"] } },
+        ],
       }
       yield* Effect.scoped(Layer.build(Blockwatcher.layer({ storage: database.storage, plugins: [log], resources })))
       const row = { slot: "log database 1", holder: "gone", state: "{}" }
