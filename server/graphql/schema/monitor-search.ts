@@ -1,5 +1,5 @@
 import { Result } from "effect"
-import { MonitorMatch } from "../../../core/model/routing.ts"
+import { SilenceMatch } from "../../../core/model/routing.ts"
 import { decodeConfig } from "../../../core/plugin/config/decode-config.ts"
 import type { MonitorPage } from "../../../core/services/resources/monitor-queries.ts"
 import { builder } from "../builder.ts"
@@ -30,8 +30,8 @@ const MonitorConnection = builder.objectRef<MonitorPage>("MonitorConnection").im
   }),
 })
 
-const decodeMatch = (input: Readonly<Record<string, unknown>>): MonitorMatch =>
-  Result.getOrThrowWith(decodeConfig(MonitorMatch, defined(input)), (problems) =>
+const decodeMatch = (input: Readonly<Record<string, unknown>>): SilenceMatch =>
+  Result.getOrThrowWith(decodeConfig(SilenceMatch, defined(input)), (problems) =>
     invalid(problems.map((problem) => ({ ...problem, path: `match.${problem.path}` }))),
   )
 

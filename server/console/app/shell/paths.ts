@@ -37,7 +37,7 @@ export const paths = {
   newRoute: view("/new-route"),
   silences: view("/silences"),
   editSilence: item("/silences", "/edit"),
-  /** `monitor`, `network` */
+  /** `monitor`, `network`, `key` */
   newSilence: view("/new-silence"),
   lists: view("/lists"),
   list: item("/lists"),

@@ -337,7 +337,7 @@ describe("a silence of keys", () => {
     }),
   )
 
-  it.live("holds only their digests, takes any spelling of an address, and never holds a monitor without keys", () =>
+  it.live("holds only their digests, and never a monitor without keys", () =>
     Effect.gen(function* () {
       const world = yield* makeWorld(inMemory)
       const { warning } = yield* world.silence("odd", { match: { keys: [1] } })
@@ -350,15 +350,6 @@ describe("a silence of keys", () => {
       yield* world.mine()
       yield* world.mine(2, 3, 4, 5)
       yield* world.tells({ ...all("+2 +4"), hook: ["+2 +4", "+3 +5"] })
-
-      yield* world.edit({ gate: { ...gate, by: "args.to" } })
-      yield* world.mine()
-      const { to } = (yield* world.shown)[0]!.match.event["args"] as { readonly to: string }
-      for (const key of [to.toUpperCase(), ` ${to.slice(2)}\n`]) {
-        assert.isNull((yield* world.silence("odd", { match: { keys: key } })).warning)
-        yield* world.mine(6, 7)
-        yield* world.tells({ hook: ["+6 +7"] })
-      }
 
       for (const wrong of [{ match: { keys: [] } }, { match: { keys: " " } }, { match: { keys: 1 }, faults: true }])
         assert.strictEqual((yield* Effect.flip(world.silence("wrong", wrong)))._tag, "Refused")

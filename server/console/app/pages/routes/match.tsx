@@ -14,12 +14,13 @@ export const WholeMatcher = graphql(`
     labels
     networks
     monitors
+    keys
   }
 `)
 
 export type Matcher = ResultOf<typeof WholeMatcher>
 
-export const EVERY_MONITOR: Matcher = { severity: null, labels: null, networks: null, monitors: null }
+export const EVERY_MONITOR: Matcher = { severity: null, labels: null, networks: null, monitors: null, keys: null }
 
 export const SEVERITIES = ["CRITICAL", "WARNING", "INFO"] as const
 
@@ -30,6 +31,7 @@ const labelsOf = ({ labels }: Matcher) => Object.entries(labels ?? {}).map(([nam
 
 export const selectsAll = (match: Matcher): boolean =>
   match.monitors === null &&
+  match.keys === null &&
   match.networks === null &&
   labelsOf(match).length === 0 &&
   SEVERITIES.every((severity) => match.severity?.includes(severity) ?? true)
@@ -68,13 +70,20 @@ export const Names = ({ names, count = names.length, joiner = "and", pathOf }: N
 
 /** `all critical monitors on base with the label team=security`. Only in a table it has links: in a form, they would drop the edits. */
 export const MatchInWords = ({ match, isInTable }: { readonly match: Matcher; readonly isInTable?: boolean }) => {
-  const { monitors, networks, severity } = match
+  const { monitors, networks, severity, keys } = match
   const labels = labelsOf(match)
   const severities = SEVERITIES.filter((one) => severity?.includes(one)).map((one) => one.toLowerCase())
-  const first = (word: string) => (isInTable ? capitalised(word) : word)
+  const first = (word: string) => (isInTable && keys === null ? capitalised(word) : word)
   const isNarrowed = monitors !== null && (networks !== null || severity !== null || labels.length > 0)
   return (
     <>
+      {keys !== null && (
+        <>
+          {isInTable ? "The" : "the"} {keys.length === 1 ? "key " : "keys "}
+          <Names names={keys} />
+          {" of "}
+        </>
+      )}
       {monitors === null ? (
         `${first("all")} ${severities.join(" and ")} monitors`
       ) : (

@@ -41,6 +41,7 @@ export const PUT_SILENCE = graphql(`
   mutation PutSilence($input: SilenceInput!) {
     putSilence(input: $input) {
       until
+      warning
     }
   }
 `)

@@ -28,6 +28,7 @@ import {
   selectsAll,
 } from "../routes/match.tsx"
 import { DEFAULT_END, type End, EndField, timeOf } from "./end-field.tsx"
+import { KeysField } from "./keys-field.tsx"
 import { DESTINATIONS, PUT_SILENCE, SILENCES } from "./operations.ts"
 
 type Silence = ResultOf<typeof SILENCES>["silences"][number]
@@ -70,7 +71,9 @@ const SilenceForm = ({ stored, initial, onReload }: Props) => {
   const [sinks, setSinks] = useState<ReadonlyArray<string>>(idsOf(stored?.sinks ?? []))
   const [end, setEnd] = useState<End>(stored ? 0 : DEFAULT_END)
   const [comment, setComment] = useState(stored?.comment ?? "")
-  const [faults, setFaults] = useState(stored?.faults ?? false)
+  const [wantsFaults, setFaults] = useState(stored?.faults ?? false)
+  // A fault has no key.
+  const faults = wantsFaults && match.keys === null
   const [endError, setEndError] = useState<string>()
   const [isAsking, setAsking] = useState(false)
   const destinations = useApi(DESTINATIONS, {})
@@ -94,7 +97,13 @@ const SilenceForm = ({ stored, initial, onReload }: Props) => {
     }
     put.mutate(
       { input },
-      { onSuccess: () => (toast(`Silenced until ${formatLocalTime(until)}.`), navigate(paths.silences())) },
+      {
+        onSuccess: ({ putSilence: { warning } }) => {
+          if (warning !== null && match.keys !== null) toast(`Saved, but check it: ${warning}.`, "bad")
+          else toast(`Silenced until ${formatLocalTime(until)}.`)
+          navigate(paths.silences())
+        },
+      },
     )
   }
   const submit = () => {
@@ -106,6 +115,11 @@ const SilenceForm = ({ stored, initial, onReload }: Props) => {
   const selection = (
     <>
       <MatchFields value={match} onChange={setMatch} problems={problemsUnder(problems, "match")} />
+      <KeysField
+        initial={match.keys}
+        error={errorAt(problemsUnder(problems, "match"), "keys")}
+        onChange={(keys) => setMatch({ ...match, keys })}
+      />
       <Loaded query={destinations}>
         {(all) => (
           <IdCheckboxes
@@ -120,7 +134,7 @@ const SilenceForm = ({ stored, initial, onReload }: Props) => {
           />
         )}
       </Loaded>
-      <Checkbox isSelected={faults} onChange={setFaults}>
+      <Checkbox isSelected={faults} isDisabled={match.keys !== null} onChange={setFaults}>
         Also hold faults, such as a node that does not answer
       </Checkbox>
     </>
@@ -189,8 +203,13 @@ const SilenceForm = ({ stored, initial, onReload }: Props) => {
 const PARENT = { href: paths.silences(), title: "Silences" }
 
 export const NewSilence = () => {
-  const [{ monitor, network }] = useParameters()
-  const initial = { ...EVERY_MONITOR, monitors: monitor ? [monitor] : null, networks: network ? [network] : null }
+  const [{ monitor, network, key }] = useParameters()
+  const initial = {
+    ...EVERY_MONITOR,
+    monitors: monitor ? [monitor] : null,
+    networks: network ? [network] : null,
+    keys: key ? [key] : null,
+  }
   return (
     <Page title="New silence" parent={PARENT}>
       <SilenceForm key={JSON.stringify(initial)} initial={initial} />
