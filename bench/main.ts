@@ -50,6 +50,7 @@ const WORKLOADS = [
   "statements-postgres",
   "dead-letters",
   "queries",
+  "search",
   "bitcoin",
   "latency",
   "few-monitors",
@@ -305,8 +306,8 @@ try {
     console.error(`dead letters: ${LETTERS.join(" and ")}`)
     console.log(reportLetters((await letters()).times, LETTERS))
   }
-  if (isChosen("queries")) {
-    execFileSync(process.execPath, [join(import.meta.dirname, "queries.ts")], { stdio: "inherit" })
+  for (const script of ["queries", "search"].filter((name) => isChosen(name))) {
+    execFileSync(process.execPath, [join(import.meta.dirname, `${script}.ts`)], { stdio: "inherit" })
   }
   for (const source of ["bitcoin", "solana"].filter((name) => isChosen(name))) {
     const { execArgv = [], env } = SERVER_MEMORY

@@ -8,6 +8,7 @@ import { join } from "node:path"
 import { Effect, Logger } from "effect"
 import type { Page } from "playwright-core"
 import { paths } from "../../server/console/app/shell/paths.ts"
+import { HOLDERS } from "../../server/devnet/simulated/token-logs.ts"
 import { assertAccessible, settled } from "./support/looks.ts"
 import type { TestConsole } from "./support/start.ts"
 import { emptyWorld, faultyWorld, realisticWorld } from "./support/worlds.ts"
@@ -24,7 +25,17 @@ const isChosen = (name: string) => new RegExp(PATTERN).test(name)
 /** A view of one item takes its id. */
 const takesId = (path: (id: never) => string) => path.length === 2
 
-const viewsOf = async (app: TestConsole): Promise<ReadonlyArray<readonly [name: string, path: string]>> => {
+type View = readonly [name: string, path: string, button?: string]
+
+/** Further states of pages. A button opens a dialog. */
+const STATES: ReadonlyArray<View> = [
+  ["matches-found", paths.matches({ search: HOLDERS[1] })],
+  ["matches-not-found", paths.matches({ search: `0x${"ab".repeat(32)}`, since: "2020-01-01" })],
+  ["matches-refused", paths.matches({ search: "0x7099…79C8" })],
+  ["matches-download", paths.matches({ monitor: "keeper" }), "Download"],
+]
+
+const viewsOf = async (app: TestConsole): Promise<ReadonlyArray<View>> => {
   const { matches } = await app.api("{ matches(first: 1) { edges { node { id monitor } } } }")
   const match = matches.edges[0]?.node
   const ids: Record<string, string | undefined> = {
@@ -78,15 +89,17 @@ const tile = async (app: TestConsole, sheet: string, names: ReadonlyArray<string
 }
 
 const visit = async (world: string, app: TestConsole) => {
-  const views = (await viewsOf(app))
-    .map(([name, path]) => ({ name: `${world}-${name}`, path }))
+  const views = [...(await viewsOf(app)), ...STATES]
+    .map(([name, path, button]) => ({ name: `${world}-${name}`, path, button }))
     .filter(({ name }) => isChosen(name))
   const page = await app.open(paths.overview())
   for (let first = 0; first < views.length; first += PER_SHEET) {
     const some = views.slice(first, first + PER_SHEET)
-    for (const { name, path } of some) {
+    for (const { name, path, button } of some) {
       await page.goto(`${app.consoleUrl}#${path}`)
+      if (button !== undefined) await page.getByRole("button", { name: button }).first().click()
       const problems = [...(await photograph(page, name)), ...app.takeTroubles()]
+      await page.keyboard.press("Escape")
       if (problems.length > 0) process.exitCode = 1
       process.stdout.write(`${name}: ${problems.join("\n") || "ok"}\n`)
     }
@@ -99,7 +112,7 @@ const visit = async (world: string, app: TestConsole) => {
 
 await mkdir(FOLDER, { recursive: true })
 for (const [world, start] of Object.entries(WORLDS)) {
-  if (!Object.keys(paths).some((name) => isChosen(`${world}-${name}`))) continue
+  if (![...Object.keys(paths), ...STATES.map(([name]) => name)].some((name) => isChosen(`${world}-${name}`))) continue
   const run = Effect.flatMap(start, (app) => Effect.promise(() => visit(world, app)))
   await Effect.runPromise(run.pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
 }

@@ -10,7 +10,7 @@ const item =
 /** Every view of the console. Messages in chats link to `match` and `newSilence`, so those must not change. */
 export const paths = {
   overview: view("/"),
-  /** `network`, `monitor`, `severity` */
+  /** `search`, `network`, `monitor`, `severity`, `acknowledged`, and `range` or `since` and `until` */
   matches: view("/matches"),
   match: item("/matches"),
   transaction: (network: string, hash: string) => item(`/transactions/${encodeURIComponent(network)}`)(hash),

@@ -5,6 +5,7 @@ import { matchesPage } from "../../../../core/history/feed/history.ts"
 import type { MatchFilter, MatchPage } from "../../../../core/history/feed/item.ts"
 import { findMatch } from "../../../../core/history/feed/lookups.ts"
 import { alertsPage } from "../../../../core/history/feed/open-alerts.ts"
+import { matchHistory } from "../../../../core/history/feed/reach.ts"
 import type { Severity } from "../../../../core/model/message.ts"
 import {
   behindRetraction,
@@ -184,6 +185,17 @@ export const searches = (test: Test): void => {
       yield* deliveredRange(owner, 2, 5)
       while (yield* storage.prune(owner, { journalDepth: 0, feedRetention: 1, actionRetention: 0, limit: 100 }));
       assert.isUndefined(yield* retracted)
+    }))
+
+  test("the history says from when every match is kept", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      assert.deepStrictEqual(yield* matchHistory(), [{ network: "net", since: null, trimmed: false }])
+      const all = [1, 2, 3, 4].map((n) => match(at(n), { time: n * 1000, sinks: [] }))
+      yield* storage.mint(owner, { ...batch(all), upTo: at(9), checkpoint: at(9) })
+      assert.deepStrictEqual(yield* matchHistory(), [{ network: "net", since: 1000, trimmed: false }])
+      while (yield* storage.prune(owner, { journalDepth: 0, feedRetention: 2, actionRetention: 0, limit: 100 }));
+      assert.deepStrictEqual(yield* matchHistory("net"), [{ network: "net", since: 3000, trimmed: true }])
     }))
 
   test("a name with a NUL finds nothing", () =>

@@ -34,7 +34,13 @@ const withShortAmounts = (text: string): string =>
     return `≈${digits[0]}.${digits.slice(1, 3)}e${digits.length - 1}`
   })
 
-const MatchRow = memo(({ match: { id, network, time, retracted, message } }: { readonly match: ListedMatch }) => (
+interface Row {
+  readonly node: ListedMatch
+  /** A line below its message. */
+  readonly details?: ReactNode
+}
+
+const MatchRow = memo(({ node: { id, network, time, retracted, message }, details }: Row) => (
   <li className="match-row">
     <span>{retracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}</span>
     <strong className="truncate" title={message.title}>
@@ -47,11 +53,12 @@ const MatchRow = memo(({ match: { id, network, time, retracted, message } }: { r
     <span className="match-time muted">
       <Time value={time} missing="" />
     </span>
+    {details}
   </li>
 ))
 
 interface ListProps {
-  readonly rows: ReadonlyArray<{ readonly node: ListedMatch }>
+  readonly rows: ReadonlyArray<Row>
   readonly empty: ReactNode
 }
 
@@ -60,8 +67,8 @@ export const MatchList = ({ rows, empty }: ListProps) =>
     empty
   ) : (
     <ol className="match-list panel" aria-label="Matches, newest first">
-      {rows.map(({ node }) => (
-        <MatchRow key={node.id} match={node} />
+      {rows.map(({ node, details }) => (
+        <MatchRow key={node.id} node={node} details={details} />
       ))}
     </ol>
   )

@@ -1,33 +1,27 @@
 import { useMutation } from "@tanstack/react-query"
-import { useMemo, useRef, useState } from "react"
+import { useRef, useState } from "react"
 import { flushSync } from "react-dom"
 import { Link } from "wouter"
 import { connection } from "../../api/follow.ts"
-import type { Severity } from "../../api/graphql.ts"
 import { useStore } from "../../api/store.ts"
-import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
 import { Status } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
-import { Select } from "../../ui/fields.tsx"
-import { Loaded } from "../../ui/loaded.tsx"
+import { Loaded, Loading } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page } from "../../ui/page.tsx"
-import { MonitorPicker, NetworkSelect } from "../../ui/pickers.tsx"
 import { counted, formatDuration } from "../../ui/values.tsx"
+import { Download } from "./download.tsx"
+import { Filters } from "./filters.tsx"
+import { History } from "./history.tsx"
 import { Live } from "./live.tsx"
 import { type Filter, POLL_MS, type Size, type View } from "./live-matches.ts"
 import { MatchList, useLiveMatches } from "./match-list.tsx"
+import { Results } from "./results.tsx"
+import { isLive, useSelection } from "./selection.ts"
 
 const SIZE: Size = { page: 50, limit: 200 }
-
-const SEVERITIES = [
-  { value: "", label: "All severities" },
-  { value: "critical", label: "Critical" },
-  { value: "warning", label: "Warning" },
-  { value: "info", label: "Info" },
-]
 
 const State = ({
   view: { error, isSampling, isUncounted },
@@ -139,30 +133,16 @@ const Stream = ({ filter }: { readonly filter: Filter }) => {
 }
 
 export const Matches = () => {
-  const [{ network = "", monitor = "", severity = "" }, set] = useParameters()
-  const filter = useMemo<Filter>(
-    () => ({
-      network: network || undefined,
-      monitor: monitor || undefined,
-      // The server refuses one that it does not know.
-      severity: severity ? [severity.toUpperCase() as Severity] : undefined,
-    }),
-    [network, monitor, severity],
-  )
+  const [selection, isCurrent] = useSelection()
+  const key = JSON.stringify(selection)
+  const list = isLive(selection) ? <Stream key={key} filter={selection} /> : <Results key={key} selection={selection} />
   return (
-    <Page title="Matches" description="What the monitors have found, newest first.">
-      <div className="filters">
-        <NetworkSelect label="Network" isLabelHidden value={network} onChange={(id) => set({ network: id })} />
-        <MonitorPicker label="Monitor" isLabelHidden value={monitor} onChange={(id) => set({ monitor: id })} />
-        <Select
-          label="Severity"
-          isLabelHidden
-          options={SEVERITIES}
-          value={severity.toLowerCase()}
-          onChange={(value) => set({ severity: value })}
-        />
+    <Page title="Matches" actions={<Download selection={selection} />}>
+      <div className="match-finder">
+        <Filters />
+        <History network={selection.network} />
       </div>
-      <Stream key={JSON.stringify(filter)} filter={filter} />
+      {isCurrent ? list : <Loading />}
     </Page>
   )
 }

@@ -1,0 +1,35 @@
+/* Writes CSV that a spreadsheet neither runs nor rounds. An apostrophe before a cell keeps it text. */
+
+/** Excel continues a longer cell in the next row, where it could start a formula. */
+const MAX_CELL = 32_000
+
+/** Excel shows longer numbers with an exponent, and saves them as it shows them. */
+const SAFE_INTEGER = /^(?:0|-?[1-9]\d{0,10})$/
+
+const FORMULA = /^[\s\p{Cc}\p{Cf}'"=+\-@＝＋－＠]/u
+
+/** Where the separator is `;`, a spreadsheet ignores the quotes, and starts a cell at each of these. */
+const INNER_FORMULA = /[;\t\r\n](?=[ "]*[=+\-@＝＋－＠])/g
+
+const MONTHS = /(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*|[ap]m$/gi
+
+const looksLikeNumberOrDate = (text: string): boolean =>
+  /\d/.test(text) && /^[\d\s.,:/%\p{Sc}()e+-]+$/iu.test(text.replaceAll(MONTHS, ""))
+
+const asText = (text: string): string => {
+  const safe = text.replaceAll(INNER_FORMULA, "$&'")
+  const cut = safe.length > MAX_CELL ? `${safe.slice(0, MAX_CELL)}… (cut; the JSON download has all of it)` : safe
+  const cell = FORMULA.test(cut) || looksLikeNumberOrDate(cut) ? `'${cut}` : cut
+  return /[",;\s]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell
+}
+
+/** The lines of a file. A column has only numbers or only text, so that no sum leaves out the largest amounts. */
+export const csvLines = (
+  titles: ReadonlyArray<string>,
+  rows: ReadonlyArray<ReadonlyArray<string | undefined>>,
+): Array<string> => {
+  const areNumbers = titles.map((_, i) => rows.every((row) => SAFE_INTEGER.test(row[i] || "0")))
+  const lines = rows.map((row) => areNumbers.map((isNumber, i) => (isNumber ? row[i] : asText(row[i] ?? ""))).join())
+  // Without the byte order mark, Excel does not read UTF-8.
+  return [`\ufeff${titles.map(asText).join()}`, ...lines].map((line) => `${line}\r\n`)
+}

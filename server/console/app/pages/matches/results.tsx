@@ -1,0 +1,161 @@
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useApi } from "../../api/queries.ts"
+import { Status, type Tone } from "../../ui/badge.tsx"
+import { Button } from "../../ui/button.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { Notice } from "../../ui/notice.tsx"
+import { Pager, usePaging } from "../../ui/pager.tsx"
+import { counted, visible } from "../../ui/values.tsx"
+import { AcknowledgeAll } from "./acknowledge.tsx"
+import { Behind } from "./live.tsx"
+import { MatchList } from "./match-list.tsx"
+import { NothingFound } from "./nothing-found.tsx"
+import { ListedMatch } from "./operations.ts"
+import { newestLives, type Selection } from "./selection.ts"
+
+const FOUND = graphql(
+  `
+    query FoundMatches(
+      $network: ID
+      $monitor: ID
+      $severity: [Severity!]
+      $search: String
+      $since: DateTime
+      $until: DateTime
+      $acknowledged: Boolean
+      $before: String
+    ) {
+      matches(
+        network: $network
+        monitor: $monitor
+        severity: $severity
+        search: $search
+        since: $since
+        until: $until
+        acknowledged: $acknowledged
+        before: $before
+        includeRetracted: true
+        last: 50
+      ) {
+        edges {
+          node {
+            ...ListedMatch
+            needsAcknowledgement
+            acknowledgement {
+              by
+            }
+            deliveries {
+              sink
+              state
+              retraction {
+                state
+              }
+            }
+          }
+        }
+        pageInfo {
+          startCursor
+          endCursor
+          hasPreviousPage
+        }
+      }
+    }
+  `,
+  [ListedMatch],
+)
+
+type Found = ResultOf<typeof FOUND>["matches"]["edges"][number]["node"]
+
+/** Each search may read the whole feed. */
+const POLL_MS = 30_000
+
+const outcomeOf = ({ sink, state, retraction }: Found["deliveries"][number]): readonly [Tone, string] => {
+  switch (state) {
+    case "DELIVERED":
+      return ["good", `Delivered to ${sink}`]
+    case "WAITING":
+      return ["warning", `Waiting for ${sink}`]
+    case "SILENCED":
+      return ["neutral", `Silenced for ${sink}`]
+    case "DEAD":
+      return ["bad", `Failed at ${sink}`]
+    case "RETRACTED":
+      if (retraction === null) return ["neutral", `No retraction sent to ${sink}`]
+      if (retraction.state === "WAITING") return ["warning", `Retraction waiting for ${sink}`]
+      return retraction.state === "DEAD" ? ["bad", `Retraction failed at ${sink}`] : ["neutral", `Retracted at ${sink}`]
+  }
+}
+
+const Outcomes = ({ match: { deliveries, acknowledgement } }: { readonly match: Found }) => (
+  <div className="match-outcomes muted">
+    {deliveries.map(outcomeOf).map(([tone, text]) => (
+      <Status key={text} tone={tone}>
+        {text}
+      </Status>
+    ))}
+    {deliveries.length === 0 && <Status tone="neutral">No delivery is recorded</Status>}
+    {acknowledgement && <span>Acknowledged by {visible(acknowledgement.by)}</span>}
+  </div>
+)
+
+const summaryOf = (found: ReadonlyArray<Found>, page: number, hasOlder: boolean): string => {
+  const count = counted(found.length, "match", "matches")
+  const retracted = found.filter((match) => match.retracted).length
+  const part = page > 0 ? `${count} on page ${page + 1}` : hasOlder ? `Newest ${count}` : count
+  return retracted === 0 ? part : `${part}, ${retracted} retracted`
+}
+
+/** The stored matches that a search or a period selects, with what became of each. */
+export const Results = ({ selection }: { readonly selection: Selection }) => {
+  const paging = usePaging(selection)
+  const query = useApi(FOUND, { ...selection, before: paging.cursor }, { everyMs: POLL_MS, keepPrevious: true })
+  const problem = query.error?.problems[0]
+  if (problem?.path === "search")
+    return (
+      <Notice tone="warning" title="Nothing was searched">
+        The text {problem.message}.
+      </Notice>
+    )
+  if (problem?.path === "until")
+    return (
+      <Notice tone="warning" title="Nothing was searched">
+        The time range ends before it begins.
+      </Notice>
+    )
+  const turn = { ...paging, forward: (cursor: string) => (paging.forward(cursor), scrollTo(0, 0)) }
+  return (
+    <Loaded query={query}>
+      {({ matches: { edges, pageInfo } }) => {
+        const found = newestLives(edges)
+        const mayNeedAcknowledgement = pageInfo.hasPreviousPage || found.some((match) => match.needsAcknowledgement)
+        return (
+          <>
+            <div className="match-bar">
+              <p role="status">
+                <span>{summaryOf(found, paging.page, pageInfo.hasPreviousPage)}</span>
+                <Behind />
+              </p>
+              {mayNeedAcknowledgement && selection.acknowledged !== true && pageInfo.endCursor !== null && (
+                <AcknowledgeAll filter={selection} upTo={pageInfo.endCursor} />
+              )}
+              <Button isPending={query.isFetching} onPress={() => void query.refetch()}>
+                Refresh
+              </Button>
+            </div>
+            <div className="section">
+              <MatchList
+                rows={found.map((node) => ({ node, details: <Outcomes match={node} /> }))}
+                empty={paging.page === 0 && <NothingFound selection={selection} />}
+              />
+              <Pager
+                paging={turn}
+                next={pageInfo.hasPreviousPage ? pageInfo.startCursor : null}
+                labels={["Newer", "Older"]}
+              />
+            </div>
+          </>
+        )
+      }}
+    </Loaded>
+  )
+}
