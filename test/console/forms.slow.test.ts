@@ -197,7 +197,7 @@ describe("the console's networks and sinks", () => {
     await page.getByText("someone else has changed").waitFor({ state: "detached" })
     await choose(page, "Format", "message")
     await press(page, "button", "Save")
-    await press(page, "button", "Copy as seed")
+    await press(page, "button", "Copy YAML")
     await page
       .getByRole("dialog")
       .getByText(/level: warn\s+format: message|format: message\s+level: warn/)
@@ -358,9 +358,9 @@ describe("the console's networks and sinks", () => {
       return (await page.locator("main .button").allTextContents()).join(", ")
     }
     assert.strictEqual(await controls("/sinks", "read"), "")
-    assert.strictEqual(await controls("/sinks/webhook", "read"), "Copy as seed")
-    assert.strictEqual(await controls("/sinks/webhook", "operate"), "Check, Pause, Copy as seed")
-    assert.strictEqual(await controls("/networks/local", "read"), "Copy as seed, Pause the list")
+    assert.strictEqual(await controls("/sinks/webhook", "read"), "Copy YAML")
+    assert.strictEqual(await controls("/sinks/webhook", "operate"), "Check, Pause, Copy YAML")
+    assert.strictEqual(await controls("/networks/local", "read"), "Copy YAML, Pause the list")
     await heading(await app.open("/sinks/webhook/edit", "operate"), "Not allowed")
   })
 })

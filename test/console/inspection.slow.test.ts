@@ -130,7 +130,7 @@ describe("a token", () => {
     assert.deepEqual([...new Set(await buttonsOf(page))], ["Previous", "Next", "Payload"])
     await page.goto(`${app.consoleUrl}#/monitors/whales?block=7`)
     await sees(page, "Who gets its matches")
-    assert.deepEqual(await buttonsOf(page), ["Copy as seed", "Pause the list"])
+    assert.deepEqual(await buttonsOf(page), ["Copy YAML", "Pause the list"])
     assert.equal(await page.getByRole("link", { name: /^(Edit|Silence|Changes)$/ }).count(), 0)
 
     const other = await app.open("/dead-letters", "operate")

@@ -139,7 +139,7 @@ describe("the monitor editor", () => {
     await page.goBack()
     await shows(page, "the draft that you left")
     await fill(page, "Id", "whales")
-    await press(page, "button", "Copy as seed")
+    await press(page, "button", "Copy YAML")
     await page.getByRole("dialog").getByText("id: whales").waitFor()
     await page.keyboard.press("Escape")
     await press(page, "button", "Create monitor")

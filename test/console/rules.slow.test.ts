@@ -147,7 +147,7 @@ describe("silences, routes and lists in the console", () => {
     await press(page, "checkbox", "hook")
     await press(page, "button", "Save")
     const row = page.getByRole("row", { name: /All monitors on gone.*there is no network.*pager and hook/ })
-    await press(row, "button", "Copy as seed")
+    await press(row, "button", "Copy YAML")
     await sees(page, "id: page")
     await page.keyboard.press("Escape")
     await press(page, "button", "Delete page")

@@ -17,8 +17,8 @@ export const NEW = ""
 export const SeedNotice = ({ seed }: { readonly seed: string | null | undefined }) =>
   seed != null && (
     <Notice tone="warning" title="This comes from a seed">
-      The next change of <code>{seed}</code> overwrites what you save here. To keep an edit, use “Copy as seed” and put
-      it into that file.
+      The next change of <code>{seed}</code> overwrites what you save here. To keep an edit, use “Copy YAML” and put it
+      into that file.
     </Notice>
   )
 
@@ -40,7 +40,7 @@ interface SeedDialogProps extends Resource {
 
 export const SeedDialog = ({ kind, id, query, onClose }: SeedDialogProps) => {
   return (
-    <Dialog title={`${id} as a seed`} onClose={onClose}>
+    <Dialog title={`${id} as YAML`} onClose={onClose}>
       <p className="muted">
         Save it in the folder <code>{kind.toLowerCase()}s</code> of your seeds. Secrets are replaced by references.
       </p>
@@ -61,7 +61,7 @@ export const CopyAsSeed = ({ kind, id }: Resource) => {
   const [isOpen, setOpen] = useState(false)
   return (
     <>
-      <Button onPress={() => setOpen(true)}>Copy as seed</Button>
+      <Button onPress={() => setOpen(true)}>Copy YAML</Button>
       {isOpen && <StoredSeed kind={kind} id={id} onClose={() => setOpen(false)} />}
     </>
   )

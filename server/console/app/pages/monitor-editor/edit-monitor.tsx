@@ -40,7 +40,7 @@ const Stored = ({ id, monitor }: { readonly id: string } & ResultOf<typeof MONIT
       <SeedNotice seed={last.seed} />
       {monitor === null && (
         <Notice tone="bad" title="Someone else has deleted this monitor">
-          It cannot be saved. To keep your draft, use “Copy as seed”.
+          It cannot be saved. To keep your draft, use “Copy YAML”.
         </Notice>
       )}
       <Loaded query={sources}>{(data) => <Editor sources={data} name={`edit ${id}`} initial={initial} />}</Loaded>

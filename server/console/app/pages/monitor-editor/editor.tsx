@@ -156,7 +156,7 @@ export const Editor = ({ sources, name, initial }: Props) => {
             <Button type="submit" variant="primary" isPending={save.isPending}>
               {isStored ? "Save" : "Create monitor"}
             </Button>
-            <Button onPress={() => attempt(() => setSeedOpen(true))}>Copy as seed</Button>
+            <Button onPress={() => attempt(() => setSeedOpen(true))}>Copy YAML</Button>
           </div>
         </div>
       </Form>
