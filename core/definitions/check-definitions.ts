@@ -173,15 +173,18 @@ const checkMonitor = (
   const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   const before = catalog.monitors.get(definition.id)
   const matchRevision = Result.getOrUndefined(active)?.compiled.matchRevision ?? matchRevisionOf(definition)
-  if (Result.isFailure(active)) problems.push(...active.failure)
-  else if (isStrict && before?.stored.matchRevision !== matchRevision) {
-    problems.push(...(active.success.compiled.tolerated ?? []))
-  }
+  const isSameRule = before?.stored.matchRevision === matchRevision
+  // A lost plugin must not keep the server from starting, or its monitor from being disabled.
+  const suspended =
+    Result.isFailure(active) && isSameRule && (before.stored.definition.enabled || !definition.enabled)
+      ? before.suspended
+      : undefined
+  if (Result.isFailure(active)) problems.push(...(suspended ? [] : active.failure))
+  else if (isStrict && !isSameRule) problems.push(...(active.success.compiled.tolerated ?? []))
   problems.push(...peerProblems({ active }, definition.network, networks))
   if (problems.length > 0) return Result.fail(problems)
   // Editing only the sinks keeps the monitor running. A disabled one has missed events, so it starts afresh.
-  const continues =
-    before !== undefined && before.stored.matchRevision === matchRevision && before.stored.definition.enabled
+  const continues = isSameRule && before.stored.definition.enabled
   const effectiveFrom = continues && definition.enabled ? before.effectiveFrom : null
   const stored: StoredMonitor = {
     definition: withSharedSelector(definition),
@@ -189,11 +192,12 @@ const checkMonitor = (
     matchRevision,
     effectiveFrom,
   }
-  if (continues && before.suspended)
-    loadSkipped(Result.getOrThrow(active).compiled, skippedOfMonitor(before.suspended).skipped)
+  if (continues && before.suspended && Result.isSuccess(active))
+    loadSkipped(active.success.compiled, skippedOfMonitor(before.suspended).skipped)
   return Result.succeed({
     stored,
     active: continues && !before.suspended ? before.active : active,
+    ...(suspended && { suspended }),
     effectiveFrom,
     waitsFor: null,
     error: null,

@@ -231,7 +231,7 @@ export const planSeeds = Effect.fnUntraced(function* (
   })
   const { set: checked, ofKind } = yield* checkSeeds(current, unchecked, read.problems, deleted.monitor)
   for (const [i, { locate }] of ofKind("monitor").entries()) {
-    const { tolerated = [] } = Result.getOrThrow(checked.monitors[i]!.active).compiled
+    const tolerated = Result.getOrUndefined(checked.monitors[i]!.active)?.compiled.tolerated ?? []
     warnings.push(...locate(tolerated).map(problemText))
   }
 

@@ -14,7 +14,7 @@ export interface SuspendedMonitor extends TrackedMonitor {
 
 /** Skipped ranges are stored by their reason, so this text must not change. */
 const GAP =
-  "the monitor lacked a plugin that fits it. They are rechecked when it runs again; if this error stays, run a backfill"
+  "the monitor lacked a plugin that fits it. They are rechecked when it runs again; if you edit its rule or this error stays, run a backfill"
 
 export const gapOf = ({ skipped }: TrackedMonitor): SkippedRange | undefined =>
   skipped.ranges.find(({ reason }) => reason === GAP)

@@ -44,6 +44,7 @@ const setUp = Effect.fnUntraced(function* (code: string, address: unknown = addr
   const pay = (value: number) => chain.mine(1, [transfer(1, 2, 3, value)]).head.number
   return {
     network,
+    monitor: monitors[1]!,
     write,
     pay,
     remove: () => rmSync(join(folder, "worth.ts")),
@@ -148,6 +149,25 @@ describe.concurrent("a monitor whose function", () => {
       yield* write(worth("n"))
       yield* receives(1, 2)
       yield* shows(runtime, /^$/)
+    }),
+  )
+
+  it.live("is missing does not keep its unchanged definition from being put again, or disabled", () =>
+    Effect.gen(function* () {
+      const { start, write, remove, passes, receives, monitor } = yield* setUp(worth("n"))
+      yield* Effect.scoped(start)
+      remove()
+      const runtime = yield* start
+      const { putMonitor } = resourcesOf(runtime)
+      yield* passes(runtime, 1)
+      yield* putMonitor({ ...monitor, severity: "critical" })
+      yield* Effect.flip(putMonitor({ ...monitor, predicate: "reads.usd > 1" }))
+      yield* write(worth("n"))
+      yield* receives(1)
+      yield* write(worth("true", "bool"))
+      yield* shows(runtime, /^predicate/)
+      assert.isFalse((yield* putMonitor({ ...monitor, enabled: false })).enabled)
+      yield* Effect.flip(putMonitor(monitor))
     }),
   )
 
