@@ -66,6 +66,8 @@ export {
 export { defaultSettings, type EngineSettings } from "./runtime/engine/settings.ts"
 export { Conflict, InvalidPosition, NotFound, NotReplayable, Refused, StalePosition } from "./definitions/error.ts"
 export type { Explanation, Verdict } from "./history/explain/explanation.ts"
+export type { TransactionReport } from "./history/explain/transaction.ts"
+export type { MonitorVerdicts } from "./services/trials/transactions.ts"
 export type { ExplainRequest } from "./services/trials/explain.ts"
 export type { Fault } from "./services/health/faults/fault.ts"
 export { faults } from "./services/health/faults/faults.ts"

@@ -7,7 +7,8 @@ import { callHook, pluginScope } from "./guard/call.ts"
 import { asRefusal } from "./guard/failures.ts"
 import { guardSink } from "./guard/sink.ts"
 import { guardSource } from "./guard/source.ts"
-import type { Located } from "./contract/locate.ts"
+import type { Located, Malformed } from "./contract/locate.ts"
+import type { TransactionFacts } from "./contract/transaction.ts"
 import { sensitiveStrings } from "./secrets/mask.ts"
 import { maskSecrets } from "./secrets/excerpt.ts"
 import { rememberSecrets } from "./secrets/known.ts"
@@ -71,6 +72,12 @@ const maskLocated = (located: Located, mask: Mask): Located =>
     ? { ...located, contents: masked(mask, () => Effect.map(located.contents, (texts) => texts.map(mask))) }
     : mask({ ...located })
 
+const maskTransaction = (facts: TransactionFacts | Malformed, mask: Mask): TransactionFacts | Malformed => {
+  if (facts._tag === "Malformed") return facts
+  const { revertReason, gaps, notes } = facts
+  return { ...facts, revertReason: mask(revertReason), gaps: (gaps || []).map(mask), notes: (notes || []).map(mask) }
+}
+
 const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
   ...source,
   start: masked(mask, () => source.start),
@@ -89,6 +96,10 @@ const maskSource = (source: Source<unknown>, mask: Mask): Source<unknown> => ({
   ...(source.locate && {
     locate: (subject, interest) =>
       masked(mask, () => Effect.map(source.locate!(subject, interest), (located) => maskLocated(located, mask))),
+  }),
+  ...(source.transaction && {
+    transaction: (...args) =>
+      masked(mask, () => Effect.map(source.transaction!(...args), (facts) => maskTransaction(facts, mask))),
   }),
   ...(source.recheck && {
     recheck: (request) => maskedStream(mask, () => Stream.map(source.recheck!(request), (piece) => mask({ ...piece }))),

@@ -100,7 +100,8 @@ export {
   UsePeer,
   type WrittenSource,
 } from "./contract/source.ts"
-export type { Located, Subject } from "./contract/locate.ts"
+export type { Located, Malformed, Subject } from "./contract/locate.ts"
+export type { Asset, DecodedCall, Movement, TransactionContext, TransactionFacts } from "./contract/transaction.ts"
 export type { HookResult, HookValue } from "./contract/hook.ts"
 export { type PluginTools, pluginTools } from "./contract/tools.ts"
 export { effectOf } from "./guard/call.ts"

@@ -90,6 +90,8 @@ const OPERATIONS = {
     testMonitor: local,
     backtest: synced,
     explain: synced,
+    explainTransaction: synced,
+    transaction: synced,
 
     sinks: gathered,
     putSink: everywhere,

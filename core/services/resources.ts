@@ -28,6 +28,7 @@ import { type Descriptions, makeDescriptions } from "./resources/descriptions.ts
 import { Engine } from "../runtime/engine/engine.ts"
 import { makeStrandedIncidents, type StrandedIncidents } from "./health/stranded-incidents.ts"
 import { type Explain, makeExplain } from "./trials/explain.ts"
+import { makeTransactions, type Transactions } from "./trials/transactions.ts"
 import { type ListCommands, makeListCommands } from "./resources/lists.ts"
 import { makeMonitorQueries, type MonitorQueries } from "./resources/monitor-queries.ts"
 import {
@@ -124,6 +125,10 @@ export class Resources extends Context.Service<
       ) => Stream.Stream<BacktestItem, BacktestError | NotFound>
       /** Why a stored monitor did or did not fire for one transaction or block; nothing is stored or sent. */
       readonly explain: Explain
+      /** `explain` for a page of a network's monitors. */
+      readonly explainTransaction: Transactions["explainTransaction"]
+      /** What a transaction did, as the network's nodes tell it. */
+      readonly transaction: Transactions["transaction"]
       /** What a monitor would match in one primary (block), before its gate; nothing is stored or sent. */
       readonly testMonitor: (
         input: unknown,
@@ -174,6 +179,7 @@ const makeResources = Effect.fnUntraced(function* () {
   const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
   const checkRewind = yield* makeCheckRewind()
   const backtests = yield* makeBacktests()
+  const explain = yield* makeExplain(backtests)
   const previewRewind = yield* makeRewindPreview(backtests)
   const monitorQueries = yield* makeMonitorQueries()
   const stranded = yield* makeStrandedIncidents
@@ -274,7 +280,8 @@ const makeResources = Effect.fnUntraced(function* () {
         for (const item of items) if (item._tag === "BacktestMatch") tested.set(item.match, item.definition)
         return items
       }),
-    explain: yield* makeExplain(backtests),
+    explain,
+    ...(yield* makeTransactions(explain)),
     testMonitor: Effect.fn("Resources.testMonitor")(function* (input, primary) {
       const checked = yield* Effect.provideContext(checkOne(engine, "monitor", input), context)
       const { stored } = checked.monitors[0]!

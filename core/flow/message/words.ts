@@ -83,21 +83,26 @@ const plainEvent = (event: JsonObject): WordedEvent => {
   }
 }
 
-export const wordsOf = ({ monitor, network, source }: Origin): Words => {
-  const wording = source?.wording
+export const wordingContextOf = ({ monitor, network, source }: Origin): WordingContext<unknown, unknown> => {
   const names = namesOf(source, network?.names)
+  return {
+    selector: selectorOf(source, monitor?.selector),
+    config: source?.wording && configOf(source, network?.config),
+    nameOf: (address) => names?.get(source?.address.parse(address) ?? address) || undefined,
+    explorer: network?.explorer?.replace(/\/$/, ""),
+  }
+}
+
+export const wordsOf = (origin: Origin): Words => {
+  const wording = origin.source?.wording
+  const known = wordingContextOf({ ...origin, monitor: wording && origin.monitor })
   const used = new Set<string>()
   const nameOf = (address: string) => {
-    const name = names?.get(source?.address.parse(address) ?? address) || undefined
+    const name = known.nameOf(address)
     if (name !== undefined) used.add(name)
     return name
   }
-  const context: WordingContext<unknown, unknown> = {
-    selector: wording && selectorOf(source, monitor?.selector),
-    config: wording && configOf(source, network?.config),
-    nameOf,
-    explorer: network?.explorer?.replace(/\/$/, ""),
-  }
+  const context = { ...known, nameOf }
   return {
     event: (event) => (wording && checkedEvent(() => wording.event(event, context))) ?? plainEvent(event),
     selector: () =>

@@ -5,7 +5,8 @@ import type { Cursor } from "../../model/cursor.ts"
 import type { Answers } from "./answers.ts"
 import type { Egress } from "../egress.ts"
 import { type PluginRefused, type SourceError, SourceUnavailable } from "./error.ts"
-import type { Located, Subject } from "./locate.ts"
+import type { Located, Malformed, Subject } from "./locate.ts"
+import type { TransactionContext, TransactionFacts } from "./transaction.ts"
 import type { Forecast, Inspection, Preset } from "./preset.ts"
 import type { NetworkPurpose, RecognisedNode } from "./recognised-node.ts"
 import type { Secrets } from "../secrets.ts"
@@ -112,6 +113,11 @@ export interface NodeSharing {
 export interface Lookups<Selector> {
   /** For `explain`: finds a transaction or block, and says what it holds. Without it, only blocks are explained. */
   readonly locate?: (subject: Subject, interest: Interest<Selector>) => Effect.Effect<Located, SourceError>
+  /** For the query `transaction`: says what a transaction did. */
+  readonly transaction?: (
+    hash: string,
+    context: TransactionContext<Selector>,
+  ) => Effect.Effect<TransactionFacts | Malformed, SourceError>
   /**
    * Finds out what a canonical address is, for the plugin's presets. With `brief`, it is only the value of a parameter, so
    * its holdings and control are not needed.

@@ -1,4 +1,5 @@
 /* What a source must return and emit. These are more lenient than the types, where the runtime has no need to insist. */
+import { TRANSACTION_STATUSES } from "../contract/transaction.ts"
 import {
   anything,
   callable,
@@ -101,6 +102,37 @@ export const head = struct({ latest: integer, confirmed: integer })
 export const located = variants("_tag", {
   Found: struct({ primary: integer, hash: storable, includes: callable }),
   Absent: struct({ reason: text, includes: callable }),
+  Malformed: struct({ expected: text }),
+})
+
+const decimals = shape("from 0 to 255", (value) => Number.isInteger(value) && value >= 0 && value <= 255)
+
+const amount = {
+  asset: struct({ address: optional(text), id: optional(text), symbol: optional(text), decimals: optional(decimals) }),
+  value: shape("a bigint", (value) => typeof value === "bigint"),
+}
+
+export const transaction = variants("_tag", {
+  Transaction: struct({
+    hash: text,
+    status: oneOf(...TRANSACTION_STATUSES),
+    block: optional(integer),
+    time: optional(finite),
+    from: optional(text),
+    to: optional(text),
+    sent: optional(struct(amount)),
+    calls: optionalList({
+      signature: text,
+      summary: optional(text),
+      arguments: listOf(struct({ name: text, value: text })),
+    }),
+    revertReason: optional(text),
+    fee: optional(struct(amount)),
+    movements: optionalList({ ...amount, account: text }),
+    gaps: optional(texts),
+    notes: optional(texts),
+    explorer: optional(text),
+  }),
   Malformed: struct({ expected: text }),
 })
 

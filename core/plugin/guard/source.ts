@@ -64,6 +64,9 @@ export const guardSource = (
       locate: (subject, interest) =>
         ask("locate", shapes.located, () => source.locate!(subject, interest)).pipe(Effect.map(guardLocated)),
     }),
+    ...(source.transaction && {
+      transaction: (...args) => ask("transaction", shapes.transaction, () => source.transaction!(...args)),
+    }),
     ...(source.inspect && { inspect: (...args) => ask("inspect", shapes.inspection, () => source.inspect!(...args)) }),
     ...(source.forecast && {
       forecast: (interests) => ask("forecast", shapes.forecast, () => source.forecast!(interests)),

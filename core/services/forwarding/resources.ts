@@ -89,6 +89,8 @@ export const forwardResources = Effect.gen(function* () {
     backtest: (...args) => Stream.unwrap(Effect.as(engine.sync, local.backtest(...args))),
     pluginsFedBy: (input) => Effect.andThen(engine.sync, local.pluginsFedBy(input)),
     explain: (monitor, request) => Effect.andThen(engine.sync, local.explain(monitor, request)),
+    explainTransaction: (...args) => Effect.andThen(engine.sync, local.explainTransaction(...args)),
+    transaction: (...args) => Effect.andThen(engine.sync, local.transaction(...args)),
     putNetwork: (input, options) =>
       put(local.putNetwork(input, options), options, ({ id }) => ({ kind: "network", id })).pipe(
         Effect.flatMap(completeOne(status.networks)),

@@ -31,21 +31,44 @@ const searchRecent = Effect.fnUntraced(function* (node: RpcNode, end: Anchor, tx
   return null
 })
 
+const absent = (status: "PENDING" | "ORPHANED" | "UNKNOWN", reason: string) => ({ status, reason })
+
 const placeOf = Effect.fnUntraced(function* (client: RpcClient, blockHash: string) {
   const header = yield* client.get(Header, headerOf(blockHash))
   if (header.confirmations >= 0) return header
-  return `The transaction is orphaned: it was in a block ${header.height} that is not on the chain now.`
+  return absent(
+    "ORPHANED",
+    `The transaction is orphaned: it was in a block ${header.height} that is not on the chain now.`,
+  )
 })
 
 /** The header of the transaction's block, or why it has none. */
 const findTransaction = Effect.fnUntraced(function* (node: RpcNode, end: Anchor, txid: string) {
   const known = yield* node.client.get(Known, transactionOf(txid))
   if (known !== null && known.blockhash === undefined)
-    return "The transaction is pending: it is in no block yet. Ask again when it is mined."
+    return absent("PENDING", "The transaction is pending: it is in no block yet. Ask again when it is mined.")
   const blockHash = known?.blockhash ?? (yield* searchRecent(node, end, txid))
   if (blockHash !== null) return yield* placeOf(node.client, blockHash)
-  return `The node does not find this transaction. It may be of another chain, dropped or orphaned. Without txindex, a node finds it in the last ${SEARCH.blocks} blocks at most; then ask about its block.`
+  return absent(
+    "UNKNOWN",
+    `The node does not find this transaction. It may be of another chain, dropped or orphaned. Without txindex, a node finds it in the last ${SEARCH.blocks} blocks at most; then ask about its block.`,
+  )
 })
+
+export const placeOfTransaction = (
+  reader: ChainReader,
+  txid: string,
+): Effect.Effect<Header | ReturnType<typeof absent>, SourceError> =>
+  orUnavailable(
+    Effect.flatMap(reader.tips.poll, (tip) => reader.on(tip, (node, end) => findTransaction(node, end, txid))),
+  )
+
+export const NO_TXID = { _tag: "Malformed", expected: "a txid: 64 hex digits" } as const
+
+export const txidOf = (written: string): string | null => {
+  const txid = written.toLowerCase().replace(/^0x/, "")
+  return Schema.is(Hash)(txid) ? txid : null
+}
 
 interface Paid {
   readonly to: string | null
@@ -102,12 +125,11 @@ export const locate = Effect.fnUntraced(function* (
     return { _tag: "Found", primary: header.height, hash: header.hash, includes, contents }
   }
   if ("block" in subject) return found(yield* orUnavailable(reader.header(subject.block)), null, () => true)
-  const txid = subject.transaction.toLowerCase().replace(/^0x/, "")
-  if (!Schema.is(Hash)(txid)) return { _tag: "Malformed", expected: "a txid: 64 hex digits" }
+  const txid = txidOf(subject.transaction)
+  if (txid === null) return NO_TXID
   const isOwn = (event: JsonObject) => hashOf(event, "transaction") === txid
-  const tip = yield* orUnavailable(reader.tips.poll)
-  const place = yield* orUnavailable(reader.on(tip, (node, end) => findTransaction(node, end, txid)))
-  if (typeof place === "string") return { _tag: "Absent", reason: place, includes: isOwn }
+  const place = yield* placeOfTransaction(reader, txid)
+  if ("reason" in place) return { _tag: "Absent", reason: place.reason, includes: isOwn }
   return found(
     place,
     txid,

@@ -18,6 +18,7 @@ import { CHAIN_INFO, chainCheck, ChainInfo, dialect } from "./node.ts"
 import { inspect } from "./presets.ts"
 import { ChainReader } from "./reader.ts"
 import type { Selector } from "./selector.ts"
+import { describeTransaction } from "./transaction.ts"
 
 const DAY = 86_400_000
 const CALLS_PER_BLOCK = 7
@@ -54,6 +55,7 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
     head: urgently(Effect.map(reader.head, ({ mined, confirmed }) => ({ latest: mined, confirmed }))),
     blockAt: reader.blockAt,
     locate: (subject, interest) => locate(reader, subject, interest),
+    transaction: (hash) => describeTransaction(reader, hash),
     inspect: (address) => Effect.succeed(inspect(chain, address)),
     forecast: () =>
       Effect.succeed({

@@ -10,6 +10,7 @@ import {
   type SourceRun,
   SpareRequests,
   type Subject,
+  type TransactionContext,
   UsePeer,
 } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
@@ -116,6 +117,11 @@ export default SourcePlugin.make({
         const { locate } = yield* Effect.promise(() => import("./explain/locate.ts"))
         return yield* locate(chain, (range) => scanChain(chain, config, range), subject, interest)
       }),
+      transaction: (hash: string, context: TransactionContext<Selector>) =>
+        Effect.promise(() => import("./transaction/transaction.ts")).pipe(
+          Effect.flatMap((loaded) => loaded.describeTransaction(chain, config, hash, context)),
+          Effect.provideContext(services),
+        ),
       spareRequests: spareRequestsOf(nodes),
       peer: new ChainPeer(chain, config),
       fingerprint,

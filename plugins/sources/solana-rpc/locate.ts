@@ -10,6 +10,11 @@ import { listedBy, type Selector } from "./selector.ts"
 
 const DESCRIBED_CHANGES = 5
 
+export const NO_SIGNATURE = { _tag: "Malformed", expected: "a signature: 64 bytes in base58" } as const
+export const UNKNOWN = "No node that answered knows this transaction. It may be of another chain, dropped, or too old."
+export const notFinal = (slot: number): string =>
+  `The transaction is in slot ${slot}, which is not finalized yet. Ask again soon.`
+
 const getStatus = (client: RpcClient, signature: string) =>
   client.getWith(
     { method: "getSignatureStatuses", params: [[signature], { searchTransactionHistory: true }] },
@@ -17,12 +22,16 @@ const getStatus = (client: RpcClient, signature: string) =>
       const [status] = readList(readObject(answer, "the answer")["value"], "the list of statuses")
       if (status == null) return null
       const { slot, err, confirmationStatus } = readObject(status, "a status")
-      return { slot: readCount(slot, "a slot"), hasFailed: err != null, isFinal: confirmationStatus === "finalized" }
+      return {
+        slot: readCount(slot, "a slot"),
+        error: err == null ? null : JSON.stringify(err),
+        isFinal: confirmationStatus === "finalized",
+      }
     },
   )
 
 /** Asks every node, because one may lag or have a short history. */
-const findStatus = Effect.fnUntraced(function* (nodes: Nodes, signature: string) {
+export const findStatus = Effect.fnUntraced(function* (nodes: Nodes, signature: string) {
   const answers = yield* Effect.forEach(nodes.list, (node) =>
     Effect.result(nodes.on(node, ({ client }) => getStatus(client, signature))),
   )
@@ -71,18 +80,16 @@ const FAILED = "The transaction failed, so it moved nothing but its fee. Failed 
 export const locate = Effect.fnUntraced(
   function* (nodes: Nodes, subject: Subject, interest: Interest<Selector>) {
     const signature = "transaction" in subject ? subject.transaction : null
-    if (signature !== null && !isSignature(signature))
-      return { _tag: "Malformed", expected: "a signature: 64 bytes in base58" } satisfies Located
+    if (signature !== null && !isSignature(signature)) return NO_SIGNATURE
     const includes = (event: JsonObject) =>
       signature === null || (event["transaction"] as JsonObject | undefined)?.["hash"] === signature
     const status =
       "block" in subject
-        ? { slot: subject.block, hasFailed: false, isFinal: true }
+        ? { slot: subject.block, error: null, isFinal: true }
         : yield* findStatus(nodes, subject.transaction)
-    if (status === undefined)
-      return absent("No node that answered knows this transaction. It may be of another chain, dropped, or too old.")
-    const { slot, hasFailed, isFinal } = status
-    if (!isFinal) return absent(`The transaction is in slot ${slot}, which is not finalized yet. Ask again soon.`)
+    if (status === undefined) return absent(UNKNOWN)
+    const { slot, error, isFinal } = status
+    if (!isFinal) return absent(notFinal(slot))
     const header = yield* nodes.use(({ client }) => headerUpTo(client, slot))
     if (header.slot !== slot) return absent(`Slot ${slot} was skipped: it has no block.`)
     const changes = nodes
@@ -93,7 +100,8 @@ export const locate = Effect.fnUntraced(
         ),
         orUnavailable,
       )
-    const contents = hasFailed ? Effect.succeed([FAILED]) : Effect.map(changes, (own) => describe(own, slot, interest))
+    const contents =
+      error !== null ? Effect.succeed([FAILED]) : Effect.map(changes, (own) => describe(own, slot, interest))
     return { _tag: "Found", primary: slot, hash: header.hash, includes, contents } satisfies Located
   },
   (located): Effect.Effect<Located, SourceError> => orUnavailable(located),

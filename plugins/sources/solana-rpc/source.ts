@@ -22,6 +22,7 @@ import { inspect } from "./inspect.ts"
 import { locate } from "./locate.ts"
 import { dialect, getChain, getFirstSlot, getSlot, headerUpTo } from "./rpc.ts"
 import type { Selector } from "./selector.ts"
+import { describeTransaction } from "./transaction.ts"
 
 const EXPERIMENTAL =
   "solana-rpc is experimental: it was tested against LiteSVM behind a mock node and against one recorded mainnet block, but not against a Solana node"
@@ -59,6 +60,7 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     forecast: (interests) => Effect.sync(() => forecast(config, interests)),
     spareRequests: spareRequestsOf(nodes),
     locate: (subject, interest) => locate(nodes, subject, interest),
+    transaction: (hash) => describeTransaction(nodes, hash),
     inspect: (address) => inspect(nodes, address),
   }
   return source

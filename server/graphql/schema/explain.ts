@@ -17,7 +17,7 @@ const Verdict = builder.enumType("Verdict", {
   } as const,
 })
 
-const ExplanationType = builder.objectRef<Explanation>("Explanation").implement({
+export const ExplanationType = builder.objectRef<Explanation>("Explanation").implement({
   description: "What a monitor does with one event, and why.",
   fields: (t) => ({
     verdict: t.expose("verdict", { type: Verdict, description: "How far the event gets." }),

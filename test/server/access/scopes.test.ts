@@ -42,7 +42,8 @@ describe("scopes", () => {
       named("operate"),
       `pauseNetwork resumeNetwork pauseSink resumeSink checkSink testSink recheckNetwork putList changeList
       acknowledge putSilence deleteSilence replayDeadLetter replayDeadLetters offerRetractions retryActionDelivery
-      retryActionDeliveries cancelRecheck testMonitor backtest explain previewRewind inspectAddress`.split(/\s+/),
+      retryActionDeliveries cancelRecheck testMonitor backtest explain explainTransaction transaction
+      previewRewind inspectAddress`.split(/\s+/),
     )
   })
 

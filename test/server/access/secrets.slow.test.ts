@@ -181,6 +181,7 @@ const VALID: Readonly<Record<string, Record<string, unknown>>> = {
   monitorSeedYaml: { input: monitor(EVENTS) },
   describeSelector: { selector: EVENTS },
   explain: { block: "1" },
+  transaction: { hash: `0x${"1".repeat(64)}` },
   inspectAddress: { address: ADDRESS },
 }
 

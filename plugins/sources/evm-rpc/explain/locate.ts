@@ -7,12 +7,26 @@ import type { RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import type { Header } from "../wire/header.ts"
 import { readLogs } from "../wire/logs.ts"
-import { readReceipt, transactionReceipt } from "../wire/receipt.ts"
+import { type PlacedReceipt, readReceipt, transactionReceipt } from "../wire/receipt.ts"
 import { readTransaction, readTransactions } from "../wire/transactions.ts"
 import { isWordHex, optionalQuantity, readObject } from "../wire/values.ts"
 import { type Contents, describeContents } from "./contents.ts"
 
 const orUnavailable = <A>(read: Reading<A>) => Effect.catchTag(read, "RpcFailure", unavailable)
+
+export const NO_HASH = { _tag: "Malformed", expected: "a hash: 0x and 64 hex digits" } as const
+
+/** A transaction on the canonical chain. */
+export interface Mined extends Contents {
+  readonly receipt: PlacedReceipt
+  /** As the node sent them. */
+  readonly answers: Readonly<Record<"sent" | "receipt", Readonly<Record<string, unknown>>>>
+}
+
+interface Absence extends Pick<Contents, "transactions"> {
+  readonly status: "PENDING" | "ORPHANED" | "UNKNOWN"
+  readonly reason: string
+}
 
 /** What one node knows of a transaction; null if nothing. */
 const askAbout = Effect.fnUntraced(function* ({ client }: RpcNode, hash: string) {
@@ -20,38 +34,55 @@ const askAbout = Effect.fnUntraced(function* ({ client }: RpcNode, hash: string)
   const [sent, receipt] = yield* Effect.forEach(yield* client.batch(calls), (answer) => Effect.fromResult(answer))
   if (sent == null) return null
   return yield* client.read(() => {
+    const transactions = readTransaction(sent, 0)
     const mined = receipt == null ? null : readReceipt(receipt)
     const number = mined?.blockNumber ?? null
     if (mined === null || number === null)
-      return { block: optionalQuantity(readObject(sent, "a transaction")["blockNumber"]), mined: null }
-    const { logs } = readLogs(readObject(receipt, "a receipt")["logs"], number, number)
-    const contents = { isReverted: mined.status === "reverted", transactions: readTransaction(sent, 0), logs }
-    return { block: number, mined: { blockHash: mined.blockHash, ...contents } }
+      return { block: optionalQuantity(readObject(sent, "a transaction")["blockNumber"]), transactions, mined: null }
+    const answers = { sent: readObject(sent, "a transaction"), receipt: readObject(receipt, "a receipt") }
+    const { logs } = readLogs(answers.receipt["logs"], number, number)
+    return {
+      block: number,
+      transactions,
+      mined: { receipt: mined, isReverted: mined.status === "reverted", logs, answers },
+    }
   })
 })
 
 /** Asks every node, because one may lag, be on another fork, or have no index of old transactions. */
-const findTransaction = Effect.fnUntraced(function* (chain: Chain, hash: string) {
-  let absence: string | null = null
+export const findTransaction: (chain: Chain, hash: string) => Reading<Mined | Absence> = Effect.fnUntraced(function* (
+  chain: Chain,
+  hash: string,
+) {
+  let absence: Absence | null = null
   const failures = []
   for (const node of chain.nodes.list) {
     const answer = yield* Effect.result(chain.nodes.on(node, (asked) => askAbout(asked, hash)))
     if (Result.isFailure(answer)) failures.push(answer.failure)
     if (Result.isFailure(answer) || answer.success === null) continue
-    const { block, mined } = answer.success
-    if (block === null) absence ??= "The transaction is pending: it is in no block yet. Ask again when it is mined."
+    const { block, transactions, mined } = answer.success
+    const absent = (status: Absence["status"], reason: string) => ({ status, reason, transactions })
+    if (block === null)
+      absence ??= absent("PENDING", "The transaction is pending: it is in no block yet. Ask again when it is mined.")
     else if (mined === null)
-      absence = `The transaction is in block ${block}, but no node has its receipt. Ask about that block.`
+      absence = absent(
+        "UNKNOWN",
+        `The transaction is in block ${block}, but no node has its receipt. Ask about that block.`,
+      )
     else {
       const [header] = (yield* chain.nodes.use((asked) => chain.headersOn(asked, [block]), { from: block })).headers
-      if (header?.hash === mined.blockHash) return { ...mined, header, only: hash } satisfies Contents
-      absence = `The transaction is orphaned: it was in a block ${block} that is not on the chain now.`
+      if (header?.hash === mined.receipt.blockHash) return { ...mined, transactions, header, only: hash }
+      absence = absent(
+        "ORPHANED",
+        `The transaction is orphaned: it was in a block ${block} that is not on the chain now.`,
+      )
     }
   }
   if (absence !== null) return absence
   if (failures.length === chain.nodes.list.length) return yield* failures[0]!
   const asked = failures.length === 0 ? "No node of the network" : "No node that answered"
-  return `${asked} knows this transaction. It may be of another chain, dropped, orphaned by a reorganisation, or older than the nodes' index of transactions; then ask about its block.`
+  const reason = `${asked} knows this transaction. It may be of another chain, dropped, orphaned by a reorganisation, or older than the nodes' index of transactions; then ask about its block.`
+  return { status: "UNKNOWN", reason, transactions: [] } satisfies Absence
 })
 
 const readBlock = ({ nodes }: Chain, header: Header): Reading<Contents> =>
@@ -88,10 +119,10 @@ export const locate = Effect.fnUntraced(function* (
     return { _tag: "Found", primary: header.number, hash: header.hash, includes: () => true, contents }
   }
   const hash = subject.transaction.toLowerCase()
-  if (!isWordHex(hash as unknown)) return { _tag: "Malformed", expected: "a hash: 0x and 64 hex digits" }
+  if (!isWordHex(hash as unknown)) return NO_HASH
   const isOwn = (event: JsonObject) => part(event, "transaction")?.["hash"] === hash
   const found = yield* orUnavailable(findTransaction(chain, hash))
-  if (typeof found === "string") return { _tag: "Absent", reason: found, includes: isOwn }
+  if ("reason" in found) return { _tag: "Absent", reason: found.reason, includes: isOwn }
   const { header } = found
   // A block and a sample follow from all transactions of the block.
   const isOfBlock = (event: JsonObject) =>

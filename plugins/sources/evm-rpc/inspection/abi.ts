@@ -32,6 +32,15 @@ export const readAbi = (written: unknown): ReadonlyArray<AbiEntry> | null => {
   return typeof entries !== "string" && entries.every(isItem) ? entries.flatMap(entryOf) : null
 }
 
+/** The errors of an ABI in JSON. They are encoded like calls, and so are read as functions. */
+export const readErrors = (written: unknown): ReadonlyArray<AbiEntry> => {
+  const entries = entriesOf(written)
+  if (typeof entries === "string") return []
+  return entries
+    .filter(isItem)
+    .flatMap((json) => (json["type"] === "error" ? entryOf({ ...json, type: "function" }) : []))
+}
+
 const indexedIn = ({ item }: AbiEntry) =>
   item.type === "event" ? item.inputs.filter(({ indexed }) => indexed).length : null
 

@@ -14,7 +14,7 @@ import {
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { separateCredentials } from "../../../shared/json-rpc/index.ts"
 import type { Config } from "../config.ts"
-import { type AbiEntry, mergeAbis, readAbi } from "./abi.ts"
+import { type AbiEntry, mergeAbis, readAbi, readErrors } from "./abi.ts"
 
 /* Looks ABIs up at Sourcify and Etherscan. Whatever goes wrong there becomes a note. */
 
@@ -39,6 +39,7 @@ type Abi = ReadonlyArray<AbiEntry>
 /** What a service knows of a verified contract. */
 interface Verified {
   readonly abi: Abi
+  readonly errors: Abi
   /** In its source code. */
   readonly name?: string | undefined
   /** If the service takes it for a proxy. */
@@ -88,9 +89,9 @@ const get = Effect.fnUntraced(function* (url: URL, secrets: ReadonlyArray<string
   return status === 200 ? json : yield* Effect.fail(`answered with HTTP ${status}${quote(json["message"], secrets)}`)
 })
 
-const abiIn = (written: unknown): Asking<Abi> => {
+const abiIn = (written: unknown): Asking<Verified> => {
   const abi = readAbi(written)
-  return abi === null ? Effect.fail(NO_ABI) : Effect.succeed(abi)
+  return abi === null ? Effect.fail(NO_ABI) : Effect.succeed({ abi, errors: readErrors(written) })
 }
 
 const sourcify = (base: URL, chainId: number): Service => ({
@@ -101,7 +102,7 @@ const sourcify = (base: URL, chainId: number): Service => ({
     url.pathname = `${base.pathname.replace(/(?:\/v2)?\/?$/, "")}/v2/contract/${chainId}/${evmAddress.format(address)}`
     url.searchParams.set("fields", "abi")
     const json = yield* get(url, secretsOf({ url: base }))
-    return json === null || json["abi"] === null ? null : { abi: yield* abiIn(json["abi"]) }
+    return json === null || json["abi"] === null ? null : yield* abiIn(json["abi"])
   }),
 })
 
@@ -130,7 +131,7 @@ const etherscan = (base: URL, key: string | undefined, chainId: number): Service
     }
     const implementation = [Implementation, ImplementationAddress].find(Predicate.isString)
     return {
-      abi: yield* abiIn(abi),
+      ...(yield* abiIn(abi)),
       name: typeof ContractName === "string" ? ContractName : undefined,
       implementation: evmAddress.parse(implementation?.toLowerCase() ?? "") ?? undefined,
     }
@@ -194,7 +195,7 @@ const sessionWith = ({ name, abiOf, pauseMs }: Service) => {
 }
 
 /** What is known of some contracts as one, in which later ones take precedence. */
-interface Found extends Pick<Verified, "name"> {
+interface Found extends Pick<Verified, "name" | "errors"> {
   /** Null if none was found. */
   readonly abi: Abi | null
   readonly notes: ReadonlyArray<string>
@@ -226,7 +227,8 @@ export const makeLookUp = Effect.fnUntraced(function* (config: Config): Effect.f
     }
     if (open().length > 0 && lacksKey) notes.push("to ask Etherscan too, set abi_services.etherscan_key")
     const all = addresses.toReversed().flatMap((address) => found.get(address) ?? [])
-    return { name: all[0]?.name, abi: found.size === 0 ? null : mergeAbis(all.map(({ abi }) => abi)), notes }
+    const errors = all.flatMap((one) => one.errors)
+    return { name: all[0]?.name, abi: found.size === 0 ? null : mergeAbis(all.map(({ abi }) => abi)), errors, notes }
   })
   const implementationOf = (proxy: string) =>
     Effect.map(

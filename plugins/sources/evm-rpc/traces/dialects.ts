@@ -69,7 +69,7 @@ const withoutNitroSystem = (root: Calls, frames: ReadonlyArray<Frame>): Readonly
 }
 
 /** The token contracts of CELO. Elsewhere, a call of the precompile's address succeeds and moves nothing. */
-const CELO_TOKENS: ReadonlyMap<number | null, string> = new Map([
+export const CELO_TOKENS: ReadonlyMap<number | null, string> = new Map([
   [42_220, "0x471ece3750da237f93b8e339c536989b8978a438"],
   [11_142_220, "0x471ece3750da237f93b8e339c536989b8978a438"],
   [44_787, "0xf194afdf50b03e69bd7d057c1aa9e10c9954e4c9"],

@@ -69,7 +69,7 @@ const parse = (selector: Selector): Selected => {
 
 const parsed = new WeakMap<Selector, Selected>()
 
-const selectedBy = (selector: Selector): Selected => {
+export const selectedBy = (selector: Selector): Selected => {
   if (!parsed.has(selector)) parsed.set(selector, parse(selector))
   return parsed.get(selector)!
 }

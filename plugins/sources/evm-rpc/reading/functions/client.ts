@@ -13,7 +13,7 @@ import { formatCount } from "../../../../../core/plugin/index.ts"
 import { type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { blockByHash, blockByNumber } from "../block-reads.ts"
-import { singleCall } from "../state/calls.ts"
+import { revertData, singleCall } from "../state/calls.ts"
 import type { Session } from "./session.ts"
 
 const MULTICALL = "0xca11bde05977b3631167028862be2a173976ca11"
@@ -66,12 +66,6 @@ const readWord = async (session: Session, kind: StateRequest["kind"], address: u
   (await session.state(stateRequest(kind, hexOf(address, "an address"), slot, await distanceOf(session, at))))!
 
 const quantityOf = (word: string): string => `0x${BigInt(word).toString(16)}`
-
-/** Nodes nest the data of a revert, or put a word before it. */
-const revertData = (error: unknown): Hex =>
-  Predicate.isObject(error)
-    ? revertData(error["data"] ?? error["originalError"])
-    : ((/0x[0-9a-f]*$/i.exec(String(error))?.[0] ?? "0x") as Hex)
 
 /** The checked read decides whether a call reverts. It keeps no reason, so that takes a plain call. */
 const execute = async (session: Session, request: StateRequest): Promise<CallResult> => {

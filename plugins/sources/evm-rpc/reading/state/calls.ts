@@ -1,3 +1,4 @@
+import { Predicate } from "effect"
 import { getCreateAddress } from "viem/utils"
 import type { Call } from "../../rpc/client.ts"
 import { areDigits, HASH_LENGTH, MalformedAnswer, show, ZERO_ADDRESS } from "../../wire/values.ts"
@@ -34,12 +35,18 @@ const ANY_HALT = /\bevm (?:error|fatal)\b/i
 const OWN_FAULT = /database|external|provider|trie|prun|discarded|available|header|time.?d? ?out/i
 
 /** A revert is checked first, because its reason is the contract's own text and can look like any other error. */
-const executionError = (error: unknown): symbol | undefined => {
+export const executionError = (error: unknown): symbol | undefined => {
   const text = JSON.stringify(error)
   if (REVERT.test(text) || HALT.test(text)) return REVERTED
   if (NO_GAS.test(text)) return OUT_OF_GAS
   return ANY_HALT.test(text) && !OWN_FAULT.test(text) ? REVERTED : undefined
 }
+
+/** Nodes nest the data of a revert, or put a word before it. */
+export const revertData = (error: unknown): `0x${string}` =>
+  Predicate.isObject(error)
+    ? revertData(error["data"] ?? error["originalError"])
+    : ((/0x[0-9a-f]*$/i.exec(String(error))?.[0] ?? "0x") as `0x${string}`)
 
 /**
  * With an override, the reads come from address 0, as those of a plain call do. No call names its gas: nodes then use

@@ -1,0 +1,67 @@
+import type { WordingContext } from "./wording.ts"
+
+export const TRANSACTION_STATUSES = ["SUCCEEDED", "REVERTED", "PENDING", "ORPHANED", "UNKNOWN"] as const
+export type TransactionStatus = (typeof TRANSACTION_STATUSES)[number]
+
+export interface TransactionContext<Selector> extends Pick<WordingContext<unknown, unknown>, "nameOf"> {
+  /** Of the network's monitors. Their signatures help to decode. */
+  readonly selectors: ReadonlyArray<Selector>
+}
+
+/** A coin or a token. */
+export interface Asset {
+  /** Null for the chain's own coin. */
+  readonly address: string | null
+  /** Which item of a collection it is. */
+  readonly id?: string | undefined
+  /** What it calls itself. */
+  readonly symbol: string | null
+  readonly decimals: number | null
+  /** Whether the source knows its address, and so vouches for its symbol. */
+  readonly isWellKnown?: boolean
+}
+
+export interface AssetAmount {
+  readonly asset: Asset
+  /** In the smallest unit. */
+  readonly value: bigint
+}
+
+/** A gain, or a loss if it is negative. */
+export interface Movement extends AssetAmount {
+  readonly account: string
+}
+
+export interface DecodedCall {
+  /** Such as `transfer(address,uint256)`, or what identifies the function if that is unknown. */
+  readonly signature: string
+  /** What such a call does, in words. */
+  readonly summary?: string | undefined
+  readonly arguments: ReadonlyArray<{ readonly name: string; readonly value: string }>
+}
+
+/** What a source knows of a transaction. Core adds up the movements, bounds the lists and makes the texts harmless. */
+export interface TransactionFacts {
+  readonly _tag: "Transaction"
+  /** As events spell it. */
+  readonly hash: string
+  readonly status: TransactionStatus
+  readonly block?: number | undefined
+  /** In ms since 1970. */
+  readonly time?: number | undefined
+  readonly from?: string | undefined
+  readonly to?: string | undefined
+  /** What the sender offered with it. It moved only if `movements` say so. */
+  readonly sent?: AssetAmount | undefined
+  readonly calls?: ReadonlyArray<DecodedCall>
+  readonly revertReason?: string | undefined
+  readonly fee?: AssetAmount | undefined
+  /** Without the fee. */
+  readonly movements?: ReadonlyArray<Movement>
+  /** Sentences that say which movements may be missing. */
+  readonly gaps?: ReadonlyArray<string>
+  /** Sentences about anything else, such as why it is in no block. */
+  readonly notes?: ReadonlyArray<string>
+  /** The chain's usual explorer, for a network that names none. */
+  readonly explorer?: string | undefined
+}

@@ -1,0 +1,104 @@
+import { Effect, Semaphore } from "effect"
+import { pastedId } from "../../base/explorer-link.ts"
+import { NotFound, type Refused } from "../../definitions/error.ts"
+import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
+import { wordingContextOf } from "../../flow/message/words.ts"
+import { unobserved } from "../../history/backtest/run.ts"
+import { type Explanation, refuse } from "../../history/explain/explanation.ts"
+import { reportOf, type TransactionReport } from "../../history/explain/transaction.ts"
+import { awaitSlice } from "../../history/feed/time-slices.ts"
+import { type SourceError, SourceRefused, SourceUnavailable } from "../../plugin/contract/error.ts"
+import { Engine } from "../../runtime/engine/engine.ts"
+import type { Explain } from "./explain.ts"
+
+export interface MonitorVerdict {
+  readonly monitor: string
+  readonly explanations: ReadonlyArray<Explanation>
+  /** Why there are no explanations. */
+  readonly problem: string | null
+}
+
+export interface MonitorVerdicts {
+  /** In the order of their ids. */
+  readonly monitors: ReadonlyArray<MonitorVerdict>
+  readonly total: number
+  /** The `after` of the next page, if there is one. */
+  readonly next: string | null
+}
+
+export interface Transactions {
+  readonly transaction: (
+    network: string,
+    hash: string,
+  ) => Effect.Effect<TransactionReport, NotFound | Refused | SourceError>
+  readonly explainTransaction: (
+    network: string,
+    hash: string,
+    after?: string,
+  ) => Effect.Effect<MonitorVerdicts, NotFound>
+}
+
+/** Further questions wait for their turn. */
+const MAX_RUNNING = 4
+
+/** Each monitor reads the block anew. */
+const MONITORS = { perPage: 20, atOnce: 2 }
+
+const TIMEOUT_S = 60
+
+const inTime = Effect.timeoutOrElse({
+  duration: TIMEOUT_S * 1000,
+  orElse: () => Effect.fail(new SourceUnavailable({ reason: `the nodes gave no answer within ${TIMEOUT_S} s` })),
+})
+
+export const makeTransactions = Effect.fnUntraced(function* (
+  explain: Explain,
+): Effect.fn.Return<Transactions, never, Engine> {
+  const { catalog, plugins, sourcesBeside } = yield* Engine
+  const [reading, explaining] = [yield* Semaphore.make(MAX_RUNNING), yield* Semaphore.make(MONITORS.atOnce)]
+
+  const definitionsOf = Effect.fnUntraced(function* (id: string) {
+    const network = catalog.networks.get(id)?.definition
+    if (network === undefined)
+      return yield* new NotFound({ resource: `network "${id}"`, known: [...catalog.networks.keys()] })
+    const all = Array.from(catalog.monitors.values(), ({ stored }) => stored.definition)
+    return { network, monitors: all.filter((monitor) => monitor.network === id) }
+  })
+
+  const read = Effect.fnUntraced(function* (id: string, hash: string) {
+    const { network, monitors } = yield* definitionsOf(id)
+    const { transaction } = yield* sourcesBeside.build(network)
+    if (transaction === undefined)
+      return yield* new SourceRefused({
+        reason: `network "${id}" uses ${network.module}, which cannot look up transactions`,
+      })
+    const origin = { network, source: pluginOfNetwork(plugins, network) }
+    const book = wordingContextOf(origin)
+    const selectors = yield* Effect.forEach(monitors, (monitor) =>
+      Effect.map(awaitSlice, () => wordingContextOf({ ...origin, monitor }).selector),
+    )
+    const facts = yield* transaction(pastedId(hash), { nameOf: book.nameOf, selectors: selectors.filter(Boolean) })
+    return facts._tag === "Malformed" ? yield* refuse("hash", `expected ${facts.expected}`) : reportOf(facts, book)
+  })
+
+  const verdictOf = (monitor: string, transaction: string): Effect.Effect<MonitorVerdict> =>
+    explain(monitor, { transaction }).pipe(
+      explaining.withPermits(1),
+      inTime,
+      Effect.match({
+        onSuccess: (explanations) => ({ monitor, explanations, problem: null }),
+        onFailure: ({ message }) => ({ monitor, explanations: [], problem: message }),
+      }),
+    )
+
+  return {
+    transaction: (network, hash) => read(network, hash).pipe(Effect.scoped, unobserved, reading.withPermits(1), inTime),
+    explainTransaction: Effect.fnUntraced(function* (network: string, hash: string, after: string = "") {
+      const ids = (yield* definitionsOf(network)).monitors.map(({ id }) => id)
+      const rest = ids.filter((id) => id > after).toSorted()
+      const page = rest.slice(0, MONITORS.perPage)
+      const monitors = yield* Effect.forEach(page, (id) => verdictOf(id, pastedId(hash)), { concurrency: "unbounded" })
+      return { monitors, total: ids.length, next: rest.length > page.length ? page.at(-1)! : null }
+    }),
+  }
+})
