@@ -9,6 +9,7 @@ export const SOURCES = [
   "../test/support/contracts/Lending.sol",
   "../test/support/contracts/Manual.sol",
   "../test/support/contracts/Payments.sol",
+  "../test/support/contracts/Puppet.sol",
   "../test/support/contracts/Standard.sol",
   "../test/support/contracts/Scripted.sol",
   "../test/support/contracts/State.sol",

@@ -55,8 +55,14 @@ const readTokens = Effect.fnUntraced(function* ({ chain, context, wellKnown }: R
     Effect.orElseSucceed(() => null),
   )
   const found = wanted.size === 0 ? null : yield* read
+  const tokenOf = (address: string | null) => (found?.tokens.get(address ?? "") ?? NO_TOKEN) as Token
   return {
-    tokenOf: (address: string | null) => (found?.tokens.get(address ?? "") ?? NO_TOKEN) as Token,
+    tokenOf,
+    /** For a sentence, in which core cannot mark the symbol. */
+    markedToken: (address: string | null): Token => {
+      const token = tokenOf(address)
+      return token.symbol && !isKnown(address!) ? { ...token, symbol: `unverified ${token.symbol}` } : token
+    },
     isRead: (address: string) => found?.tokens.has(address) === true,
   }
 })
@@ -73,11 +79,11 @@ const callsOf = Effect.fnUntraced(function* (reading: Reading, { from, to, value
     ]
   const caller = from ?? ZERO_ADDRESS
   const calls = unpack([plainCall(to, value ?? 0n, input)], caller, new Set(MULTI_SENDS))
-  const { tokenOf } = yield* readTokens(
+  const { markedToken } = yield* readTokens(
     reading,
     calls.flatMap((call) => tokenOfCall(call) ?? []),
   )
-  const made = Array.from(calls, (call) => ({ ...call, value: `${call.value}`, token: tokenOf(tokenOfCall(call)) }))
+  const made = Array.from(calls, (call) => ({ ...call, value: `${call.value}`, token: markedToken(tokenOfCall(call)) }))
   const summary = calls.length > 1 || effectOf(input) ? wordCalls(made, caller, context).text : undefined
   return [{ signature: decoded.signature, summary, arguments: decoded.values }]
 })

@@ -42,6 +42,27 @@ describe("bitcoin-rpc", () => {
   for (const [i, { name }] of conformance().entries())
     it.live(name, () => Effect.flatMap(startBitcoinNode(CHAIN), (node) => conformance(node)[i]!.effect))
 
+  it.live("reports the outputs of a transaction", () =>
+    Effect.gen(function* () {
+      const twice = makeTransaction("twice", [
+        [SCRIPTS.segwit(1), 1n],
+        [SCRIPTS.segwit(1), 150_000n],
+      ])
+      const chain = extended(undefined, [twice])
+      const node = yield* startBitcoinNode(chain)
+      node.state.fault = (method, [txid], honest) =>
+        method === "getrawtransaction" ? { result: txid === twice.txid ? { blockhash: chain[1]!.hash } : {} } : honest
+      const { resources } = yield* watch([node])
+      const { changes, gaps } = yield* resources.transaction("btc", twice.txid)
+      assert.deepEqual(
+        changes.map(({ account, amount }) => [account.address, amount.text]),
+        [[WATCHED, "0.00150001 BTC"]],
+      )
+      assert.include(gaps[0], "Only outputs")
+      assert.strictEqual((yield* resources.transaction("btc", "1".repeat(64))).status, "PENDING")
+    }),
+  )
+
   it.live("gives an output its fields, waits for confirmations, and leaves mined coins out", () =>
     Effect.gen(function* () {
       const transaction = makeTransaction("three", [

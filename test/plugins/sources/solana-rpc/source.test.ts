@@ -157,6 +157,14 @@ describe("solana-rpc", () => {
       ] as const)
         assert.match((yield* resources.explain(monitor, subject)).map(({ text }) => text).join(" "), expected)
       assert.include((yield* Effect.flip(resources.explain("m", { transaction: "0x12" }))).message, "a signature")
+
+      const { changes, fee } = yield* resources.transaction("sol", paid)
+      assert.deepEqual(
+        changes.map(({ account, amount }) => `${account.address} ${amount.text}`),
+        [`${alice} -1.5 tokens`, `${bob} 1.5 tokens`],
+      )
+      assert.match(fee!.text, /^0\.0+\d+ SOL$/)
+      assert.deepInclude(yield* resources.transaction("sol", failed), { status: "REVERTED", changes: [] })
     }),
   )
 

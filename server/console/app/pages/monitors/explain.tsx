@@ -4,7 +4,6 @@ import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
-import { Badge, capitalised, Status } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
 import { factsOf } from "../../ui/entries.tsx"
 import { Form, TextField } from "../../ui/fields.tsx"
@@ -13,6 +12,7 @@ import { Facts, Section } from "../../ui/page.tsx"
 import { Pager, usePaging } from "../../ui/pager.tsx"
 import { counted, visible } from "../../ui/values.tsx"
 import { subjectOf } from "./subject.ts"
+import { DeliveryStates, VerdictBadge } from "./verdict.tsx"
 
 const EXPLAIN = graphql(`
   query Explain($monitor: ID!, $transaction: String, $block: BigInt) {
@@ -33,44 +33,17 @@ const EXPLAIN = graphql(`
 
 type Explanation = ResultOf<typeof EXPLAIN>["explain"][number]
 
-const VERDICTS = {
-  NOT_SELECTED: ["neutral", "Not selected"],
-  PREDICATE_FALSE: ["neutral", "Predicate is false"],
-  PREDICATE_FAILED: ["bad", "Predicate failed"],
-  HELD_BY_GATE: ["neutral", "Held by the gate"],
-  MATCHED: ["good", "Matched"],
-} as const
-
-const DELIVERY_TONES = {
-  DELIVERED: "good",
-  WAITING: "warning",
-  DEAD: "bad",
-  SILENCED: "neutral",
-  RETRACTED: "neutral",
-} as const
-
 const Verdict = ({ monitor, explanation }: { readonly monitor: string; readonly explanation: Explanation }) => {
   const { verdict, text, summary, event, matchId, deliveries } = explanation
-  const isUnstored = verdict === "MATCHED" && matchId === null
-  const [tone, name] = isUnstored ? (["warning", "Fits, but no match is stored"] as const) : VERDICTS[verdict]
   return (
     <li>
       <div className="row spread">
-        <Badge tone={tone}>{name}</Badge>
+        <VerdictBadge verdict={verdict} matchId={matchId} />
         {matchId !== null && <Link href={paths.match(matchId)}>Open the match</Link>}
       </div>
       <p>{visible(text)}</p>
       {summary !== null && <p className="muted">{visible(summary)}</p>}
-      <Facts
-        items={deliveries.map(({ sink, state, reason }) => [
-          sink,
-          <div key={sink} className="row">
-            <Status tone={DELIVERY_TONES[state]}>{capitalised(state)}</Status>
-            {reason !== null && <span className="muted">{visible(reason)}</span>}
-            {state === "DEAD" && <Link href={paths.deadLetters({ sink, monitor })}>Open the dead letters</Link>}
-          </div>,
-        ])}
-      />
+      <DeliveryStates monitor={monitor} deliveries={deliveries} />
       {event !== null && (
         <details>
           <summary>Event</summary>

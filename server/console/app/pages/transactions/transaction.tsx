@@ -1,0 +1,151 @@
+import { Link, useParams } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useApi } from "../../api/queries.ts"
+import { useHasScope } from "../../shell/caller.tsx"
+import { paths } from "../../shell/paths.ts"
+import { Badge, capitalised } from "../../ui/badge.tsx"
+import { Button } from "../../ui/button.tsx"
+import { Identifier, WordedValue } from "../../ui/identifiers.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { Notice } from "../../ui/notice.tsx"
+import { Facts, Page, Section } from "../../ui/page.tsx"
+import { ExactTime, formatInteger } from "../../ui/values.tsx"
+import { Account, WholeAccount } from "./account.tsx"
+import { Changes, TransactionChanges } from "./changes.tsx"
+import { Monitors } from "./monitors.tsx"
+import "./transactions.css"
+
+const TRANSACTION = graphql(
+  `
+    query Transaction($network: ID!, $hash: String!) {
+      transaction(network: $network, hash: $hash) {
+        status
+        url
+        block
+        time
+        to {
+          ...WholeAccount
+        }
+        sent {
+          text
+        }
+        fee {
+          text
+        }
+        calls {
+          signature
+          summary
+          arguments {
+            name
+            value
+          }
+        }
+        revertReason
+        notes
+        ...TransactionChanges
+      }
+    }
+  `,
+  [WholeAccount, TransactionChanges],
+)
+
+interface Props {
+  readonly transaction: ResultOf<typeof TRANSACTION>["transaction"]
+}
+
+/** A theft succeeds too, so that is not green. */
+const STATUSES = {
+  SUCCEEDED: { tone: "neutral", title: null },
+  REVERTED: { tone: "bad", title: "It reverted, so nothing moved but its fee" },
+  PENDING: { tone: "warning", title: "It has not taken effect yet" },
+  ORPHANED: { tone: "warning", title: "A reorganisation has undone it" },
+  UNKNOWN: { tone: "warning", title: "The nodes cannot say what it did" },
+} as const
+
+const Call = ({ call }: { readonly call: Props["transaction"]["calls"][number] }) => (
+  <div className="panel padded stack">
+    <h3 className="code">{call.signature}</h3>
+    {call.summary !== null && <p>The call {call.summary}.</p>}
+    <Facts items={call.arguments.map(({ name, value }) => [name, <WordedValue key={name} value={value} />])} />
+  </div>
+)
+
+const Details = ({ transaction: { status, from, to, sent, fee, block, time, calls, notes } }: Props) => (
+  <Section title="What was sent" description={time !== null && <ExactTime value={time} />}>
+    <div className="panel padded">
+      <Facts
+        items={[
+          ["From", from && <Account account={from} />],
+          ["To", to && <Account account={to} />],
+          ["Sent with", sent?.text],
+          ["Fee", fee?.text],
+          ["Block", block !== null && formatInteger(block)],
+        ]}
+      />
+    </div>
+    {calls.map((call, i) => (
+      <Call key={i} call={call} />
+    ))}
+    {status === "SUCCEEDED" && notes.length > 0 && <p className="hint">{notes.join(" ")}</p>}
+  </Section>
+)
+
+const Report = ({ transaction }: Props) => {
+  const { status, revertReason, notes, from, block } = transaction
+  return (
+    <>
+      {status !== "SUCCEEDED" && (
+        <Notice {...STATUSES[status]}>
+          {revertReason !== null && <p className="code">{revertReason}</p>}
+          {notes.join(" ")}
+        </Notice>
+      )}
+      {(from !== null || block !== null || status === "SUCCEEDED") && (
+        <div className="columns transaction-report">
+          {status === "SUCCEEDED" && <Changes transaction={transaction} />}
+          <Details transaction={transaction} />
+        </div>
+      )}
+    </>
+  )
+}
+
+export const Transaction = ({ id: hash }: { readonly id: string }) => {
+  const { network } = useParams<{ network: string }>()
+  const mayAsk = useHasScope("OPERATE")
+  const query = useApi(TRANSACTION, { network, hash }, { once: true, enabled: mayAsk })
+  const { status, url } = query.data?.transaction ?? {}
+  const isMined = status === "SUCCEEDED" || status === "REVERTED"
+  return (
+    <Page
+      title="Transaction"
+      parent={{ href: paths.matches(), title: "Matches" }}
+      badges={
+        <>
+          {status && <Badge tone={STATUSES[status].tone}>{capitalised(status)}</Badge>}
+          <span className="muted">
+            on <Link href={paths.network(network)}>{network}</Link>
+          </span>
+        </>
+      }
+      description={<Identifier value={hash} url={url} />}
+      actions={
+        status &&
+        !isMined && (
+          <Button onPress={() => void query.refetch()} isPending={query.isFetching}>
+            Ask again
+          </Button>
+        )
+      }
+    >
+      {mayAsk ? (
+        <Loaded query={query}>{({ transaction }) => <Report transaction={transaction} />}</Loaded>
+      ) : (
+        <Notice tone="neutral" title="Only its matches are shown">
+          Reading its call and transfers spends the node's quota, which needs a token with the scope operate.
+        </Notice>
+      )}
+      <Monitors network={network} hash={hash} isMined={isMined} />
+    </Page>
+  )
+}

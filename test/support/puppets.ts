@@ -1,0 +1,76 @@
+/* Contracts and a node that do as a test tells them. */
+import { once } from "node:events"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+import { text } from "node:stream/consumers"
+import { Effect } from "effect"
+import {
+  type Abi,
+  type Address,
+  encodeDeployData,
+  encodeFunctionData,
+  getAddress,
+  type Hex,
+  pad,
+  parseAbi,
+  toEventSelector,
+  toHex,
+} from "viem"
+import { TRANSFER } from "../../server/devnet/simulated/transfer.ts"
+import { ACCOUNT, type Anvil } from "./anvil.ts"
+import artifacts from "./contracts/Puppet.json" with { type: "json" }
+
+const abi: Abi = parseAbi([
+  "constructor(string, uint8)",
+  "function write((bytes32[], bytes)[])",
+  "function pay(address, uint256)",
+  "function fail(bytes)",
+])
+
+const TOPIC = toEventSelector(TRANSFER)
+
+export const startPuppets = ({ client }: Anvil) => {
+  const mined = (to: Address | null, data: Hex, value = 0n) =>
+    Effect.promise(async () => {
+      const hash = await client.sendTransaction({ account: ACCOUNT, to, data, value, gas: 10_000_000n })
+      return client.waitForTransactionReceipt({ hash, pollingInterval: 10 })
+    })
+  const send = (to: Address, data: Hex, value?: bigint) =>
+    Effect.map(mined(to, data, value), ({ transactionHash }) => transactionHash)
+  return {
+    send,
+    deploy: (...args: [symbol: string, decimals: number]) =>
+      Effect.map(
+        mined(null, encodeDeployData({ abi, bytecode: artifacts.Puppet.bytecode as Hex, args })),
+        ({ contractAddress }) => getAddress(contractAddress!),
+      ),
+    act: (puppet: Address, functionName: string, args: ReadonlyArray<unknown>, value?: bigint) =>
+      send(puppet, encodeFunctionData({ abi, functionName, args }), value),
+    /** A log for `write`. */
+    transfer: (from: Address, to: Address, value: bigint) => [[TOPIC, pad(from), pad(to)], toHex(value, { size: 32 })],
+  }
+}
+
+/** Passes requests on to a node, which then knows none of the `refused` methods. */
+export const startFilteringNode = Effect.fnUntraced(function* (target: string) {
+  const node = { url: "", refused: /^$/, rewrite: (answer: string) => answer }
+  const ask = async (request: string) => {
+    const body = request.replaceAll(/(?<="method":")\w+/g, (method) => (node.refused.test(method) ? "none" : method))
+    const response = await fetch(target, { method: "POST", body })
+    return node.rewrite(await response.text())
+  }
+  const server = createServer((request, response) => {
+    text(request)
+      .then(ask)
+      .then(
+        (answer) => response.end(answer),
+        () => response.destroy(),
+      )
+  })
+  yield* Effect.acquireRelease(
+    Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
+    () => Effect.sync(() => server.close().closeAllConnections()),
+  )
+  node.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return node
+})
