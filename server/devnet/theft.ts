@@ -8,7 +8,7 @@ import { TOKEN_ADDRESS } from "./token.ts"
 import { makeWallet, type Wallet } from "./wallet.ts"
 
 /** The node's eighth account, which sends nothing else. */
-const THIEF: Address = "0x14dC79964da2C08b23698B3D3cc7Ca32193d9955"
+export const THIEF: Address = "0x14dC79964da2C08b23698B3D3cc7Ca32193d9955"
 
 const PERCENT = 93
 

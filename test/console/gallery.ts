@@ -11,6 +11,7 @@ import { paths } from "../../server/console/app/shell/paths.ts"
 import { HOLDERS } from "../../server/devnet/simulated/token-logs.ts"
 import { assertAccessible, settled } from "./support/looks.ts"
 import type { TestConsole } from "./support/start.ts"
+import { theftWorld } from "./support/theft.ts"
 import { emptyWorld, faultyWorld, realisticWorld } from "./support/worlds.ts"
 
 const [FOLDER, PATTERN = ""] = process.argv.slice(2)
@@ -47,7 +48,8 @@ const viewsOf = async (app: TestConsole): Promise<ReadonlyArray<View>> => {
     silence: "upgrade",
     list: "deposits",
   }
-  return Object.entries(paths).map(([name, path]) => {
+  const { transaction: _, ...simple } = paths
+  return Object.entries(simple).map(([name, path]) => {
     const id = takesId(path) ? (ids[name.replace("edit", "").toLowerCase()] ?? "missing") : undefined
     return [name, path(id as never)]
   })
@@ -88,8 +90,8 @@ const tile = async (app: TestConsole, sheet: string, names: ReadonlyArray<string
   await page.close()
 }
 
-const visit = async (world: string, app: TestConsole) => {
-  const views = [...(await viewsOf(app)), ...STATES]
+const visit = async (world: string, app: TestConsole, only?: ReadonlyArray<View>) => {
+  const views = (only ?? [...(await viewsOf(app)), ...STATES])
     .map(([name, path, button]) => ({ name: `${world}-${name}`, path, button }))
     .filter(({ name }) => isChosen(name))
   const page = await app.open(paths.overview())
@@ -114,5 +116,17 @@ await mkdir(FOLDER, { recursive: true })
 for (const [world, start] of Object.entries(WORLDS)) {
   if (![...Object.keys(paths), ...STATES.map(([name]) => name)].some((name) => isChosen(`${world}-${name}`))) continue
   const run = Effect.flatMap(start, (app) => Effect.promise(() => visit(world, app)))
+  await Effect.runPromise(run.pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
+}
+
+// Transactions need a real chain.
+if (isChosen("theft-transaction")) {
+  const run = Effect.flatMap(theftWorld, (app) => {
+    const views = Object.entries(app.hashes).map(([name, hash]): View => [
+      `transaction-${name}`,
+      paths.transaction("devnet", hash),
+    ])
+    return Effect.promise(() => visit("theft", app, [["transaction-match", app.link], ...views]))
+  })
   await Effect.runPromise(run.pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
 }

@@ -1,13 +1,14 @@
 import { Effect, Semaphore } from "effect"
 import { pastedId } from "../../base/explorer-link.ts"
-import { NotFound, type Refused } from "../../definitions/error.ts"
+import { NotFound } from "../../definitions/error.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { wordingContextOf } from "../../flow/message/words.ts"
 import { unobserved } from "../../history/backtest/run.ts"
+import type { ExplainError } from "../../history/explain/explain.ts"
 import { type Explanation, refuse } from "../../history/explain/explanation.ts"
 import { reportOf, type TransactionReport } from "../../history/explain/transaction.ts"
 import { awaitSlice } from "../../history/feed/time-slices.ts"
-import { type SourceError, SourceRefused, SourceUnavailable } from "../../plugin/contract/error.ts"
+import { SourceRefused, SourceUnavailable } from "../../plugin/contract/error.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import type { Explain } from "./explain.ts"
 
@@ -27,15 +28,12 @@ export interface MonitorVerdicts {
 }
 
 export interface Transactions {
-  readonly transaction: (
-    network: string,
-    hash: string,
-  ) => Effect.Effect<TransactionReport, NotFound | Refused | SourceError>
+  readonly transaction: (network: string, hash: string) => Effect.Effect<TransactionReport, ExplainError | NotFound>
   readonly explainTransaction: (
     network: string,
     hash: string,
     after?: string,
-  ) => Effect.Effect<MonitorVerdicts, NotFound>
+  ) => Effect.Effect<MonitorVerdicts, ExplainError | NotFound>
 }
 
 /** Further questions wait for their turn. */

@@ -1,0 +1,71 @@
+import { text } from "node:stream/consumers"
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { paths } from "../../server/console/app/shell/paths.ts"
+import { THIEF } from "../../server/devnet/theft.ts"
+import { assertAccessible, assertFitsPhone } from "./support/looks.ts"
+import { theftWorld } from "./support/theft.ts"
+
+type World = Effect.Success<typeof theftWorld>
+
+const handleTheft = async ({ open, context, link, hashes }: World) => {
+  await context.grantPermissions(["clipboard-read", "clipboard-write"])
+  const page = await open(link, "operate")
+  await page.setViewportSize({ width: 390, height: 844 })
+  const region = (name: string) => page.getByRole("region", { name })
+  await assertAccessible(page)
+  await page.getByRole("link", { name: "See what the transaction did" }).click()
+
+  const changes = region("Who lost and gained").getByRole("listitem")
+  assert.match(await changes.nth(0).innerText(), /^−465,000 Devnet Dollar\s+Reserve/)
+  assert.match(await changes.nth(1).innerText(), /^\+465,000 Devnet Dollar\s+Sender/)
+  await region("What was sent").getByText("withdraw(uint256)").waitFor()
+  await region("Matches and deliveries").getByText("Delivered").waitFor()
+  await region("What each monitor made of it").getByText("Matched", { exact: true }).nth(1).waitFor()
+  await assertAccessible(page)
+  await assertFitsPhone(page)
+  await changes.nth(1).getByRole("button", { name: "Copy" }).click()
+  await page.getByText("Copied.").waitFor()
+  assert.strictEqual(await page.evaluate("navigator.clipboard.readText()"), THIEF)
+
+  await changes.getByRole("link", { name: THIEF }).click()
+  await page.getByText(/100,000 DEVD from/).waitFor()
+  await page.getByRole("button", { name: "Download" }).click()
+  const [file] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("button", { name: "Save CSV" }).click(),
+  ])
+  assert.include(await text(await file.createReadStream()), hashes.theft)
+
+  await page.goBack()
+  await region("Matches and deliveries").getByRole("link", { name: "is leaving" }).click()
+  await page.getByRole("button", { name: "Acknowledge" }).click()
+  await page.getByRole("dialog").getByRole("button", { name: "Acknowledge" }).click()
+  await page.getByText("Acknowledged by operate").waitFor()
+  await page.close()
+}
+
+const seeOthers = async ({ open, node, hashes }: World) => {
+  const shows = async (hash: string, scope: "read" | "operate", ...texts: ReadonlyArray<string>) => {
+    const page = await open(paths.transaction("devnet", hash), scope)
+    for (const one of texts) await page.getByText(one).first().waitFor()
+    await assertFitsPhone(page)
+    await page.close()
+  }
+  await shows(hashes.reverted, "operate", "It reverted", '"not the owner"')
+  await shows(hashes.unknown, "operate", "No node of the network knows", "No stored match")
+  await shows(hashes.theft, "read", "Only its matches are shown", "Delivered")
+  node.refused = /^(debug|trace)_/
+  await shows(hashes.fake, "operate", "Unverified token", '"<b>DEVD</b>"', "Coins that contracts sent are not shown")
+  node.refused = /./
+  await shows(hashes.theft, "operate", "This could not be read", "Delivered")
+}
+
+it.live("leads on a phone from Slack's link to what left, where it went and what else that address did", () =>
+  Effect.gen(function* () {
+    const world = yield* theftWorld
+    yield* Effect.promise(() => handleTheft(world))
+    yield* Effect.promise(() => seeOthers(world))
+    assert.deepEqual(world.takeTroubles(), [])
+  }),
+)
