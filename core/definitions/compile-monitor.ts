@@ -13,6 +13,7 @@ import { sharedJson, unshared } from "../model/shared-json.ts"
 import { Findings } from "../flow/pipeline/findings.ts"
 import type { ActiveMonitor } from "../flow/pipeline/interest-versions.ts"
 import { SkippedStatus } from "../flow/pipeline/skipped.ts"
+import { plottedIn } from "../flow/pipeline/values/plotted.ts"
 import { decodeSelector, type ExtendedSource } from "../plugin/config/decode-selector.ts"
 import type { SelectorDescription, SourcePlugin } from "../plugin/contract/source.ts"
 import { compileMayMatch, predicateSyntax } from "../rules/predicate/predicate.ts"
@@ -33,6 +34,9 @@ const without = (json: unknown, [key, ...rest]: ReadonlyArray<string>): unknown 
   return rest.length === 0 ? others : { ...json, [key!]: without(part, rest) }
 }
 
+const withoutWording = (selector: unknown, wordingKeys: ReadonlyArray<string> = []): unknown =>
+  wordingKeys.reduce((json, path) => without(json, path.split(".")), selector)
+
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
 export const matchRevisionOf = (
   { network, selector, predicate, gate }: MonitorDefinition,
@@ -40,7 +44,7 @@ export const matchRevisionOf = (
 ): string =>
   revisionOf({
     network,
-    selector: wordingKeys.reduce<unknown>((json, path) => without(json, path.split(".")), selector),
+    selector: withoutWording(selector, wordingKeys),
     predicate,
     gate: gate && resolveGate(gate),
   })
@@ -166,6 +170,14 @@ export const compileMonitor = (
         ...sharedAlertProblems(gate ?? {}, described),
       ],
       samples: described.samples,
+      ...(described.plotted !== undefined && {
+        plotted: plottedIn(
+          described.fields,
+          described.plotted,
+          plugin.address,
+          withoutWording(definition.selector, described.wordingKeys),
+        ),
+      }),
       render: rendererOf(shape),
       matchId: matchId.success,
       findings: new Findings(),

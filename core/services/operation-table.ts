@@ -123,6 +123,7 @@ const OPERATIONS = {
     plugins: local,
     describePlugin: local,
     describeSelector: local,
+    monitorValues: synced,
     pluginsFedBy: synced,
     recogniseNode: local,
     presets: local,

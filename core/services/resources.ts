@@ -41,6 +41,7 @@ import {
   listPresets,
   type PresetView,
 } from "./setup/presets.ts"
+import { makeMonitorValues, type MonitorValues } from "./resources/monitor-values.ts"
 import { type CallerInput, makePluginsFedBy } from "./resources/plugin-arguments.ts"
 import { checkOne, makePutCommands, type PutCommands } from "./resources/put-commands.ts"
 import { makeRecheckCommands, type RecheckCommands } from "./resources/rechecks.ts"
@@ -109,6 +110,8 @@ export class Resources extends Context.Service<
       readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
       /** What `rewindNetwork` would retract for good, or send for the first time; nothing is stored or sent. */
       readonly previewRewind: (id: string, to: Cursor, options?: RewindOptions) => Change<RewindPreview>
+      /** The thinned history of the numbers in a monitor's samples. */
+      readonly monitorValues: MonitorValues
       /** The extensions whose arguments whoever gives this input would choose. */
       readonly pluginsFedBy: (input: CallerInput) => Effect.Effect<ReadonlyArray<string>, Conflict | StorageError>
       readonly rechecks: RecheckCommands["rechecks"]
@@ -242,6 +245,7 @@ const makeResources = Effect.fnUntraced(function* () {
     ...(yield* makeBackfillCommands),
     ...(yield* makeRecheckCommands),
     ...(yield* makeSinkTrials),
+    monitorValues: makeMonitorValues(engine, storage),
     pluginsFedBy: yield* makePluginsFedBy,
     ...monitorQueries,
     ...(yield* makeDescriptions),

@@ -40,6 +40,7 @@ const SMALL_TABLES = [
   "pruned_matches",
   "sink_activity",
   "monitor_activity",
+  "monitor_values",
   "match_counts",
 ]
 

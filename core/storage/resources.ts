@@ -30,7 +30,7 @@ import { CounterEntity } from "./entities/rows.ts"
 import { StaleResources, StorageError } from "./error.ts"
 import { dropHits, removeHits } from "./gate-rows.ts"
 import { changeLists, changesOnlyValues, hasStaleList, removeListMarks } from "./lists.ts"
-import { removeCounts, resetActivity } from "./operations/monitor-activity.ts"
+import { removePlots, resetActivity } from "./operations/monitor-activity.ts"
 import { type OrmOperation, progressOf, type ResourceOperations, RESOURCES } from "./operations/resources.ts"
 import { removeSinkNotes } from "./operations/sink-activity.ts"
 import { execute, select } from "./orm.ts"
@@ -153,7 +153,7 @@ const putMonitors = async (em: EntityManager, monitors: ReadonlyArray<StoredMoni
     }
     if (before !== null && before.network !== definition.network) {
       await removeBackfill(em, definition.id)
-      await removeCounts(em, definition.id)
+      await removePlots(em, definition.id)
     }
     // The stored `effectiveFrom` wins, also if there is none, because the one that this process read may be outdated.
     // Ignore it if the monitor was disabled, because it has missed events since.
@@ -205,7 +205,7 @@ const apply = async <Manager extends EntityManager>(
       await endSeries(em, id, "monitor_deleted")
       await removeBackfill(em, id)
       await resetActivity(em, id)
-      await removeCounts(em, id)
+      await removePlots(em, id)
     }
     await em.nativeDelete(MonitorEntity, { id: { $in: [...ids] } })
   })

@@ -20,6 +20,7 @@ import { type MatchCountOperations, matchCountOperations } from "./operations/ma
 import { type MatchSearchOperations, matchSearchOperations } from "./operations/match-search.ts"
 import { type CommitOperations, payloadOperations } from "./operations/committing.ts"
 import { type MonitorActivityOperations, monitorActivityOperations } from "./operations/monitor-activity.ts"
+import { type MonitorValuesOperations, monitorValuesOperations } from "./operations/monitor-values.ts"
 import { type NetworkOperations, networkOperations } from "./operations/networks.ts"
 import { type OpenAlertOperations, openAlertOperations } from "./operations/open-alerts.ts"
 import { type OutboxOperations, outboxOperations } from "./operations/outbox.ts"
@@ -70,6 +71,7 @@ export interface StorageOperations
     PruneOperations,
     SinkActivityOperations,
     MonitorActivityOperations,
+    MonitorValuesOperations,
     MatchCountOperations,
     DeadLetterOperations,
     LetterGroupOperations,
@@ -115,6 +117,7 @@ export const sharedOperations = (database: Database) => ({
   ...pruneOperations(database),
   ...sinkActivityOperations(database),
   ...monitorActivityOperations(database),
+  ...monitorValuesOperations(database),
   ...matchCountOperations(database),
   ...deadLetterOperations(database),
   ...letterGroupOperations(database),

@@ -1,5 +1,6 @@
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { readBound } from "./backtest/bound.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common } from "./client/command.ts"
 
@@ -11,8 +12,8 @@ export const backtest = Command.make(
   {
     monitor: Argument.String("FILE|ID").pipe(Argument.withDescription("A monitor's seed file, or its id.")),
     last: optional(Flag.String("last"), "The newest confirmed blocks: a time (7d, 12h, 30m) or a number (5000)."),
-    from: optional(Flag.Int("from"), "Instead of --last: the first block."),
-    to: optional(Flag.Int("to"), "With --from: the last block; by default the newest confirmed one."),
+    from: optional(Flag.String("from"), "Instead of --last: the first block, day (2026-01-31) or time, in UTC."),
+    to: optional(Flag.String("to"), "With --from: the last block, day or time; by default the newest confirmed block."),
     seeds: optional(Flag.String("seeds"), "Needs no server: takes the networks and lists from this seeds directory."),
     saveTest: optional(
       Flag.String("save-test"),
@@ -33,8 +34,8 @@ export const backtest = Command.make(
     }
     const range = {
       ...(Option.isSome(last) && { last: last.value }),
-      ...(Option.isSome(from) && { from: from.value }),
-      ...(Option.isSome(to) && { to: to.value }),
+      ...(Option.isSome(from) && (yield* readBound("from", from.value))),
+      ...(Option.isSome(to) && (yield* readBound("to", to.value))),
     }
     // Loaded lazily to keep --help fast.
     const { runCommand } = yield* Effect.promise(() => import("./backtest/run.ts"))

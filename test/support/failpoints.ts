@@ -134,6 +134,9 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   noteSinks: ["noteSinks"],
   sinkActivity: [],
   monitorActivity: [],
+  monitorValues: [],
+  addValues: [],
+  replaceValues: [],
   networkCounts: [],
   monitorCounts: [],
 }

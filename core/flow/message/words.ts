@@ -8,7 +8,13 @@ import { unshared } from "../../model/shared-json.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { decodeSelector } from "../../plugin/config/decode-selector.ts"
 import type { SourcePlugin } from "../../plugin/contract/source.ts"
-import { WordedEvent, type WordedField, WordedSelector, type WordingContext } from "../../plugin/contract/wording.ts"
+import {
+  WordedEvent,
+  type WordedField,
+  WordedSelector,
+  WordedUnit,
+  type WordingContext,
+} from "../../plugin/contract/wording.ts"
 
 /** What is known about the origin of a match. Pass the same objects again: what is derived from them is cached. */
 export interface Origin {
@@ -23,6 +29,7 @@ export interface Origin {
 export interface Words {
   readonly event: (event: JsonObject) => WordedEvent
   readonly selector: () => WordedSelector
+  readonly unit: (path: ReadonlyArray<string>) => WordedUnit
   /** A value for a sentence: the name of an address, or else a short form. */
   readonly label: (value: string) => string
   /** Defangs a text of these words. The names in it are the operator's, and stay as they are. */
@@ -44,6 +51,7 @@ const checked = <A>(schema: Schema.Codec<A, any>) => {
 }
 const checkedEvent = checked(WordedEvent)
 const checkedSelector = checked(WordedSelector)
+const checkedUnit = checked(WordedUnit)
 
 /** Derives a value once for each version of a plugin and part of a definition. */
 const cached = <Part extends object, A>(derive: (source: SourcePlugin, part: Part) => A) => {
@@ -109,6 +117,7 @@ export const wordsOf = (origin: Origin): Words => {
       (context.selector === undefined
         ? undefined
         : checkedSelector(() => wording?.selector?.(context.selector, context))) ?? { one: "event", many: "events" },
+    unit: (path) => checkedUnit(() => wording?.unit?.(path, context)) ?? {},
     label: (value) => nameOf(value) ?? defang(shortHex(value), 80),
     defang: (text, length) => defangExcept(used, text, length),
   }

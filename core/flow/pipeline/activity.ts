@@ -3,6 +3,7 @@ import type { Fields } from "../../model/fields.ts"
 import { emptyTally, type Tallies, type Tally, tallyMatch, timeOr } from "../../storage/operations/monitor-activity.ts"
 import type { NewMatch } from "../../storage/storage.ts"
 import type { CompiledMonitor, Sighting } from "./matcher.ts"
+import type { ValueBuffer } from "./values/buffer.ts"
 
 /**
  * How many tallies are stored with commits. With thousands of active monitors, storing each with every commit would cost as much
@@ -35,6 +36,12 @@ export class ActivityCounter {
   #credit = BUDGET.burst
   #creditedAt = 0
   #isAhead = false
+  readonly #values: ValueBuffer | undefined
+
+  /** @param values gets each event when it is counted */
+  constructor(values?: ValueBuffer) {
+    this.#values = values
+  }
 
   /** Whether there are tallies that can be stored without a batch. */
   get isDue(): boolean {
@@ -56,6 +63,7 @@ export class ActivityCounter {
     for (const sighting of sightings) {
       if (compareCursors(sighting.cursor, upTo) > 0) break
       const tally = this.#note(sighting, now)
+      this.#values?.note(sighting)
       tally.events++
       if (sighting.isHit) tally.hits++
       counted++

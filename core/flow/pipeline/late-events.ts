@@ -7,7 +7,7 @@ import { checked } from "../../plugin/guard/shape.ts"
 import { identifier } from "../../plugin/guard/source-shapes.ts"
 import type { LateBatch, Skipped, SourceEvent } from "../../plugin/contract/source.ts"
 import type { NewMatch } from "../../storage/storage.ts"
-import type { CompiledMonitor } from "./matcher.ts"
+import type { CompiledMonitor, Sighting } from "./matcher.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 
 /** The monitors that judge a late batch, and the cursor after which each does. */
@@ -69,6 +69,21 @@ export const skippedWithoutHash = (
   }
   return [...skipped.values()]
 }
+
+/** The late samples for plots, without those of another fork than the stored one. */
+export const plottedOnChain = Effect.fnUntraced(function* (
+  sightings: ReadonlyArray<Sighting>,
+  hashes: ReadonlyMap<number, string>,
+) {
+  const { network, storage } = yield* OwnedNetwork
+  const plotted = sightings.filter(({ monitor, cursor }) => monitor.plotted !== undefined && hashes.has(cursor.primary))
+  const primaries = new Set(plotted.map(({ cursor }) => cursor.primary))
+  for (const primary of primaries) {
+    const [anchor] = yield* storage.anchors(network, primary, 1)
+    if (anchor?.primary === primary && anchor.hash !== hashes.get(primary)) primaries.delete(primary)
+  }
+  return plotted.filter(({ cursor }) => primaries.has(cursor.primary))
+})
 
 /**
  * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those

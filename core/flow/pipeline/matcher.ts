@@ -13,6 +13,7 @@ import type { NewMatch } from "../../storage/storage.ts"
 import { letterReason } from "../../storage/letter-reason.ts"
 import type { Findings } from "./findings.ts"
 import type { SkippedStatus } from "./skipped.ts"
+import type { Plotted } from "./values/plotted.ts"
 
 /** A monitor as the pipeline runs it: compiled once for each of its revisions. */
 export interface CompiledMonitor {
@@ -24,6 +25,8 @@ export interface CompiledMonitor {
   readonly tolerated?: ReadonlyArray<Problem>
   /** Whether its events are samples. */
   readonly samples?: boolean | undefined
+  /** Undefined if it has no numbers to plot. */
+  readonly plotted?: Plotted | undefined
   /** Undefined if it uses no list. */
   readonly lists?: MonitorLists | undefined
   /** Tests an event with unread fields against the lists of the predicate, which its source cannot do. */

@@ -16,6 +16,8 @@ import type { StaleBatch } from "./stale-batch.ts"
 import { makeCheckpointWriter } from "./checkpoint-writer.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
+import { ValueBuffer } from "./values/buffer.ts"
+import { makeValueWriter } from "./values/writer.ts"
 
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
 export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts"> {
@@ -49,10 +51,14 @@ export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAle
 
 const slotKey = (cursor: Cursor): string => `${cursor.primary}:${cursor.secondary}`
 
-/** @param onStaleBatch runs when a batch cannot be completed. Nothing more is committed, but deliveries continue. */
+/**
+ * @param onStaleBatch runs when a batch cannot be completed. Nothing more is committed, but deliveries continue.
+ * @param unstoredValues gets the numbers of samples in place of the database
+ */
 export const makePipeline = Effect.fnUntraced(function* (
   onCheckpoint: (cursor: Cursor, at: number) => Effect.Effect<void>,
   onStaleBatch: (stale: StaleBatch) => Effect.Effect<void>,
+  unstoredValues?: ValueBuffer,
 ): Effect.fn.Return<Pipeline, NetworkFault, Scope.Scope | DeliveryServices | NetworkMonitors> {
   // No command is handled while a pipeline opens, so an outage fails these reads instead of delaying them.
   const plain = yield* Storage
@@ -151,7 +157,10 @@ export const makePipeline = Effect.fnUntraced(function* (
     }
   })
 
+  const values = new ValueBuffer("recent")
+  const valueWriter = yield* makeValueWriter(values)
   const processor = yield* makeProcessor({
+    values: unstoredValues ?? values,
     tracker,
     checkpoints,
     // A sink gets its worker with its first rows, so there is none to wait for before that.
@@ -167,6 +176,7 @@ export const makePipeline = Effect.fnUntraced(function* (
 
   const settlerFiber = yield* supervise(settler.run)
   yield* supervise(checkpoints.run)
+  const valuesFiber = yield* supervise(valueWriter.run)
   const processorFiber = yield* supervise(
     // Concurrently, so that a slow sink does not delay the backlogs of the others.
     Effect.forEach(sinksWithBacklog, readBack, { concurrency: "unbounded", discard: true }).pipe(
@@ -216,12 +226,13 @@ export const makePipeline = Effect.fnUntraced(function* (
       })
       const delivered = yield* Effect.timeoutOption(deliver, deadlineMs)
       ending = true
-      yield* Fiber.interruptAll([processorFiber, ...workerFibers])
+      yield* Fiber.interruptAll([processorFiber, valuesFiber, ...workerFibers])
       // Store the outcomes even after a timeout, or those deliveries would be repeated.
       yield* settler.end
       yield* Fiber.await(settlerFiber)
       yield* checkpoints.flush
       yield* processor.storeActivity
+      yield* valueWriter.flush
       return Option.isSome(delivered)
     }),
   }

@@ -30,7 +30,7 @@ import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import { chunks, LARGE_BATCH, matchInSteps } from "./chunks.ts"
 import { makeFailureReporter, reportUndecodable } from "./failures.ts"
 import { noteDecoding } from "./findings.ts"
-import { judgesOf, limitToEffective, skippedWithoutHash, withoutDuplicates } from "./late-events.ts"
+import { judgesOf, limitToEffective, plottedOnChain, skippedWithoutHash, withoutDuplicates } from "./late-events.ts"
 import { type CompiledMonitor, emptyReport, matchEvents, missesOf } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords, type Effective, isAmong, type Progress, splitAt } from "./progress.ts"
@@ -38,6 +38,7 @@ import { withSilences } from "../../rules/gates/silences.ts"
 import { makeSkippedReporter } from "./skipped.ts"
 import { StaleBatch } from "./stale-batch.ts"
 import { gapsIn, missedBreaches } from "./suspended.ts"
+import type { ValueBuffer } from "./values/buffer.ts"
 
 /** Matches what the source emits, commits it, and enqueues the rows for the sink workers. */
 export interface Processor {
@@ -112,8 +113,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   readonly betweenBatches?: Latch.Latch
   readonly committed: () => Cursor | null
   readonly onCommitted: (cursor: Cursor) => void
+  readonly values?: ValueBuffer
 }): Effect.fn.Return<Processor, never, Storage | OwnedNetwork | NetworkMonitors> {
-  const { tracker, checkpoints } = options
+  const { tracker, checkpoints, values } = options
   const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
   const { interests, currentOf, sinksOf, silencesAt, isEffective, effectiveFrom, onEffective, onWaiting, suspended } =
     yield* NetworkMonitors
@@ -121,7 +123,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
   const report = yield* makeFailureReporter
   const skipped = yield* makeSkippedReporter
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
-  const activity = new ActivityCounter()
+  const activity = new ActivityCounter(values)
   let pending: Pending | null = null
   /** The end of the last matched batch, written or not; null before the first. */
   let position: Cursor | null = null
@@ -199,6 +201,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         message: `a list changed while the blocks up to ${upTo.primary} were matched`,
       })
     activity.committed(committed.uncounted ?? [], now)
+    values?.committed(upTo.primary, now)
     options.onCommitted(upTo)
     if (matches.length > 0) metrics.committed(matches, committed, yield* Clock.currentTimeMillis)
     metrics.silenced(committed)
@@ -350,6 +353,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     if (batch.undecodable) metrics.count("undecodable", batch.undecodable)
     if (position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
+    for (const { interest, from, to } of batch.skipped ?? []) values?.skip(monitors.get(interest), from, to)
     const begun = yield* noteGaps(batch, monitors, before ?? batch.upTo)
     // Before the batch is pending, so that it forgets a deferral only after the reminders that waited for it.
     for (const deferred of batch.deferred ?? []) yield* remindLate(monitors, deferred)
@@ -420,6 +424,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       yield* commitLate({ anchors: batch.resume, matches, records }, onFound)
       records = []
     }
+    for (const sighting of yield* plottedOnChain(matched.sightings, hashes)) values?.note(sighting)
+    if (committed !== null) values?.committed(committed.primary, clock.currentTimeMillisUnsafe())
     if (!alerts.isUsed(monitors)) return
     const overtaken = yield* alerts.late(monitors, matched.observations, batch.resume, onFound)
     yield* skipped.note(monitors, missedBreaches(overtaken, monitors))

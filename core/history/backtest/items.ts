@@ -1,6 +1,7 @@
 import type { MatchView } from "../../definitions/views.ts"
 import type { MonitorTest } from "../../model/monitor-test.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
+import type { MemberValues } from "../values/describe.ts"
 
 /** The `resource` of a refusal that is about the range, not the monitor. */
 export const RANGE = "the range"
@@ -56,6 +57,8 @@ export interface BacktestProgress extends Scanned {
   readonly problems: ReadonlyArray<string>
   /** The failure of the source that is being retried. */
   readonly waitingFor: string | null
+  /** In the last item: the numbers in the samples, if there were any. */
+  readonly values?: ReadonlyArray<MemberValues>
   /** With `saveTest`, in the last item: one for each monitor. */
   readonly tests?: ReadonlyArray<SavedTest>
 }

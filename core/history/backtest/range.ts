@@ -1,5 +1,6 @@
 import { Effect, Option } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
+import { formatTime } from "../../base/format.ts"
 import { Refused } from "../../definitions/error.ts"
 import { type BlockTime, firstBlockAfter, withTime } from "../../model/block-time.ts"
 import { durationMs } from "../../model/duration.ts"
@@ -16,6 +17,10 @@ export interface BacktestRange {
   readonly last?: number | string
   readonly from?: number
   readonly to?: number
+  /** In place of `from`: the first primary of this time or later, in ms since 1970. */
+  readonly since?: number
+  /** In place of `to`: the last confirmed one of this time or earlier. */
+  readonly until?: number
 }
 
 export interface ResolvedRange {
@@ -35,10 +40,19 @@ const isAtLeast = (value: number, minimum: number): boolean => Number.isSafeInte
 const countOf = (last: number | string): number => (typeof last === "number" || /^\d+$/.test(last) ? Number(last) : NaN)
 
 /** Refuses a range that is wrong on any chain. */
-export const checkRange = ({ last, from, to }: BacktestRange): Effect.Effect<void, Refused> => {
+export const checkRange = ({ last, from, to, since, until }: BacktestRange): Effect.Effect<void, Refused> => {
   const problems: Array<Problem> = []
-  if (last === undefined ? from === undefined : from !== undefined || to !== undefined) {
+  if (last === undefined ? (from ?? since) === undefined : (from ?? since ?? to ?? until) !== undefined) {
     problems.push({ path: "", message: "give either last, or from with an optional to" })
+  }
+  if (from !== undefined && since !== undefined) problems.push({ path: "since", message: "give either from or since" })
+  if (to !== undefined && until !== undefined) problems.push({ path: "until", message: "give either to or until" })
+  for (const [path, time] of Object.entries({ since, until })) {
+    if (time !== undefined && !Number.isFinite(time))
+      problems.push({ path, message: "expected a time in ms since 1970" })
+  }
+  if (since !== undefined && until !== undefined && until < since) {
+    problems.push({ path: "", message: `it ends at ${formatTime(until)}, before it starts; swap the times` })
   }
   if (last !== undefined && !isAtLeast(countOf(last), 1) && !(durationMs(String(last)) > 0)) {
     const message = `is ${JSON.stringify(last)}; expected a number of blocks, such as 5000, or a duration, such as 30m, 12h or 7d`
@@ -64,15 +78,26 @@ export const blockOrNull = (source: Source<unknown>, primary: number): Effect.Ef
     ? Effect.succeed(null)
     : Effect.map(Effect.option(retried(source.blockAt(primary), 1)), Option.getOrNull)
 
-/** The first primary of the `ms` that end with `to`. The search goes backwards, because nodes may lack old blocks. */
-const startOfPeriod = Effect.fnUntraced(function* (source: Source<unknown>, to: number, ms: number) {
+/**
+ * The first primary after a time, or `to + 1` if there is none. The search goes backwards, because nodes may lack old blocks.
+ *
+ * @param timeFor gets the time of `to`
+ */
+const firstAfter = Effect.fnUntraced(function* (
+  source: Source<unknown>,
+  to: number,
+  path: keyof BacktestRange,
+  timeFor: (end: number) => number,
+) {
   const end = source.blockAt === undefined ? null : (yield* retried(source.blockAt(to), 3)).time
   if (end === null) {
     return yield* refuse({
-      path: "last",
-      message: "the source does not tell the time of blocks; give a number of them",
+      path,
+      message: `the source does not tell the time of blocks; give ${path === "last" ? "a number of them" : "their numbers"}`,
     })
   }
+  const time = timeFor(end)
+  if (end <= time) return { from: to + 1, problem: null }
   const missing = new Set<number>()
   const read = (primary: number) =>
     Effect.map(blockOrNull(source, primary), (block) => {
@@ -84,12 +109,20 @@ const startOfPeriod = Effect.fnUntraced(function* (source: Source<unknown>, to: 
   let [low, high] = [to, to]
   for (let step = 64; low > 0; step *= 16) {
     ;[low, high] = [Math.max(0, to - step), low]
-    if (((yield* blockAt(low)).time ?? -Infinity) <= end - ms) break
+    if (((yield* blockAt(low)).time ?? -Infinity) <= time) break
   }
-  const from = (yield* firstBlockAfter(blockAt, end - ms, { from: low, to: high }))?.primary ?? high
+  const from = (yield* firstBlockAfter(blockAt, time, { from: low, to: high }))?.primary ?? high
   const isCut = from > 1 && missing.has(from - 1)
   return { from, problem: isCut ? `the range starts at block ${from}, because no node served the one before` : null }
 })
+
+const startOfRange = (source: Source<unknown>, { last, from, since }: BacktestRange, to: number) => {
+  if (since !== undefined) return firstAfter(source, to, "since", () => since - 1)
+  const count = last === undefined ? to - from! + 1 : countOf(last)
+  return Number.isNaN(count)
+    ? firstAfter(source, to, "last", (end) => end - durationMs(String(last)))
+    : Effect.succeed({ from: Math.max(0, to - count + 1), problem: null })
+}
 
 /** @param lastRead the last primary that the network has read, which stands in for a source without `head` */
 export const resolveRange = Effect.fnUntraced(function* (
@@ -98,7 +131,7 @@ export const resolveRange = Effect.fnUntraced(function* (
   lastRead: number | null,
 ): Effect.fn.Return<ResolvedRange, Refused | SourceError> {
   const head = source.head === undefined ? null : yield* retried(source.head, 3)
-  const to = range.to ?? head?.confirmed ?? lastRead
+  let to = range.to ?? head?.confirmed ?? lastRead
   if (to === null) {
     return yield* refuse({ path: "", message: "the source does not tell its newest block; give from and to" })
   }
@@ -110,10 +143,17 @@ export const resolveRange = Effect.fnUntraced(function* (
     const message = `block ${block} is not ${state} yet; the newest confirmed block is ${confirmed}`
     return yield* refuse({ path, message })
   }
-  const count = range.last === undefined ? to - range.from! + 1 : countOf(range.last)
-  const { from, problem } = Number.isNaN(count)
-    ? yield* startOfPeriod(source, to, durationMs(String(range.last)))
-    : { from: Math.max(0, to - count + 1), problem: null }
+  const { until } = range
+  if (until !== undefined) {
+    const after = yield* firstAfter(source, to, "until", () => until)
+    if (after.problem !== null) {
+      const message = `no node served the blocks of ${formatTime(until)}; choose a later time, or add an archive node`
+      return yield* refuse({ path: "", message })
+    }
+    to = after.from - 1
+  }
+  const { from, problem } = to < 0 ? { from: 0, problem: null } : yield* startOfRange(source, range, to)
+  if (from > to) return yield* refuse({ path: "", message: "no confirmed block is in this period; check its dates" })
   const timeOf = (primary: number) => Effect.map(blockOrNull(source, primary), (block) => block?.time ?? null)
   const [fromTime, toTime] = yield* Effect.all([timeOf(from), timeOf(to)], { concurrency: 2 })
   return { from, to, fromTime, toTime, problem }

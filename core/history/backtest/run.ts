@@ -8,11 +8,13 @@ import { isAlertGate } from "../../model/gate.ts"
 import { problemsText } from "../../model/problem.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
 import type { Match } from "../../model/sink-event.ts"
+import { thinHistory } from "../../model/value-history.ts"
+import { describeValues } from "../values/describe.ts"
 import { withReadOnlyAnswers } from "../../flow/pipeline/answers.ts"
 import type { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
 import type { Answers } from "../../plugin/contract/answers.ts"
 import type { SourceError } from "../../plugin/contract/error.ts"
-import type { Source, SourceBatch } from "../../plugin/contract/source.ts"
+import type { Source, SourceBatch, SourcePlugin } from "../../plugin/contract/source.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 import { EventHashes } from "./hashes.ts"
@@ -35,6 +37,8 @@ export interface Backtest {
   readonly network: NetworkDefinition
   readonly monitors: ReadonlyArray<TestedMonitor>
   readonly messages: Messages
+  /** With it, the last item has the values of samples, in its units. */
+  readonly plugin?: SourcePlugin
   readonly range: BacktestRange
   /** Where an earlier backtest began that this one continues. */
   readonly since?: number
@@ -65,7 +69,7 @@ const combine = (stored: Answers, own: Answers): Answers => ({
 })
 
 const run = Effect.fnUntraced(function* (
-  { network, monitors, messages, recorders, ...backtest }: Backtest,
+  { network, monitors, messages, recorders, plugin, ...backtest }: Backtest,
   stored: Answers,
   emit: (items: ReadonlyArray<BacktestItem>) => Effect.Effect<unknown>,
 ) {
@@ -115,7 +119,10 @@ const run = Effect.fnUntraced(function* (
     ].slice(0, MAX_PROBLEMS)
   }
 
-  const report = (waitingFor: string | null, saved: Pick<BacktestProgress, "tests"> = {}): Effect.Effect<void> =>
+  const report = (
+    waitingFor: string | null,
+    saved: Pick<BacktestProgress, "tests" | "values"> = {},
+  ): Effect.Effect<void> =>
     Effect.suspend(() => {
       const { ungated, ...totals } = counts
       const progress: BacktestProgress = {
@@ -186,13 +193,22 @@ const run = Effect.fnUntraced(function* (
       onRetry: report,
       onUnreadable: (first, last, reason) => {
         unread.push({ monitor: null, from: first, to: last, count: last - first + 1, reason })
+        for (const monitor of compiled) scratch.values.skip(monitor, first)
         return onBatch({ events: [], upTo: endOf(last), resume: [], interests: interests.version })
       },
     },
   )
-  if (recorders === undefined) return yield* report(null)
+  const values = (plugin === undefined ? [] : scratch.values.take(Infinity)).flatMap(({ monitor, history }) => {
+    thinHistory(history, "even")
+    return describeValues(history, monitor.plotted!, { monitor: byId.get(monitor.id)!, network, source: plugin })
+  })
+  const plots = values.length === 0 ? {} : { values }
+  if (recorders === undefined) return yield* report(null, plots)
   const startTime = (yield* blockOrNull(source, Math.max(0, from - 1)))?.time ?? range.fromTime
-  yield* report(null, { tests: yield* Effect.forEach(recorders.values(), ({ finish }) => finish(range, startTime)) })
+  yield* report(null, {
+    ...plots,
+    tests: yield* Effect.forEach(recorders.values(), ({ finish }) => finish(range, startTime)),
+  })
 }, Effect.scoped)
 
 /** Gives work beside a network metrics of its own, and no logs or traces. */

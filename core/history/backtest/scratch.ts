@@ -15,6 +15,7 @@ import { retryingStorage } from "../../flow/ownership/until-stored.ts"
 import { type ActiveMonitor, InterestVersions } from "../../flow/pipeline/interest-versions.ts"
 import { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
 import { makePipeline } from "../../flow/pipeline/pipeline.ts"
+import { ValueBuffer } from "../../flow/pipeline/values/buffer.ts"
 import type { Answers } from "../../plugin/contract/answers.ts"
 import type { InterestSet, Source, SourceBatch } from "../../plugin/contract/source.ts"
 import { SinkHandle } from "../../flow/sinks/sink-handle.ts"
@@ -34,6 +35,7 @@ export interface Scratch {
   readonly interests: InterestSet<unknown>
   readonly metrics: NetworkMetrics
   readonly answers: Answers
+  readonly values: ValueBuffer
   readonly storage: Storage["Service"]
   /** Matches a batch and applies the gates. Then the new matches can be taken. */
   readonly process: (batch: SourceBatch) => Effect.Effect<void, Conflict>
@@ -100,9 +102,11 @@ export const openScratch = Effect.fnUntraced(function* (options: {
   const metrics = new NetworkMetrics(network, yield* Effect.context<never>())
   const monitors = monitorsOf(options.monitors, options.onFailure)
   const forkGone = yield* Deferred.make<never, Conflict>()
+  const values = new ValueBuffer("even")
   const pipeline = yield* makePipeline(
     () => Effect.void,
     ({ block }) => Effect.asVoid(Deferred.fail(forkGone, reorganised(block))),
+    values,
   ).pipe(
     Effect.provideServiceEffect(Senders, makeSenders),
     Effect.provideService(OwnedNetwork, {
@@ -127,6 +131,7 @@ export const openScratch = Effect.fnUntraced(function* (options: {
   return {
     interests: monitors.interests.current,
     metrics,
+    values,
     storage,
     answers: {
       get: (keys, from, to) => Effect.orDie(storage.answers(network, keys, from, to)),

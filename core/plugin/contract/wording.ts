@@ -56,6 +56,10 @@ export const WordedSelector = Schema.Struct({
 })
 export type WordedSelector = typeof WordedSelector.Type
 
+/** How a plotted number is shown. */
+export const WordedUnit = Schema.Struct({ decimals: maybe(WordedAmount.fields.decimals), unit: maybe(Schema.String) })
+export type WordedUnit = typeof WordedUnit.Type
+
 export interface WordingContext<Config, Selector> {
   /** As it is now, so it may have changed since the event. Undefined if the monitor is gone. */
   readonly selector: Selector | undefined
@@ -67,8 +71,10 @@ export interface WordingContext<Config, Selector> {
   readonly explorer: string | undefined
 }
 
-/** Both functions must be pure. If one throws or returns something else, core uses plain words. */
+/** The functions must be pure. If one throws or returns something else, core uses plain words. */
 export interface Wording<Config, Selector> {
   readonly event: (event: JsonObject, context: WordingContext<Config, Selector>) => WordedEvent
   readonly selector?: (selector: Selector, context: WordingContext<Config, Selector>) => WordedSelector
+  /** @param path that of a plotted number in a sample, such as `["reads", "assets"]` */
+  readonly unit?: (path: ReadonlyArray<string>, context: WordingContext<Config, Selector>) => WordedUnit
 }

@@ -99,7 +99,11 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
   const ofNetwork = <B>(config: unknown, orElse: (reason: string) => B) =>
     pure("forNetwork", shapes.ofNetwork, () => plugin.forNetwork?.(config), orElse)
   // Messages fall back to plain words without an error.
-  const unworded = unusable({ "wording.event": plugin.wording?.event, "wording.selector": plugin.wording?.selector })
+  const unworded = unusable({
+    "wording.event": plugin.wording?.event,
+    "wording.selector": plugin.wording?.selector,
+    "wording.unit": plugin.wording?.unit,
+  })
   const hooks: Partial<SourcePlugin> = {
     make: (config) => plugin.make(config),
     address: guardAddress(plugin.address),

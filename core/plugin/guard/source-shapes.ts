@@ -181,6 +181,7 @@ export const description = orRefusal(
     fields: recordType,
     identity: texts,
     wordingKeys: optional(texts),
+    plotted: optional(text),
     hints: optional(recordOf(optional(text))),
     lists: optionalList({ list: text, field: optional(texts), check: optional(callable), encode: optional(callable) }),
     extensions: optionalList({ name: text, path: text, hasArguments: boolean }),

@@ -87,6 +87,7 @@ export const forwardResources = Effect.gen(function* () {
     watchChanges: yield* makeWatchChanges({ ...monitorQueries, networks: status.networks, sinks: status.sinks }),
     sinks: Effect.flatMap(local.sinks, status.sinks),
     backtest: (...args) => Stream.unwrap(Effect.as(engine.sync, local.backtest(...args))),
+    monitorValues: (...args) => Effect.andThen(engine.sync, local.monitorValues(...args)),
     pluginsFedBy: (input) => Effect.andThen(engine.sync, local.pluginsFedBy(input)),
     explain: (monitor, request) => Effect.andThen(engine.sync, local.explain(monitor, request)),
     explainTransaction: (...args) => Effect.andThen(engine.sync, local.explainTransaction(...args)),

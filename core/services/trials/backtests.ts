@@ -68,7 +68,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
       const { network, plugin, monitors, source } = yield* prepare(definitions, "backtested", timeline)
       const recorders =
         saveTest && new Map(monitors.map((one) => [one.definition.id, makeRecorder({ ...one, network, plugin })]))
-      return runBacktest({ network, monitors, source, messages, range, ...(recorders && { recorders }) })
+      return runBacktest({ network, plugin, monitors, source, messages, range, ...(recorders && { recorders }) })
     }).pipe(Stream.unwrap, Stream.provideContext(context))
 
   const definitionOf = Effect.fnUntraced(function* (monitor: unknown) {

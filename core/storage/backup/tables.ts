@@ -21,6 +21,7 @@ export const NETWORK_TABLES = [
   "pruned_matches",
   "sink_activity",
   "monitor_activity",
+  "monitor_values",
   "match_counts",
   "blockwatcher_events",
 ]

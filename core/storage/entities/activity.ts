@@ -59,3 +59,17 @@ export const DeadLetterGroupEntity = defineEntity({
     letters: p.bigint("number"),
   },
 })
+
+/** A part of the history of the numbers in a monitor's samples. */
+export const MonitorValuesEntity = defineEntity({
+  name: "MonitorValues",
+  tableName: "monitor_values",
+  properties: {
+    network: p.text().primary(),
+    monitor: p.text().primary(),
+    weight: p.bigint("number").primary(),
+    revision: p.text(),
+    toPrimary: p.bigint("number").fieldName("to_primary"),
+    history: p.text(),
+  },
+})

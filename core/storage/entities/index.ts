@@ -1,5 +1,11 @@
 import { AppliedMatchEntity, KnownActionEntity } from "./actions.ts"
-import { SinkActivityEntity, MonitorActivityEntity, MatchCountEntity, DeadLetterGroupEntity } from "./activity.ts"
+import {
+  SinkActivityEntity,
+  MonitorActivityEntity,
+  MonitorValuesEntity,
+  MatchCountEntity,
+  DeadLetterGroupEntity,
+} from "./activity.ts"
 import {
   AlertSeriesEntity,
   AlertStateEntity,
@@ -65,6 +71,7 @@ export const entities = [
   FaultAlertEntity,
   SinkActivityEntity,
   MonitorActivityEntity,
+  MonitorValuesEntity,
   MatchCountEntity,
   DeadLetterGroupEntity,
   AuditEntity,

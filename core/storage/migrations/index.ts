@@ -20,6 +20,7 @@ import { ChangeLog } from "./0018-resource-changes.ts"
 import { Repairs } from "./0019-repairs.ts"
 import { FaultAlerts } from "./0020-fault-alerts.ts"
 import { Acknowledgements } from "./0021-acknowledgements.ts"
+import { Values } from "./0022-values.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -44,6 +45,7 @@ export const migrations = [
   { name: "0019-repairs", class: Repairs },
   { name: "0020-fault-alerts", class: FaultAlerts },
   { name: "0021-acknowledgements", class: Acknowledgements },
+  { name: "0022-values", class: Values },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

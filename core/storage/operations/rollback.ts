@@ -13,6 +13,7 @@ import { rollBackBackfills } from "./backfill-rollback.ts"
 import { rollBackRecheck } from "./rereads.ts"
 import { letterSql } from "./dead-letters.ts"
 import { subtractCounts } from "./match-counts.ts"
+import { rollBackValues } from "./monitor-values.ts"
 import { retractEvents } from "./outbox.ts"
 import { covers, readPrunedHistory } from "./pruned-ranges.ts"
 import { pruneSql } from "./pruning.ts"
@@ -292,6 +293,7 @@ function* finishRollback(
   yield* run(rollbackSql.lowerEffective, network.id, target.primary, target.secondary)
   const warnings = yield* rollBackBackfills(network.id, from, target)
   yield* rollBackRecheck(network.id, from)
+  yield* rollBackValues(network.id, from)
   // Only hits that were found late, after the retraction steps, remain.
   yield* rollBackGates(network.id, from, Number.MAX_SAFE_INTEGER)
   yield* run(rollbackSql.deleteInvalidation, network.id)

@@ -116,6 +116,7 @@ export const describeSelector = (selector: Selector): ReturnType<SourcePlugin["d
         timestamp: { kind: "number" },
       },
     },
+    plotted: "fields",
     identity: ["id", "fields"],
   }
 }

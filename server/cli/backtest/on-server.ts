@@ -23,14 +23,16 @@ const BACKTEST = operation(`subscription (${VARIABLES}) {
   backtest(${ARGUMENTS}) { ${FINDINGS} ... on BacktestProgress { ${PROGRESS} } }
 }`)
 
-/** A server of an earlier release refuses an operation that names `test`, even if a directive skips that. */
-const SAVING = operation(`subscription (${VARIABLES}) {
-  backtest(${ARGUMENTS}, saveTest: true) { ${FINDINGS} ... on BacktestProgress { ${PROGRESS} test testProblem } }
+/** A server of an earlier release refuses an operation that names `test` or `since`, even if a directive skips that. */
+const EXTENDED = operation(`subscription (${VARIABLES}, $since: DateTime, $until: DateTime, $saveTest: Boolean) {
+  backtest(${ARGUMENTS}, since: $since, until: $until, saveTest: $saveTest) { ${FINDINGS} ... on BacktestProgress { ${PROGRESS} test testProblem } }
 }`)
 
 const msOf = (time: string | null): number | null => (time === null ? null : Date.parse(time))
 
-const itemOf = ({ backtest: item }: ResultOf<typeof BACKTEST> | ResultOf<typeof SAVING>): Item => {
+const isoOf = (ms: number | undefined): string | null => (ms === undefined ? null : new Date(ms).toISOString())
+
+const itemOf = ({ backtest: item }: ResultOf<typeof BACKTEST> | ResultOf<typeof EXTENDED>): Item => {
   if (item._tag !== "BacktestMatch") {
     const blocks = { from: Number(item.from), to: Number(item.to) }
     if (item._tag === "BacktestSkipped") return { ...item, ...blocks }
@@ -59,7 +61,7 @@ const inputOf = Effect.fnUntraced(function* (seed: Seed) {
 export const onServer = Effect.fnUntraced(function* (
   url: Option.Option<string>,
   monitors: ReadonlyArray<Named>,
-  range: BacktestRange,
+  { since, until, ...range }: BacktestRange,
   json: boolean,
   saveTest: boolean,
 ) {
@@ -68,7 +70,10 @@ export const onServer = Effect.fnUntraced(function* (
     monitors,
     Effect.fnUntraced(function* (monitor) {
       const named = typeof monitor === "string" ? { monitor } : { input: yield* inputOf(monitor) }
-      const results = follow(address, saveTest ? SAVING : BACKTEST, { ...named, ...range, json })
+      const results =
+        saveTest || (since ?? until) !== undefined
+          ? follow(address, EXTENDED, { ...named, ...range, json, saveTest, since: isoOf(since), until: isoOf(until) })
+          : follow(address, BACKTEST, { ...named, ...range, json })
       return { id: "input" in named ? named.input.id : named.monitor, items: Stream.map(results, itemOf) } satisfies Run
     }),
   )

@@ -14,6 +14,7 @@ import { run, subscribe } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { MatchType } from "./match.ts"
 import { MonitorInput } from "./monitor.ts"
+import { MemberValuesType } from "./values.ts"
 
 const BacktestItemType = builder.interfaceRef<BacktestItem>("BacktestItem").implement({
   description: "What a backtest reports, in the order of the chain. The first and the last item are its progress.",
@@ -64,6 +65,11 @@ builder.objectRef<BacktestProgress>("BacktestProgress").implement({
       nullable: true,
       description: "The failure of the nodes that is being retried.",
     }),
+    values: t.field({
+      type: [MemberValuesType],
+      description: "In the last item: the numbers in the samples, matched or not.",
+      resolve: ({ values = [] }) => values,
+    }),
     test: t.field({
       type: "JSON",
       nullable: true,
@@ -90,16 +96,20 @@ builder.subscriptionField("backtest", (t) =>
       monitor: t.arg.id({ required: false, description: "Instead of `input`: the id of a stored monitor." }),
       from: t.arg({ type: "BigInt", required: false, description: "The first block." }),
       to: t.arg({ type: "BigInt", required: false, description: "The last block; by default the newest confirmed." }),
+      since: t.arg({ type: "DateTime", required: false, description: "Instead of `from`: the earliest block time." }),
+      until: t.arg({ type: "DateTime", required: false, description: "Instead of `to`: the latest block time." }),
       last: t.arg.string({
         required: false,
         description: 'Instead of `from` and `to`: the newest confirmed blocks, as a number ("5000") or a time ("7d").',
       }),
       saveTest: t.arg.boolean({ required: false, description: "Whether the last item has a `test`." }),
     },
-    subscribe: async (_, { input, monitor, from, to, last, saveTest }, context) => {
+    subscribe: async (_, { input, monitor, from, to, since, until, last, saveTest }, context) => {
       if ((input == null) === (monitor == null)) throw invalid([{ path: "", message: "give either input or monitor" }])
       const range = defined({
         last,
+        since: since?.getTime(),
+        until: until?.getTime(),
         from: from == null ? null : blockNumber("from", from),
         to: to == null ? null : blockNumber("to", to),
       })

@@ -13,12 +13,14 @@ import { statements as changeLog } from "../../../core/storage/migrations/0018-r
 import { statements as repairs } from "../../../core/storage/migrations/0019-repairs.ts"
 import { statements as faultAlerts } from "../../../core/storage/migrations/0020-fault-alerts.ts"
 import { statements as acknowledgements } from "../../../core/storage/migrations/0021-acknowledgements.ts"
+import { statements as values } from "../../../core/storage/migrations/0022-values.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
 /** The statements that turn a current database into one with the tables of the last release. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
   ...undo(acknowledgements(dialects[database])),
+  ...undo(values(dialects[database])),
   ...undo(faultAlerts(dialects[database])),
   ...undo(repairs(dialects[database])),
   "delete from mikro_orm_migrations where name > '0018-resource-changes'",

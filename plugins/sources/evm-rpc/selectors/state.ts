@@ -208,6 +208,7 @@ export const describeState = ({
     },
     identity: ["block.number", "block.hash", ...(keyType === null ? [] : ["key"])],
     samples: true,
+    plotted: "reads",
     ...(list === null ? {} : { lists: [{ list, path: "each", field: ["key"], check }] }),
   }
 }

@@ -29,10 +29,15 @@ import { type Change, largestChange } from "./window.ts"
 const contextFor = (read: Read | undefined, context: Context): Context =>
   read === undefined || isOwn(read) ? context : contextOfUnknownChain(context)
 
-const inUnitOf = (read: Read | undefined, value: bigint, context: Context): string => {
+export const unitOf = (read: Read | undefined, context: Context): Pick<Read, "decimals" | "unit"> => {
   const coin = read?.kind === "balance" ? coinAmount("0", contextFor(read, context)) : undefined
   const unit = read?.unit ?? (read?.decimals === undefined ? coin?.unit : undefined)
-  return [formatAmount(value, read?.decimals ?? coin?.decimals), unit].filter(Boolean).join(" ")
+  return { decimals: read?.decimals ?? coin?.decimals, unit }
+}
+
+const inUnitOf = (read: Read | undefined, value: bigint, context: Context): string => {
+  const { decimals, unit } = unitOf(read, context)
+  return [formatAmount(value, decimals), unit].filter(Boolean).join(" ")
 }
 
 const valuesOfRead = (name: string, json: JsonObject[string], own: Context): ReadonlyArray<Value> => {

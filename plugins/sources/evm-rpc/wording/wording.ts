@@ -5,19 +5,21 @@ import {
   type WordedField,
   type Wording,
 } from "../../../../core/plugin/index.ts"
-import { addressValue, fewParts } from "../../../shared/worded-values.ts"
+import { addressValue, fewParts, isQuantity } from "../../../shared/worded-values.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { coinValue, type Context, contextOf } from "./context.ts"
 import { isAuxiliary, isControl, withControl } from "./control.ts"
 import { logValues, wordCall, wordLog } from "./decoded.ts"
 import type { Block, Event } from "./event.ts"
 import { wordPayment } from "./payments.ts"
-import { readValues, wordSample } from "./reads.ts"
+import { readValues, unitOf, wordSample } from "./reads.ts"
 import { wordSelector } from "./selectors.ts"
 import { tokenFields } from "./tokens.ts"
 
 /** So many of an event's own fields come before its transaction and block, which a long list must not push out. */
 const FIRST_FIELDS = 12
+
+const SOME_TIME = 1_700_000_000n
 
 const gwei = (wei: string): string => `${formatAmount(BigInt(wei), 9)} gwei`
 
@@ -108,4 +110,10 @@ const wordEvent = (event: Event, context: Context): WordedEvent => {
 export const evmWording: Wording<{ readonly chain_id: number }, Selector> = {
   event: (event, context) => wordEvent(event as Event, contextOf(context)),
   selector: (selector, context) => wordSelector(selector, contextOf(context)),
+  unit: (path, given) => {
+    // The unit of a price is not that of the round or the time that come with it.
+    if (!isQuantity(path.at(-1)!, SOME_TIME)) return {}
+    const context = contextOf(given)
+    return unitOf(context.selected.reads.get(path[1]!), context)
+  },
 }

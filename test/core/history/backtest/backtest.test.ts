@@ -3,6 +3,7 @@ import { Effect, Fiber, Metric, Stream } from "effect"
 import type { BacktestRange } from "../../../../core/index.ts"
 import { connectFile } from "../../../../core/storage/sqlite/connect.ts"
 import httpJson from "../../../../plugins/sources/http-json/index.ts"
+import { readBound } from "../../../../server/cli/backtest/bound.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { pruned } from "../../../../server/devnet/simulated/faults/chain.ts"
 import { noArchive } from "../../../../server/devnet/simulated/faults/state.ts"
@@ -51,7 +52,18 @@ describe("a backtest", () => {
       assert.deepStrictEqual(yield* rangeOf({ last: "5000" }), [0, 290])
       assert.deepStrictEqual(yield* rangeOf({ last: "30m" }), [141, 290])
       assert.deepStrictEqual(yield* rangeOf({ last: "7d" }), [0, 290])
+      const at = (block: number) => 1_700_000_000_000 + block * 12_000
+      assert.deepStrictEqual(yield* rangeOf({ since: at(10), until: at(20) }), [10, 20])
+      assert.deepStrictEqual(yield* rangeOf({ since: at(10) + 1, until: at(20) - 1 }), [11, 19])
+      assert.deepStrictEqual(yield* rangeOf({ since: 0, until: at(999) }), [0, 290])
+      const days = { ...(yield* readBound("from", "2023-11-14 22:14")), ...(yield* readBound("to", "2023-11-14")) }
+      assert.deepStrictEqual(yield* rangeOf(days), [4, 290])
+      assert.include((yield* Effect.flip(readBound("to", "2023-02-30"))).reason, "a day such as")
       for (const [range, expected] of [
+        [{ since: at(295) }, "no confirmed block is in this period"],
+        [{ since: 0, until: 1 }, "no confirmed block is in this period"],
+        [{ since: at(2), until: at(1) }, "swap the times"],
+        [{ since: at(2), from: 1 }, "give either from or since"],
         [{ from: 1, to: 295 }, "to: block 295 is not confirmed yet; the newest confirmed block is 290"],
         [{ from: 301 }, "from: block 301 is not on the chain yet"],
         [{ from: 9, to: 3 }, "to: is 3, which is before from (9)"],
