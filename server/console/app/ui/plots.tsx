@@ -23,7 +23,7 @@ const ceiling = (count: number): number => {
   return [2, 4, 6, 8, 10].map((factor) => factor * power).find((top) => top >= count)!
 }
 
-const ticksOf = (from: number, span: number) => {
+export const ticksOf = (from: number, span: number) => {
   const every = TICKS_MS.find((ms) => span / ms <= MAX_TICKS) ?? Math.ceil(span / MAX_TICKS / (7 * DAY)) * 7 * DAY
   const first = Math.ceil(from / every) * every
   return Array.from({ length: MAX_TICKS }, (_, i) => first + i * every)

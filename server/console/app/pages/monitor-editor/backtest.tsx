@@ -1,20 +1,10 @@
-import { useState } from "react"
-import { Button } from "../../ui/button.tsx"
-import { Select } from "../../ui/fields.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
+import { ValuePlots } from "../../ui/value-plots/plots.tsx"
 import { counted, formatInteger } from "../../ui/values.tsx"
-import type { Backtest } from "./run-backtest.ts"
-
-const PERIODS = [
-  { value: "100", label: "Last 100 blocks" },
-  { value: "1000", label: "Last 1,000 blocks" },
-  { value: "1h", label: "Last hour" },
-  { value: "1d", label: "Last day" },
-  { value: "7d", label: "Last 7 days" },
-  { value: "30d", label: "Last 30 days" },
-]
+import { BacktestRange } from "./backtest-range.tsx"
+import type { Backtest, Range } from "./run-backtest.ts"
 
 const range = (from: string, to: string): string =>
   from === to ? `block ${formatInteger(from)}` : `blocks ${formatInteger(from)} to ${formatInteger(to)}`
@@ -39,8 +29,8 @@ const Totals = ({ events, hits, matches }: NonNullable<Backtest["progress"]>) =>
 )
 
 const Result = ({ backtest }: { readonly backtest: Backtest }) => {
-  const { state, error, progress, counts, skipped, unread } = backtest
-  const { failures = 0, problems = [], waitingFor = null } = progress ?? {}
+  const { state, error, progress, counts, skipped, unread, marked } = backtest
+  const { failures = 0, problems = [], waitingFor = null, values = [], matches = 0 } = progress ?? {}
   return (
     <>
       {error && (
@@ -61,9 +51,10 @@ const Result = ({ backtest }: { readonly backtest: Backtest }) => {
         </Notice>
       )}
       {progress && <Totals {...progress} />}
-      {counts.length > 1 && counts.some(({ count }) => count > 0) && (
-        <CountPlot label="Matches of the backtest" counts={counts} />
-      )}
+      {values.length > 0 && <ValuePlots members={values} matches={marked} hasMore={matches > marked.length} />}
+      {counts.length > 1 &&
+        (values.length !== 1 || matches > marked.length) &&
+        counts.some(({ count }) => count > 0) && <CountPlot label="Matches of the backtest" counts={counts} />}
       {state === "done" && progress?.matches === 0 && (
         <p className="muted">
           {progress.events === 0 && "The selector found nothing. Check it, or try a longer period."}
@@ -97,22 +88,16 @@ interface Props {
   readonly backtest: Backtest | undefined
   /** Whether the draft now matches something else than what was tested. */
   readonly isOutdated: boolean
-  readonly onStart: (last: string) => void
+  readonly onStart: (range: Range) => void
   readonly onCancel: () => void
 }
 
 export const BacktestSection = ({ backtest, isOutdated, onStart, onCancel }: Props) => {
-  const [last, setLast] = useState("1000")
   const isRunning = backtest?.state === "running"
   return (
     <Section title="Backtest">
       <div className="panel padded stack">
-        <div className="row">
-          <Select label="Period" isLabelHidden options={PERIODS} value={last} onChange={setLast} />
-          <Button onPress={() => (isRunning ? onCancel() : onStart(last))}>
-            {isRunning ? "Cancel the backtest" : "Run a backtest"}
-          </Button>
-        </div>
+        <BacktestRange isRunning={isRunning} onStart={onStart} onCancel={onCancel} />
         <p className="muted" role="status" aria-busy={isRunning}>
           {backtest === undefined
             ? "Shows what would have matched. It uses the node's requests, and stores and sends nothing."

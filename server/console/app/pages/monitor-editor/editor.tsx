@@ -123,7 +123,7 @@ export const Editor = ({ sources, name, initial }: Props) => {
           <BacktestSection
             backtest={backtests.backtest}
             isOutdated={isOutdated}
-            onStart={(last) => attempt(() => backtests.start(forTrying(input), last), unreadable)}
+            onStart={(range) => attempt(() => backtests.start(forTrying(input), range), unreadable)}
             onCancel={backtests.cancel}
           />
           <PreviewSection backtest={backtests.backtest} valid={check.valid} />

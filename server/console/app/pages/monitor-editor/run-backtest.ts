@@ -2,11 +2,19 @@ import { useEffect, useRef, useState } from "react"
 import { subscribe } from "../../api/follow.ts"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import type { ApiError } from "../../api/request.ts"
+import { type Marked, MAX_MARKED } from "../../ui/value-plots/marks.ts"
 import type { MonitorInput } from "./draft.ts"
 
 const BACKTEST = graphql(`
-  subscription BacktestDraft($input: MonitorInput, $last: String) {
-    backtest(input: $input, last: $last) {
+  subscription BacktestDraft(
+    $input: MonitorInput
+    $last: String
+    $from: BigInt
+    $to: BigInt
+    $since: DateTime
+    $until: DateTime
+  ) {
+    backtest(input: $input, last: $last, from: $from, to: $to, since: $since, until: $until) {
       type: __typename
       scanned
       ... on BacktestMatch {
@@ -14,6 +22,11 @@ const BACKTEST = graphql(`
         emission
         match {
           time
+          alert {
+            id
+            status
+            since
+          }
         }
       }
       ... on BacktestSkipped {
@@ -34,6 +47,19 @@ const BACKTEST = graphql(`
         failures
         problems
         waitingFor
+        values {
+          key
+          label
+          series {
+            name
+            decimals
+            unit
+            points {
+              time
+              value
+            }
+          }
+        }
       }
     }
   }
@@ -41,6 +67,8 @@ const BACKTEST = graphql(`
 
 type Item = ResultOf<typeof BACKTEST>["backtest"]
 type Progress = Extract<Item, { type: "BacktestProgress" }>
+
+export type Range = Readonly<Partial<Record<"last" | "from" | "to" | "since" | "until", string>>>
 
 export interface Backtest {
   readonly input: MonitorInput
@@ -52,6 +80,8 @@ export interface Backtest {
   /** The first few ranges, and the number of blocks in all of them. */
   readonly skipped: ReadonlyArray<Extract<Item, { type: "BacktestSkipped" }>>
   readonly unread: number
+  /** The newest matches, oldest first. */
+  readonly marked: ReadonlyArray<Marked>
   /** The payloads of the newest emissions, oldest first. */
   readonly samples: ReadonlyArray<ReadonlyArray<string>>
 }
@@ -72,13 +102,14 @@ const barsOf = ({ fromTime, toTime }: Progress) => {
 }
 
 /** Reports a few times a second, and keeps little, however many matches there are. Returns what cancels it. */
-const run = (input: MonitorInput, last: string, report: (backtest: Backtest) => void): (() => void) => {
+const run = (input: MonitorInput, range: Range, report: (backtest: Backtest) => void): (() => void) => {
   let progress: Progress | undefined
   let bars: { start: number; step: number; counts: Array<number> } = { start: 0, step: 1, counts: [] }
   let emission: string | null = null
   let unread = 0
   const skipped: Array<Backtest["skipped"][number]> = []
   const samples: Array<Array<string>> = []
+  const marked: Array<Marked> = []
 
   const take = (item: Item) => {
     if (item.type === "BacktestProgress") {
@@ -92,6 +123,8 @@ const run = (input: MonitorInput, last: string, report: (backtest: Backtest) => 
       ;({ emission } = item)
       samples.at(-1)!.push(item.payload)
       if (samples.length > MAX_SAMPLES) samples.shift()
+      marked.push({ ...item.match, event: JSON.parse(item.payload).event })
+      if (marked.length > MAX_MARKED) marked.shift()
       const bar = Math.floor((Date.parse(item.match.time ?? "") - bars.start) / bars.step)
       if (bar in bars.counts) bars.counts[bar]!++
     }
@@ -99,13 +132,23 @@ const run = (input: MonitorInput, last: string, report: (backtest: Backtest) => 
   const paint = (state: Backtest["state"], error?: ApiError) => {
     if (state !== "running") clearInterval(timer)
     const counts = bars.counts.map((count, i) => ({ time: new Date(bars.start + i * bars.step).toISOString(), count }))
-    report({ input, state, error, progress, counts, unread, skipped: [...skipped], samples: [...samples] })
+    report({
+      input,
+      state,
+      error,
+      progress,
+      counts,
+      unread,
+      skipped: [...skipped],
+      samples: [...samples],
+      marked: [...marked],
+    })
   }
   const timer = setInterval(() => paint("running"), PAINT_MS)
   paint("running")
   const stop = subscribe(
     BACKTEST,
-    { input, last },
+    { input, ...range },
     {
       onData: ({ backtest }) => take(backtest),
       onError: (error) => paint("failed", error),
@@ -123,9 +166,9 @@ export const useBacktest = () => {
   return {
     backtest,
     cancel: () => cancel.current?.(),
-    start: (input: MonitorInput, last: string) => {
+    start: (input: MonitorInput, range: Range) => {
       cancel.current?.()
-      cancel.current = run(input, last, setBacktest)
+      cancel.current = run(input, range, setBacktest)
     },
   }
 }

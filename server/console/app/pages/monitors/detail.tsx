@@ -19,6 +19,7 @@ import { Explain } from "./explain.tsx"
 import { MONITOR, type OfMonitor } from "./monitor.ts"
 import { Recipients } from "./recipients.tsx"
 import { statesOf } from "./state.ts"
+import { Values } from "./values.tsx"
 import "./monitors.css"
 
 const Problems = ({ monitor: { enabled, error, warning, network, silences } }: OfMonitor) => (
@@ -73,6 +74,7 @@ const Problems = ({ monitor: { enabled, error, warning, network, silences } }: O
 const Content = ({ monitor }: OfMonitor) => (
   <>
     <Problems monitor={monitor} />
+    <Values key={monitor.id} monitor={monitor} />
     <Activity monitor={monitor} />
     <WithScope scope="OPERATE">
       <Explain monitor={monitor.id} />
