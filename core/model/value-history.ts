@@ -88,10 +88,10 @@ const outline = (points: ReadonlyArray<Point>): ReadonlyArray<Point> => {
   if (known.length === 0) return points.slice(0, 1)
   const lowest = known.reduce((a, b) => (b.value < a.value ? b : a))
   const highest = known.reduce((a, b) => (b.value > a.value ? b : a))
-  const wanted = [known[0]!.i, lowest.i, highest.i, known.at(-1)!.i]
+  const wanted = new Set([known[0]!.i, lowest.i, highest.i, known.at(-1)!.i])
   const kept: Array<Point> = []
   for (const [i, point] of points.entries())
-    if (point[2] === null ? kept.at(-1)?.[2] !== null : wanted.includes(i)) kept.push(point)
+    if (point[2] === null ? kept.at(-1)?.[2] !== null : wanted.has(i)) kept.push(point)
   return kept
 }
 

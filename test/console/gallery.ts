@@ -10,8 +10,9 @@ import type { Page } from "playwright-core"
 import { paths } from "../../server/console/app/shell/paths.ts"
 import { HOLDERS } from "../../server/devnet/simulated/token-logs.ts"
 import { assertAccessible, settled } from "./support/looks.ts"
-import type { TestConsole } from "./support/start.ts"
+import { startConsole, type TestConsole } from "./support/start.ts"
 import { theftWorld } from "./support/theft.ts"
+import { vaultResources, vaultStored } from "./support/vault.ts"
 import { emptyWorld, faultyWorld, realisticWorld } from "./support/worlds.ts"
 
 const [FOLDER, PATTERN = ""] = process.argv.slice(2)
@@ -127,6 +128,19 @@ if (isChosen("theft-transaction")) {
       paths.transaction("devnet", hash),
     ])
     return Effect.promise(() => visit("theft", app, [["transaction-match", app.link], ...views]))
+  })
+  await Effect.runPromise(run.pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
+}
+
+if (isChosen("vault-values")) {
+  const run = Effect.gen(function* () {
+    const app = yield* startConsole({ resources: yield* vaultResources })
+    yield* Effect.provideContext(vaultStored, app.runtime)
+    const views: ReadonlyArray<View> = [
+      ["values", paths.monitor("vault")],
+      ["values-backtest", paths.editMonitor("vault"), "Run a backtest"],
+    ]
+    yield* Effect.promise(() => visit("vault", app, views))
   })
   await Effect.runPromise(run.pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
 }

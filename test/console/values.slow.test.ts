@@ -1,30 +1,17 @@
 import { Effect } from "effect"
 import { assert, describe, it } from "vitest"
-import { Resources } from "../../core/index.ts"
 import { paths } from "../../server/console/app/shell/paths.ts"
-import { waitFor } from "../support/wait.ts"
 import { assertAccessible, assertFitsPhone, fill, press, useConsole } from "./support.ts"
-import { VAULT_BLOCKS, vaultResources } from "./support/vault.ts"
-const shots = async (page: any, name: string, h: string) => {
-  for (const width of [390, 1440])
-    for (const colorScheme of ["dark", "light"]) {
-      await page.setViewportSize({ width, height: 1300 })
-      await page.emulateMedia({ colorScheme })
-      await page.getByRole("heading", { name: h, exact: true }).evaluate((e: any) => e.scrollIntoView())
-      await page.screenshot({ path: `/tmp/shots/values/${name}-${width}-${colorScheme}.png`, caret: "initial" })
-    }
-} //SHOT
+import { vaultResources, vaultStored } from "./support/vault.ts"
 
 describe("the console", () => {
   const app = useConsole(Effect.map(vaultResources, (resources) => ({ resources })))
 
   it("plots a monitor's values with its alerts, for keys and fingers", async () => {
-    const values = Resources.use(({ monitorValues }) => monitorValues("vault"))
-    await app.run(waitFor("all is stored", values, ([one]) => one?.series[0]!.points.at(-1)?.primary === VAULT_BLOCKS))
+    await app.run(vaultStored)
     const page = await app.open(paths.monitor("vault"))
-    await page.getByText("Lowest 70,000.000001 USDC, highest 1,140,000 USDC. 1 gap").waitFor()
+    await page.getByText("Lowest 70,000.000001 USDC, highest 1,140,000 USDC. The line has 1 gap").waitFor()
     await page.getByText("1 alert", { exact: true }).waitFor()
-    await shots(page, "monitor", "Values") //SHOT
     const plot = page.getByRole("slider", { name: "Samples of assets" })
     const reads = (text: string) => plot.and(page.locator(`[aria-valuetext*="${text}"]`)).waitFor()
     await plot.press("Home")
@@ -54,7 +41,6 @@ describe("the console", () => {
     await page.getByLabel("Period", { exact: true }).selectOption("dates")
     await press(page, "button", "Run a backtest")
     await page.getByText("2 matches in blocks 0 to 120.").waitFor()
-    await shots(page, "backtest", "Backtest") //SHOT
     await assertAccessible(page)
     await assertFitsPhone(page)
   })

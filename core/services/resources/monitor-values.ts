@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import { NotFound, Refused } from "../../definitions/error.ts"
+import { type Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { describeValues, type MemberValues, type ValuesFilter } from "../../history/values/describe.ts"
 import type { Engine } from "../../runtime/engine/engine.ts"
@@ -9,7 +9,7 @@ import type { Storage } from "../../storage/storage.ts"
 export type MonitorValues = (
   monitor: string,
   filter?: ValuesFilter,
-) => Effect.Effect<ReadonlyArray<MemberValues>, NotFound | Refused | StorageError>
+) => Effect.Effect<ReadonlyArray<MemberValues>, Conflict | NotFound | Refused | StorageError>
 
 export const makeMonitorValues = (
   { catalog, plugins }: Engine["Service"],

@@ -1,10 +1,12 @@
 import { Effect } from "effect"
+import { Resources } from "../../../core/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
 import type { StateOf } from "../../../server/devnet/simulated/view.ts"
+import { waitFor } from "../../support/wait.ts"
 
-export const VAULT_BLOCKS = 120
+const VAULT_BLOCKS = 120
 
 const [MAIN, RESERVE] = [addressOf(1), addressOf(2)]
 
@@ -45,3 +47,7 @@ export const vaultResources = Effect.gen(function* () {
     ],
   }
 })
+
+export const vaultStored = Resources.use(({ monitorValues }) =>
+  waitFor("all is stored", monitorValues("vault"), ([one]) => one?.series[0]!.points.at(-1)?.primary === VAULT_BLOCKS),
+)

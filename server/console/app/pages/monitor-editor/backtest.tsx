@@ -51,7 +51,6 @@ const Result = ({ backtest }: { readonly backtest: Backtest }) => {
         </Notice>
       )}
       {progress && <Totals {...progress} />}
-      {values.length > 0 && <ValuePlots members={values} matches={marked} hasMore={matches > marked.length} />}
       {counts.length > 1 &&
         (values.length !== 1 || matches > marked.length) &&
         counts.some(({ count }) => count > 0) && <CountPlot label="Matches of the backtest" counts={counts} />}
@@ -80,6 +79,7 @@ const Result = ({ backtest }: { readonly backtest: Backtest }) => {
           ))}
         </Notice>
       )}
+      {values.length > 0 && <ValuePlots members={values} matches={marked} hasMore={matches > marked.length} />}
     </>
   )
 }

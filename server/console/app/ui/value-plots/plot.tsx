@@ -142,7 +142,7 @@ export const ValuePlot = ({ series: { name, decimals, unit, points }, marks, fro
       </div>
       <p className="hint">
         {lowest === highest ? "No change." : `Lowest ${text(lowest)}, highest ${text(highest)}.`}
-        {gaps > 0 && ` ${counted(gaps, "gap")} without a value.`}
+        {gaps > 0 && ` The line has ${counted(gaps, "gap")}.`}
         {points.at(-1)!.value === null && <strong> The newest sample has no value.</strong>}
       </p>
     </figure>

@@ -35,7 +35,7 @@ export const ValuePlots = ({ members, matches, hasMore, until = 0 }: Props) => {
       {key !== null && (
         <Select
           label="Member"
-          description="Of many members, only the first few and those with recent hits are kept."
+          description={members.length > 2 && "Of many members, only the first few and those with recent hits are kept."}
           options={members.map((member) => ({ value: member.key ?? "", label: visible(member.label ?? "") }))}
           value={key}
           onChange={choose}
