@@ -33,6 +33,8 @@ type View = readonly [name: string, path: string, button?: string]
 const STATES: ReadonlyArray<View> = [
   ["matches-found", paths.matches({ search: HOLDERS[1] })],
   ["matches-not-found", paths.matches({ search: `0x${"ab".repeat(32)}`, since: "2020-01-01" })],
+  ["acknowledge-all", paths.matches({ monitor: "keeper" }), "Acknowledge all"],
+  ["silence-key", paths.newSilence({ monitor: "keeper", key: HOLDERS[1] })],
   ["matches-refused", paths.matches({ search: "0x7099…79C8" })],
   ["matches-download", paths.matches({ monitor: "keeper" }), "Download"],
 ]

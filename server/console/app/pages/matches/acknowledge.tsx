@@ -127,12 +127,13 @@ export const AcknowledgeAll = ({ filter, upTo }: { readonly filter: Filter; read
     >
       This covers{" "}
       <strong>
-        all {severity?.join(" and ").toLowerCase()} matches of {monitor ? visible(monitor) : "every monitor"}
+        all {severity?.join(" and ").toLowerCase()} matches of{" "}
+        {monitor ? `the monitor ${visible(monitor)}` : "every monitor"}
         {network && ` on ${visible(network)}`}
         {search && " that the search finds"}
         {(since ?? until) && " in the time range"}
       </strong>
-      , also those on older pages. Matches that are newer than this list stay unacknowledged.
+      , also those on older pages. Those that the list did not have yet when you pressed the button stay unacknowledged.
     </AcknowledgeButton>
   )
 }

@@ -12,6 +12,7 @@ import { Loaded, Loading } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page } from "../../ui/page.tsx"
 import { counted, formatDuration } from "../../ui/values.tsx"
+import { AcknowledgeAll } from "./acknowledge.tsx"
 import { Download } from "./download.tsx"
 import { Filters } from "./filters.tsx"
 import { History } from "./history.tsx"
@@ -56,6 +57,7 @@ const Stream = ({ filter }: { readonly filter: Filter }) => {
   // The button for the waiting matches must not disappear while it has the focus.
   const [isOnButton, setOnButton] = useState(false)
   const { live, view, ref, query } = useLiveMatches(filter, SIZE, isPaused || isOnButton)
+  const newest = view.shown?.rows[0]
   const bar = useRef<HTMLDivElement>(null)
   const focusBar = () => bar.current?.querySelector<HTMLElement>(":scope > :last-child")?.focus({ preventScroll: true })
   const showWaiting = () => {
@@ -98,6 +100,7 @@ const Stream = ({ filter }: { readonly filter: Filter }) => {
         <p role="status">
           <State view={view} isPaused={isPaused} />
         </p>
+        {newest && Object.values(filter).some(Boolean) && <AcknowledgeAll filter={filter} upTo={newest.cursor} />}
         {view.waiting > 0 && (
           <Button variant="primary" onPress={showWaiting} onFocusChange={setOnButton}>
             Show {view.isUncounted ? "many new matches" : counted(view.waiting, "new match", "new matches")}

@@ -134,9 +134,11 @@ const SilenceForm = ({ stored, initial, onReload }: Props) => {
           />
         )}
       </Loaded>
-      <Checkbox isSelected={faults} isDisabled={match.keys !== null} onChange={setFaults}>
-        Also hold faults, such as a node that does not answer
-      </Checkbox>
+      {match.keys === null && (
+        <Checkbox isSelected={faults} onChange={setFaults}>
+          Also hold faults, such as a node that does not answer
+        </Checkbox>
+      )}
     </>
   )
   // Someone who comes from a message sees only the duration and the button, on one screen of a phone.

@@ -1,0 +1,33 @@
+import { assert, it } from "@effect/vitest"
+import { Context, Effect } from "effect"
+import { Actor, Feed } from "../../../../core/index.ts"
+import { restore } from "../../../../core/storage/backup/restore.ts"
+import { makeWorld } from "../../flow/silences/world.ts"
+import { backUp, newPath, onNewPostgres, onSqlite } from "./databases.ts"
+
+it.live("a restore keeps acknowledgements and spared matches, and refuses a bound from before it", () =>
+  Effect.gen(function* () {
+    const database = onSqlite(yield* newPath)
+    const world = yield* makeWorld(database, { severity: "critical" })
+    const feed = () => Context.get(world.running().runtime, Feed)
+    yield* world.mine(1, 2, 3)
+    yield* world.mine(4)
+    const { id } = (yield* world.shown)[0]!.match
+    const { storage, owner } = world.running()
+    const kept = { journalDepth: 0, feedRetention: 0, actionRetention: 0, limit: 100, isCritical: () => true }
+    while (yield* storage.prune(owner(), kept));
+    assert.lengthOf(yield* world.shown, 1)
+    yield* feed().acknowledge({ match: id }).pipe(Effect.provideService(Actor, "Ada"))
+    const { cursor } = yield* feed().unacknowledged()
+    yield* world.stop
+
+    const restored = yield* onNewPostgres
+    yield* restore(restored, yield* backUp(database), "auto")
+    yield* world.start(restored)
+    const { items } = yield* feed().matches({ last: 3 })
+    const [oldest] = (yield* feed().matches({ last: 3, before: items[0]!.cursor })).items
+    assert.strictEqual((yield* feed().acknowledgements([oldest!.match]))[0]!.acknowledgement?.by, "Ada")
+    assert.strictEqual((yield* Effect.flip(feed().acknowledge({ upTo: cursor })))._tag, "StalePosition")
+    assert.strictEqual(yield* feed().acknowledge({ upTo: (yield* feed().unacknowledged()).cursor }), 3)
+  }),
+)
