@@ -1,6 +1,11 @@
 import { Clock, Context, Effect, Layer } from "effect"
 import { NotFound, Refused } from "../definitions/error.ts"
+import { idOf, type MonitorTable } from "../definitions/monitor-table.ts"
+import { awaitSlice } from "../history/feed/time-slices.ts"
 import { durationMs } from "../model/duration.ts"
+import type { Severity } from "../model/message.ts"
+import { severityOf } from "../model/resource.ts"
+import { Engine } from "../runtime/engine/engine.ts"
 import type { StorageError } from "../storage/error.ts"
 import { DAY_MS, HOUR, MINUTE, startOfPeriod, type Steps } from "../storage/operations/match-counts.ts"
 import { IDLE_MONITOR, type MonitorActivity } from "../storage/operations/monitor-activity.ts"
@@ -28,6 +33,8 @@ export interface MatchCount {
   readonly time: number
   readonly count: number
 }
+
+export type SeverityCount = MatchCount & Readonly<Record<Severity, number>>
 
 /** The most steps of one range: a day by the minute fits. */
 export const MAX_STEPS = 1_500
@@ -68,6 +75,54 @@ const stepsOf = Effect.fnUntraced(function* ({ since, step }: CountRange, monito
 const withTimes = ({ start, ms, count }: Steps, counts: ReadonlyArray<number> = []): ReadonlyArray<MatchCount> =>
   Array.from({ length: count }, (_, i) => ({ time: start + i * ms, count: counts[i] ?? 0 }))
 
+const totalsOf = Effect.fnUntraced(function* (storage: Storage["Service"], request: MatchCountsRequest, steps: Steps) {
+  const { network = null, monitor } = request
+  const counts =
+    monitor === undefined
+      ? yield* storage.networkCounts(network, steps)
+      : (yield* storage.monitorCounts(network, [monitor], steps)).get(monitor)
+  if (counts != null) return withTimes(steps, counts)
+  const names = [monitor === undefined ? [] : `monitor "${monitor}"`, network === null ? [] : `network "${network}"`]
+  return yield* new NotFound({ resource: names.flat().join(" of ") })
+})
+
+/** The stored counts that one read may cover, which keeps it to a few ms. */
+const ROWS_PER_READ = 10_000
+
+/** Most monitors need not be read: the commoner of `warning` and `info` gets what is left of the total. */
+const countBySeverity = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  table: MonitorTable,
+  request: MatchCountsRequest,
+) {
+  const steps = yield* stepsOf(request)
+  const totals = yield* totalsOf(storage, request, steps)
+  const monitors =
+    request.monitor === undefined ? table.ordered(request.network) : [table.get(request.monitor) ?? []].flat()
+  const ids: Record<Severity, Array<string>> = { critical: [], warning: [], info: [] }
+  for (const monitor of monitors) ids[severityOf(monitor.stored.definition)].push(idOf(monitor))
+  const [rare, common] =
+    ids.info.length > ids.warning.length ? (["warning", "info"] as const) : (["info", "warning"] as const)
+  const divided = totals.map((total) => ({ ...total, critical: 0, warning: 0, info: 0, [common]: total.count }))
+  if (totals.every(({ count }) => count === 0)) return divided
+  const size = Math.ceil((ROWS_PER_READ * steps.period.ms) / (steps.count * steps.ms))
+  for (const severity of ["critical", rare] as const) {
+    for (let next = 0; next < ids[severity].length; next += size) {
+      yield* awaitSlice
+      const found = yield* storage.monitorCounts(null, ids[severity].slice(next, next + size), steps)
+      for (const counts of found.values()) {
+        for (const [i, step] of divided.entries()) {
+          // Matches may have arrived since the total was read.
+          const moved = Math.min(counts[i]!, step[common])
+          step[severity] += moved
+          step[common] -= moved
+        }
+      }
+    }
+  }
+  return divided
+})
+
 /**
  * What sinks and monitors have been doing. It reads only the database, so every server of a cluster answers for all. Lists
  * of results are in the order of their ids, and an unknown id has done nothing.
@@ -81,33 +136,29 @@ export class Activity extends Context.Service<
     readonly matchCounts: (
       request: MatchCountsRequest,
     ) => Effect.Effect<ReadonlyArray<MatchCount>, Refused | NotFound | StorageError>
-    /** The same for each of several monitors, in one read. */
+    /** The same, divided by the severity that each monitor has now. */
+    readonly matchCountsBySeverity: (
+      request: MatchCountsRequest,
+    ) => Effect.Effect<ReadonlyArray<SeverityCount>, Refused | NotFound | StorageError>
+    /** The counts of each of several monitors, in one read. */
     readonly matchCountsOf: (
       monitors: ReadonlyArray<string>,
       range: CountRange,
     ) => Effect.Effect<ReadonlyArray<ReadonlyArray<MatchCount>>, Refused | StorageError>
   }
 >()("blockwatcher/Activity") {
-  static readonly layer: Layer.Layer<Activity, never, Storage> = Layer.effect(
+  static readonly layer: Layer.Layer<Activity, never, Storage | Engine> = Layer.effect(
     Activity,
-    Effect.map(Storage, (storage) => ({
+    Effect.map(Effect.all([Storage, Engine]), ([storage, { catalog }]) => ({
       sinks: (ids) => Effect.map(storage.sinkActivity(), (found) => ids.map((id) => found.get(id) ?? IDLE_SINK)),
       monitors: (ids) =>
         Effect.map(storage.monitorActivity(ids), (found) => ids.map((id) => found.get(id) ?? IDLE_MONITOR)),
 
-      matchCounts: Effect.fnUntraced(function* ({ network = null, monitor, ...range }) {
-        const steps = yield* stepsOf(range)
-        const counts =
-          monitor === undefined
-            ? yield* storage.networkCounts(network, steps)
-            : (yield* storage.monitorCounts(network, [monitor], steps)).get(monitor)
-        if (counts != null) return withTimes(steps, counts)
-        const names = [
-          monitor === undefined ? [] : `monitor "${monitor}"`,
-          network === null ? [] : `network "${network}"`,
-        ]
-        return yield* new NotFound({ resource: names.flat().join(" of ") })
+      matchCounts: Effect.fnUntraced(function* (request) {
+        return yield* totalsOf(storage, request, yield* stepsOf(request))
       }),
+
+      matchCountsBySeverity: (request) => countBySeverity(storage, catalog.monitors, request),
 
       matchCountsOf: Effect.fnUntraced(function* (monitors, range) {
         const steps = yield* stepsOf(range, monitors.length)

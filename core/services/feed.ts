@@ -8,6 +8,8 @@ import type {
   AcknowledgementState,
   AcknowledgeRequest,
   FeedListener,
+  FiringMonitor,
+  FiringMonitors,
   FoundMatch,
   HoldingSilence,
   MatchHistory,
@@ -15,6 +17,7 @@ import type {
   Unacknowledged,
 } from "../history/feed/item.ts"
 import { defaultLimits, makeFeed } from "../history/feed/make.ts"
+import type { AlertMatch } from "../history/feed/resolutions.ts"
 import { type JsonReads, type TypedReads, withTypedReads } from "../history/feed/typed.ts"
 import { Engine } from "../runtime/engine/engine.ts"
 import type { CheckpointView, MatchView } from "./resources.ts"
@@ -33,6 +36,18 @@ interface FeedLookups {
   readonly history: (network?: string) => Effect.Effect<ReadonlyArray<MatchHistory>, StorageError>
   /** The newest life of a match; null if it is no longer stored. */
   readonly match: (id: string) => Effect.Effect<FoundMatch | null, StorageError>
+  /** The open alerts of the `first` most severe monitors that have any; by default 50. */
+  readonly firing: (first?: number) => Effect.Effect<FiringMonitors, StorageError>
+  /** The open alerts of each of these monitors, or null. */
+  readonly firingOf: (
+    monitors: ReadonlyArray<string>,
+  ) => Effect.Effect<ReadonlyArray<FiringMonitor | null>, StorageError>
+  /** Whether the alert of a match is open now. */
+  readonly isFiring: (match: AlertMatch) => Effect.Effect<boolean, StorageError>
+  /** For each firing match, the match that ended its alert, if the feed has one. */
+  readonly resolutions: (
+    matches: ReadonlyArray<AlertMatch>,
+  ) => Effect.Effect<ReadonlyArray<MatchView | null>, StorageError>
   /** What became of each match at its sinks, as far as that is still stored. */
   readonly deliveries: (
     matches: ReadonlyArray<MatchReference>,

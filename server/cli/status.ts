@@ -21,6 +21,6 @@ export const status = Command.make(
   }),
 ).pipe(
   Command.withDescription(
-    "Shows a running server's networks, sinks, open alerts and faults. Exits with 1 if anything needs attention.",
+    "Shows a running server's networks, sinks, open alerts and faults. Exits with 1 for a fault, or an open alert that is not silenced.",
   ),
 )

@@ -201,7 +201,9 @@ describe("blockwatcher status", () => {
       })
 
       yield* resourcesOf(runtime).putRoute(parse(/hint .*\n.*Save `(.*)`/.exec(firing.stdout)![1]!))
-      assert.notInclude((yield* run(url, ["status"])).stdout, "hint")
+      const { stdout } = yield* run(url, ["status"])
+      assert.notMatch(stdout, /hint|Nothing needs attention/)
+      assert.match(stdout, /UNACKNOWLEDGED.*\nlarge +1 critical[^]*held back by 1 silence/)
     }),
   )
 

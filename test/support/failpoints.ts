@@ -114,6 +114,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   matchById: [],
   openAlerts: [],
   openAlertCount: [],
+  firingMonitors: [],
   openAlert: [],
   deadLetters: [],
   deadLetterCount: [],

@@ -168,3 +168,20 @@ export interface HoldingSilence {
   readonly until: number
   readonly sinks: ReadonlyArray<string>
 }
+
+/** The open alerts of one monitor. */
+export interface FiringMonitor {
+  readonly monitor: string
+  readonly count: number
+  /** The `since` of the alert that fired first, in ms. */
+  readonly since: number
+  /** The firing matches of the first three. */
+  readonly alerts: ReadonlyArray<MatchView>
+}
+
+export interface FiringMonitors {
+  /** The most severe first. */
+  readonly groups: ReadonlyArray<FiringMonitor>
+  /** The open alerts of all monitors. */
+  readonly totalCount: number
+}

@@ -6,6 +6,7 @@ import { type Conflict, InvalidPosition } from "../../definitions/error.ts"
 import { acknowledge, acknowledgementsOf, type AskedMatch } from "./acknowledge.ts"
 import { checkpointPull } from "./checkpoints.ts"
 import { makeFilterWatch } from "./filter-watch.ts"
+import { firingMonitors, firingOf } from "./firing.ts"
 import { matchesPage } from "./history.ts"
 import { FeedHub } from "./hub.ts"
 import type {
@@ -35,6 +36,7 @@ import { matchHistory } from "./reach.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"
+import { type AlertMatch, isFiring, resolutionsOf } from "./resolutions.ts"
 import { type Acceptance, Subscription } from "./subscription.ts"
 import { makeUnacknowledged } from "./unacknowledged.ts"
 import { matchView } from "./view.ts"
@@ -150,6 +152,10 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
     history: (network?: string) => withStorage(matchHistory(network)),
     match: (id: string) => withStorage(findMatch(id)),
     alerts: (request: AlertsRequest) => withStorage(alertsPage(request)),
+    firing: (first?: number) => withStorage(firingMonitors(catalog.monitors, first)),
+    firingOf: (monitors: ReadonlyArray<string>) => withStorage(firingOf(monitors)),
+    isFiring: (match: AlertMatch) => withStorage(isFiring(match)),
+    resolutions: (matches: ReadonlyArray<AlertMatch>) => withStorage(resolutionsOf(matches)),
     deliveries: (matches: ReadonlyArray<MatchReference>) => withStorage(deliveriesOf(matches)),
     acknowledge: (request: AcknowledgeRequest) =>
       withStorage(Effect.andThen(syncFor(request), acknowledge(request, catalog.monitors))),

@@ -19,6 +19,8 @@ export interface MonitorSearch {
   readonly sink?: string
   /** Only those with an `error` or a `warning`. */
   readonly withProblems?: boolean
+  /** Only the enabled ones, or only the disabled ones. */
+  readonly enabled?: boolean
   /** Default: 50. */
   readonly first?: number
   /** The cursor of an earlier page. */
@@ -77,6 +79,9 @@ const selectedBy = (monitors: ReadonlyArray<MonitorEntry>, match?: MonitorMatch)
   return monitors.filter(({ stored }) => index.of(stored.definition))
 }
 
+const withEnabled = (monitors: ReadonlyArray<MonitorEntry>, enabled?: boolean): ReadonlyArray<MonitorEntry> =>
+  enabled === undefined ? monitors : monitors.filter(({ stored }) => (stored.definition.enabled !== false) === enabled)
+
 const refusal = (path: string, message: string) =>
   new Refused({ resource: "the search", problems: [{ path, message }] })
 
@@ -115,7 +120,7 @@ export const makeMonitorQueries = Effect.fnUntraced(function* (
         return yield* refusal("text", `has ${text.length} characters; at most ${MAX_TEXT} are accepted`)
       }
       if (!Number.isInteger(first) || first < 1) return yield* refusal("first", `is ${first}; it must be at least 1`)
-      const found = sendingTo(selectedBy(yield* select(search), search.match), search.sink)
+      const found = sendingTo(selectedBy(withEnabled(yield* select(search), search.enabled), search.match), search.sink)
       const start = after === undefined ? 0 : yield* indexAfter(found, after)
       const views = yield* viewsOf(found.slice(start, start + first))
       const items = views.map((node) => ({ cursor: cursorOf(node.id), node }))

@@ -27,13 +27,17 @@ export interface OpenAlertOperations {
   /** A page of open alerts, ordered by network and then by cursor. */
   readonly openAlerts: (filter: AlertFilter, after: AlertPlace | null, limit: number) => Read<ReadonlyArray<OpenAlert>>
   readonly openAlertCount: (filter: AlertFilter) => Read<number>
+  /** How many alerts are open, for each monitor that has any. */
+  readonly firingMonitors: () => Read<ReadonlyMap<string, number>>
   readonly openAlert: (id: string) => Read<OpenAlert | null>
 }
 
 const PLACE = "s.network, s.primary_pos, s.secondary_pos, s.series, s.gate_key"
 const ALERT_ID: Sql = { sqlite: alertIdOf("sqlite", "s.firing"), postgres: alertIdOf("postgres", "s.firing") }
 const IS_LIVE = "coalesce(a.end_reason, '') <> 'backfill_ended'"
-const MONITOR = `(SELECT a.monitor FROM alert_series a WHERE a.network = s.network AND a.series = s.series AND ${IS_LIVE})`
+const monitorOf = (state: string) =>
+  `(SELECT a.monitor FROM alert_series a WHERE a.network = ${state}.network AND a.series = ${state}.series AND ${IS_LIVE})`
+const MONITOR = monitorOf("s")
 
 /** `$1` and `$2` are the first and the last network. */
 const firing = (where: string) =>
@@ -91,6 +95,8 @@ export const openAlertSql = {
   openAlertCount: sql`SELECT (SELECT count(*) FROM (SELECT 1 ${firing("s.network >= $1")} ${FENCE}) f)
     - (SELECT count(*) ${OF_BACKFILLS})`,
   openAlertCountOf: sql`SELECT count(*) ${OF_MONITOR}`,
+  firingMonitors: sql`SELECT ${monitorOf("g")}, g.alerts FROM (SELECT network, series, count(*) AS alerts
+    FROM (SELECT s.network, s.series ${firing("s.network >= $1")} ${FENCE}) f GROUP BY network, series) g`,
   openAlert: sql`SELECT ${ALERT} FROM alert_states s ${indexedBy("alert_states_id")}
     WHERE s.firing IS NOT NULL AND s.expires IS NULL AND ${ALERT_ID} = substr($1, 1, 7) AND ${MONITOR} IS NOT NULL`,
 }
@@ -120,6 +126,14 @@ export const openAlertOperations = ({ read }: Database): OpenAlertOperations => 
           ? yield* all<[number]>(openAlertSql.openAlertCount, ...networksOf(filter))
           : yield* all<[number]>(openAlertSql.openAlertCountOf, ...networksOf(filter), filter.monitor)
       return row![0]
+    }),
+
+  firingMonitors: () =>
+    read("firingMonitors", function* () {
+      const counts = new Map<string, number>()
+      for (const [monitor, count] of yield* all<[string | null, number]>(openAlertSql.firingMonitors, ...ALL_NETWORKS))
+        if (monitor !== null) counts.set(monitor, (counts.get(monitor) ?? 0) + count)
+      return counts
     }),
 
   openAlert: (id) =>

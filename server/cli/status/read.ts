@@ -20,6 +20,11 @@ const ALERTS = operation(`query ($after: String) {
     }
   }`)
 
+const WATCH = operation(`{
+    unacknowledged { hasMore groups { monitor count hasMore newest { id time message { text } } } }
+    searchMonitors(enabled: true, first: 1) { totalCount }
+  }`)
+
 type Resources = ResultOf<typeof RESOURCES>
 
 export type Fault = ResultOf<typeof FAULTS>["faults"][number]
@@ -35,6 +40,9 @@ export interface Status {
   /** The first of `alertCount`. */
   readonly alerts: ReadonlyArray<Alert>
   readonly alertCount: number
+  /** Both are null if the server did not tell, as an earlier release does not. */
+  readonly unacknowledged: ResultOf<typeof WATCH>["unacknowledged"] | null
+  readonly enabledMonitors: number | null
   readonly hints: ReadonlyArray<Hint>
   /** Why only the faults could be read, or null. */
   readonly unread: string | null
@@ -67,6 +75,14 @@ const readResources = Effect.fnUntraced(function* (url: Option.Option<string>) {
   }
 })
 
+const UNTOLD = { unacknowledged: null, enabledMonitors: null }
+
+const readWatch = (url: Option.Option<string>) =>
+  Effect.match(inTime(send(url, WATCH, {})), {
+    onSuccess: ({ unacknowledged, searchMonitors }) => ({ unacknowledged, enabledMonitors: searchMonitors.totalCount }),
+    onFailure: () => UNTOLD,
+  })
+
 /** The faults are asked for on their own, because the rest needs the database. */
 export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string>) {
   const { faults } = yield* inTime(send(url, FAULTS, {}))
@@ -74,11 +90,11 @@ export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string
   if (Result.isSuccess(rest)) {
     // A server that cannot send faults refuses this query, and needs no hint.
     const hints = yield* Effect.match(inTime(send(url, ROUTING, {})), { onSuccess: hintsOf, onFailure: () => [] })
-    return { faults, ...rest.success, hints, unread: null } satisfies Status
+    return { faults, ...rest.success, ...(yield* readWatch(url)), hints, unread: null } satisfies Status
   }
   if (faults.length === 0) return yield* Effect.fail(rest.failure)
   const nothing = { networks: [], sinks: [], silences: [], alerts: [], alertCount: 0, hints: [] }
-  return { faults, ...nothing, unread: rest.failure.message } satisfies Status
+  return { faults, ...nothing, ...UNTOLD, unread: rest.failure.message } satisfies Status
 })
 
 /** How many open alerts nobody has silenced, as far as that is known. */

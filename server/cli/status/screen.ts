@@ -1,7 +1,7 @@
 import { counted, formatCount, formatDuration, formatLag, formatTime } from "../../../core/base/format.ts"
 import { type Cell, oneLine, table } from "../client/table.ts"
 import { colour, severityColour } from "../colours.ts"
-import { type Alert, type Fault, loudAlerts, type Network, type Sink, type Status } from "./read.ts"
+import { type Alert, type Fault, type Network, type Sink, type Status } from "./read.ts"
 
 /** The most rows of a table. Resources with a fault come first, and `--json` has all. */
 const ROWS = 12
@@ -19,6 +19,21 @@ const limited = (heading: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArr
   ).split("\n")
   const rest = total > shown.length ? [`and ${formatCount(total - shown.length)} more`] : []
   return [...lines, ...rest].map((line) => line.trimEnd()).join("\n")
+}
+
+/** The last lines. What they name leaves the exit code at 0, but all is not well. */
+const verdictOf = (status: Status): string | false => {
+  const { faults, silences, unacknowledged, enabledMonitors } = status
+  const doubts = [
+    unacknowledged === null && "Unacknowledged matches could not be read.",
+    unacknowledged !== null &&
+      unacknowledged.groups.length > 0 &&
+      "Critical matches wait for somebody to acknowledge them in the console.",
+    silences.length > 0 && `Messages are held back by ${counted(silences.length, "silence")}.`,
+    enabledMonitors === 0 && "Nothing is watched: no monitor is enabled.",
+  ].filter((doubt) => doubt !== false)
+  if (doubts.length > 0) return severityColour("WARNING")(doubts.join("\n"))
+  return faults.length + status.alertCount === 0 && colour.good("Nothing needs attention.")
 }
 
 /** The whole output of `blockwatcher status` at a time in ms. */
@@ -73,6 +88,7 @@ export const screenOf = (status: Status, now: number): string => {
   }
 
   const { networks, sinks, silences, alerts, faults, unread } = status
+  const unseen = status.unacknowledged?.groups ?? []
   const isEmpty = unread === null && networks.length === 0
   const parts = [
     unread !== null && `Networks, sinks and alerts could not be read: ${oneLine(unread)}`,
@@ -95,12 +111,22 @@ export const screenOf = (status: Status, now: number): string => {
         alerts.toSorted((a, b) => rank(a) - rank(b)).map(alertRow),
         status.alertCount,
       ),
+    unseen.length > 0 &&
+      limited(
+        ["UNACKNOWLEDGED", "MATCHES", "NEWEST", "MESSAGE"],
+        unseen.map(({ monitor, count, hasMore, newest }) => [
+          monitor,
+          [`${count}${hasMore ? "+" : ""} critical`, severityColour("CRITICAL")],
+          newest.time === null ? "-" : ago(newest.time),
+          newest.message.text,
+        ]),
+      ),
     faults.length > 0 &&
       [colour.faint(counted(faults.length, "FAULT", "FAULTS")), ...faults.map(faultLines)].join("\n"),
     ...(isEmpty ? [] : status.hints).map(
       ({ text, remedy }) => `${colour.faint("hint".padEnd(8))}  ${text}\n${" ".repeat(10)}→ ${oneLine(remedy)}`,
     ),
-    faults.length + loudAlerts(status) === 0 && !isEmpty && colour.good("Nothing needs attention."),
+    unread === null && !isEmpty && verdictOf(status),
   ]
   return parts.filter((part) => part !== false).join("\n\n")
 }

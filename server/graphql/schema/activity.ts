@@ -4,10 +4,12 @@ import {
   type MatchCount,
   MAX_STEPS,
   type MonitorActivity,
+  type SeverityCount,
   type SinkActivity,
 } from "../../../core/services/activity.ts"
 import { batched, READS_DATABASE } from "../batches.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
+import { defined } from "../input.ts"
 import { readPage } from "../run.ts"
 import { MonitorType } from "./refs.ts"
 import { SinkType } from "./sink.ts"
@@ -116,22 +118,47 @@ builder.objectFields(MonitorType, (t) => ({
   }),
 }))
 
-builder.queryField("matchCounts", (t) =>
-  t.field({
-    type: [MatchCountType],
-    description: "The matches in every step up to now, oldest first, including those that the feed no longer has.",
-    args: {
-      network: t.arg.id({ required: false, description: "Only this network's." }),
-      monitor: t.arg.id({ required: false, description: "Only this monitor's." }),
-      since: t.arg(SINCE),
-      step: t.arg.string(STEP),
-    },
-    resolve: (_, { network, monitor, since, step }, context) =>
-      readPage(
-        context,
-        Activity.use(({ matchCounts }) =>
-          matchCounts({ network: network ?? undefined, monitor: monitor ?? undefined, since: since.getTime(), step }),
-        ),
-      ),
+const SeverityCountType = builder.objectRef<SeverityCount>("SeverityCount").implement({
+  description: "One step of a plot of matches, by the severity that their monitors have now.",
+  fields: (t) => ({
+    time: t.expose("time", { type: "DateTime", description: "When the step starts." }),
+    count: t.exposeInt("count", { description: "The sum of the three severities." }),
+    critical: t.exposeInt("critical", { description: "The matches of CRITICAL monitors." }),
+    warning: t.exposeInt("warning", { description: "The matches of WARNING monitors." }),
+    info: t.exposeInt("info", { description: "The matches of INFO monitors." }),
   }),
-)
+})
+
+builder.queryFields((t) => {
+  const args = {
+    network: t.arg.id({ required: false, description: "Only this network's." }),
+    monitor: t.arg.id({ required: false, description: "Only this monitor's." }),
+    since: t.arg(SINCE),
+    step: t.arg.string(STEP),
+  }
+  return {
+    matchCounts: t.field({
+      type: [MatchCountType],
+      description: "The matches in every step up to now, oldest first, including those that the feed no longer has.",
+      args,
+      resolve: (_, { since, step, ...filter }, context) =>
+        readPage(
+          context,
+          Activity.use(({ matchCounts }) => matchCounts({ ...defined(filter), since: since.getTime(), step })),
+        ),
+    }),
+    matchCountsBySeverity: t.field({
+      type: [SeverityCountType],
+      description:
+        "`matchCounts` by severity. Deleted monitors count as WARNING, or as INFO if more monitors have that.",
+      args,
+      resolve: (_, { since, step, ...filter }, context) =>
+        readPage(
+          context,
+          Activity.use(({ matchCountsBySeverity }) =>
+            matchCountsBySeverity({ ...defined(filter), since: since.getTime(), step }),
+          ),
+        ),
+    }),
+  }
+})

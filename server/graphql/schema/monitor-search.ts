@@ -57,6 +57,7 @@ builder.queryField("searchMonitors", (t) =>
         required: false,
         description: "True: only those with an `error` or a `warning`. False or null: all.",
       }),
+      enabled: t.arg.boolean({ required: false, description: "Only the enabled ones, or only the disabled ones." }),
       first: t.arg.int({ required: false, defaultValue: 50, description: "The size of the page, 1 to 1000." }),
       after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
     },

@@ -1,0 +1,42 @@
+/* The open alerts by monitor, so that one with thousands of keys hides no other. */
+import { Effect } from "effect"
+import type { MonitorTable } from "../../definitions/monitor-table.ts"
+import { jsonSize } from "../../model/json-size.ts"
+import { severityOf } from "../../model/resource.ts"
+import { Storage } from "../../storage/storage.ts"
+import type { FiringMonitor, FiringMonitors } from "./item.ts"
+import { firingMatch } from "./open-alerts.ts"
+import { clampPage, MAX_PAGE_SIZE } from "./page-size.ts"
+import { awaitSlice } from "./time-slices.ts"
+
+const SHOWN = 3
+const RANKS = { critical: 0, warning: 1, info: 2 }
+
+const groupOf = Effect.fnUntraced(function* (monitor: string, count = 0) {
+  if (count === 0) return null
+  yield* awaitSlice
+  const open = yield* (yield* Storage).openAlerts({ monitor }, null, Math.min(count, SHOWN))
+  if (open[0] === undefined) return null
+  return { monitor, count, since: open[0].alert.since * 1000, alerts: open.map(firingMatch) } satisfies FiringMonitor
+})
+
+export const firingOf = Effect.fn("Feed.firingOf")(function* (monitors: ReadonlyArray<string>) {
+  const counts = yield* (yield* Storage).firingMonitors()
+  return yield* Effect.forEach(monitors, (monitor) => groupOf(monitor, counts.get(monitor)))
+})
+
+export const firingMonitors = Effect.fn("Feed.firing")(function* (table: MonitorTable, first?: number) {
+  const counts = yield* (yield* Storage).firingMonitors()
+  const rank = (id: string) => RANKS[severityOf(table.get(id)?.stored.definition)]
+  const ids = [...counts.keys()].toSorted((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))
+  const groups: Array<FiringMonitor> = []
+  let payload = 0
+  for (const id of ids.slice(0, clampPage(first))) {
+    const group = yield* groupOf(id, counts.get(id))
+    if (group === null) continue
+    groups.push(group)
+    for (const { event } of group.alerts) payload += jsonSize(event, MAX_PAGE_SIZE)
+    if (payload >= MAX_PAGE_SIZE) break
+  }
+  return { groups, totalCount: counts.values().reduce((sum, count) => sum + count, 0) } satisfies FiringMonitors
+})
