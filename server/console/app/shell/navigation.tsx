@@ -7,6 +7,7 @@ import { hasToken } from "../api/token.ts"
 import { Status } from "../ui/badge.tsx"
 import { Button } from "../ui/button.tsx"
 import { CallerContext, WithScope } from "./caller.tsx"
+import { Counts } from "./counts.tsx"
 import { Logo } from "./logo.tsx"
 import { paths } from "./paths.ts"
 import { signOut } from "./session.tsx"
@@ -44,6 +45,7 @@ export const Navigation = () => {
       </div>
       <nav aria-label="Pages">
         <Item to={paths.overview()}>Overview</Item>
+        <Counts />
         <Item to={paths.matches()}>Matches</Item>
         <Item to={paths.deadLetters()}>Dead letters</Item>
         <Item to={paths.silences()}>Silences</Item>

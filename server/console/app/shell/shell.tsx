@@ -37,7 +37,7 @@ export const Shell = () => {
   const [path] = useLocation()
   const isLost = useStore(connection) === "lost"
   return (
-    <div className="shell">
+    <div className="shell" data-lost={isLost || undefined}>
       <Button className="skip" onPress={() => focusHeading()}>
         Skip to the content
       </Button>

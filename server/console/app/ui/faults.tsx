@@ -28,7 +28,7 @@ const FAULTS = graphql(`
 export type Fault = ResultOf<typeof FAULTS>["faults"][number]
 
 /** All faults. The components of a page share one request. */
-export const useFaults = () => useApi(FAULTS, {}, { everyMs: 5_000 })
+export const useFaults = (everyMs = 5_000) => useApi(FAULTS, {}, { everyMs })
 
 const pageOf = ({ kind, resource, cause }: Fault): string | undefined => {
   if (kind === "ROUTE") return paths.routes()

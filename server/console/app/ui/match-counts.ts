@@ -4,9 +4,12 @@ import { useNow } from "./values.tsx"
 
 const COUNTS = graphql(`
   query MatchCounts($network: ID, $monitor: ID, $since: DateTime!, $step: String!) {
-    matchCounts(network: $network, monitor: $monitor, since: $since, step: $step) {
+    matchCounts: matchCountsBySeverity(network: $network, monitor: $monitor, since: $since, step: $step) {
       time
       count
+      critical
+      warning
+      info
     }
   }
 `)

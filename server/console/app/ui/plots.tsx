@@ -1,8 +1,10 @@
 import { useState } from "react"
-import { counted, formatDuration, formatTime } from "./values.tsx"
+import { counted, formatDuration, formatInteger, formatTime } from "./values.tsx"
 import "./plots.css"
 
-interface Count {
+const SEVERITIES = ["critical", "warning", "info"] as const
+
+interface Count extends Partial<Readonly<Record<(typeof SEVERITIES)[number], number>>> {
   readonly time: string
   readonly count: number
 }
@@ -36,6 +38,14 @@ export const ticksOf = (from: number, span: number) => {
 
 const stepName = (time: string): string => formatTime(Date.parse(time)).replace(":00 UTC", " UTC")
 
+/** The most severe is on top. A single match stays visible beside thousands. */
+const Bar = ({ step, top }: { readonly step: Count; readonly top: number }) => {
+  const parts = { critical: 0, warning: 0, info: step.count, ...step }
+  return SEVERITIES.filter((severity) => parts[severity] > 0).map((severity) => (
+    <span key={severity} className={`plot-${severity}`} style={{ height: `${(100 * parts[severity]) / top}%` }} />
+  ))
+}
+
 /** Matches in steps of one length, oldest first. The caption says in words what the bars show. */
 export const CountPlot = ({ label, counts }: { readonly label: string; readonly counts: ReadonlyArray<Count> }) => {
   const [pointed, setPointed] = useState(-1)
@@ -47,9 +57,10 @@ export const CountPlot = ({ label, counts }: { readonly label: string; readonly 
   const peak = counts.reduce((a, b) => (b.count > a.count ? b : a))
   const top = ceiling(peak.count)
   const read = counts[pointed]
-  // A single match stays visible beside thousands.
-  const bar = ({ count }: Count, i: number) =>
-    count === 0 ? "" : `M${i + 0.1} 100v-${Math.max(1.5, (100 * count) / top)}h0.8V100z`
+  const sums = SEVERITIES.map((severity) => ({
+    severity,
+    sum: (read === undefined ? counts : [read]).reduce((sum, count) => sum + (count[severity] ?? 0), 0),
+  })).filter(({ severity }) => counts.some((count) => count[severity]))
   return (
     <figure className="plot" aria-label={label}>
       <figcaption className="row spread">
@@ -79,8 +90,14 @@ export const CountPlot = ({ label, counts }: { readonly label: string; readonly 
       >
         {read !== undefined && <rect x={pointed} width={1} height={100} />}
         <path className="plot-grid" d={[0, 50, 100].map((y) => `M0 ${y}H${counts.length}`).join("")} />
-        <path className="plot-bars" d={counts.map(bar).join("")} />
       </svg>
+      <div className="plot-bars" aria-hidden>
+        {counts.map((one) => (
+          <div key={one.time}>
+            <Bar step={one} top={top} />
+          </div>
+        ))}
+      </div>
       <div className="plot-times" aria-hidden>
         {step > 0 &&
           ticksOf(from, step * counts.length).map(({ left, text }) => (
@@ -89,6 +106,15 @@ export const CountPlot = ({ label, counts }: { readonly label: string; readonly 
             </span>
           ))}
       </div>
+      {sums.length > 0 && (
+        <p className="plot-legend">
+          {sums.map(({ severity, sum }) => (
+            <span key={severity}>
+              <span className={`plot-${severity}`} /> {formatInteger(sum)} {severity}
+            </span>
+          ))}
+        </p>
+      )}
     </figure>
   )
 }

@@ -43,6 +43,15 @@ export const Time = ({
   )
 }
 
+/** `7 min`: how long something has lasted until now. */
+export const formatAge = (since: string, now: number): string => roughly(Math.max(1_000, now - Date.parse(since)), 1)
+
+export const Age = ({ since }: { readonly since: string }) => (
+  <time dateTime={since} title={`Since ${formatTime(Date.parse(since))}`}>
+    {formatAge(since, useNow())}
+  </time>
+)
+
 const calendar = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long", timeZone: "UTC" })
 
 /** `14 Nov 2023, 22:13:20 UTC (4 min ago)`, with the reader's own time as its tooltip. */

@@ -9,7 +9,9 @@ import { Loaded } from "../../ui/loaded.tsx"
 import { MessageCard, WholeMessage } from "../../ui/message.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Facts, Page, Section } from "../../ui/page.tsx"
-import { counted, formatInteger, formatTime, Json, visible } from "../../ui/values.tsx"
+import { Age, counted, ExactTime, formatInteger, Json, visible } from "../../ui/values.tsx"
+import { AcknowledgeButton, Acknowledged, MatchAcknowledgement } from "./acknowledge.tsx"
+import { AlertEnd } from "./alert-end.tsx"
 import { Deliveries } from "./deliveries.tsx"
 import { POLL_MS } from "./live-matches.ts"
 import { MatchDeliveries } from "./outcomes.tsx"
@@ -21,6 +23,8 @@ const MATCH = graphql(
       match(id: $id) {
         id
         retracted
+        firing
+        ...MatchAcknowledgement
         time
         event
         sum
@@ -43,7 +47,7 @@ const MATCH = graphql(
       }
     }
   `,
-  [WholeMessage, MatchDeliveries],
+  [WholeMessage, MatchAcknowledgement, MatchDeliveries],
 )
 
 type Found = NonNullable<ResultOf<typeof MATCH>["match"]>
@@ -64,10 +68,10 @@ const Origin = ({ match: { id, monitor, network, time, cursor, alert, sum, count
             {network}
           </Link>,
         ],
-        ["Time", time && formatTime(Date.parse(time))],
+        ["Time", time && <ExactTime key="time" value={time} />],
         ["Block", formatInteger(cursor.primary)],
         ["Total", sum !== null && `${formatInteger(sum)} from ${counted(count ?? 0, "hit")}`],
-        ["Alert since", alert && formatTime(Date.parse(alert.since))],
+        ["Alert since", alert && <ExactTime key="since" value={alert.since} />],
         ["Alert key", alert?.key ? <code key="key">{visible(alert.key)}</code> : null],
         [
           alert?.update ? "Updates" : alert?.reminder ? `Reminder ${alert.reminder} of` : "Ends",
@@ -90,6 +94,15 @@ const Details = ({ match }: { readonly match: Found }) => (
         A reorganisation or a rewind removed its block, so it no longer holds.
       </Notice>
     )}
+    {match.firing && (
+      <Notice tone={match.message.severity === "CRITICAL" ? "bad" : "warning"} title="This alert is still open">
+        <span aria-live="off">
+          Firing for <Age since={match.alert!.since} />
+        </span>
+      </Notice>
+    )}
+    {!match.firing && !match.retracted && match.alert?.status === "FIRING" && <AlertEnd id={match.id} />}
+    <Acknowledged match={match} />
     <div className="match-summary">
       <MessageCard message={match.message} match={match} isRetracted={match.retracted} />
       <Origin match={match} />
@@ -113,9 +126,12 @@ export const Match = ({ id }: { readonly id: string }) => {
       actions={
         found && (
           <>
+            {found.needsAcknowledgement && <AcknowledgeButton target={{ match: found.id }} variant="primary" />}
             <LinkButton href={paths.matches({ monitor: found.monitor })}>Matches of this monitor</LinkButton>
             <WithScope scope="OPERATE">
-              <LinkButton href={paths.newSilence({ monitor: found.monitor })}>Silence</LinkButton>
+              <LinkButton href={paths.newSilence({ monitor: found.monitor, key: found.alert?.key || undefined })}>
+                Silence
+              </LinkButton>
             </WithScope>
           </>
         )

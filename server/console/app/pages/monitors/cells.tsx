@@ -3,7 +3,7 @@ import type { ResultOf } from "../../api/graphql.ts"
 import { paths } from "../../shell/paths.ts"
 import { Status } from "../../ui/badge.tsx"
 import { visible } from "../../ui/values.tsx"
-import { type MonitorState, statesOf } from "./state.ts"
+import { type MonitorState, useMonitorStates } from "./state.ts"
 
 /* A monitor looks the same in every table. */
 
@@ -14,7 +14,7 @@ export const MonitorName = ({ id, title }: { readonly id: string; readonly title
 )
 
 export const MonitorStates = ({ monitor }: { readonly monitor: ResultOf<typeof MonitorState> }) =>
-  statesOf(monitor).map(([tone, name]) => (
+  useMonitorStates(monitor).map(([tone, name]) => (
     <div key={name}>
       <Status tone={tone}>{name}</Status>
     </div>

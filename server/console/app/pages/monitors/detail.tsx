@@ -17,8 +17,9 @@ import { Controls } from "./controls.tsx"
 import { Definition, LastSample } from "./definition.tsx"
 import { Explain } from "./explain.tsx"
 import { MONITOR, type OfMonitor } from "./monitor.ts"
+import { OpenAlerts } from "./open-alerts.tsx"
 import { Recipients } from "./recipients.tsx"
-import { statesOf } from "./state.ts"
+import { useMonitorStates } from "./state.ts"
 import { Values } from "./values.tsx"
 import "./monitors.css"
 
@@ -60,7 +61,7 @@ const Problems = ({ monitor: { enabled, error, warning, network, silences } }: O
     {silences.map(({ id, until, sinks }) => (
       <Notice
         key={id}
-        tone="neutral"
+        tone="warning"
         title="This monitor is silenced"
         action={<LinkButton href={paths.silences()}>Open the silences</LinkButton>}
       >
@@ -74,6 +75,7 @@ const Problems = ({ monitor: { enabled, error, warning, network, silences } }: O
 const Content = ({ monitor }: OfMonitor) => (
   <>
     <Problems monitor={monitor} />
+    {monitor.firing && <OpenAlerts monitor={monitor.id} count={monitor.firing.count} />}
     <Values key={monitor.id} monitor={monitor} />
     <Activity monitor={monitor} />
     <WithScope scope="OPERATE">
@@ -98,7 +100,7 @@ const Content = ({ monitor }: OfMonitor) => (
 
 const Badges = ({ monitor }: OfMonitor) => (
   <>
-    {statesOf(monitor).map(([tone, name]) => (
+    {useMonitorStates(monitor).map(([tone, name]) => (
       <Badge key={name} tone={tone}>
         {name}
       </Badge>

@@ -1,10 +1,18 @@
 import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useKnownIncidents } from "../../api/incidents.ts"
 import type { Tone } from "../../ui/badge.tsx"
+import { formatAge, useNow } from "../../ui/values.tsx"
 import { networkState } from "../networks/state.tsx"
 
 export const MonitorState = graphql(`
   fragment MonitorState on Monitor {
+    id
+    severity
     enabled
+    firing {
+      count
+      since
+    }
     error
     warning(silences: false)
     network {
@@ -22,15 +30,20 @@ export const MonitorState = graphql(`
   }
 `)
 
-/** All that holds for a monitor, the most important first. It is not active while its network does not read. */
-export const statesOf = (monitor: ResultOf<typeof MonitorState>): ReadonlyArray<readonly [Tone, string]> => {
-  const { enabled, error, warning, network, silences } = monitor
-  if (!enabled) return [["neutral", "Disabled"]]
+/** All that holds for a monitor, the most important first. Being enabled is no sign of health, so it is not green. */
+export const useMonitorStates = (monitor: ResultOf<typeof MonitorState>): ReadonlyArray<readonly [Tone, string]> => {
+  const { id, severity, enabled, firing, error, warning, network, silences } = monitor
+  const now = useNow()
+  const unseen = useKnownIncidents()?.unacknowledged.groups.find((group) => group.monitor === id)
   const states: Array<readonly [Tone, string]> = []
+  if (firing !== null)
+    states.push([severity === "CRITICAL" ? "bad" : "warning", `Firing for ${formatAge(firing.since, now)}`])
+  if (unseen !== undefined) states.push(["bad", `${unseen.count}${unseen.hasMore ? "+" : ""} unacknowledged`])
+  if (!enabled) return [...states, ["neutral", "Disabled"]]
   if (error !== null) states.push(["bad", "Error"])
   const { tone, children: name } = networkState(network)
   if (tone !== "good") states.push([tone, `Network ${name.toLowerCase()}`])
   if (warning !== null) states.push(["warning", "Warning"])
-  if (silences.length > 0) states.push(["neutral", "Silenced"])
-  return states.length > 0 ? states : [["good", "Active"]]
+  if (silences.length > 0) states.push(["warning", "Silenced"])
+  return states.length > 0 ? states : [["neutral", "Enabled"]]
 }

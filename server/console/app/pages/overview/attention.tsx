@@ -1,107 +1,172 @@
 import { useState } from "react"
 import { Link } from "wouter"
-import { graphql, type ResultOf } from "../../api/graphql.ts"
-import { WithScope } from "../../shell/caller.tsx"
+import { type Incidents, unseenOf } from "../../api/incidents.ts"
+import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
-import { SeverityBadge } from "../../ui/badge.tsx"
-import { Button, LinkButton } from "../../ui/button.tsx"
+import { Badge, SeverityBadge } from "../../ui/badge.tsx"
+import { Button } from "../../ui/button.tsx"
 import { type Fault, FaultList } from "../../ui/faults.tsx"
+import { Loaded } from "../../ui/loaded.tsx"
+import { MessageText } from "../../ui/message.tsx"
 import { Section } from "../../ui/page.tsx"
-import { counted, Time } from "../../ui/values.tsx"
-
-export const ALERTS = graphql(`
-  query OpenAlerts {
-    alerts(first: 200) {
-      totalCount
-      edges {
-        node {
-          id
-          monitor
-          network
-          alert {
-            since
-          }
-          message {
-            title
-            severity
-            text
-          }
-          silences {
-            until
-            sinks
-          }
-        }
-      }
-    }
-  }
-`)
-
-type Page = ResultOf<typeof ALERTS>["alerts"]
-type Alert = Page["edges"][number]["node"]
+import { counted, formatInteger, Time, visible } from "../../ui/values.tsx"
+import { AcknowledgeButton } from "../matches/acknowledge.tsx"
+import { idsOf, MatchInWords, selectsAll } from "../routes/match.tsx"
+import { SILENCES } from "../silences/operations.ts"
+import { AlertRow } from "./alert-row.tsx"
 
 const FEW = 5
-const SEVERITIES = ["CRITICAL", "WARNING", "INFO"]
-
-const byUrgency = (a: Alert, b: Alert): number =>
-  Math.sign(a.silences.length) - Math.sign(b.silences.length) ||
-  SEVERITIES.indexOf(a.message.severity) - SEVERITIES.indexOf(b.message.severity) ||
-  (b.alert?.since ?? "").localeCompare(a.alert?.since ?? "")
-
-const Row = ({ alert: { id, monitor, network, alert, message, silences } }: { readonly alert: Alert }) => (
-  <li>
-    <div>
-      <div className="row">
-        <SeverityBadge severity={message.severity} />
-        <strong>
-          <Link href={paths.match(id)}>{message.title}</Link>
-        </strong>
-        <span className="muted">
-          {network} · began <Time value={alert?.since} />
-        </span>
-      </div>
-      <p>{message.text}</p>
-      {silences.map(({ until, sinks }) => (
-        <p key={sinks.join()} className="muted">
-          Silenced for {sinks.join(", ")}. The <Link href={paths.silences()}>silence</Link> ends <Time value={until} />.
-        </p>
-      ))}
-    </div>
-    <WithScope scope="OPERATE">
-      <LinkButton href={paths.newSilence({ monitor })} aria-label={`Silence ${message.title}`}>
-        Silence
-      </LinkButton>
-    </WithScope>
-  </li>
-)
 
 /** Shows the first few of a list, so that the rest of the page stays in sight. */
-const useFew = <A,>(all: ReadonlyArray<A>) => {
+const useFew = <A,>(all: ReadonlyArray<A>, few = FEW) => {
   const [isExpanded, setExpanded] = useState(false)
-  const toggle = all.length > FEW && (
+  const toggle = all.length > few && (
     <Button variant="quiet" aria-expanded={isExpanded} onPress={() => setExpanded(!isExpanded)}>
-      {isExpanded ? "Show fewer" : `Show ${all.length - FEW} more`}
+      {isExpanded ? "Show fewer" : `Show ${all.length - few} more`}
     </Button>
   )
-  return [isExpanded ? all : all.slice(0, FEW), toggle] as const
+  return [isExpanded ? all : all.slice(0, few), toggle] as const
 }
 
-export const Alerts = ({ page: { edges, totalCount } }: { readonly page: Page }) => {
-  const [shown, toggle] = useFew(edges.map(({ node }) => node).toSorted(byUrgency))
-  const total = totalCount ?? edges.length
+interface GroupProps {
+  readonly group: Incidents["unacknowledged"]["groups"][number]
+  readonly upTo: string
+}
+
+const UnseenRow = ({ group: { monitor, count, hasMore, newest }, upTo }: GroupProps) => {
+  const { title, text } = newest.message
+  const all = `all ${count}${hasMore ? "+" : ""}`
+  const label = count > 1 ? `Acknowledge ${all}` : "Acknowledge"
   return (
-    total > 0 && (
-      <Section
-        title={counted(total, "open alert")}
-        description={total > edges.length && `Only the first ${edges.length}, in the order of networks, are listed.`}
-        actions={toggle}
+    <li>
+      <div>
+        <div className="row">
+          <SeverityBadge severity="CRITICAL" />
+          <strong>
+            <Link href={paths.match(newest.id)}>{title}</Link>
+          </strong>
+          <span className="muted">
+            <Time value={newest.time} missing="No time" /> · {newest.network}
+          </span>
+        </div>
+        <p>
+          <MessageText text={text} />
+        </p>
+        {count > 1 && (
+          <p className="muted">
+            This is the newest. <Link href={paths.matches({ monitor, acknowledged: "false" })}>See {all}</Link>
+          </p>
+        )}
+      </div>
+      <AcknowledgeButton
+        target={count > 1 ? { monitor, upTo } : { match: newest.id }}
+        label={label}
+        aria-label={`${label} ${title}`}
       >
-        <ul className="overview-list panel">
-          {shown.map((alert) => (
-            <Row key={alert.id} alert={alert} />
-          ))}
+        {count > 1 ? `This covers ${all} matches of “${title}”, but none that arrives from now on.` : text}
+      </AcknowledgeButton>
+    </li>
+  )
+}
+
+/** None is folded away. Monitors keep their order, so that a noisy one does not move the buttons about. */
+export const Unacknowledged = ({ incidents }: { readonly incidents: Incidents }) => {
+  const { groups, count, amount } = unseenOf(incidents)
+  const { hasMore, cursor } = incidents.unacknowledged
+  return (
+    (count > 0 || hasMore) && (
+      <Section
+        title={`${amount} unacknowledged critical ${count === 1 ? "match" : "matches"}`}
+        actions={
+          hasMore && (
+            <Link href={paths.matches({ severity: "CRITICAL", acknowledged: "false" })}>More monitors have some</Link>
+          )
+        }
+      >
+        <ul className="overview-list panel" data-tone="bad">
+          {groups
+            .toSorted((a, b) => a.monitor.localeCompare(b.monitor))
+            .map((group) => (
+              <UnseenRow key={group.monitor} group={group} upTo={cursor} />
+            ))}
         </ul>
       </Section>
     )
+  )
+}
+
+export const Alerts = ({ firing: { groups, totalCount } }: Pick<Incidents, "firing">) => {
+  const critical = groups.filter(({ alerts }) => alerts[0]?.message.severity === "CRITICAL").length
+  const [shown, toggle] = useFew(groups, Math.max(FEW, critical))
+  const isCut = groups.reduce((sum, { count }) => sum + count, 0) < totalCount
+  return (
+    totalCount > 0 && (
+      <Section
+        title={counted(totalCount, "open alert")}
+        description={isCut && `Only the ${groups.length} most severe monitors are listed.`}
+        actions={toggle}
+      >
+        <ul className="overview-list panel" data-tone={critical > 0 ? "bad" : "warning"}>
+          {shown.flatMap(({ monitor, count, alerts }) =>
+            alerts.map((match) => (
+              <AlertRow key={match.id} match={match}>
+                {count > alerts.length && match === alerts.at(-1) && (
+                  <p className="muted">
+                    <Link href={paths.monitor(monitor)}>
+                      {formatInteger(count - alerts.length)} more of this monitor
+                    </Link>
+                  </p>
+                )}
+              </AlertRow>
+            )),
+          )}
+        </ul>
+      </Section>
+    )
+  )
+}
+
+export const Silences = ({ count }: { readonly count: number }) => {
+  const query = useApi(SILENCES, {}, { everyMs: 15_000 })
+  const widestFirst = query.data?.silences.toSorted((a, b) => Number(selectsAll(b.match)) - Number(selectsAll(a.match)))
+  const [shown, toggle] = useFew(widestFirst ?? [])
+  return (
+    <Section
+      title={counted(count, "silence")}
+      actions={
+        <>
+          {toggle}
+          <Link href={paths.silences()}>Extend or end</Link>
+        </>
+      }
+    >
+      <Loaded query={query}>
+        {() => (
+          <ul className="overview-list panel">
+            {shown.map(({ id, match, sinks, faults, until, comment }) => (
+              <li key={id}>
+                <div>
+                  <div className="row">
+                    <Badge tone="warning">Silenced</Badge>
+                    <strong>
+                      <MatchInWords match={match} isInTable />
+                    </strong>
+                    <span className="muted">
+                      Ends <Time value={until} />
+                    </span>
+                  </div>
+                  <p className="muted">
+                    Matches {faults && "and faults "}are kept from{" "}
+                    {sinks === null ? "all destinations" : idsOf(sinks).join(", ")}.
+                  </p>
+                  {comment && <p>{visible(comment)}</p>}
+                </div>
+              </li>
+            ))}
+          </ul>
+        )}
+      </Loaded>
+    </Section>
   )
 }
 

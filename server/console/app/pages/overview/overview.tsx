@@ -1,11 +1,17 @@
+import { type Incidents, useIncidents } from "../../api/incidents.ts"
 import { useApi } from "../../api/queries.ts"
-import { Status } from "../../ui/badge.tsx"
+import { paths } from "../../shell/paths.ts"
+import { LinkButton } from "../../ui/button.tsx"
 import { useFaults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
+import { Notice } from "../../ui/notice.tsx"
 import { Page, Section } from "../../ui/page.tsx"
+import { networkState } from "../networks/state.tsx"
 import { FaultsHint } from "../routes/fault-routing.tsx"
+import { sinkState } from "../sinks/state.tsx"
 import { Activity } from "./activity.tsx"
-import { Alerts, ALERTS, Faults } from "./attention.tsx"
+import { AllWell } from "./all-well.tsx"
+import { Alerts, Faults, Silences, Unacknowledged } from "./attention.tsx"
 import { FirstSteps } from "./first-steps.tsx"
 import { Networks, NETWORKS } from "./networks.tsx"
 import { Sinks, SINKS } from "./sinks.tsx"
@@ -13,29 +19,43 @@ import "./overview.css"
 
 const ids = (all: ReadonlyArray<{ readonly id: string }>) => all.map(({ id }) => id)
 
+const isCalm = ({ firing, unacknowledged, silences, enabled }: Incidents): boolean =>
+  enabled.totalCount > 0 && firing.totalCount + unacknowledged.groups.length + silences.length === 0
+
 /** Each part has its own query, so that the faults show while the database is down. */
 export const Overview = () => {
-  const alerts = useApi(ALERTS, {}, { everyMs: 10_000 })
+  const incidents = useIncidents(5_000)
   const faults = useFaults()
   const networks = useApi(NETWORKS, {}, { everyMs: 5_000 })
   const sinks = useApi(SINKS, {}, { everyMs: 5_000 })
   const isWatching = networks.data?.networks.some(({ monitorCount }) => monitorCount > 0)
-  const isWell =
-    isWatching &&
-    [alerts, faults, networks, sinks].every(({ isSuccess }) => isSuccess) &&
-    alerts.data?.alerts.edges.length === 0 &&
-    faults.data?.faults.length === 0
+  const isQuiet =
+    incidents.data !== undefined &&
+    isCalm(incidents.data) &&
+    faults.data?.faults.length === 0 &&
+    networks.data?.networks.every((one) => one.errorCode === "network_idle" || networkState(one).tone === "good") &&
+    sinks.data?.sinks.every((one) => sinkState(one).tone === "good")
   return (
     <Page title="Overview">
-      {isWell && (
-        <p className="overview-well panel row">
-          <Status tone="good">
-            <strong>All is well</strong>
-          </Status>
-          <span className="muted">No alert is open, and nothing needs repair.</span>
-        </p>
-      )}
-      <Loaded query={alerts}>{(data) => <Alerts page={data.alerts} />}</Loaded>
+      {isQuiet && <AllWell queries={[incidents, faults, networks, sinks]} />}
+      <Loaded query={incidents}>
+        {(data) => (
+          <>
+            {isWatching && data.enabled.totalCount === 0 && (
+              <Notice
+                tone="warning"
+                title="Nothing is watched"
+                action={<LinkButton href={paths.monitors()}>Open the monitors</LinkButton>}
+              >
+                Every monitor is disabled.
+              </Notice>
+            )}
+            <Unacknowledged incidents={data} />
+            <Alerts firing={data.firing} />
+            {data.silences.length > 0 && <Silences count={data.silences.length} />}
+          </>
+        )}
+      </Loaded>
       <Loaded query={faults}>{(data) => <Faults faults={data.faults} />}</Loaded>
       {isWatching && <FaultsHint />}
       <Loaded query={networks}>
