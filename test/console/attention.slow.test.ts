@@ -1,5 +1,5 @@
 import type { Page, WebSocketRoute } from "playwright-core"
-import { assert, describe, expect, it } from "vitest"
+import { assert, describe, it } from "vitest"
 import { transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { assertAccessible, assertFitsPhone, press, useConsole } from "./support.ts"
@@ -115,11 +115,9 @@ describe("what the console says needs attention", () => {
     const gate = { type: "EDGE", by: "args.value" }
     await put("Monitor", { ...monitor("keys", "args.value > 5"), severity: "INFO", gate })
     await put("Monitor", { ...monitor("worst", "args.value == 259"), severity: "CRITICAL", gate })
-    await expect
-      .poll(() => app.api(`{ monitor(id: "worst") { effectiveFrom { primary } } }`), { timeout: 30_000 })
-      .not.toEqual({ monitor: { effectiveFrom: null } })
-    feed.append(Array.from({ length: 250 }, (_, i) => sent(10 + i)))
     const page = await app.open("/")
+    await well(page).waitFor()
+    feed.append(Array.from({ length: 250 }, (_, i) => sent(10 + i)))
     const alerts = page.getByRole("region", { name: "252 open alerts" })
     await alerts.getByText("247 more of this monitor").waitFor()
     assert.match(await alerts.getByRole("listitem").first().innerText(), /worst[^]*unacknowledged/)

@@ -13,12 +13,12 @@ import { assertAccessible, settled } from "./support/looks.ts"
 import { startConsole, type TestConsole } from "./support/start.ts"
 import { theftWorld } from "./support/theft.ts"
 import { vaultResources, vaultStored } from "./support/vault.ts"
-import { emptyWorld, faultyWorld, realisticWorld } from "./support/worlds.ts"
+import { emptyWorld, faultyWorld, incidentWorld, realisticWorld } from "./support/worlds.ts"
 
 const [FOLDER, PATTERN = ""] = process.argv.slice(2)
 if (FOLDER === undefined) throw new Error("Name the folder for the pictures.")
 
-const WORLDS = { realistic: realisticWorld, faulty: faultyWorld, empty: emptyWorld }
+const WORLDS = { realistic: realisticWorld, incident: incidentWorld, faulty: faultyWorld, empty: emptyWorld }
 const [DESKTOP, PHONE] = [1440, 390]
 const PER_SHEET = 6
 
@@ -39,8 +39,9 @@ const STATES: ReadonlyArray<View> = [
   ["matches-download", paths.matches({ monitor: "keeper" }), "Download"],
 ]
 
-const viewsOf = async (app: TestConsole): Promise<ReadonlyArray<View>> => {
-  const { matches } = await app.api("{ matches(first: 1) { edges { node { id monitor } } } }")
+const viewsOf = async (world: string, app: TestConsole): Promise<ReadonlyArray<View>> => {
+  const list = world === "incident" ? "alerts" : "matches"
+  const { matches } = await app.api(`{ matches: ${list}(first: 1) { edges { node { id monitor } } } }`)
   const match = matches.edges[0]?.node
   const ids: Record<string, string | undefined> = {
     match: match?.id,
@@ -94,7 +95,7 @@ const tile = async (app: TestConsole, sheet: string, names: ReadonlyArray<string
 }
 
 const visit = async (world: string, app: TestConsole, only?: ReadonlyArray<View>) => {
-  const views = (only ?? [...(await viewsOf(app)), ...STATES])
+  const views = (only ?? [...(await viewsOf(world, app)), ...STATES])
     .map(([name, path, button]) => ({ name: `${world}-${name}`, path, button }))
     .filter(({ name }) => isChosen(name))
   const page = await app.open(paths.overview())

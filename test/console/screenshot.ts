@@ -14,7 +14,7 @@ const main = Effect.gen(function* () {
   const route = `{ id: "faults", match: { severity: [CRITICAL] }, sinks: ["on-call"], faults: true }`
   yield* Effect.promise(() => app.api(`mutation { putRoute(input: ${route}) { id } }`))
   const page = yield* Effect.promise(() => app.open("/"))
-  yield* Effect.promise(() => page.setViewportSize({ width: 1280, height: 590 }))
+  yield* Effect.promise(() => page.setViewportSize({ width: 1280, height: 740 }))
   yield* Effect.sleep(WATCH)
   yield* Effect.promise(() => settled(page).then(() => page.screenshot({ path: FILE, caret: "initial" })))
   const troubles = app.takeTroubles()

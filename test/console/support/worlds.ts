@@ -124,6 +124,18 @@ export const realisticWorld = Effect.gen(function* () {
   return app
 })
 
+/** The same, with critical matches that nobody has acknowledged, and a fault. */
+export const incidentWorld = Effect.gen(function* () {
+  const resources = { ...(yield* startResources), ...rulesFor("polygon-large-transfers") }
+  const monitors = resources.monitors.map((monitor) =>
+    monitor.id === "base-large-transfers" ? { ...monitor, severity: "critical" as const } : monitor,
+  )
+  const app = yield* startConsole({ tokens: true, resources: { ...resources, monitors } })
+  yield* caughtUp(app, NETWORKS)
+  yield* Effect.promise(() => app.api(`mutation { pauseSink(id: "archive") { id } }`))
+  return app
+})
+
 const LONG = "withdrawals-from-the-cold-wallet-of-the-treasury-above-the-limit"
 
 /** A node that is down, receivers that refuse, long names and 256-bit numbers. */
