@@ -138,7 +138,7 @@ describe("blockwatcher backtest", () => {
 
       const { matches } = yield* backtest(resources, "m", { from: 98 })
       const stdout = matches.map(({ payload }) => `${payload}\n`).join("")
-      assert.deepStrictEqual(yield* run(folder, "m", "--from", "98", "--json", "--url", url), {
+      assert.deepStrictEqual(yield* run(folder, "m", "--from", "98", "--to", "2023-11-14", "--json", "--url", url), {
         code: 0,
         stdout,
         stderr: "",
