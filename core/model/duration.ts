@@ -7,3 +7,15 @@ export const durationMs = (text: string): number => {
   const [, count, unit] = DURATION.exec(text) ?? []
   return Number(count) * UNITS[unit as keyof typeof UNITS]
 }
+
+const PERIOD_UNITS: Readonly<Record<string, number>> = { ...UNITS, min: UNITS.m, w: 7 * UNITS.d }
+
+/** The same for a period that is typed and not stored, which may also be `1w`, `1h30m` or `7 min`. */
+export const periodMs = (text: string): number => {
+  let sum = 0
+  const rest = text.trim().replaceAll(/(\d+) ?([a-z]+) ?/gy, (_, count: string, unit: string) => {
+    sum += Number(count) * (PERIOD_UNITS[unit] ?? NaN)
+    return ""
+  })
+  return rest === "" && text.trim() !== "" ? sum : NaN
+}

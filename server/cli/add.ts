@@ -8,7 +8,10 @@ const optional = (name: string, description: string) =>
 export const add = Command.make(
   "add",
   {
-    subject: Argument.String("ADDRESS").pipe(Argument.withDescription("A contract or wallet."), Argument.optional),
+    subject: Argument.String("ADDRESS").pipe(
+      Argument.withDescription("A contract or wallet, or an explorer's link to it."),
+      Argument.optional,
+    ),
     address: optional("address", "The same as ADDRESS."),
     network: optional("network", "The network's id. Not needed if the seeds have only one."),
     seeds: optional("seeds", "The seeds directory. By default BLOCKWATCHER_SEEDS_DIR."),

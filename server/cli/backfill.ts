@@ -1,5 +1,6 @@
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { blockFlag } from "./block-flag.ts"
 import { counted, formatCount } from "../../core/base/format.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
@@ -77,11 +78,11 @@ export const backfill = Command.make(
   {
     ...common,
     id: Argument.String("ID").pipe(Argument.withDescription("The monitor.")),
-    from: Flag.Int("from").pipe(
+    from: blockFlag("from").pipe(
       Flag.withDescription("The first block. Without it, the command shows the monitor's last backfill."),
       Flag.optional,
     ),
-    to: Flag.Int("to").pipe(
+    to: blockFlag("to").pipe(
       Flag.withDescription("The last block. Defaults to the last that the network has read."),
       Flag.optional,
     ),

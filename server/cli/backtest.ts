@@ -11,7 +11,7 @@ export const backtest = Command.make(
   "backtest",
   {
     monitor: Argument.String("FILE|ID").pipe(Argument.withDescription("A monitor's seed file, or its id.")),
-    last: optional(Flag.String("last"), "The newest confirmed blocks: a time (7d, 12h, 30m) or a number (5000)."),
+    last: optional(Flag.String("last"), "The newest confirmed blocks: a time (1w, 3d, 12h, 30m) or a number (5000)."),
     from: optional(Flag.String("from"), "Instead of --last: the first block, day (2026-01-31) or time, in UTC."),
     to: optional(Flag.String("to"), "With --from: the last block, day or time; by default the newest confirmed block."),
     seeds: optional(Flag.String("seeds"), "Needs no server: takes the networks and lists from this seeds directory."),

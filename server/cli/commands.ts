@@ -13,11 +13,13 @@ import { explain } from "./explain.ts"
 import { exportCommand } from "./export.ts"
 import { init } from "./init.ts"
 import { backup, downgrade, restore, vacuum } from "./maintenance.ts"
+import { monitors } from "./monitors.ts"
 import { plugin } from "./plugin.ts"
 import { recheck } from "./recheck.ts"
 import { rewind } from "./rewind.ts"
 import { schema } from "./schema.ts"
 import { serve } from "./serve.ts"
+import { silence } from "./silence.ts"
 import { status } from "./status.ts"
 import { tail } from "./tail.ts"
 import { test } from "./test.ts"
@@ -34,6 +36,8 @@ export const blockwatcher = Command.make("blockwatcher").pipe(
     devnetTheft,
     status,
     tail,
+    monitors,
+    silence,
     check,
     schema,
     test,

@@ -1,5 +1,6 @@
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { blockFlag } from "./block-flag.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
@@ -23,8 +24,11 @@ export const explain = Command.make(
   "explain",
   {
     monitor: Argument.String("MONITOR").pipe(Argument.withDescription("The monitor's id.")),
-    tx: Flag.String("tx").pipe(Flag.withDescription("The transaction's hash."), Flag.optional),
-    block: Flag.Int("block").pipe(Flag.withDescription("Instead of --tx: the block's number."), Flag.optional),
+    tx: Flag.String("tx").pipe(
+      Flag.withDescription("The transaction's hash, or an explorer's link to it."),
+      Flag.optional,
+    ),
+    block: blockFlag("block").pipe(Flag.withDescription("Instead of --tx: the block's number."), Flag.optional),
     ...common,
   },
   Effect.fnUntraced(function* ({ monitor, tx, block, url, json }) {

@@ -1,5 +1,6 @@
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
+import { blockFlag } from "./block-flag.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
@@ -33,17 +34,17 @@ const showProgress = Effect.fnUntraced(function* (url: Option.Option<string>, id
 const BEFORE_EFFECT =
   "A monitor is not checked in blocks from before it was created or last changed. To match those, backfill the monitor."
 
-const optionalInt = (name: string, description: string) =>
-  Flag.Int(name).pipe(Flag.withDescription(description), Flag.optional)
+const optional = (flag: Flag.Flag<number>, description: string) =>
+  flag.pipe(Flag.withDescription(description), Flag.optional)
 
 export const recheck = Command.make(
   "recheck",
   {
     ...common,
     network: Flag.String("network").pipe(Flag.withDescription("The network to check.")),
-    last: optionalInt("last", "How many of the most recently read blocks to check. Give this or --from."),
-    from: optionalInt("from", "The first block."),
-    to: optionalInt("to", "With --from: the last block; by default the last one read."),
+    last: optional(Flag.Int("last"), "How many of the most recently read blocks to check. Give this or --from."),
+    from: optional(blockFlag("from"), "The first block."),
+    to: optional(blockFlag("to"), "With --from: the last block; by default the last one read."),
     cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running recheck."), Flag.withDefault(false)),
   },
   Effect.fnUntraced(function* ({ url, json, network, cancel, ...blocks }) {

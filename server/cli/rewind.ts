@@ -1,5 +1,6 @@
 import { Console, Effect, Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
+import { blockFlag } from "./block-flag.ts"
 import { counted } from "../../core/base/format.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
@@ -29,7 +30,7 @@ export const rewind = Command.make(
   {
     ...common,
     network: Flag.String("network").pipe(Flag.withDescription("The network to rewind.")),
-    to: Flag.Int("to").pipe(Flag.withDescription("The last block whose matches are kept.")),
+    to: blockFlag("to").pipe(Flag.withDescription("The last block whose matches are kept.")),
     moveStart: Flag.Boolean("move-start").pipe(
       Flag.withDescription("Allows a block before the network's start, and moves the start there."),
       Flag.optional,

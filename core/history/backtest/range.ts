@@ -3,7 +3,7 @@ import { backoffSchedule } from "../../base/backoff.ts"
 import { formatTime } from "../../base/format.ts"
 import { Refused } from "../../definitions/error.ts"
 import { type BlockTime, firstBlockAfter, withTime } from "../../model/block-time.ts"
-import { durationMs } from "../../model/duration.ts"
+import { periodMs } from "../../model/duration.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { SourceError } from "../../plugin/contract/error.ts"
 import type { Source } from "../../plugin/contract/source.ts"
@@ -54,7 +54,7 @@ export const checkRange = ({ last, from, to, since, until }: BacktestRange): Eff
   if (since !== undefined && until !== undefined && until < since) {
     problems.push({ path: "", message: `it ends at ${formatTime(until)}, before it starts; swap the times` })
   }
-  if (last !== undefined && !isAtLeast(countOf(last), 1) && !(durationMs(String(last)) > 0)) {
+  if (last !== undefined && !isAtLeast(countOf(last), 1) && !(periodMs(String(last)) > 0)) {
     const message = `is ${JSON.stringify(last)}; expected a number of blocks, such as 5000, or a duration, such as 30m, 12h or 7d`
     problems.push({ path: "last", message })
   }
@@ -120,7 +120,7 @@ const startOfRange = (source: Source<unknown>, { last, from, since }: BacktestRa
   if (since !== undefined) return firstAfter(source, to, "since", () => since - 1)
   const count = last === undefined ? to - from! + 1 : countOf(last)
   return Number.isNaN(count)
-    ? firstAfter(source, to, "last", (end) => end - durationMs(String(last)))
+    ? firstAfter(source, to, "last", (end) => end - periodMs(String(last)))
     : Effect.succeed({ from: Math.max(0, to - count + 1), problem: null })
 }
 

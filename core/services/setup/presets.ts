@@ -1,5 +1,6 @@
 import { hash } from "node:crypto"
 import { Effect, Predicate, Result } from "effect"
+import { pastedId } from "../../base/explorer-link.ts"
 import { oneLine } from "../../base/defang.ts"
 import { readSelector } from "../../definitions/compile-monitor.ts"
 import { NotFound, Refused } from "../../definitions/error.ts"
@@ -128,13 +129,13 @@ const inspect = Effect.fnUntraced(function* (
   if (source.inspect === undefined)
     return yield* refuse(`network "${network.id}" is read by ${network.module}, which cannot inspect addresses`)
   const format = pluginOfNetwork(yield* Plugins, network)!.address
-  const address = format.parse(written.trim())
+  const address = format.parse(pastedId(written))
   if (address !== null)
     return yield* Effect.timeoutOrElse(source.inspect(address, { brief }), {
       duration: TIMEOUT_S * 1000,
       orElse: tooSlow,
     })
-  const fault = addressFault(format, written.trim()) ?? `is not an address of ${network.module}`
+  const fault = addressFault(format, pastedId(written)) ?? `is not an address of ${network.module}`
   return yield* refuse(`'${oneLine(written, 100)}' ${fault}`)
 }, Effect.scoped)
 

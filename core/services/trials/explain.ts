@@ -1,4 +1,5 @@
 import { Effect, Semaphore } from "effect"
+import { pastedId } from "../../base/explorer-link.ts"
 import { unobserved } from "../../history/backtest/run.ts"
 import { NotFound, type Refused } from "../../definitions/error.ts"
 import type { ExplainError } from "../../history/explain/explain.ts"
@@ -27,7 +28,8 @@ const MAX_RUNNING = 4
 const TIMEOUT_S = 120
 
 const subjectOf = ({ transaction, block }: ExplainRequest): Effect.Effect<Subject, Refused> => {
-  if (typeof transaction === "string" && block === undefined) return Effect.succeed({ transaction: transaction.trim() })
+  if (typeof transaction === "string" && block === undefined)
+    return Effect.succeed({ transaction: pastedId(transaction) })
   if (transaction !== undefined || block === undefined)
     return Effect.fail(refuse("", "give either a transaction's hash or a block"))
   return Number.isSafeInteger(block) && block >= 0

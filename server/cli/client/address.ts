@@ -1,15 +1,14 @@
 import { isIPv6 } from "node:net"
-import { Config, Console, Effect, Option, type Redacted, Result } from "effect"
+import { Config, Console, Effect, Option, Result } from "effect"
 import { displayed, parseHost, parseInteger } from "../../environment/values.ts"
 import { EnvironmentRefused } from "../../environment.ts"
 import { currentToken, parseTokenSetting } from "../../environment/token-file.ts"
 import { ignoredServiceLink, isServiceLink } from "../../environment/service-links.ts"
+import type { Address } from "./ask.ts"
+import { endpointOf, parseUrl } from "./endpoint-url.ts"
+import { operation } from "./operation.ts"
 
-/** The URL and API token of a running server. */
-export interface Address {
-  readonly url: string
-  readonly token: Redacted.Redacted | null
-}
+export type { Address }
 
 /** A server that listens on all addresses is reached through loopback. */
 const reachable = (host: string): string => {
@@ -18,10 +17,13 @@ const reachable = (host: string): string => {
   return isIPv6(host) ? `[${host}]` : host
 }
 
-const parseUrl = (text: string): Result.Result<string, string> =>
-  /^https?:\/\//.test(text) && URL.canParse(text)
-    ? Result.succeed(text)
-    : Result.fail("expected a URL such as http://127.0.0.1:4000/graphql")
+const PROBE = operation("{ __typename }")
+
+const answers = (address: Address): Effect.Effect<boolean> =>
+  Effect.promise(() => import("./ask.ts")).pipe(
+    Effect.flatMap(({ ask }) => ask(address, PROBE, {})),
+    Effect.match({ onSuccess: () => true, onFailure: ({ code }) => code === "UNAUTHENTICATED" }),
+  )
 
 /** The server that `--url` names, or else the one that the BLOCKWATCHER_ variables describe. */
 export const readAddress = Effect.fnUntraced(function* (url: Option.Option<string>) {
@@ -42,7 +44,8 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
   const token = yield* read("API_TOKEN", (text) => Result.flatMap(parseTokenSetting(text), currentToken))
   if (Option.isSome(url)) {
     const named = take("--url", JSON.stringify(url.value), parseUrl(url.value))
-    if (named !== null && problems.length === 0) return { url: named, token } satisfies Address
+    if (named !== null && problems.length === 0)
+      return { url: yield* endpointOf(named, (one) => answers({ url: one, token })), token } satisfies Address
     return yield* new EnvironmentRefused({ problems })
   }
   const host = (yield* read("HOST", parseHost)) ?? "127.0.0.1"

@@ -5,9 +5,14 @@ import { HttpClient, HttpClientRequest } from "effect/http"
 import { getOperationAST, Kind, parse } from "graphql"
 import { rootCause } from "../../../core/base/error-text.ts"
 import { Problem } from "../../../core/model/problem.ts"
-import type { Address } from "./address.ts"
 import { CommandFailed, unexpectedData } from "./command-failed.ts"
 import { type Operation, textOf } from "./operation.ts"
+
+/** The URL and API token of a running server. */
+export interface Address {
+  readonly url: string
+  readonly token: Redacted.Redacted | null
+}
 
 const Answer = Schema.Struct({
   data: Schema.optionalKey(Schema.NullOr(Schema.Unknown)),
@@ -85,7 +90,7 @@ const readResult = Effect.fnUntraced(function* <A>(
           cause,
           reason:
             `${url} returned HTTP ${response.status} without a GraphQL response; use the URL of a blockwatcher ` +
-            "server's GraphQL endpoint, such as http://127.0.0.1:4000/graphql",
+            "server, such as http://127.0.0.1:4000",
         }),
     ),
   )

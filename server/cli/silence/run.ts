@@ -1,0 +1,104 @@
+import { randomBytes } from "node:crypto"
+import { Clock, Effect, Option, Record } from "effect"
+import { readExplorerLink } from "../../../core/base/explorer-link.ts"
+import { formatTime } from "../../../core/base/format.ts"
+import { periodMs } from "../../../core/model/duration.ts"
+import { parseTime } from "../../../core/model/time.ts"
+import { failed } from "../client/command-failed.ts"
+import { each, print, send } from "../client/command.ts"
+import { operation, type ResultOf } from "../client/operation.ts"
+import { oneLine, table } from "../client/table.ts"
+
+type Wanted = Readonly<
+  Record<"ids" | "monitors" | "networks" | "keys" | "sinks", ReadonlyArray<string>> &
+    Record<"duration" | "until" | "comment", Option.Option<string>> & { all: boolean }
+>
+
+interface Options extends Wanted {
+  readonly list: boolean
+  readonly end: ReadonlyArray<string>
+  readonly url: Option.Option<string>
+  readonly json: boolean
+}
+
+const FIELDS = "id until comment warning match { monitors networks severity labels keys } sinks { id }"
+const LIST = operation(`{ silences { ${FIELDS} } }`)
+const PUT = operation(`mutation ($input: SilenceInput!) { putSilence(input: $input) { ${FIELDS} } }`)
+const END = operation(`mutation ($id: ID!) { deleteSilence(id: $id) }`)
+
+type Silence = ResultOf<typeof LIST>["silences"][number]
+
+const scopeOf = ({ match: { monitors, networks, severity, labels, keys }, sinks }: Silence): string =>
+  [
+    monitors?.join(", ") ?? "all monitors",
+    networks && `on ${networks.join(", ")}`,
+    severity && `of severity ${severity.join(", ").toLowerCase()}`,
+    ...Object.entries(labels ?? {}).map(([name, value]) => `with ${name}=${String(value)}`),
+    keys && `for ${keys.join(", ")}`,
+    sinks && `at ${sinks.map(({ id }) => id).join(", ")}`,
+  ]
+    .filter(Boolean)
+    .join(" ")
+
+const endText = ({ until }: Silence): string => formatTime(Date.parse(until))
+
+const readEnd = Effect.fnUntraced(function* ({ duration, until }: Wanted) {
+  if (Option.isSome(until)) {
+    if (Option.isSome(duration)) return yield* failed("give either --for or --until")
+    const expected = "expected a time with its zone, such as 2030-01-31T18:00Z"
+    const time = parseTime(until.value.replace(/ ?UTC$/i, "Z"))
+    return time ?? (yield* failed(`--until is ${JSON.stringify(until.value)}; ${expected}`))
+  }
+  const text = Option.getOrElse(duration, () => "1h")
+  const end = new Date((yield* Clock.currentTimeMillis) + periodMs(text))
+  if (periodMs(text) > 0 && end.getUTCFullYear() <= 9999) return end
+  return yield* failed(`--for is ${JSON.stringify(text)}; expected a duration such as 30m, 2h or 1w`)
+})
+
+const inputOf = Effect.fnUntraced(function* (wanted: Wanted) {
+  const { networks, sinks, all } = wanted
+  const monitors = [...new Set([...wanted.ids, ...wanted.monitors])]
+  const [subject] = [...monitors, ...networks]
+  if (all === (subject !== undefined))
+    return yield* failed("give either monitors or --network, or else --all; --list shows the silences")
+  const keys = wanted.keys.map((key) => readExplorerLink(key)?.id ?? key)
+  return {
+    id: `${/[a-z\d][\w.-]{0,99}/i.exec(subject ?? "")?.[0] ?? "silence"}-${randomBytes(3).toString("hex")}`,
+    match: Record.filter({ monitors, networks, keys }, ({ length }) => length > 0),
+    until: (yield* readEnd(wanted)).toISOString(),
+    comment: Option.getOrNull(wanted.comment),
+    sinks: sinks.length === 0 ? null : sinks,
+    ifRevision: "",
+  }
+})
+
+const isGiven = (value: Wanted[keyof Wanted]): boolean => {
+  if (typeof value === "boolean") return value
+  return "length" in value ? value.length > 0 : Option.isSome(value)
+}
+
+export const runSilence = Effect.fnUntraced(function* ({ url, json, list, end, ...wanted }: Options) {
+  if ([list, end.length > 0, Object.values(wanted).some(isGiven)].filter(Boolean).length > 1)
+    return yield* failed("give either --list, or --end, or what to silence")
+  if (end.length > 0) {
+    return yield* each(json, "silences", end, (id) =>
+      Effect.as(send(url, END, { id: Option.some(id) }), { done: true, said: "ended" }),
+    )
+  }
+  if (list) {
+    const { silences } = yield* send(url, LIST, {})
+    const rows = silences.map((one) => [one.id, scopeOf(one), endText(one), one.comment ?? ""])
+    const text = rows.length === 0 ? "There is no silence." : table(["SILENCE", "SELECTS", "UNTIL", "COMMENT"], rows)
+    return yield* print(json, silences, text)
+  }
+  const input = yield* inputOf(wanted)
+  // A silence of a mistyped monitor would be stored, and the pager would go on.
+  const { warning } = (yield* send(url, PUT, { input: Option.some({ ...input, validateOnly: true }) })).putSilence
+  if (warning !== null) {
+    const help = "See `blockwatcher monitors`. To list or end silences, give --list or --end"
+    return yield* failed(`nothing was silenced: ${oneLine(warning)}. ${help}`)
+  }
+  const { putSilence: made } = yield* send(url, PUT, { input: Option.some(input) })
+  const said = oneLine(`Silenced ${scopeOf(made)} until ${endText(made)}.`)
+  yield* print(json, made, `${said}\nTo end it sooner: blockwatcher silence --end ${made.id}`)
+})
