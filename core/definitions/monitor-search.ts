@@ -4,7 +4,8 @@ import type { MonitorEntry } from "./catalog.ts"
 
 const folded = (text: string): string => text.normalize("NFKC").toLowerCase()
 
-const stringsOf = (value: unknown): ReadonlyArray<string> => {
+/** All texts in a JSON value, without its keys. */
+export const stringsOf = (value: unknown): ReadonlyArray<string> => {
   if (typeof value === "string") return [value]
   if (!Predicate.isObjectOrArray(value)) return []
   return Object.values(value).flatMap(stringsOf)

@@ -128,6 +128,8 @@ const OPERATIONS = {
     recogniseNode: local,
     presets: local,
     inspectAddress: local,
+    contracts: { ...local, effectOnly: true },
+    coverage: { ...local, effectOnly: true },
     generateMonitors: { ...local, keepsBigints: true },
     advise: { ...local, keepsBigints: true },
     forecast: local,

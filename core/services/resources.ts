@@ -21,6 +21,7 @@ import type { NotOwner, StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type BackfillCommands, makeBackfillCommands } from "./resources/backfills.ts"
+import { type ContractQueries, makeContractQueries } from "./contracts/contracts.ts"
 import { makeBacktests } from "./trials/backtests.ts"
 import { makeWatchChanges, type WatchChanges } from "./resources/changes.ts"
 import { type DeleteCommands, makeDeleteCommands } from "./resources/delete-commands.ts"
@@ -69,6 +70,7 @@ export class Resources extends Context.Service<
     DeleteCommands &
     ListCommands &
     MonitorQueries &
+    ContractQueries &
     Descriptions & {
       readonly watchChanges: WatchChanges
       readonly networks: Effect.Effect<ReadonlyArray<NetworkView>, StorageError>
@@ -248,6 +250,7 @@ const makeResources = Effect.fnUntraced(function* () {
     monitorValues: makeMonitorValues(engine, storage),
     pluginsFedBy: yield* makePluginsFedBy,
     ...monitorQueries,
+    ...(yield* makeContractQueries(backtests)),
     ...(yield* makeDescriptions),
     recogniseNode: yield* makeRecogniseNode,
     watchChanges: yield* makeWatchChanges(monitorQueries),

@@ -43,6 +43,8 @@ const KINDS: Readonly<Record<string, ViewKind>> = {
   Silence: "silences",
 }
 
+const PAGES_IN_MEMORY = new Set(["MonitorConnection", "ContractConnection"])
+
 type Field = GraphQLField<unknown, unknown>
 type Arguments = Readonly<Record<string, unknown>>
 type Selection = ReadonlyMap<string, ReadonlyArray<FieldNode>>
@@ -78,7 +80,7 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
   const resolverOf = (parentType: GraphQLObjectType, field: Field, args: Arguments): ((source: unknown) => unknown) => {
     const type = getNamedType(field.type)
     if (parentType === schema.getMutationType()) return () => foreseen(context, field, args)
-    const isInMemory = type.name in KINDS || type.name === "MonitorConnection" || isIntrospectionType(type)
+    const isInMemory = type.name in KINDS || PAGES_IN_MEMORY.has(type.name) || isIntrospectionType(type)
     if (parentType === root && !isInMemory) return () => UNKNOWN
     if (field.extensions["readsDatabase"] === true) return () => UNKNOWN
     const { resolve = defaultFieldResolver } = field

@@ -147,6 +147,8 @@ export interface Journaling {
 export interface Guidance<Config, Selector> {
   /** What a valid selector will miss on a network with this config, shown as the monitor's `warning`. Must be pure. */
   readonly warnings?: (selector: Selector, config: Config) => ReadonlyArray<string>
+  /** The parts of a selector, as it is written, whose addresses it watches. By default, all of it. Must be pure. */
+  readonly watchedIn?: (selector: Readonly<Record<string, unknown>>) => ReadonlyArray<unknown>
   /** Words its events for people. Without it, a message lists the fields of the event. */
   readonly wording?: Wording<Config, Selector>
   /** Loads its presets. It runs only when they are asked for. Its sources then need `inspect`. */

@@ -189,6 +189,7 @@ export const SourcePlugin = {
           | "resumable"
           | "forNetwork"
           | "warnings"
+          | "watchedIn"
           | "wording"
           | "testEvents"
         >

@@ -9,7 +9,7 @@ import type { Preset } from "../contract/preset.ts"
 import type { SourcePlugin } from "../contract/source.ts"
 import { callHook, memberOf } from "./call.ts"
 import { asRefusal } from "./failures.ts"
-import { asyncProblems, checked, optional, type Shape, text, texts, WrongResult } from "./shape.ts"
+import { anything, asyncProblems, checked, listOf, optional, type Shape, text, texts, WrongResult } from "./shape.ts"
 import * as shapes from "./source-shapes.ts"
 
 /** The result of a function that must return at once, or what `orElse` makes of its failure. */
@@ -124,6 +124,15 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
         const found = pure("warnings", texts, () => (plugin.warnings ? plugin.warnings(selector, config) : []), String)
         return [typeof own === "string" ? own : [], found, unworded].flat()
       },
+    }),
+    ...(plugin.watchedIn && {
+      watchedIn: (selector) =>
+        pure(
+          "watchedIn",
+          listOf(anything),
+          () => plugin.watchedIn!(selector),
+          () => [selector],
+        ),
     }),
     ...(plugin.recognise && {
       recognise: (url, purpose) =>

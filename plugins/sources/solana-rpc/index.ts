@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Struct } from "effect"
 import { type Input, SourcePlugin } from "../../../core/plugin/index.ts"
 import { NODE_SECRETS } from "../../shared/json-rpc/config.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
@@ -24,6 +24,7 @@ export default SourcePlugin.make({
   // One or two hours, in which an operator can still rewind or recheck.
   journalDepth: 20_000,
   describe: describeSelector,
+  watchedIn: (selector) => [Struct.omit(selector, ["trusted"])],
   wording,
   testEvents: lazyTestEvents<Config, Selector>(() => import("./test-events.ts")),
   presets: Effect.promise(async () => (await import("./presets.ts")).PRESETS),

@@ -65,7 +65,14 @@ const startResources = Effect.gen(function* () {
       id,
       module: "evm-rpc",
       names: NAMES,
-      config: { chain_id: chainId, urls: [nodes[i]!.url], confirmations, start: 1, poll_interval_ms: 2_000 },
+      config: {
+        abi_services: false,
+        chain_id: chainId,
+        urls: [nodes[i]!.url],
+        confirmations,
+        start: 1,
+        poll_interval_ms: 2_000,
+      },
     })),
     sinks: [
       { id: "archive", module: "webhook", config: { url: receiver.origin } },
@@ -150,7 +157,7 @@ export const faultyWorld = Effect.gen(function* () {
   const network = (id: string, url: string) => ({
     id,
     module: "evm-rpc",
-    config: { chain_id: 1, urls: [url], confirmations: 0, start: 1 },
+    config: { abi_services: false, chain_id: 1, urls: [url], confirmations: 0, start: 1 },
   })
   const app = yield* startConsole({
     tokens: true,

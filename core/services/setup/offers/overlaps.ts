@@ -17,6 +17,14 @@ export const withoutGap = (
   return isReliable ? monitor : { ...monitor, definition: { ...definition, predicate } }
 }
 
+/** Whether the monitor that it `overlaps` has the selector with which both report the same events. */
+export const isDoubledBy = ({ overlaps }: GeneratedMonitor, { selector }: Readonly<Record<string, unknown>>): boolean =>
+  overlaps !== undefined &&
+  Predicate.isObject(selector) &&
+  Object.entries(overlaps.selector).every(
+    ([key, value]) => canonicalJson(selector[key] ?? null) === canonicalJson(value),
+  )
+
 /**
  * Keeps a preset's monitors from reporting an event twice. One is left out if a sibling, as the user keeps it, already
  * does its job. If the other monitor is left over from other values, only the user may remove it.
@@ -30,12 +38,7 @@ export const withoutOverlaps = Effect.fnUntraced(function* (
     const { overlaps, state, definition } = monitor
     const sibling = monitors.find((one) => one.definition.id === overlaps?.id)
     const other = overlaps && sibling?.state !== "improved" ? existing.get(overlaps.id)?.definition : undefined
-    const selector = other?.["enabled"] === false ? undefined : other?.["selector"]
-    const doubles =
-      Predicate.isObject(selector) &&
-      Object.entries(overlaps!.selector).every(
-        ([key, value]) => canonicalJson(selector[key] ?? null) === canonicalJson(value),
-      )
+    const doubles = other !== undefined && other["enabled"] !== false && isDoubledBy(monitor, other)
     if (!doubles || state === "exists") kept.push(monitor)
     else if (sibling === undefined) {
       const message = `would report the matches of ${overlaps!.id} a second time; delete that monitor first`

@@ -50,6 +50,7 @@ export const Navigation = () => {
         <Item to={paths.deadLetters()}>Dead letters</Item>
         <Item to={paths.silences()}>Silences</Item>
         <hr />
+        <Item to={paths.contracts()}>Contracts</Item>
         <Item to={paths.monitors()}>Monitors</Item>
         <Item to={paths.networks()}>Networks</Item>
         <Item to={paths.sinks()}>Sinks</Item>

@@ -21,6 +21,8 @@ export const paths = {
   editMonitor: item("/monitors", "/edit"),
   /** `network`, `address`, `sink` */
   newMonitor: view("/new-monitor"),
+  /** `search`, `network` */
+  contracts: view("/contracts"),
   networks: view("/networks"),
   network: item("/networks"),
   editNetwork: item("/networks", "/edit"),

@@ -30,11 +30,17 @@ export const MonitorState = graphql(`
   }
 `)
 
-/** All that holds for a monitor, the most important first. Being enabled is no sign of health, so it is not green. */
-export const useMonitorStates = (monitor: ResultOf<typeof MonitorState>): ReadonlyArray<readonly [Tone, string]> => {
+type Monitor = ResultOf<typeof MonitorState>
+type States = ReadonlyArray<readonly [Tone, string]>
+
+/** What is the matter with a monitor, the most important first. Empty if it is just enabled. */
+export const notableStates = (
+  monitor: Monitor,
+  incidents: ReturnType<typeof useKnownIncidents>,
+  now: number,
+): States => {
   const { id, severity, enabled, firing, error, warning, network, silences } = monitor
-  const now = useNow()
-  const unseen = useKnownIncidents()?.unacknowledged.groups.find((group) => group.monitor === id)
+  const unseen = incidents?.unacknowledged.groups.find((group) => group.monitor === id)
   const states: Array<readonly [Tone, string]> = []
   if (firing !== null)
     states.push([severity === "CRITICAL" ? "bad" : "warning", `Firing for ${formatAge(firing.since, now)}`])
@@ -45,5 +51,11 @@ export const useMonitorStates = (monitor: ResultOf<typeof MonitorState>): Readon
   if (tone !== "good") states.push([tone, `Network ${name.toLowerCase()}`])
   if (warning !== null) states.push(["warning", "Warning"])
   if (silences.length > 0) states.push(["warning", "Silenced"])
+  return states
+}
+
+/** Being enabled is no sign of health, so it is not green. */
+export const useMonitorStates = (monitor: Monitor): States => {
+  const states = notableStates(monitor, useKnownIncidents(), useNow())
   return states.length > 0 ? states : [["neutral", "Enabled"]]
 }

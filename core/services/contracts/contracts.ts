@@ -1,0 +1,157 @@
+import { Cache, Clock, Effect, Exit, Semaphore } from "effect"
+import { pastedId } from "../../base/explorer-link.ts"
+import { InvalidPosition, NotFound, type Refused } from "../../definitions/error.ts"
+import { idOf } from "../../definitions/monitor-table.ts"
+import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
+import { type SourceError, SourceUnavailable } from "../../plugin/contract/error.ts"
+import { Plugins } from "../../plugin/registry.ts"
+import { Engine } from "../../runtime/engine/engine.ts"
+import { inspectAddress } from "../setup/presets.ts"
+import type { Backtests } from "../trials/backtests.ts"
+import { type MissingPreset, missingPresets } from "./missing-presets.ts"
+import { findWatched, type Watched } from "./watched.ts"
+
+export interface ContractView {
+  readonly network: string
+  /** As it is shown. */
+  readonly address: string
+  /** From its network's `names`. */
+  readonly name: string | null
+  /** Their ids, in order. */
+  readonly monitors: ReadonlyArray<string>
+  /** Whether these texts of an event name other addresses of the monitor, and not this one. */
+  readonly isAboutOthers: (monitor: string, texts: ReadonlyArray<string>) => boolean
+}
+
+export interface ContractSearch {
+  readonly network?: string
+  /** A part of a name or address, in any case, or an explorer's link. */
+  readonly search?: string
+  readonly first: number
+  readonly after?: string
+}
+
+export interface ContractPage {
+  readonly items: ReadonlyArray<{ readonly cursor: string; readonly node: ContractView }>
+  readonly hasNextPage: boolean
+  readonly endCursor: string | null
+  readonly totalCount: number
+}
+
+export interface Coverage {
+  readonly summary: string
+  readonly blindSpots: ReadonlyArray<string>
+  readonly inspectedAt: number
+  readonly missing: ReadonlyArray<MissingPreset>
+}
+
+export interface ContractQueries {
+  /** The addresses that selectors name. No node is asked. */
+  readonly contracts: (search: ContractSearch) => Effect.Effect<ContractPage, NotFound | InvalidPosition>
+  /** Compares a recent inspection of an address with the monitors as they are now. Null if its source has no presets. */
+  readonly coverage: (
+    network: string,
+    address: string,
+  ) => Effect.Effect<Coverage | null, Refused | NotFound | SourceError>
+}
+
+const INSPECTIONS = { atOnce: 4, kept: 500, keptFor: "1 hour", failureKeptFor: "2 seconds", waitS: 100 } as const
+
+const PREFIX = "contract:"
+
+const cursorOf = (key: string): string => Buffer.from(PREFIX + key).toString("base64url")
+
+const keyOf = (cursor: string): Effect.Effect<string, InvalidPosition> => {
+  const key = Buffer.from(cursor, "base64url").toString().slice(PREFIX.length)
+  return cursorOf(key) === cursor
+    ? Effect.succeed(key)
+    : Effect.fail(new InvalidPosition({ reason: "it is not a cursor of contracts" }))
+}
+
+const tooBusy = () =>
+  new SourceUnavailable({
+    reason: `it was not inspected within ${INSPECTIONS.waitS} s, as others came first; try again`,
+  })
+
+export const makeContractQueries = Effect.fnUntraced(function* (
+  backtests: Backtests,
+): Effect.fn.Return<ContractQueries, never, Engine | Plugins> {
+  const { networks, monitors } = (yield* Engine).catalog
+  const plugins = yield* Plugins
+
+  const known = (id: string) => {
+    const stored = networks.get(id)
+    return stored === undefined ? Effect.fail(new NotFound({ resource: `network "${id}"` })) : Effect.succeed(stored)
+  }
+
+  const found = new WeakMap<object, Watched & { readonly network: object }>()
+  /** Kept until a monitor, the network or its plugin changes. Null if one of the last two is missing. */
+  const watchedOn = Effect.fnUntraced(function* (id: string): Effect.fn.Return<Watched | null> {
+    const network = networks.get(id)?.definition
+    const plugin = network && pluginOfNetwork(plugins, network)
+    if (network === undefined || plugin === undefined) return null
+    const entries = monitors.ordered(id)
+    const kept = found.get(entries)
+    if (kept?.network === network && kept.plugin === plugin) return kept
+    const watched = yield* findWatched(plugin, network, entries)
+    found.set(entries, { ...watched, network })
+    return watched
+  })
+
+  const turns = yield* Semaphore.make(INSPECTIONS.atOnce)
+  const inspections = yield* Cache.makeWith(
+    Effect.fnUntraced(function* ([network, address]: readonly [network: string, address: string, revision: string]) {
+      const inspecting = turns.withPermit(inspectAddress(backtests, (yield* known(network)).definition, address))
+      const inspection = yield* Effect.timeoutOrElse(inspecting, {
+        duration: INSPECTIONS.waitS * 1000,
+        orElse: tooBusy,
+      })
+      const { summary, blindSpots = [], suggestions } = inspection
+      return { summary, blindSpots, suggestions, inspectedAt: yield* Clock.currentTimeMillis }
+    }),
+    {
+      capacity: INSPECTIONS.kept,
+      timeToLive: (exit) => (Exit.isSuccess(exit) ? INSPECTIONS.keptFor : INSPECTIONS.failureKeptFor),
+    },
+  )
+
+  return {
+    contracts: Effect.fnUntraced(function* ({ network: only, search = "", first, after }) {
+      if (only !== undefined) yield* known(only)
+      const last = after === undefined ? "" : yield* keyOf(after)
+      const text = pastedId(search).toLowerCase()
+      const items: Array<ContractPage["items"][number]> = []
+      let [totalCount, hasNextPage] = [0, false]
+      for (const network of only === undefined ? [...networks.keys()].toSorted() : [only]) {
+        const watched = yield* watchedOn(network)
+        if (watched === null) continue
+        const { address: format } = watched.plugin
+        const exact = format.parse(pastedId(search))
+        for (const { canonical, name, key, monitors: ids } of watched.ordered) {
+          if (canonical !== exact && !`${canonical}\n${name ?? ""}`.toLowerCase().includes(text)) continue
+          totalCount++
+          if (key <= last) continue
+          hasNextPage = items.length >= first
+          if (hasNextPage) continue
+          const isAboutOthers: ContractView["isAboutOthers"] = (monitor, texts) => {
+            const named = texts.flatMap((one) => format.parse(one) ?? [])
+            return !named.includes(canonical) && named.some((one) => watched.byMonitor.get(monitor)?.has(one))
+          }
+          const node = { network, address: format.format(canonical), name, monitors: ids, isAboutOthers }
+          items.push({ cursor: cursorOf(key), node })
+        }
+      }
+      return { items, hasNextPage, endCursor: items.at(-1)?.cursor ?? null, totalCount }
+    }),
+    coverage: Effect.fnUntraced(function* (network, address) {
+      const { definition, revision } = yield* known(network)
+      if (plugins.source(definition.module)?.presets === undefined) return null
+      const { suggestions, ...inspected } = yield* Cache.get(inspections, [network, address, revision] as const)
+      const watched = yield* watchedOn(network)
+      if (watched === null) return yield* new NotFound({ resource: `network "${network}"` })
+      const existing = new Map(monitors.ordered(network).map((entry) => [idOf(entry), entry.stored]))
+      const canonical = watched.plugin.address.parse(address) ?? address
+      return { ...inspected, missing: missingPresets(canonical, suggestions, watched, existing) }
+    }),
+  }
+})

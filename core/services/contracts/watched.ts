@@ -1,0 +1,57 @@
+/* The addresses that the monitors of a network name. Lists and factories are not expanded. */
+import { Effect } from "effect"
+import { forEachYielding } from "../../base/for-each-yielding.ts"
+import { stringsOf } from "../../definitions/monitor-search.ts"
+import { idOf, type MonitorEntry } from "../../definitions/monitor-table.ts"
+import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
+import type { SourcePlugin } from "../../plugin/contract/source.ts"
+
+export interface WatchedAddress {
+  readonly canonical: string
+  readonly name: string | null
+  /** Unique, and the order of all networks' addresses. */
+  readonly key: string
+  readonly monitors: ReadonlyArray<string>
+}
+
+export interface Watched {
+  readonly plugin: SourcePlugin
+  /** The named ones first. */
+  readonly ordered: ReadonlyArray<WatchedAddress>
+  readonly byMonitor: ReadonlyMap<string, ReadonlySet<string>>
+}
+
+/** Those that may be addresses. A source that takes any text for one must point them out. */
+export const textsWatchedBy = (plugin: SourcePlugin, selector: MonitorDefinition["selector"]): ReadonlyArray<string> =>
+  stringsOf(plugin.watchedIn?.(selector) ?? (plugin.address.parse("no address") === null ? selector : []))
+
+export const findWatched = Effect.fnUntraced(function* (
+  plugin: SourcePlugin,
+  network: NetworkDefinition,
+  entries: ReadonlyArray<MonitorEntry>,
+): Effect.fn.Return<Watched> {
+  const names = new Map<string | null, string>()
+  yield* forEachYielding(Object.entries(network.names ?? {}), ([text, name]) => {
+    names.set(plugin.address.parse(text), name)
+  })
+  const byMonitor = new Map(entries.map((entry) => [idOf(entry), new Set<string>()]))
+  const byAddress = new Map<string, Array<string>>()
+  const texts = entries
+    .values()
+    .flatMap(({ stored: { definition } }) =>
+      textsWatchedBy(plugin, definition.selector).map((text) => [definition.id, text] as const),
+    )
+  yield* forEachYielding(texts, ([id, text]) => {
+    const canonical = plugin.address.parse(text)
+    if (canonical === null || byMonitor.get(id)!.has(canonical)) return
+    byMonitor.get(id)!.add(canonical)
+    if (!byAddress.has(canonical)) byAddress.set(canonical, [])
+    byAddress.get(canonical)!.push(id)
+  })
+  const all = Array.from(byAddress, ([canonical, monitors]) => {
+    const name = names.get(canonical) ?? null
+    const key = [network.id, name === null ? "1" : `0${name.toLowerCase()}`, canonical].join("\0")
+    return { canonical, name, key, monitors }
+  })
+  return { plugin, ordered: all.toSorted((a, b) => (a.key < b.key ? -1 : 1)), byMonitor }
+})

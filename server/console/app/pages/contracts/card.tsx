@@ -1,0 +1,116 @@
+import type { ReactNode } from "react"
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useKnownIncidents } from "../../api/incidents.ts"
+import { paths } from "../../shell/paths.ts"
+import { Badge } from "../../ui/badge.tsx"
+import { Address } from "../../ui/identifiers.tsx"
+import { counted, shortHex, Time, useNow, visible } from "../../ui/values.tsx"
+import { MonitorStates } from "../monitors/cells.tsx"
+import { MonitorState, notableStates } from "../monitors/state.ts"
+
+export const ContractCard = graphql(
+  `
+    fragment ContractCard on Contract {
+      network
+      address
+      name
+      monitorCount
+      monitors {
+        id
+        title
+        revision
+        ...MonitorState
+      }
+      lastMatch {
+        id
+        message {
+          title
+          time
+        }
+      }
+      isLastMatchCertain
+    }
+  `,
+  [MonitorState],
+)
+
+export type Contract = ResultOf<typeof ContractCard>
+
+/** Further monitors are folded, unless something is the matter with them. */
+const SHOWN = 3
+
+const Rows = ({ monitors }: Pick<Contract, "monitors">) => (
+  <ul className="contract-monitors">
+    {monitors.map((monitor) => (
+      <li key={monitor.id}>
+        <Link href={paths.monitor(monitor.id)} title={monitor.id}>
+          {visible(monitor.title)}
+        </Link>
+        <div>
+          <MonitorStates monitor={monitor} />
+        </div>
+      </li>
+    ))}
+  </ul>
+)
+
+const Monitors = ({ contract: { network, address, monitors, monitorCount } }: { readonly contract: Contract }) => {
+  const [incidents, now] = [useKnownIncidents(), useNow(60_000)]
+  const isQuiet = (monitor: Contract["monitors"][number]) => notableStates(monitor, incidents, now).length === 0
+  const notable = monitors.filter((monitor) => !isQuiet(monitor))
+  const ordered = [...notable, ...monitors.filter(isQuiet)]
+  const shown = Math.max(SHOWN, notable.length)
+  return (
+    <div>
+      <h3>{counted(monitorCount, "monitor")}</h3>
+      <Rows monitors={ordered.slice(0, shown)} />
+      {ordered.length > shown && (
+        <details>
+          <summary>{ordered.length - shown} more enabled</summary>
+          <Rows monitors={ordered.slice(shown)} />
+        </details>
+      )}
+      {monitorCount > monitors.length && (
+        <Link href={paths.monitors({ network, text: address })}>These are the first {monitors.length}. See all</Link>
+      )}
+    </div>
+  )
+}
+
+const LastMatch = ({
+  contract: { network, address, lastMatch, isLastMatchCertain },
+}: {
+  readonly contract: Contract
+}) => {
+  if (!isLastMatchCertain)
+    return <Link href={paths.matches({ network, search: address })}>Search for its last match</Link>
+  if (lastMatch === null) return "No stored match"
+  return (
+    <>
+      Last match <Time value={lastMatch.message.time} missing="" />:{" "}
+      <Link href={paths.match(lastMatch.id)}>{visible(lastMatch.message.title)}</Link>
+    </>
+  )
+}
+
+/** Its children say which presets it lacks. */
+export const Card = ({ contract, children }: { readonly contract: Contract; readonly children: ReactNode }) => (
+  <article className="panel padded contract">
+    <header>
+      <div className="row">
+        <h2>{visible(contract.name ?? shortHex(contract.address))}</h2>
+        <Badge tone="neutral">{contract.network}</Badge>
+      </div>
+      <Address value={contract.address} />
+      <p className="muted">
+        <LastMatch contract={contract} />
+      </p>
+    </header>
+    <Monitors contract={contract} />
+    <div>
+      <h3>Presets that it lacks</h3>
+      {children}
+    </div>
+  </article>
+)

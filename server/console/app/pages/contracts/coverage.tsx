@@ -1,0 +1,105 @@
+import { useEffect, useRef } from "react"
+import { graphql } from "../../api/graphql.ts"
+import { useApi } from "../../api/queries.ts"
+import { WithScope } from "../../shell/caller.tsx"
+import { paths } from "../../shell/paths.ts"
+import { Badge, Status } from "../../ui/badge.tsx"
+import { Button, LinkButton } from "../../ui/button.tsx"
+import { counted, sentence, visible } from "../../ui/values.tsx"
+import type { Contract } from "./card.tsx"
+
+const COVERAGE = graphql(`
+  query ContractCoverage($network: ID!, $address: String!) {
+    contracts(network: $network, search: $address, first: 5) {
+      edges {
+        node {
+          address
+          coverage {
+            error
+            blindSpots
+            missingPresets {
+              reason
+              preset {
+                name
+                description
+              }
+            }
+          }
+        }
+      }
+    }
+  }
+`)
+
+const REASONS = { ABSENT: "", PARTIAL: " (in part)", DISABLED: " (disabled)" }
+
+interface Props {
+  readonly contract: Contract
+  /** Whether it is its turn to be inspected. */
+  readonly isDue: boolean
+  readonly onSettled: () => void
+}
+
+export const Coverage = ({ contract: { network, address, monitors }, isDue, onSettled }: Props) => {
+  const { data, error, isFetched, isFetching, refetch } = useApi(
+    COVERAGE,
+    { network, address },
+    { once: true, enabled: isDue },
+  )
+  useEffect(() => {
+    if (isFetched) onSettled()
+  }, [isFetched, onSettled])
+  // A live query would ask a failing node again at each change on the server.
+  const revisions = monitors.map(({ revision }) => revision).join()
+  const compared = useRef(revisions)
+  useEffect(() => {
+    if (compared.current !== revisions && isDue) void refetch()
+    compared.current = revisions
+  }, [revisions, isDue, refetch])
+
+  if (!isFetched) return <p className="muted">Asking the nodes…</p>
+  const coverage = data?.contracts.edges.find(({ node }) => node.address === address)?.node.coverage
+  if (coverage === null) return <p className="muted">Its network has no presets.</p>
+  if (error !== null || coverage?.missingPresets == null) {
+    return (
+      <div className="contract-coverage">
+        <Status tone="warning">Unknown: it could not be inspected</Status>
+        <p className="hint">{sentence(error?.message ?? coverage?.error ?? "It is no longer watched.")}</p>
+        <Button onPress={() => void refetch()} isPending={isFetching}>
+          Try again
+        </Button>
+      </div>
+    )
+  }
+  const { missingPresets, blindSpots } = coverage
+  return (
+    <div className="contract-coverage">
+      {missingPresets.length === 0 ? (
+        <p>None of those that fit it.</p>
+      ) : (
+        <ul className="row">
+          {missingPresets.map(({ preset, reason }) => (
+            <li key={preset.name} title={preset.description}>
+              <Badge tone={reason === "ABSENT" ? "neutral" : "warning"}>{preset.name + REASONS[reason]}</Badge>
+            </li>
+          ))}
+        </ul>
+      )}
+      {blindSpots !== null && blindSpots.length > 0 && (
+        <details>
+          <summary>{counted(blindSpots.length, "blind spot")}</summary>
+          {blindSpots.map((text) => (
+            <p key={text} className="hint">
+              {visible(text)}
+            </p>
+          ))}
+        </details>
+      )}
+      {missingPresets.some(({ reason }) => reason !== "DISABLED") && (
+        <WithScope scope="ADMIN">
+          <LinkButton href={paths.newMonitor({ network, address })}>Add presets</LinkButton>
+        </WithScope>
+      )}
+    </div>
+  )
+}

@@ -1,0 +1,152 @@
+import { Effect } from "effect"
+import type { ContractPage, ContractView, Coverage } from "../../../core/services/contracts/contracts.ts"
+import { lastMatches } from "../../../core/services/contracts/last-matches.ts"
+import type { MissingPreset } from "../../../core/services/contracts/missing-presets.ts"
+import { Resources } from "../../../core/services/resources.ts"
+import { batched, READS_DATABASE } from "../batches.ts"
+import { builder } from "../builder.ts"
+import { invalid } from "../errors.ts"
+import { defined, pageSize } from "../input.ts"
+import { run } from "../run.ts"
+import { needs } from "../scopes.ts"
+import { MatchType } from "./match.ts"
+import { PageInfoType } from "./page-info.ts"
+import { PresetType } from "./preset.ts"
+import { MonitorType } from "./refs.ts"
+
+const MAX_SEARCH = 500
+
+const ReasonType = builder.enumType("MissingPresetReason", {
+  description: "Why a preset does not protect an address.",
+  values: {
+    ABSENT: { description: "None of its monitors exists." },
+    PARTIAL: { description: "Only some of its monitors exist." },
+    DISABLED: { description: "Its monitors exist, but at least one is disabled." },
+  },
+})
+
+const MissingPresetType = builder.objectRef<MissingPreset>("MissingPreset").implement({
+  description: "A preset that fits an address, and whose monitors are not all enabled.",
+  fields: (t) => ({
+    preset: t.expose("preset", { type: PresetType, description: "The preset." }),
+    reason: t.expose("reason", { type: ReasonType, description: "What is missing of it." }),
+  }),
+})
+
+const CoverageType = builder.objectRef<Partial<Coverage> & { readonly error?: string }>("Coverage").implement({
+  description: "An inspection of an address, compared with the monitors as they are now.",
+  fields: (t) => ({
+    error: t.exposeString("error", {
+      nullable: true,
+      description: "Why the address could not be inspected. All other fields are then null.",
+    }),
+    summary: t.exposeString("summary", { nullable: true, description: "What the address is, in one sentence." }),
+    missingPresets: t.expose("missing", {
+      type: [MissingPresetType],
+      nullable: true,
+      description: "The presets that it lacks.",
+    }),
+    blindSpots: t.exposeStringList("blindSpots", { nullable: true, description: "What no preset can see here." }),
+    inspectedAt: t.expose("inspectedAt", {
+      type: "DateTime",
+      nullable: true,
+      description: "When the nodes were asked.",
+    }),
+  }),
+})
+
+const lastMatchOf = batched((contracts: ReadonlyArray<ContractView>) => lastMatches(contracts))
+
+const ContractType = builder.objectRef<ContractView>("Contract").implement({
+  description: "A contract or wallet that the selector of a monitor names.",
+  fields: (t) => ({
+    network: t.exposeID("network", { description: "The id of its network." }),
+    address: t.exposeString("address", { description: "Its address." }),
+    name: t.exposeString("name", { nullable: true, description: "Its name in the network's `names`." }),
+    monitorCount: t.int({ description: "How many monitors name it.", resolve: ({ monitors }) => monitors.length }),
+    monitors: t.field({
+      type: [MonitorType],
+      description: "The monitors that name it, also disabled ones, ordered by id.",
+      args: { first: t.arg.int({ required: false, defaultValue: 100, description: "How many at most, 1 to 1000." }) },
+      resolve: async ({ monitors }, { first }, { views }) => {
+        const found = await Promise.all(monitors.slice(0, pageSize(first)).map(async (id) => views.monitor(id)))
+        return found.filter((monitor) => monitor !== undefined)
+      },
+    }),
+    lastMatch: t.field({
+      type: MatchType,
+      nullable: true,
+      description: "The newest stored match of its monitors, except those that name only their other addresses.",
+      extensions: READS_DATABASE,
+      resolve: async (contract, _, context) => {
+        const { found } = await lastMatchOf(context, contract)
+        return found && { ...found.match, life: found.life, retracted: found.retracted }
+      },
+    }),
+    isLastMatchCertain: t.boolean({
+      description: "False if there were too many matches or monitors to read. `matches(search:)` reads them all.",
+      extensions: READS_DATABASE,
+      resolve: async (contract, _, context) => (await lastMatchOf(context, contract)).isCertain,
+    }),
+    coverage: t.field({
+      type: CoverageType,
+      nullable: true,
+      description:
+        "The presets that it lacks. The nodes are asked, and their answers are kept for an hour. Null if its source has no presets.",
+      extensions: { ...READS_DATABASE, ...needs("operate") },
+      resolve: ({ network, address }, _, context) =>
+        run(
+          context,
+          Resources.use(({ coverage }) => coverage(network, address)).pipe(
+            Effect.catch(({ message }) => Effect.succeed({ error: message })),
+          ),
+        ),
+    }),
+  }),
+})
+
+const ContractEdge = builder.objectRef<ContractPage["items"][number]>("ContractEdge").implement({
+  description: "A watched address in a page.",
+  fields: (t) => ({
+    cursor: t.exposeString("cursor", { description: "Pass it as `after` to continue after this address." }),
+    node: t.expose("node", { type: ContractType, description: "The address." }),
+  }),
+})
+
+const ContractConnection = builder.objectRef<ContractPage>("ContractConnection").implement({
+  description: "A page of watched addresses, ordered by network and name.",
+  fields: (t) => ({
+    edges: t.expose("items", { type: [ContractEdge], description: "The addresses of this page." }),
+    pageInfo: t.field({
+      type: PageInfoType,
+      description: "Where the page starts and ends.",
+      resolve: (page) => ({ ...page, startCursor: page.items[0]?.cursor ?? null }),
+    }),
+    totalCount: t.exposeInt("totalCount", { description: "The number of addresses found, on all pages." }),
+  }),
+})
+
+builder.queryField("contracts", (t) =>
+  t.field({
+    type: ContractConnection,
+    description: "The addresses that monitors watch, without the members of lists and the children of factories.",
+    args: {
+      network: t.arg.id({ required: false, description: "Only those of this network." }),
+      search: t.arg.string({
+        required: false,
+        description: `A part of a name or address in any case, or an explorer's link. At most ${MAX_SEARCH} characters.`,
+      }),
+      first: t.arg.int({ required: false, defaultValue: 50, description: "The size of the page, 1 to 1000." }),
+      after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
+    },
+    resolve: (_, { first, ...filter }, context) => {
+      if ((filter.search?.length ?? 0) > MAX_SEARCH)
+        throw invalid([{ path: "search", message: `has more than ${MAX_SEARCH} characters` }])
+      const search = { ...defined(filter), first: pageSize(first) }
+      return run(
+        context,
+        Resources.use(({ contracts }) => contracts(search)),
+      )
+    },
+  }),
+)
