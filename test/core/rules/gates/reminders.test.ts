@@ -101,7 +101,10 @@ describe("a reminder", () => {
       assert.deepStrictEqual(reminder!.alert, { status: "firing", key: "a", since: 1, id: firing!.id, reminder: 1 })
       assert.deepStrictEqual([...pager.open.keys()], [firing!.id])
       assert.include(chat.messages[1]!.text, "Reminder 1, unresolved since 1970-01-01 00:00:01 UTC")
-      const { items } = yield* Context.get(runtime, Feed).alerts({ first: 10, after: null })
+      const feed = Context.get(runtime, Feed)
+      assert.containSubset(yield* feed.firing(), { totalCount: 1, groups: [{ monitor: "m", count: 1, since: 1_000 }] })
+      assert.deepStrictEqual(yield* feed.resolutions([firing!]), [null])
+      const { items } = yield* feed.alerts({ first: 10, after: null })
       assert.deepStrictEqual(
         items.map(({ match }) => [match.id, match.alert]),
         [[firing!.id, firing!.alert]],
@@ -121,6 +124,8 @@ describe("a reminder", () => {
       yield* mine(70)
       yield* mine(80, HIGH)
       assert.deepStrictEqual(names(), ["firing", "reminder 1", "retracted", "reminder 1", "resolved"])
+      assert.deepStrictEqual(yield* feed.firingOf(["m"]), [null])
+      assert.containSubset(yield* feed.resolutions([firing!]), [{ time: 80_000, alert: { status: "resolved" } }])
       assert.isEmpty(pager.open)
       assert.include(chat.messages[0]!.text, "Resolved")
       assert.strictEqual(chat.messages.at(-1)!.parent, 1)
