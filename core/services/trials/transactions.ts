@@ -8,12 +8,14 @@ import type { ExplainError } from "../../history/explain/explain.ts"
 import { type Explanation, refuse } from "../../history/explain/explanation.ts"
 import { reportOf, type TransactionReport } from "../../history/explain/transaction.ts"
 import { awaitSlice } from "../../history/feed/time-slices.ts"
+import type { MonitorDefinition } from "../../model/resource.ts"
 import { SourceRefused, SourceUnavailable } from "../../plugin/contract/error.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import type { Explain } from "./explain.ts"
 
 export interface MonitorVerdict {
   readonly monitor: string
+  readonly title: string
   readonly explanations: ReadonlyArray<Explanation>
   /** Why there are no explanations. */
   readonly problem: string | null
@@ -79,24 +81,29 @@ export const makeTransactions = Effect.fnUntraced(function* (
     return facts._tag === "Malformed" ? yield* refuse("hash", `expected ${facts.expected}`) : reportOf(facts, book)
   })
 
-  const verdictOf = (monitor: string, transaction: string): Effect.Effect<MonitorVerdict> =>
+  const verdictOf = (
+    { id: monitor, title = monitor }: MonitorDefinition,
+    transaction: string,
+  ): Effect.Effect<MonitorVerdict> =>
     explain(monitor, { transaction }).pipe(
       explaining.withPermits(1),
       inTime,
       Effect.match({
-        onSuccess: (explanations) => ({ monitor, explanations, problem: null }),
-        onFailure: ({ message }) => ({ monitor, explanations: [], problem: message }),
+        onSuccess: (explanations) => ({ monitor, title, explanations, problem: null }),
+        onFailure: ({ message }) => ({ monitor, title, explanations: [], problem: message }),
       }),
     )
 
   return {
     transaction: (network, hash) => read(network, hash).pipe(Effect.scoped, unobserved, reading.withPermits(1), inTime),
     explainTransaction: Effect.fnUntraced(function* (network: string, hash: string, after: string = "") {
-      const ids = (yield* definitionsOf(network)).monitors.map(({ id }) => id)
-      const rest = ids.filter((id) => id > after).toSorted()
+      const { monitors: all } = yield* definitionsOf(network)
+      const rest = all.filter(({ id }) => id > after).toSorted((a, b) => (a.id < b.id ? -1 : 1))
       const page = rest.slice(0, MONITORS.perPage)
-      const monitors = yield* Effect.forEach(page, (id) => verdictOf(id, pastedId(hash)), { concurrency: "unbounded" })
-      return { monitors, total: ids.length, next: rest.length > page.length ? page.at(-1)! : null }
+      const monitors = yield* Effect.forEach(page, (one) => verdictOf(one, pastedId(hash)), {
+        concurrency: "unbounded",
+      })
+      return { monitors, total: all.length, next: rest.length > page.length ? page.at(-1)!.id : null }
     }),
   }
 })

@@ -110,6 +110,7 @@ const VerdictType = builder.objectRef<MonitorVerdict>("MonitorVerdict").implemen
   description: "What one monitor makes of a transaction.",
   fields: (t) => ({
     monitor: t.exposeID("monitor", { description: "The monitor's id." }),
+    title: t.exposeString("title", { description: "Its title, or else its id." }),
     explanations: t.expose("explanations", { type: [ExplanationType], description: "The result of `explain`." }),
     problem: t.exposeString("problem", { nullable: true, description: "Why `explain` failed, if it did." }),
   }),

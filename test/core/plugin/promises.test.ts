@@ -256,7 +256,11 @@ describe.each([
   ...each("plugin", "recognise", (hook, recognise) =>
     use(guardDefinition(sourceWith("test", {}, { recognise })), hook),
   ),
-  ...each("source", "start run scan recheck head isLocal blockAt locate inspect forecast spareRequests", ofSource),
+  ...each(
+    "source",
+    "start run scan recheck head isLocal blockAt locate transaction inspect forecast spareRequests",
+    ofSource,
+  ),
   ...each("generator", "scan recheck", (hook, body) =>
     ofSource(hook, async function* () {
       yield await body()

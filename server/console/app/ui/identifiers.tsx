@@ -46,6 +46,7 @@ const HASH = /^(?!\d+$)(0x)?[\da-f]{64}$/i
 /** A value as the server words it, which may be a hash, an address such as `Vault (0x…)`, or a list of addresses. */
 export const WordedValue = ({ value, url }: Omit<Props, "href">) => {
   if (HASH.test(value)) return <Identifier value={value} url={url} />
+  if (/^0x[\da-f]{41}/.test(value) && url == null) return <code>{value}</code>
   const items = value.split("; ")
   if (!NAMED_ADDRESS.test(items[0]!)) return <ExternalLink href={url}>{value}</ExternalLink>
   return items.map((item, i) => {

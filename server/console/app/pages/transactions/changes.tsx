@@ -40,7 +40,7 @@ const FIRST_CHANGES = 12
 
 const isLoss = ({ amount }: Change): boolean => amount.text.startsWith("-")
 
-/** Who lost one coin or token, and then who gained it. */
+/** Who lost one coin or token, and then who gained it. A gain may be a thief's, so it is not green. */
 const OfAsset = ({
   changes,
   sender,
@@ -60,7 +60,7 @@ const OfAsset = ({
       <ul>
         {[...changes.filter(isLoss), ...changes.filter((one) => !isLoss(one))].map((change, i) => (
           <li key={i}>
-            <bdo dir="ltr" className="lead" data-tone={verified ? (isLoss(change) ? "bad" : "good") : "neutral"}>
+            <bdo dir="ltr" className="lead" data-tone={verified ? (isLoss(change) ? "bad" : undefined) : "neutral"}>
               {isLoss(change) ? `−${change.amount.text.slice(1)}` : `+${change.amount.text}`}
             </bdo>
             <Account

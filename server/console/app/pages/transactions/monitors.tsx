@@ -50,6 +50,7 @@ const VERDICTS = graphql(`
       next
       monitors {
         monitor
+        title
         problem
         explanations {
           verdict
@@ -71,6 +72,8 @@ type Verdict = ResultOf<typeof VERDICTS>["explainTransaction"]["monitors"][numbe
 
 /** A search reads the whole feed. */
 const POLL_MS = 15_000
+
+const rankOf = ({ message }: Match): number => ["CRITICAL", "WARNING", "INFO"].indexOf(message.severity)
 
 const MatchItem = ({ match: { id, monitor, retracted, message, deliveries } }: { readonly match: Match }) => (
   <li className="stack">
@@ -101,7 +104,7 @@ const Verdicts = ({ network, hash, matches }: Subject & { readonly matches: Read
   const holding = matches.filter(({ retracted }) => !retracted).length
   // A new match or a retraction outdates the verdicts. At first, this joins the request that is under way.
   useEffect(() => void refetch({ cancelRefetch: false }), [refetch, holding])
-  const rowOf = ({ monitor, problem, explanations }: Verdict) => {
+  const rowOf = ({ monitor, title, problem, explanations }: Verdict) => {
     const [main] = explanations.toSorted((a, b) => weightOf(b) - weightOf(a))
     const match = matches.find((one) => one.monitor === monitor && !one.retracted)
     const text =
@@ -109,6 +112,7 @@ const Verdicts = ({ network, hash, matches }: Subject & { readonly matches: Read
     const isLater = match !== undefined && main?.verdict === "NOT_SELECTED"
     return {
       monitor,
+      title,
       problem,
       count: explanations.length,
       main: isLater ? ({ verdict: "MATCHED", matchId: match.id, text } as const) : main,
@@ -126,15 +130,15 @@ const Verdicts = ({ network, hash, matches }: Subject & { readonly matches: Read
                 {monitors
                   .map(rowOf)
                   .toSorted((a, b) => weightOf(b.main) - weightOf(a.main))
-                  .map(({ monitor, problem, count, main }) => (
+                  .map(({ monitor, title, problem, count, main }) => (
                     <li key={monitor}>
                       <details>
                         <summary>
-                          {monitor} {main ? <VerdictBadge {...main} /> : <Badge tone="warning">Not known</Badge>}
+                          {main ? <VerdictBadge {...main} /> : <Badge tone="warning">Not known</Badge>} {title}
                         </summary>
                         <p>{main ? visible(main.text) : sentence(problem ?? "")}</p>
                         <Link href={paths.monitor(monitor, { transaction: hash })}>
-                          {count > 1 ? `See all ${counted(count, "verdict")}` : "Open the monitor"}
+                          {count > 1 ? `See all ${counted(count, "verdict")}` : `Open ${monitor}`}
                         </Link>
                       </details>
                     </li>
@@ -153,7 +157,7 @@ const Verdicts = ({ network, hash, matches }: Subject & { readonly matches: Read
 
 export const Monitors = ({ isMined, ...subject }: Subject & { readonly isMined: boolean }) => {
   const query = useApi(MATCHES, subject, { everyMs: POLL_MS })
-  const matches = query.data?.matches.edges.map(({ node }) => node) ?? []
+  const matches = query.data?.matches.edges.map(({ node }) => node).toSorted((a, b) => rankOf(a) - rankOf(b)) ?? []
   return (
     <div className="columns">
       <Section title="Matches and deliveries">

@@ -62,9 +62,13 @@ const STATUSES = {
   UNKNOWN: { tone: "warning", title: "The nodes cannot say what it did" },
 } as const
 
+const isMined = (status: keyof typeof STATUSES | undefined): boolean => status === "SUCCEEDED" || status === "REVERTED"
+
 const Call = ({ call }: { readonly call: Props["transaction"]["calls"][number] }) => (
   <div className="panel padded stack">
-    <h3 className="code">{call.signature}</h3>
+    <h3>
+      Call of <code>{call.signature}</code>
+    </h3>
     {call.summary !== null && <p>The call {call.summary}.</p>}
     <Facts items={call.arguments.map(({ name, value }) => [name, <WordedValue key={name} value={value} />])} />
   </div>
@@ -86,21 +90,21 @@ const Details = ({ transaction: { status, from, to, sent, fee, block, time, call
     {calls.map((call, i) => (
       <Call key={i} call={call} />
     ))}
-    {status === "SUCCEEDED" && notes.length > 0 && <p className="hint">{notes.join(" ")}</p>}
+    {isMined(status) && notes.length > 0 && <p className="hint">{notes.join(" ")}</p>}
   </Section>
 )
 
 const Report = ({ transaction }: Props) => {
-  const { status, revertReason, notes, from, block } = transaction
+  const { status, revertReason, notes, from } = transaction
   return (
     <>
       {status !== "SUCCEEDED" && (
         <Notice {...STATUSES[status]}>
-          {revertReason !== null && <p className="code">{revertReason}</p>}
-          {notes.join(" ")}
+          {revertReason !== null && <p>Reason: {revertReason}</p>}
+          {!isMined(status) && notes.join(" ")}
         </Notice>
       )}
-      {(from !== null || block !== null || status === "SUCCEEDED") && (
+      {(from !== null || isMined(status)) && (
         <div className="columns transaction-report">
           {status === "SUCCEEDED" && <Changes transaction={transaction} />}
           <Details transaction={transaction} />
@@ -115,7 +119,6 @@ export const Transaction = ({ id: hash }: { readonly id: string }) => {
   const mayAsk = useHasScope("OPERATE")
   const query = useApi(TRANSACTION, { network, hash }, { once: true, enabled: mayAsk })
   const { status, url } = query.data?.transaction ?? {}
-  const isMined = status === "SUCCEEDED" || status === "REVERTED"
   return (
     <Page
       title="Transaction"
@@ -131,7 +134,7 @@ export const Transaction = ({ id: hash }: { readonly id: string }) => {
       description={<Identifier value={hash} url={url} />}
       actions={
         status &&
-        !isMined && (
+        !isMined(status) && (
           <Button onPress={() => void query.refetch()} isPending={query.isFetching}>
             Ask again
           </Button>
@@ -145,7 +148,7 @@ export const Transaction = ({ id: hash }: { readonly id: string }) => {
           Reading its call and transfers spends the node's quota, which needs a token with the scope operate.
         </Notice>
       )}
-      <Monitors network={network} hash={hash} isMined={isMined} />
+      <Monitors network={network} hash={hash} isMined={isMined(status)} />
     </Page>
   )
 }
