@@ -5,6 +5,7 @@ import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { CopyButton, LinkButton } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
+import { Identifier } from "../../ui/identifiers.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { MessageCard, WholeMessage } from "../../ui/message.tsx"
 import { Notice } from "../../ui/notice.tsx"
@@ -81,7 +82,7 @@ const Origin = ({ match: { id, monitor, network, time, cursor, alert, sum, count
             </Link>
           ),
         ],
-        ["Id", <code key="id">{id}</code>],
+        ["Id", <Identifier key="id" value={id} />],
       ]}
     />
   </div>
