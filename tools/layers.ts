@@ -39,7 +39,13 @@ const ALLOWED: Readonly<Record<string, ReadonlyArray<string>>> = {
   "plugins/sources/evm-mempool": [...PLUGIN_BASE, EVM_RPC],
   "plugins/shared/json-rpc": [PLUGIN_API, "plugins/shared/http.ts"],
   "plugins/shared": [PLUGIN_API],
-  [CONSOLE_APP]: ["core/base/explorer-link.ts", "core/base/format.ts", "core/base/list-text", "server/schema.d.ts"],
+  [CONSOLE_APP]: [
+    "core/base/explorer-link.ts",
+    "core/base/decode-text.ts",
+    "core/base/format.ts",
+    "core/base/list-text",
+    "server/schema.d.ts",
+  ],
   server: ["client", "core", "plugins"],
 }
 

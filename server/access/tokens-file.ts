@@ -4,7 +4,7 @@ import { Effect, Predicate, Result, Schema } from "effect"
 import { ACTORS } from "../../core/definitions/audit/request.ts"
 import { type Diagnostic, positionsIn, type SeedDocument } from "../../core/definitions/seeds/document.ts"
 import { MAX_PROBLEMS } from "../../core/model/problem.ts"
-import { decodeText } from "../decode-text.ts"
+import { decodeText } from "../../core/base/decode-text.ts"
 import { ANONYMOUS, API_TOKEN, type Caller, hasScope, type Scope, SCOPES } from "./caller.ts"
 
 /** The callers of a tokens file, by the SHA-256 of their tokens. */

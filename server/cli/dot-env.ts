@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { isProxySetting } from "../../core/plugin/egress/proxy/settings.ts"
-import { decodeText } from "../decode-text.ts"
+import { decodeText } from "../../core/base/decode-text.ts"
 
 /** One assignment, which can span lines if it is quoted, or else any one line. */
 const ENTRY =

@@ -18,7 +18,14 @@ const CONFIG = "server/console/vite.config.ts"
 const VITE = "node_modules/vite/bin/vite.js"
 const CACHE = "node_modules/.cache/blockwatcher-console"
 const INPUT_FOLDERS = [APP, "core/base/list-text"]
-const OTHER_INPUTS = [CONFIG, "core/base/explorer-link.ts", "core/base/format.ts", "package.json", "package-lock.json"]
+const OTHER_INPUTS = [
+  CONFIG,
+  "core/base/explorer-link.ts",
+  "core/base/decode-text.ts",
+  "core/base/format.ts",
+  "package.json",
+  "package-lock.json",
+]
 
 const BUILD_TIMEOUT_MS = 300_000
 

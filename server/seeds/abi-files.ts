@@ -3,7 +3,7 @@ import { type AbiFile, abiPathOf } from "../../core/definitions/seeds/abi-file.t
 import { positionsIn } from "../../core/definitions/seeds/document.ts"
 import { readSeedFiles, type SeedFile } from "../../core/definitions/seeds/read.ts"
 import { tooLarge } from "../../core/model/resource.ts"
-import { decodeText } from "../decode-text.ts"
+import { decodeText } from "../../core/base/decode-text.ts"
 
 const TYPES = new Set<unknown>(["event", "function", "error", "constructor", "fallback", "receive"])
 

@@ -4,7 +4,7 @@ import { TESTS_FOLDER } from "../../core/model/monitor-test.ts"
 import type { Problem } from "../../core/model/problem.ts"
 import { RESOURCE_KINDS, type ResourceKind } from "../../core/model/resource.ts"
 import { stampOf } from "../../core/plugin/loader/stamp.ts"
-import { decodeText } from "../decode-text.ts"
+import { decodeText } from "../../core/base/decode-text.ts"
 import { withAbiFiles } from "./abi-files.ts"
 import { holdsOnlySchemas, isSchemaFile } from "./schema-files.ts"
 

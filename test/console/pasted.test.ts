@@ -1,5 +1,5 @@
 import { assert, it } from "vitest"
-import { readPasted, strayValues } from "../../server/console/app/pages/lists/pasted.ts"
+import { readPasted, readUploaded, strayValues } from "../../server/console/app/pages/lists/pasted.ts"
 
 const pastedValues = (text: string) => readPasted(text).values
 
@@ -27,6 +27,20 @@ it("reads a table as a seed file is read, and says what it skips", () => {
     assert.include(readPasted(text).errors[0], "several columns")
   }
   assert.include(readPasted("#1,0xa1\n#2,0xb2").notes[0], "numbered rows")
+})
+
+it("reads a file as spreadsheets save it, and refuses what they have damaged", async () => {
+  const read = (text: string, encoding?: BufferEncoding) => readUploaded(new Blob([Buffer.from(text, encoding)]))
+  for (const file of [
+    read("\ufeffaddress\r\n0xa1\r\n0xb2\r\n"),
+    read("\ufeffname\taddress\r\nA\t0xa1\r\nB\t0xb2", "utf16le"),
+    read('sep=;\nname;address\nJürgen;="0xa1"\nB;0xb2', "latin1"),
+  ])
+    assert.deepEqual((await file).values, ["0xa1", "0xb2"])
+  assert.deepEqual((await read("id\n1\n2")).values, ["1", "2"])
+  assert.match((await read("1\n1.23E+21")).errors.join(), /rounded.*line 2/)
+  assert.match((await read("PK\u0003\u0004")).errors.join(), /save it as CSV/)
+  assert.match((await read("")).errors.join(), /no values/)
 })
 
 it("finds other words among hex values", () => {

@@ -5,7 +5,7 @@ import { fileOf } from "../../../core/definitions/seeds/origins.ts"
 import type { PlacedMonitor } from "../../../core/services/setup/offers/existing.ts"
 import { type Names, newNames } from "../../../core/services/setup/offers/names.ts"
 import type { Subject } from "../../../core/services/setup/offers/offers.ts"
-import { decodeText, encodeLike } from "../../decode-text.ts"
+import { decodeText } from "../../../core/base/decode-text.ts"
 import { failed } from "../client/command-failed.ts"
 import { writeNewFiles } from "../new-files.ts"
 import type { ReadSeeds } from "../offline.ts"
@@ -13,6 +13,14 @@ import { refreshSchemas } from "../schema/write.ts"
 import { nameLines, withNames } from "./names.ts"
 import { section } from "./report.ts"
 import { stampedYaml } from "./stamp.ts"
+
+/** Encodes the new text of a file as its old bytes were. */
+const encodeLike = (old: Uint8Array, text: string): Uint8Array => {
+  const marked = `\uFEFF${text}`
+  if (old[0] === 0xff && old[1] === 0xfe) return Buffer.from(marked, "utf16le")
+  if (old[0] === 0xfe && old[1] === 0xff) return Buffer.from(marked, "utf16le").swap16()
+  return Buffer.from(old[0] === 0xef && old[1] === 0xbb ? marked : text)
+}
 
 interface Replacement {
   readonly location: string

@@ -2,7 +2,7 @@ import { Effect, FileSystem, Path } from "effect"
 import { seedProblem } from "../../../core/definitions/seeds/keys.ts"
 import { readSeedFiles, type Seed, sizeProblem } from "../../../core/definitions/seeds/read.ts"
 import { type Problem, problemText } from "../../../core/model/problem.ts"
-import { decodeText } from "../../decode-text.ts"
+import { decodeText } from "../../../core/base/decode-text.ts"
 import { withAbiFiles } from "../../seeds/abi-files.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 

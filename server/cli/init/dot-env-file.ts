@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process"
 import { Console, Effect, FileSystem } from "effect"
-import { decodeText } from "../../decode-text.ts"
+import { decodeText } from "../../../core/base/decode-text.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { parseDotEnv } from "../dot-env.ts"
 import { dotEnvFile, type Variable } from "../new-files.ts"

@@ -5,7 +5,7 @@ import { parse } from "../../../core/definitions/seeds/json.ts"
 import { problemText } from "../../../core/model/problem.ts"
 import { MAX_DEFINITION_BYTES, tooLarge } from "../../../core/model/resource.ts"
 import { problemsOfForeign } from "../../../core/plugin/config/decode-config.ts"
-import { decodeText } from "../../decode-text.ts"
+import { decodeText } from "../../../core/base/decode-text.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 
 const FOLDERS = ["networks", "triggers", "monitors"] as const

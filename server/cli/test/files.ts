@@ -4,7 +4,7 @@ import { Effect, FileSystem, type PlatformError } from "effect"
 import { readTestFile } from "../../../core/history/tests/file.ts"
 import { TESTS_FOLDER } from "../../../core/model/monitor-test.ts"
 import { MAX_DEFINITION_BYTES, tooLarge } from "../../../core/model/resource.ts"
-import { decodeText } from "../../decode-text.ts"
+import { decodeText } from "../../../core/base/decode-text.ts"
 
 /** Links can make a circle. */
 const MAX_DEPTH = 8

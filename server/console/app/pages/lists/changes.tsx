@@ -71,7 +71,7 @@ export const ChangeForm = ({ list }: { readonly list: List }) => {
   const hasValues = pasted.values.length > 0 && pasted.error === null
   const now = useNow()
   const isSinceWrong = since !== null && !(Date.parse(since) <= now)
-  const clear = () => (pasted.setText(""), setSince(null), setTried(false), change.reset())
+  const clear = () => (pasted.give(""), setSince(null), setTried(false), change.reset())
   const add = () => {
     setTried(true)
     if (!hasValues || isSinceWrong) return

@@ -1,5 +1,7 @@
+import { decodeText } from "../../../../../core/base/decode-text.ts"
 import { isHexOrAddress } from "../../../../../core/base/list-text/cells.ts"
 import { readListText } from "../../../../../core/base/list-text/read.ts"
+import type { Findings } from "../../../../../core/base/list-text/reading.ts"
 
 /** Without the quotes, spaces and invisible characters that come with a paste. */
 export const cleaned = (text: string): string =>
@@ -33,7 +35,7 @@ const enumerated = (text: string): ReadonlyArray<string> | null => {
   return values.every(isHexOrAddress) || !text.split(/\W+/).some(isHexOrAddress) ? values : null
 }
 
-interface Pasted {
+export interface Pasted {
   /** Each once. None if there are errors. */
   readonly values: ReadonlyArray<string>
   readonly errors: ReadonlyArray<string>
@@ -41,16 +43,39 @@ interface Pasted {
   readonly notes: ReadonlyArray<string>
 }
 
-/** Reads a paste like a list's seed file, except that one line may also enumerate several values. */
-export const readPasted = (text: string): Pasted => {
-  const listed = enumerated(text)
-  if (listed !== null) return { values: [...new Set(listed)], errors: [], notes: [] }
+const refused = (...errors: ReadonlyArray<string>): Pasted => ({ values: [], errors, notes: [] })
+
+const textsOf = ({ first, omitted }: Findings) => (omitted === 0 ? first : [...first, `and ${omitted} more`])
+
+const readAsSeed = (text: string): Pasted => {
   const { steps, result } = readListText(text)
   steps.forEach(() => {})
   const { values, errors, gaps, warnings, column } = result()
-  if (errors.first.length > 0) return { values: [], errors: errors.first, notes: [] }
+  if (errors.first.length > 0) return refused(...textsOf(errors))
   const ofTable = column === null ? [] : [`only column ${column} is read, which has the addresses`]
-  return { values: [...new Set(values.map(cleaned))], errors: [], notes: [...ofTable, ...warnings, ...gaps.first] }
+  return { values: [...new Set(values.map(cleaned))], errors: [], notes: [...ofTable, ...warnings, ...textsOf(gaps)] }
+}
+
+/** Reads a paste like a list's seed file, except that one line may also enumerate several values. */
+export const readPasted = (text: string): Pasted => {
+  const listed = enumerated(text)
+  return listed === null ? readAsSeed(text) : { values: [...new Set(listed)], errors: [], notes: [] }
+}
+
+const MAX_FILE_MB = 20
+
+/** The first bytes of a ZIP archive, such as .xlsx and .ods, and of .xls. */
+const WORKBOOKS = new Set(["80,75,3,4", "208,207,17,224"])
+
+/** Reads a file like a list's seed file. */
+export const readUploaded = async (file: Blob): Promise<Pasted> => {
+  if (file.size > MAX_FILE_MB * 1e6) return refused(`is larger than ${MAX_FILE_MB} MB; split it, or use a seed`)
+  const buffer = await file.arrayBuffer().catch(() => null)
+  if (buffer === null) return refused("could not be read; choose it again")
+  const bytes = new Uint8Array(buffer)
+  if (WORKBOOKS.has(bytes.subarray(0, 4).join())) return refused("is a workbook or an archive; save it as CSV")
+  const read = readAsSeed(decodeText(bytes))
+  return read.values.length + read.errors.length === 0 ? refused("has no values", ...read.notes) : read
 }
 
 /** The values that are neither hex nor addresses, if others are. They are probably mistakes. */
