@@ -5,6 +5,7 @@ import type { ListScope } from "../model/lists.ts"
 import { type Problem, under } from "../model/problem.ts"
 import type { GateExpressions } from "../rules/gates/observation.ts"
 import { type CompiledPredicate, compileMayMatch, compilePredicate } from "../rules/predicate/predicate.ts"
+import { changingKeyWarnings } from "./changing-key.ts"
 import { compileGate, type WrittenGate } from "./compile-gate.ts"
 
 /*
@@ -28,7 +29,10 @@ export const compileExpressions = ({ predicate, gate }: WrittenExpressions, shap
   return {
     predicate:
       test !== null && "problems" in test ? Result.fail(under("predicate", test.problems)) : Result.succeed(test),
-    gate: compileGate(gate ?? {}, shape),
+    gate: Result.map(compileGate(gate ?? {}, shape), (compiled) => ({
+      ...compiled,
+      warnings: [...compiled.warnings, ...changingKeyWarnings(gate ?? {}, predicate, shape)],
+    })),
   }
 }
 
@@ -36,11 +40,11 @@ export const compileExpressions = ({ predicate, gate }: WrittenExpressions, shap
 const shapesOf = oncePerObject(() => new SharedValues<EventShape>())
 
 /** The one shape, without lists, of all that equal this one. It lives as long as one of its users. */
-export const sharedShape = ({ fields, identity, hints, address }: EventShape, user: object): EventShape =>
+export const sharedShape = ({ fields, identity, hints, samples, address }: EventShape, user: object): EventShape =>
   // A copy, because the plugin may change its own objects.
   shapesOf(address).get(
-    [fields, identity, hints],
-    () => ({ ...JSON.parse(JSON.stringify({ fields, identity, hints })), address }),
+    [fields, identity, hints, samples],
+    () => ({ ...JSON.parse(JSON.stringify({ fields, identity, hints, samples })), address }),
     user,
   )
 

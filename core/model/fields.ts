@@ -110,6 +110,8 @@ export interface EventShape {
   readonly address: AddressFormat
   readonly listScope?: ListScope | undefined
   readonly hints?: FieldHints
+  /** Whether the events are repeated readings of a value. */
+  readonly samples?: boolean | undefined
 }
 
 export type Json = null | boolean | number | string | ReadonlyArray<Json> | { readonly [key: string]: Json }

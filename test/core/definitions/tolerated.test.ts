@@ -95,6 +95,34 @@ it.live("each with a gate that has by, or that has no alerts, is accepted", () =
   }),
 )
 
+it.live("an edge gate that is keyed by a changing value is accepted with a warning", () =>
+  Effect.gen(function* () {
+    const edge = (by: string) => wallets({ type: "edge", by })
+    const seeds = [{ kind: "monitor" as const, path: "m.json", text: JSON.stringify(edge("reads.gas")) }]
+    const { resources, log } = yield* start({ resources: { networks }, seeds })
+    assert.match(log, /monitor m: gate.by: .* never resolve; write "by": "key"/)
+
+    const single = { selector: { kind: "state", reads: { gas: { balance: each[0]!.key } } } }
+    const event = {
+      selector: { kind: "event", event: "event Debt(uint256 id, uint256 debt)" },
+      predicate: "args.debt > 1",
+    }
+    for (const [monitor, isWarned] of [
+      [edge("block.number"), true],
+      [edge("reads.gas / 10"), true],
+      [{ ...edge("reads.gas"), ...single }, true],
+      [{ ...edge("args.debt"), ...event }, true],
+      [{ ...edge("args.id"), ...event, predicate: "args.id > 0 && args.debt > 1" }, false],
+      [edge("key"), false],
+      [edge("'all'"), false],
+      [wallets({ type: "max_once", window: "1h", by: "reads.gas" }), false],
+    ] as const) {
+      const { warning } = yield* resources.putMonitor(monitor)
+      assert.strictEqual(String(warning).includes("never resolve"), isWarned, JSON.stringify(monitor))
+    }
+  }),
+)
+
 it.live("a sink's tolerated problem is refused only by the API, and its other problems everywhere", () =>
   Effect.gen(function* () {
     const at = (level: number) => ({ id: "s", module: "picky", config: { level } })
