@@ -137,7 +137,8 @@ export class Resources extends Context.Service<
       /** What a monitor would match in one primary (block), before its gate; nothing is stored or sent. */
       readonly testMonitor: (
         input: unknown,
-        primary: number,
+        /** By default the newest confirmed one. */
+        primary?: number,
       ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
       readonly recogniseNode: RecogniseNode
       /** The presets of all source plugins. */

@@ -1,4 +1,5 @@
 import { Effect, type Scope } from "effect"
+import { resolveRange } from "../../history/backtest/range.ts"
 import { scanPrimary } from "../../history/backtest/scan.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
@@ -18,12 +19,13 @@ import type { Backtests } from "./backtests.ts"
 export const testMonitor = Effect.fnUntraced(function* (
   backtests: Backtests,
   monitor: MonitorDefinition,
-  primary: number,
+  given: number | undefined,
 ): Effect.fn.Return<ReadonlyArray<MatchView>, Refused | NotFound | SourceError | StorageError, Storage | Scope.Scope> {
   const { network, monitors, source: build } = yield* backtests.prepare([monitor], "tested")
   const { active } = monitors[0]!
   const start = (yield* (yield* Storage).pipeline(network.id))?.start ?? null
   const source = yield* build
+  const primary = given ?? (yield* resolveRange(source, { last: 1 }, null)).to
   const begun = start === null ? {} : { start }
   const batches = yield* scanPrimary(source, network.id, primary, interestOf(active), { sampleEnd: true, ...begun })
   const skipped = batches.flatMap((batch) => batch.skipped ?? [])

@@ -145,10 +145,14 @@ builder.queryFields((t) => ({
       "What a monitor would match in one block, before its gate. It need not exist; nothing is stored or sent.",
     args: {
       input: t.arg({ type: MonitorInput, description: "The monitor to try." }),
-      block: t.arg({ type: "BigInt", description: "The block's number." }),
+      block: t.arg({
+        type: "BigInt",
+        required: false,
+        description: "The block's number; by default the newest confirmed.",
+      }),
     },
     resolve: async (_, { input, block }, context) => {
-      const primary = blockNumber("block", block)
+      const primary = block == null ? undefined : blockNumber("block", block)
       await readPage(context, guardPluginArguments(context.caller, { monitor: toDefinition(input) }))
       return [
         ...(await readPage(

@@ -1,4 +1,5 @@
 import { Effect, Schema } from "effect"
+import { readMonitorYaml } from "../../../core/definitions/seeds/monitor-yaml.ts"
 import { isTextTooDeep } from "../../../core/model/nesting.ts"
 import type { Problem } from "../../../core/model/problem.ts"
 import type { Match } from "../../../core/model/sink-event.ts"
@@ -7,7 +8,7 @@ import { countRecent } from "../../../core/services/setup/recent-counts.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
-import { MAX_PAGE, requireCount, toDefinition } from "../input.ts"
+import { MAX_PAGE, requireCount, toDefinition, toMonitorInput } from "../input.ts"
 import { readPage, run } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { MessageType } from "./message.ts"
@@ -28,7 +29,18 @@ const ProblemType = builder.objectRef<Problem>("Problem").implement({
   }),
 })
 
-const CheckType = builder.objectRef<{ problems: ReadonlyArray<Problem>; warning: string | null }>("MonitorCheck")
+interface Check {
+  readonly problems: ReadonlyArray<Problem>
+  readonly warning: string | null
+}
+
+const check = (definition: unknown) =>
+  Resources.use((resources) => resources.putMonitor(definition, { validateOnly: true })).pipe(
+    Effect.map(({ warning }): Check => ({ problems: [], warning })),
+    Effect.catchTag("Refused", ({ problems }) => Effect.succeed<Check>({ problems, warning: null })),
+  )
+
+const CheckType = builder.objectRef<Check>("MonitorCheck")
 
 CheckType.implement({
   description: "What `putMonitor` would say.",
@@ -37,6 +49,34 @@ CheckType.implement({
     warning: t.exposeString("warning", { nullable: true, description: "A probable mistake in a valid monitor." }),
   }),
 })
+
+interface Parsed extends Pick<Check, "problems"> {
+  readonly input: unknown
+}
+
+const ParsedType = builder.objectRef<Parsed>("ParsedMonitor").implement({
+  description: "A monitor that was written in YAML.",
+  fields: (t) => ({
+    input: t.field({
+      type: "JSON",
+      nullable: true,
+      description: "Its definition as a `MonitorInput`; null if it has problems.",
+      resolve: ({ input }) => input,
+    }),
+    problems: t.expose("problems", { type: [ProblemType], description: "Their messages name the line and column." }),
+  }),
+})
+
+const parse = (text: string) =>
+  readMonitorYaml(text).pipe(
+    Effect.flatMap(({ input, locate }) =>
+      Effect.map(check(input), ({ problems }): Parsed => ({
+        input: problems.length === 0 ? toMonitorInput(input) : null,
+        problems: locate(problems),
+      })),
+    ),
+    Effect.catchTag("Refused", ({ problems }) => Effect.succeed<Parsed>({ input: null, problems })),
+  )
 
 const PreviewType = builder.objectRef<MessagePreview>("MessagePreview").implement({
   description: "A message as a monitor would word it.",
@@ -92,14 +132,14 @@ builder.queryFields((t) => ({
     type: CheckType,
     description: "Checks a monitor as `putMonitor` would, but not its `ifRevision`. It contacts no node.",
     args: { input: t.arg({ type: MonitorInput, description: "The monitor to check." }) },
-    resolve: (_, { input }, context) =>
-      readPage(
-        context,
-        Resources.use((resources) => resources.putMonitor(toDefinition(input), { validateOnly: true })).pipe(
-          Effect.map(({ warning }) => ({ problems: [], warning })),
-          Effect.catchTag("Refused", ({ problems }) => Effect.succeed({ problems, warning: null })),
-        ),
-      ),
+    resolve: (_, { input }, context) => readPage(context, check(toDefinition(input))),
+  }),
+  parseMonitorYaml: t.field({
+    extensions: needs("admin"),
+    type: ParsedType,
+    description: "Reads a monitor as a seed file is read, and checks it as `checkMonitor` does.",
+    args: { text: t.arg.string({ description: "One monitor in YAML, as `monitorSeedYaml` writes it." }) },
+    resolve: (_, { text }, context) => readPage(context, parse(text)),
   }),
   previewMessage: t.field({
     extensions: needs("admin"),

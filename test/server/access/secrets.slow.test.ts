@@ -176,7 +176,10 @@ const monitor = (selector: object, network = "x") => ({ id: "tried", network, se
 
 /** Arguments that are valid, where the sampled ones are not. */
 const VALID: Readonly<Record<string, Record<string, unknown>>> = {
-  testMonitor: { input: { ...monitor(EVENTS), gate: { type: "SUM", of: "args.value", above: "1", window: "1h" } } },
+  testMonitor: {
+    block: "1",
+    input: { ...monitor(EVENTS), gate: { type: "SUM", of: "args.value", above: "1", window: "1h" } },
+  },
   backtest: { input: monitor(EVENTS), from: "1", to: "1" },
   monitorSeedYaml: { input: monitor(EVENTS) },
   describeSelector: { selector: EVENTS },

@@ -1,0 +1,42 @@
+import { Effect } from "effect"
+import type { Problem } from "../../model/problem.ts"
+import { Refused } from "../error.ts"
+import { seedProblem } from "./keys.ts"
+import { readSeedFiles, type Seed } from "./read.ts"
+
+const FILE = "monitor.yaml"
+
+const withoutFile = (problem: Problem): Problem => ({ ...problem, path: problem.path.slice(FILE.length + 1) })
+
+/** The place within an expression would be taken for one in the text. */
+const withoutPlace = ({ path, message }: Problem): Problem => ({
+  path,
+  message: message.replace(/^line \d+, column \d+: /, ""),
+})
+
+const refuse = (problems: ReadonlyArray<Problem>) => new Refused({ resource: "monitor", problems })
+
+/** Reads the text of one monitor as a seed file is read. `locate` adds the line and column to later problems. */
+export const readMonitorYaml = Effect.fnUntraced(function* (
+  text: string,
+): Effect.fn.Return<Pick<Seed, "input" | "locate">, Refused> {
+  const { seeds, problems, warnings } = yield* readSeedFiles([{ kind: "monitor", path: FILE, text }], {
+    isStrict: true,
+  })
+  const [seed, second] = seeds
+  if (second !== undefined) {
+    const located = second.locate([{ path: "", message: "a second monitor begins here; keep only one" }])
+    return yield* refuse(located.map(({ message }) => ({ path: "", message })))
+  }
+  if (problems.length > 0) return yield* refuse(problems.map(withoutFile))
+  if (seed === undefined)
+    return yield* refuse([{ path: "", message: "expected a monitor with the keys id, network and selector" }])
+  // Such as a condition that is lost to a comment. A seed file is only warned, as earlier releases ran it.
+  if (warnings.length > 0)
+    return yield* refuse(warnings.map((warning) => ({ path: "", message: warning.replace(`${FILE}: `, "") })))
+  return {
+    input: seed.input,
+    locate: (found) =>
+      seed.locate(found.map((problem) => seedProblem("monitor", withoutPlace(problem)))).map(withoutFile),
+  }
+})
