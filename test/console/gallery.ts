@@ -37,6 +37,8 @@ const STATES: ReadonlyArray<View> = [
   ["silence-key", paths.newSilence({ monitor: "keeper", key: HOLDERS[1] })],
   ["matches-refused", paths.matches({ search: "0x7099…79C8" })],
   ["matches-download", paths.matches({ monitor: "keeper" }), "Download"],
+  ["monitor-reads", paths.editMonitor("keeper"), "Add a read"],
+  ["monitor-yaml", paths.duplicateMonitor("keeper"), "Edit as YAML"],
 ]
 
 const viewsOf = async (world: string, app: TestConsole): Promise<ReadonlyArray<View>> => {
@@ -54,7 +56,7 @@ const viewsOf = async (world: string, app: TestConsole): Promise<ReadonlyArray<V
   }
   const { transaction: _, ...simple } = paths
   return Object.entries(simple).map(([name, path]) => {
-    const id = takesId(path) ? (ids[name.replace("edit", "").toLowerCase()] ?? "missing") : undefined
+    const id = takesId(path) ? (ids[name.replace(/edit|duplicate/, "").toLowerCase()] ?? "missing") : undefined
     return [name, path(id as never)]
   })
 }
@@ -103,7 +105,10 @@ const visit = async (world: string, app: TestConsole, only?: ReadonlyArray<View>
     const some = views.slice(first, first + PER_SHEET)
     for (const { name, path, button } of some) {
       await page.goto(`${app.consoleUrl}#${path}`)
-      if (button !== undefined) await page.getByRole("button", { name: button }).first().click()
+      await settled(page)
+      // The empty world has no monitor to edit.
+      const opener = page.getByRole("button", { name: button ?? "" }).first()
+      if (button !== undefined && (world !== "empty" || (await opener.isVisible()))) await opener.click()
       const problems = [...(await photograph(page, name)), ...app.takeTroubles()]
       await page.keyboard.press("Escape")
       if (problems.length > 0) process.exitCode = 1

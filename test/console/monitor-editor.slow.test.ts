@@ -169,11 +169,15 @@ describe("the monitor editor", () => {
     await page.getByLabel(`${label}: name 1`).fill(name)
     return group(page, `${label}: value 1`)
   }
-  const addRead = async (page: Page, kind: string, address: string) => {
-    const read = await addRow(page, "Reads", "x")
-    await unfold(read)
-    await read.getByLabel(kind, { exact: true }).fill(address)
+  const startRead = async (page: Page, kind: string, name: string) => {
+    await page.getByRole("button", { name: "Add a read" }).press("Enter")
+    const read = group(page, "Read 1")
+    await read.getByLabel("What to read").selectOption(kind)
+    await read.getByLabel("Name").fill(name)
+    return read
   }
+  const addRead = async (page: Page, kind: string, address: string) =>
+    (await startRead(page, kind, "x")).getByLabel("Account").fill(address)
   const OWNERS = "function getOwners() view returns (address[])"
   for (const { kind, selector, write } of [
     {
@@ -181,7 +185,7 @@ describe("the monitor editor", () => {
       selector: { event: TRANSFER, reads: { x: { code: "$args.to" } }, logs: { paid: { event: TRANSFER } } },
       write: async (page: Page) => {
         await page.getByLabel("Events", { exact: true }).fill(TRANSFER)
-        await addRead(page, "Code", "$args.to")
+        await addRead(page, "code", "$args.to")
         await (await addRow(page, "Logs", "paid")).getByRole("textbox", { name: "Event" }).fill(TRANSFER)
       },
     },
@@ -191,7 +195,7 @@ describe("the monitor editor", () => {
       write: async (page: Page) => {
         await page.getByLabel("Depth").selectOption({ label: "any" })
         await page.getByRole("textbox", { name: "Involves" }).fill(ACCOUNT)
-        await addRead(page, "Nonce", "$to")
+        await addRead(page, "nonce", "$to")
       },
     },
     {
@@ -204,11 +208,13 @@ describe("the monitor editor", () => {
       write: async (page: Page) => {
         await page.getByRole("textbox", { name: "Address", exact: true }).fill(ACCOUNT)
         await page.getByLabel("Functions", { exact: true }).fill(OWNERS)
-        const read = await addRow(page, "Reads", "usd")
-        await unfold(read)
+        const read = await startRead(page, "plugin", "usd")
         await read.getByLabel("Plugin", { exact: true }).selectOption({ label: "worth" })
         await shows(page, WORTH)
-        await read.getByRole("textbox", { name: "Arguments" }).fill(`${ACCOUNT}\n1000000000000000000001`)
+        await read.getByLabel("token (address)").fill(ACCOUNT)
+        await read.getByLabel("amount (uint256)").fill("1000000000000000000001")
+        await read.getByRole("button", { name: "Read now" }).click()
+        await shows(page, "1,000,000,000,000,000,000,001")
       },
     },
     {
@@ -216,12 +222,11 @@ describe("the monitor editor", () => {
       selector: { ago: "1h", each: { address: ACCOUNT, function: OWNERS }, reads: { x: { balance: "$key" } } },
       write: async (page: Page) => {
         await page.getByLabel("Ago", { exact: true }).fill("1h")
-        await page.getByLabel("Each: form").selectOption({ label: "List, factory or function" })
+        await page.getByLabel("Each: form").selectOption({ label: "Result of a function" })
         const each = group(page, "Each")
-        await unfold(each)
         await each.getByRole("textbox", { name: "Address" }).last().fill(ACCOUNT)
         await each.getByRole("textbox", { name: "Function" }).fill(OWNERS)
-        await addRead(page, "Balance", "$key")
+        await addRead(page, "balance", "$key")
       },
     },
   ])

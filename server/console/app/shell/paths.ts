@@ -19,6 +19,7 @@ export const paths = {
   /** `transaction` asks why that did not fire. */
   monitor: item("/monitors"),
   editMonitor: item("/monitors", "/edit"),
+  duplicateMonitor: item("/monitors", "/duplicate"),
   /** `network`, `address`, `sink` */
   newMonitor: view("/new-monitor"),
   /** `search`, `network` */

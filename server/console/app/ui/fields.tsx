@@ -18,7 +18,7 @@ interface FieldProps {
 }
 
 /** Moves the focus to a field that is marked `data-unreadable`, and says whether there is one. */
-const focusUnreadable = (form: HTMLFormElement): boolean => {
+export const focusUnreadable = (form: HTMLFormElement): boolean => {
   const field = form.querySelector<HTMLElement>("[data-unreadable] :is(input, textarea)")
   for (const fold of form.querySelectorAll("details")) fold.open ||= fold.contains(field)
   field?.focus()

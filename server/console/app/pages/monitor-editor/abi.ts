@@ -43,7 +43,7 @@ const itemsOf = (abi: unknown): ReadonlyArray<unknown> => {
 
 const onlyReads = (item: unknown): boolean =>
   isItem(item)
-    ? ["view", "pure"].includes(String(item["stateMutability"]))
+    ? ["view", "pure"].includes(String(item["stateMutability"])) || item["constant"] === true
     : /\b(view|pure)\b[^)]*(\(|$)/.test(`${item}`)
 
 /** The events of an ABI, or the functions that change state. Null if it is broken JSON. */
@@ -54,4 +54,39 @@ export const signaturesIn = (abi: unknown, kind: ItemKind): ReadonlyArray<string
   } catch {
     return null
   }
+}
+
+/** The signature of a function with its results, which a read needs. */
+export const viewSignatureOf = (item: unknown): string =>
+  isItem(item)
+    ? `${signatureOf(item)}${onlyReads(item) ? " view" : ""} returns (${parametersText(item["outputs"])})`
+    : String(item)
+
+/** The functions of an ABI that only read, and return something. */
+export const viewsIn = (abi: unknown): ReadonlyArray<string> => {
+  try {
+    const views = itemsOf(abi)
+      .filter(onlyReads)
+      .map((item) => viewSignatureOf(item).replace(/\s*[;{]$/, ""))
+    return [...new Set(views.filter((signature) => /^function .*\breturns ?\((?!\))/.test(signature)))].toSorted()
+  } catch {
+    return []
+  }
+}
+
+export const nameOf = (signature: string): string => /([\w$]+)\s*\(/.exec(signature)?.[1] ?? ""
+
+/** The inputs of a signature, also of one that is not finished. */
+export const parametersOf = (signature: string): ReadonlyArray<{ readonly type: string; readonly name: string }> => {
+  const parts = [""]
+  let depth = 0
+  for (const character of signature.replace(/^[^(]*\(?/, "")) {
+    depth += Number(character === "(") - Number(character === ")")
+    if (depth < 0) break
+    parts.push(character === "," && depth === 0 ? "" : parts.pop() + character)
+  }
+  return parts.flatMap((part) => {
+    const [, type, name = ""] = /^\s*(.*[\])]|\w+)(?:\s+(?:memory|calldata|payable)\b)*\s*([\w$]*)/s.exec(part) ?? []
+    return type === undefined ? [] : { type, name }
+  })
 }

@@ -3,7 +3,7 @@ import { defaultKeymap, history, historyKeymap } from "@codemirror/commands"
 import { syntaxHighlighting } from "@codemirror/language"
 import { setDiagnostics } from "@codemirror/lint"
 import { Compartment } from "@codemirror/state"
-import { EditorView, keymap, placeholder } from "@codemirror/view"
+import { EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view"
 import { useEffect, useEffectEvent, useRef } from "react"
 import type { Problem } from "../../api/request.ts"
 import { cel, complete, type Vocabulary } from "./cel.ts"
@@ -15,6 +15,8 @@ export interface CodeEditorProps {
   readonly value: string
   readonly onChange: (value: string) => void
   readonly example: string
+  /** A whole document with numbered lines, instead of an expression. */
+  readonly isDocument?: boolean
   readonly vocabulary: Vocabulary | undefined
   readonly problems: ReadonlyArray<Problem>
   /** Whether the problems are those of this text. */
@@ -30,7 +32,16 @@ const suggestion = new Compartment()
 const classes = syntaxHighlighting({ style: ([tag]) => `editor-token-${tag}` })
 
 /** Tab is not bound, so it leaves the editor. */
-export default function CodeEditor({ id, value, onChange, example, vocabulary, problems, isChecked }: CodeEditorProps) {
+export default function CodeEditor({
+  id,
+  value,
+  onChange,
+  example,
+  isDocument,
+  vocabulary,
+  problems,
+  isChecked,
+}: CodeEditorProps) {
   const parent = useRef<HTMLDivElement>(null)
   const view = useRef<EditorView>(null)
   const report = useEffectEvent(onChange)
@@ -52,7 +63,7 @@ export default function CodeEditor({ id, value, onChange, example, vocabulary, p
             tabindex: "0",
           }),
           validity.of([]),
-          cel,
+          isDocument ? lineNumbers() : cel,
           classes,
           history(),
           keymap.of([...defaultKeymap, ...historyKeymap]),
@@ -67,7 +78,7 @@ export default function CodeEditor({ id, value, onChange, example, vocabulary, p
     return () => view.current?.destroy()
   }, [])
   useEffect(() => {
-    view.current!.dispatch({ effects: suggestion.reconfigure(placeholder(`e.g. ${example}`)) })
+    view.current!.dispatch({ effects: suggestion.reconfigure(example === "" ? [] : placeholder(`e.g. ${example}`)) })
   }, [example])
 
   const marks = isChecked ? JSON.stringify(problems) : null
@@ -81,7 +92,7 @@ export default function CodeEditor({ id, value, onChange, example, vocabulary, p
       severity: "error" as const,
       message,
     }))
-    view.current!.dispatch(setDiagnostics(state, diagnostics), {
+    view.current!.dispatch(setDiagnostics(state, isDocument ? [] : diagnostics), {
       effects: validity.reconfigure(EditorView.contentAttributes.of({ "aria-invalid": `${problems.length > 0}` })),
     })
   })

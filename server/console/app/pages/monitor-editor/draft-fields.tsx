@@ -48,7 +48,7 @@ export const DraftFields = ({ sources, draft, input, isStored, onChange, problem
   const [described] = usePaused({ network, selector }, 300)
   // Why a selector cannot be described shows at its fields.
   const vocabulary = useApi(DESCRIBE, described).data?.describeSelector as Vocabulary | undefined
-  const examples = examplesFor(vocabulary)
+  const examples = examplesFor(vocabulary, selector)
   const bind = <Key extends "title" | "severity" | "labels" | "message" | "predicate">(key: Key) => ({
     value: draft[key],
     onChange: (value: Draft[Key]) => onChange({ [key]: value }),

@@ -36,6 +36,8 @@ export interface Draft {
   readonly gate: GateDraft
   readonly sinks: ReadonlyArray<string>
   readonly enabled: boolean
+  /** While it is edited as YAML: the text, which stands for all the above, and what that was at first. */
+  readonly yaml: { readonly text: string; readonly first: string } | null
 }
 
 const labelsText = (labels: unknown): string =>
@@ -71,6 +73,7 @@ export const draftOf = (base: MonitorInput): Draft => ({
   gate: base.gate == null ? { type: "" } : gateDraftOf(base.gate),
   sinks: base.sinks ?? [],
   enabled: base.enabled ?? true,
+  yaml: null,
 })
 
 export const idOf = ({ id, title }: Draft): string =>
@@ -179,3 +182,7 @@ export const addressOf = ({ address }: Selector): string | undefined => {
   const [first] = [address].flat()
   return typeof first === "string" && /^0x[\da-f]{40}$/i.test(first) ? first : undefined
 }
+
+/** Some keys of an object, or all, without those that are undefined. */
+export const pick = <A>(object: Readonly<Record<string, A>>, isPicked: (key: string) => boolean = () => true) =>
+  Object.fromEntries(Object.entries(object).filter(([key, value]) => value !== undefined && isPicked(key)))

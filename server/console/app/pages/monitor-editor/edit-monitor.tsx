@@ -12,7 +12,7 @@ import type { MonitorInput } from "./draft.ts"
 import { Editor } from "./editor.tsx"
 import { SOURCES } from "./sources.ts"
 
-const MONITOR = graphql(`
+export const MONITOR = graphql(`
   query MonitorToEdit($id: ID!) {
     monitor(id: $id) {
       input
@@ -22,18 +22,18 @@ const MONITOR = graphql(`
   }
 `)
 
+export const NoMonitor = () => (
+  <Empty title="There is no such monitor">
+    It may have been deleted. <Link href={paths.monitors()}>See all monitors</Link>
+  </Empty>
+)
+
 const Stored = ({ id, monitor }: { readonly id: string } & ResultOf<typeof MONITOR>) => {
   const sources = useApi(SOURCES, {}, { once: true })
   // The draft outlasts a deletion, so that it can still be copied.
   const [last, setLast] = useState(monitor)
   if (monitor !== null && monitor !== last) setLast(monitor)
-  if (last === null) {
-    return (
-      <Empty title="There is no such monitor">
-        It may have been deleted. <Link href={paths.monitors()}>See all monitors</Link>
-      </Empty>
-    )
-  }
+  if (last === null) return <NoMonitor />
   const initial = { ...(last.input as MonitorInput), ifRevision: last.revision }
   return (
     <>

@@ -2,23 +2,25 @@ import { useState } from "react"
 import { useLocation } from "wouter"
 import { graphql } from "../../api/graphql.ts"
 import { useApi, useChange } from "../../api/queries.ts"
-import { ApiError, type Problem } from "../../api/request.ts"
+import { ApiError, type Problem, request } from "../../api/request.ts"
 import { paths } from "../../shell/paths.ts"
 import { Button } from "../../ui/button.tsx"
 import { ConfirmButton } from "../../ui/dialog.tsx"
 import { NEW, problemsOf, Refusal, SeedDialog } from "../../ui/editing.tsx"
-import { Form } from "../../ui/fields.tsx"
+import { focusUnreadable, Form } from "../../ui/fields.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { toast } from "../../ui/toast.tsx"
 import { BacktestSection } from "./backtest.tsx"
 import { forTrying, isTyped, useCheck } from "./check.ts"
 import { DraftFields, FIELDS } from "./draft-fields.tsx"
 import { type Draft, draftOf, inputOf, matchingOf, type MonitorInput, revisionOf } from "./draft.ts"
+import { ExpressionField, Expressions } from "./expression-field.tsx"
 import { useKeptDraft } from "./kept-draft.ts"
 import { PreviewSection } from "./preview.tsx"
 import { useBacktest } from "./run-backtest.ts"
 import type { Sources } from "./sources.ts"
 import { staleNumbers } from "./stale-numbers.ts"
+import { readDraft, useWritten } from "./yaml.ts"
 import "./editor.css"
 
 export const SAVE = graphql(`
@@ -54,7 +56,8 @@ interface Props {
 export const Editor = ({ sources, name, initial }: Props) => {
   const [, navigate] = useLocation()
   const { draft, start, isRestored, change, forget, startAgain } = useKeptDraft(name, () => draftOf(initial))
-  const { input, problems: unreadable } = inputOf(draft)
+  const { input, problems: unreadable } = useWritten(draft)
+  const { yaml } = draft
   const { ifRevision = NEW } = draft.base
   const isStored = ifRevision !== NEW
   const check = useCheck(input)
@@ -62,7 +65,7 @@ export const Editor = ({ sources, name, initial }: Props) => {
   const backtests = useBacktest()
   const [isUsed, setUsed] = useState(isStored)
   const [refused, setRefused] = useState<ApiError | null>(null)
-  const [isSeedOpen, setSeedOpen] = useState(false)
+  const [copied, setCopied] = useState<MonitorInput>()
 
   const checked = check.problems.filter(({ path }) => !unreadable.some((problem) => problem.path === path))
   const live = [...unreadable, ...checked.filter((problem) => isUsed || isTyped(input, problem))]
@@ -71,14 +74,28 @@ export const Editor = ({ sources, name, initial }: Props) => {
   const restart = () => (setRefused(null), startAgain())
 
   /** Runs a step, unless the API could not be told all of the draft. */
-  const attempt = (step: () => void, problems = input.id === "" ? [...unreadable, NO_ID] : unreadable) => {
+  const attempt = (step: (written: MonitorInput) => unknown, { needsId = true } = {}) => {
     setUsed(true)
-    setRefused(problems.length > 0 ? refusal(problems) : null)
-    if (problems.length === 0) step()
+    readDraft(draft)
+      .then((written) => {
+        const problems = needsId && written.input.id === "" ? [...written.problems, NO_ID] : written.problems
+        setRefused(problems.length > 0 ? refusal(problems) : null)
+        return problems.length === 0 && step(written.input)
+      })
+      .catch(setRefused)
   }
-  const submit = () =>
+  const toYaml = async (written: MonitorInput) => {
+    const { seedYaml } = await request(SEED, { input: { ...written, id: forTrying(written).id } })
+    edit({ yaml: { text: seedYaml, first: seedYaml } })
+  }
+  const switchView = () => {
+    if (yaml === null) attempt(toYaml, { needsId: false })
+    else if (yaml.text === yaml.first) edit({ yaml: null })
+    else attempt((written) => edit(draftOf(written)))
+  }
+  const submit = (written: MonitorInput) =>
     save.mutate(
-      { input: { ...input, ifRevision } },
+      { input: { ...written, ifRevision } },
       {
         onError: setRefused,
         onSuccess: ({ putMonitor: { id } }) => {
@@ -89,8 +106,8 @@ export const Editor = ({ sources, name, initial }: Props) => {
       },
     )
 
-  const isRematched = isStored && revisionOf(input) !== revisionOf(inputOf(draftOf(draft.base)).input)
-  const stale = staleNumbers(draft.base, input)
+  const isRematched = isStored && revisionOf(input) !== revisionOf(inputOf(draftOf(initial)).input)
+  const stale = staleNumbers(initial, input)
   const isOutdated = backtests.backtest !== undefined && matchingOf(backtests.backtest.input) !== matchingOf(input)
   const discard = (
     <ConfirmButton label="Discard the draft" question="Discard the draft?" onConfirm={async () => restart()}>
@@ -111,19 +128,38 @@ export const Editor = ({ sources, name, initial }: Props) => {
       )}
       <Form onSubmit={() => save.isPending || attempt(submit)}>
         <div className="editor-main">
-          <DraftFields
-            key={start}
-            {...{ sources, draft, input, isStored }}
-            onChange={edit}
-            problems={[...live, ...ofRefusal]}
-            isChecked={check.isCurrent || refused !== null}
-          />
+          <div className="editor-view">
+            <Button onPress={({ target }) => focusUnreadable(target.closest("form")!) || switchView()}>
+              {yaml === null ? "Edit as YAML" : "Edit in the form"}
+            </Button>
+          </div>
+          {yaml !== null ? (
+            <Expressions value={{ vocabulary: undefined, problems: [...live, ...ofRefusal], isChecked: true }}>
+              <ExpressionField
+                path="yaml"
+                label="Definition in YAML"
+                description="As in a seed file. Comments are not saved."
+                example=""
+                isDocument
+                value={yaml.text}
+                onChange={(text) => edit({ yaml: { ...yaml, text } })}
+              />
+            </Expressions>
+          ) : (
+            <DraftFields
+              key={start}
+              {...{ sources, draft, input, isStored }}
+              onChange={edit}
+              problems={[...live, ...ofRefusal]}
+              isChecked={check.isCurrent || refused !== null}
+            />
+          )}
         </div>
         <div className="editor-side">
           <BacktestSection
             backtest={backtests.backtest}
             isOutdated={isOutdated}
-            onStart={(range) => attempt(() => backtests.start(forTrying(input), range), unreadable)}
+            onStart={(range) => attempt((written) => backtests.start(forTrying(written), range), { needsId: false })}
             onCancel={backtests.cancel}
           />
           <PreviewSection backtest={backtests.backtest} valid={check.valid} />
@@ -148,19 +184,20 @@ export const Editor = ({ sources, name, initial }: Props) => {
           {isRematched && (
             <Notice tone="neutral" title="This edit changes what the monitor matches">
               It holds from the next block, and earlier matches stay.
-              {draft.base.gate && " The gate starts again: held hits are dropped, and open alerts resolve."}
+              {initial.gate && " The gate starts again: held hits are dropped, and open alerts resolve."}
             </Notice>
           )}
-          <Refusal error={refused} fields={FIELDS} onReload={restart} />
+          <Refusal error={refused} fields={yaml === null ? FIELDS : ["yaml"]} onReload={restart} />
           <div className="row">
             <Button type="submit" variant="primary" isPending={save.isPending}>
               {isStored ? "Save" : "Create monitor"}
             </Button>
-            <Button onPress={() => attempt(() => setSeedOpen(true))}>Copy YAML</Button>
+            <Button onPress={() => attempt(setCopied)}>Copy YAML</Button>
+            {yaml !== null && !isRestored && discard}
           </div>
         </div>
       </Form>
-      {isSeedOpen && <DraftSeed input={input} onClose={() => setSeedOpen(false)} />}
+      {copied && <DraftSeed input={copied} onClose={() => setCopied(undefined)} />}
     </div>
   )
 }

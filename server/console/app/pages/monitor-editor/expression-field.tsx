@@ -11,13 +11,13 @@ export const Expressions = createContext<Pick<CodeEditorProps, "vocabulary" | "p
   isChecked: false,
 })
 
-interface Props extends Pick<CodeEditorProps, "value" | "onChange" | "example"> {
+interface Props extends Pick<CodeEditorProps, "value" | "onChange" | "example" | "isDocument"> {
   readonly path: Problem["path"]
   readonly label: string
   readonly description: string
 }
 
-/** A CEL expression, with completion and with its problems under the wrong words. */
+/** A CEL expression, with completion and with its problems under the wrong words, or a document. */
 export const ExpressionField = ({ path, label, description, ...props }: Props) => {
   const id = useId()
   const shared = use(Expressions)

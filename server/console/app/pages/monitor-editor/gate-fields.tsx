@@ -15,6 +15,11 @@ const TYPES: Readonly<Record<GateType | "", readonly [label: string, description
   ABSENCE: ["Absence: nothing happens", "An alert fires when no hit came for the window, and resolves at the next."],
 }
 
+const edgeKeyHint = (example: string): string =>
+  example === ""
+    ? "Leave it empty for one alert. With members under “Each”, write key."
+    : `Each of its values has its own alert. Write what the alert is about, such as ${example}, and no value that changes.`
+
 interface Props {
   readonly gate: GateDraft
   readonly onChange: (gate: GateDraft) => void
@@ -45,7 +50,7 @@ export const GateFields = ({ gate, onChange, examples, lists, problems }: Props)
     repeatWhen: expression(
       "repeatWhen",
       "Update when",
-      "reads.gas * 2 <= previous.gas",
+      "reads.gas * 2 <= previous.reads.gas",
       "Optional. Such a hit is reported although its alert already fires.",
     ),
     distinct: expression(
@@ -54,7 +59,12 @@ export const GateFields = ({ gate, onChange, examples, lists, problems }: Props)
       examples.distinct,
       "Optional. Hits with the same value count as one.",
     ),
-    by: expression("by", "Separately by", examples.by, "Optional. Each of its values is treated on its own."),
+    by: expression(
+      "by",
+      "Separately by",
+      examples.by,
+      gate.type === "EDGE" ? edgeKeyHint(examples.by) : "Optional. Each of its values is treated on its own.",
+    ),
     resolves: expression("resolves", "Resolves when", "reads.gas >= ether('1')", "Optional, for a value that hovers."),
     opens: expression("opens", "Starts when", "name == 'Started'", "Optional. Only such an event starts the clock."),
     keys: (

@@ -1,18 +1,17 @@
 import { Fragment, useState } from "react"
 import type { Problem } from "../../api/request.ts"
 import { Select } from "../../ui/fields.tsx"
-import { errorAt, isAt } from "../../ui/problems.ts"
+import { errorAt, isAt, problemsUnder } from "../../ui/problems.ts"
 import { SchemaFields } from "../../ui/schema-form/schema-fields.tsx"
 import { type JsonSchema, labelOf } from "../../ui/schema-form/schema.ts"
-import { addressOf, type Selector } from "./draft.ts"
+import { addressOf, pick, type Selector } from "./draft.ts"
+import { membersSchema } from "./reads/members.ts"
+import { ReadsField } from "./reads/reads-field.tsx"
 import { SignaturesField } from "./signatures-field.tsx"
 import { kindsOf } from "./sources.ts"
 
 /** The optional keys that are not folded away. */
 const COMMON = ["address", "from", "to", "min_value", "every", "include"]
-
-const pick = <A,>(object: Readonly<Record<string, A>>, isPicked: (key: string) => boolean) =>
-  Object.fromEntries(Object.entries(object).filter(([key, value]) => value !== undefined && isPicked(key)))
 
 interface Props {
   readonly schema: JsonSchema | null
@@ -25,23 +24,48 @@ interface Props {
 }
 
 const KindFields = ({ schema, value, onChange, problems, ...props }: Props & { readonly schema: JsonSchema }) => {
-  const { properties = {} } = schema
+  const { reads, each } = schema.properties ?? {}
+  const read = reads?.additionalProperties || {}
+  // Another plugin may mean something else by `reads`.
+  const hasReads = ["function", "plugin", "storage", "decimals", "unit"].every((key) => read.properties?.[key])
+  const isState = hasReads && schema.required?.includes("reads") === true
+  const properties = { ...schema.properties, ...(isState && each && { each: membersSchema(each) }) }
   // New monitors get their signatures ticked in an ABI, and store only those.
   const [hasAbi] = useState("abi" in value)
   const item = (["event", "function"] as const).find((key) => key in properties && "abi" in properties)
-  if (item === undefined) return <SchemaFields {...{ schema, value, onChange, problems }} common={COMMON} />
+  if (item === undefined && !hasReads)
+    return <SchemaFields {...{ schema, value, onChange, problems }} common={COMMON} />
   const part = (isShown: (key: string) => boolean) => {
     const isOwn = (key: string) => key === "kind" || isShown(key)
     return (
       <SchemaFields
         schema={{ ...schema, properties: pick(properties, isOwn) }}
-        common={COMMON}
+        common={isState ? ["every", "each"] : COMMON}
         value={pick(value, isOwn)}
         onChange={(own) => onChange({ kind: value["kind"], ...pick(value, (key) => !isOwn(key)), ...own })}
         problems={problems.filter(({ path }) => isShown(path.split(".", 1)[0]!))}
       />
     )
   }
+  const readsField = hasReads && (
+    <ReadsField
+      schema={read}
+      network={props.network}
+      selector={value}
+      isRequired={isState}
+      onChange={(changed) => onChange(pick({ ...value, reads: changed }))}
+      problems={problemsUnder(problems, "reads")}
+    />
+  )
+  const isOther = (key: string) => !hasReads || key !== "reads"
+  if (item === undefined)
+    return (
+      <>
+        {isState && readsField}
+        {part(isOther)}
+        {!isState && readsField}
+      </>
+    )
   return (
     <>
       {part((key) => key === "address")}
@@ -50,10 +74,11 @@ const KindFields = ({ schema, value, onChange, problems, ...props }: Props & { r
         kind={item}
         address={addressOf(value)}
         value={value[item]}
-        onChange={(signatures) => onChange(pick({ ...value, [item]: signatures }, () => true))}
+        onChange={(signatures) => onChange(pick({ ...value, [item]: signatures }))}
         error={errorAt(problems, item)}
       />
-      {part((key) => key !== "address" && key !== item && (hasAbi || key !== "abi"))}
+      {part((key) => key !== "address" && key !== item && (hasAbi || key !== "abi") && isOther(key))}
+      {readsField}
     </>
   )
 }

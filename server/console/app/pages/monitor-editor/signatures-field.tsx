@@ -7,10 +7,11 @@ import { Fold } from "../../ui/schema-form/fold.tsx"
 import { visible } from "../../ui/values.tsx"
 import { type ItemKind, signatureOf, signaturesIn, splitSignatures } from "./abi.ts"
 
-const ABI = graphql(`
+export const ABI = graphql(`
   query AbiOf($network: ID!, $address: String!) {
     inspectAddress(network: $network, address: $address) {
       summary
+      kinds
       abi
     }
   }

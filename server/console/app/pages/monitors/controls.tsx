@@ -64,6 +64,7 @@ export const Controls = ({ monitor }: OfMonitor) => (
     <LinkButton href={paths.newSilence({ monitor: monitor.id })}>Silence</LinkButton>
     <WithScope scope="ADMIN">
       <Switch monitor={monitor} />
+      <LinkButton href={paths.duplicateMonitor(monitor.id)}>Duplicate</LinkButton>
       <DeleteButton
         name={monitor.id}
         seed={monitor.seed}
