@@ -128,7 +128,7 @@ export const Match = ({ id }: { readonly id: string }) => {
         found && (
           <>
             {found.needsAcknowledgement && <AcknowledgeButton target={{ match: found.id }} variant="primary" />}
-            <LinkButton href={paths.matches({ monitor: found.monitor })}>Matches of this monitor</LinkButton>
+            <LinkButton href={paths.matches({ monitor: found.monitor })}>More like this</LinkButton>
             <WithScope scope="OPERATE">
               <LinkButton href={paths.newSilence({ monitor: found.monitor, key: found.alert?.key || undefined })}>
                 Silence

@@ -15,7 +15,7 @@ export const MonitorName = ({ id, title }: { readonly id: string; readonly title
 
 export const MonitorStates = ({ monitor }: { readonly monitor: ResultOf<typeof MonitorState> }) =>
   useMonitorStates(monitor).map(([tone, name]) => (
-    <div key={name}>
+    <div key={name} data-wide={name.includes(" ") || undefined}>
       <Status tone={tone}>{name}</Status>
     </div>
   ))
