@@ -75,7 +75,6 @@ export interface ExtensionTools<SecretName extends string = string> {
 export class ExtensionFailed extends Schema.TaggedError<ExtensionFailed>()("ExtensionFailed", {
   kind: Schema.Literals(["threw", "timeout", "secret"]),
   reason: Schema.String,
-  usedWeb: Schema.Boolean,
 }) {
   override get message() {
     return this.reason

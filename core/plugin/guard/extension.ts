@@ -44,7 +44,7 @@ export const resolveSecrets = ({
 }: ExtensionPlugin): Effect.Effect<ExtensionTools["secrets"], ExtensionFailed, Secrets> =>
   Secrets.use(({ resolve }) =>
     Effect.all(Record.map(secrets, (reference) => Effect.map(resolve(reference), Redacted.value))),
-  ).pipe(Effect.mapError(({ message }) => new ExtensionFailed({ kind: "secret", reason: message, usedWeb: false })))
+  ).pipe(Effect.mapError(({ message }) => new ExtensionFailed({ kind: "secret", reason: message })))
 
 /** Calls an extension's code. `body` may return a value, a promise or an Effect. */
 export const callExtension = Effect.fnUntraced(function* (
@@ -76,11 +76,7 @@ export const callExtension = Effect.fnUntraced(function* (
     return response
   }
   const failed = (kind: ExtensionFailed["kind"], reason: string) =>
-    new ExtensionFailed({
-      kind,
-      reason: excerpt(reason, { secrets: quotable, limit: 300, keep: "start" }),
-      usedWeb: requests > 0,
-    })
+    new ExtensionFailed({ kind, reason: excerpt(reason, { secrets: quotable, limit: 300, keep: "start" }) })
 
   return yield* callHook("run", async () => body({ fetch, signal: ended.signal, secrets }), Effect.failCause).pipe(
     // Only whole secrets: a part of one, such as a word of a URL, may be a rightful result.
