@@ -48,6 +48,12 @@ describe("the JSON Schemas of seeds", () => {
     assert.strictEqual(validate(kind, seed) + validate(kind, [seed]), "")
   })
 
+  it("accept reads and members that come from a plugin", () => {
+    const reads = { debt: { plugin: "debt", args: ["$key", 1], decimals: 6 } }
+    const selector = { kind: "state", each: { plugin: "borrowers", args: [1] }, reads }
+    assert.strictEqual(validate("monitor", { id: "m", network: "n", selector }), "")
+  })
+
   it("accept a list that is only its values", () => assert.strictEqual(validate("list", ["a", "b"]), ""))
 
   it.each([

@@ -60,8 +60,9 @@ export const addReads = Effect.fnUntraced(function* (chain: Chain, drafts: Reado
     note(yield* readState(chain.nodes, block, bound.flatMap(missing).filter(isDirect)))
     // Before other networks, because the nodes may have dropped this block's state by the end of that wait.
     const computed = stillNeeded().filter(isComputed)
-    if (computed.length > 0) {
-      note(yield* readFunctions(chain, block, computed))
+    if (computed.length > 0) note(yield* readFunctions(chain, block, computed))
+    // A value that another monitor has stored also shows that the function works again.
+    if (ofBlock.some(({ interest }) => interest.reads!.some(isComputed))) {
       const outcomes = ofBlock.flatMap(({ interest }, i) =>
         bound[i]!.flatMap(({ read, request }) =>
           request !== null && (known.has(request.key) || unread.has(request.key))

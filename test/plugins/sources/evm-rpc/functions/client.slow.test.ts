@@ -1,9 +1,18 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { encodeFunctionData, getAddress, type Hex, parseAbi, type PublicClient, stringify } from "viem"
+import {
+  encodeErrorResult,
+  encodeFunctionData,
+  getAddress,
+  type Hex,
+  parseAbi,
+  type PublicClient,
+  stringify,
+} from "viem"
 import { evmFunction } from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
+import { respond, startReceiver } from "../../../../support/receiver.ts"
 import { inRealTime } from "../live.ts"
 import { monitor, watch } from "../reading/details/watch.ts"
 
@@ -16,10 +25,13 @@ const abi = parseAbi([
   "function sender() view returns (address)",
   "function writes() view returns (uint256)",
   "event Withdrawn(address indexed owner, uint256 assets)",
+  "error OffchainLookup(address sender, string[] urls, bytes data, bytes4 callback, bytes extra)",
 ])
 const at = (digit: number) => ({ address: getAddress(`0x${`${digit}`.repeat(40)}`), abi })
 const CONTRACTS = { Vault: at(1), Unusual: at(2), Guarded: at(3) }
 const { Vault, Unusual, Guarded } = CONTRACTS
+/** Reverts with the data of its call. */
+const ECHO = { address: at(4).address, bytecode: "0x365f5f37365ffd" } as const
 const assets = { ...Vault, functionName: "totalAssets" } as const
 const reverts = { ...Unusual, functionName: "reverts" } as const
 
@@ -62,6 +74,7 @@ inRealTime(
         const { data } = await node.client.call({ data: contracts[name as keyof typeof CONTRACTS].bytecode as Hex })
         await node.client.setCode({ address, bytecode: data! })
       }
+      await node.client.setCode(ECHO)
       await send("setAssets", 1003n)
       await send("withdraw", 1n)
       await send("withdraw", 2n)
@@ -98,6 +111,20 @@ inRealTime(
       yield* failureOf((client) => client.sendRawTransaction({ serializedTransaction: "0x00" })),
       "refuses eth_sendRawTransaction",
     )
+
+    const web = yield* startReceiver()
+    web.always(respond(404))
+    const data = encodeErrorResult({
+      abi,
+      errorName: "OffchainLookup",
+      args: [ECHO.address, [web.origin], "0x", "0x00000000", "0x"],
+    })
+    const lookUp = (client: PublicClient) => client.call({ to: ECHO.address, data })
+    assert.include(yield* failureOf(lookUp), "reverted")
+    assert.isEmpty(web.requests)
+    yield* Effect.promise(() => lookUp(node.client as unknown as PublicClient).catch(() => {}))
+    assert.lengthOf(web.requests, 1, "an ordinary client follows CCIP-Read")
+
     const endless = async (client: PublicClient) => {
       for (;;) await client.getBlockNumber().catch(() => {})
     }

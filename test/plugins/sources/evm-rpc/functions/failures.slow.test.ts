@@ -96,6 +96,28 @@ describe("a plugin's function", () => {
   )
 
   live(
+    "stops showing its failure when another monitor has computed the next value",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      chain.mine(1, one)
+      const price = evmFunction({
+        signature: "function price() returns (uint256)",
+        run: (_, { block }) => (block.number === 1n ? Promise.reject(new Error("no price")) : 7n),
+      })
+      const second = reading("price", "second", { optional: true })
+      // It is never deferred, so it always reads first.
+      const first = { ...second, id: "first", gate: { type: "absence", window: "1h" } }
+      const run = yield* watch({ url: node.url }, [first, second], { functions: [price] })
+      const warning = Effect.map(run.resources.monitors, (all) => `${all.find(({ id }) => id === "second")!.warning}`)
+      yield* waitUntil("it matches", () => run.events("second").length === 1)
+      assert.include(yield* warning, "no price")
+      chain.mine(1, one)
+      yield* waitUntil("it matches again", () => run.events("second").length === 2)
+      assert.notInclude(yield* warning, "no price")
+    }),
+  )
+
+  live(
     "waits out an outage of the nodes",
     Effect.gen(function* () {
       const { chain, node } = yield* setUp
