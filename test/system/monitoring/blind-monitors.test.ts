@@ -144,8 +144,9 @@ describe("a monitor that cannot see", () => {
       yield* server.waitUntil("the warning is logged", () => /WARN.*call.*no code/.test(server.output.stdout))
       assert.notInclude((yield* get("/metrics")).body, "blockwatcher_monitor_error")
 
-      yield* Effect.promise(() => node.deployEmitter())
+      yield* Effect.promise(async () => node.emit(await node.deployEmitter(), [plainLog]))
       for (const id of ["event", "call"]) yield* waitFor("it ends", monitor(id), ({ warning }) => warning === null)
+      assert.notInclude(server.output.stdout, "has no function")
 
       const saved = yield* put("input", { kind: "transaction" }, { predicate: "size(input) > 4" })
       assert.match(saved.warning!, /^predicate: .*byteLength/)

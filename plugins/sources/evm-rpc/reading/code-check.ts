@@ -128,6 +128,12 @@ export class CodeCheck {
       if (contract === undefined) continue
       const topic = topics[0]?.toLowerCase() ?? ""
       if (contract.hasCode && contract.checked.has(topic) && !contract.lacking.has(topic)) continue
+      if (!contract.hasCode) {
+        // It was deployed since the last request, so nothing is known of its code.
+        contract.checked.clear()
+        contract.lacking.clear()
+        contract.dueAt = 0
+      }
       contract.hasCode = true
       contract.lacking.delete(topic)
       contract.checked.add(topic)
