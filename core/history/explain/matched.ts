@@ -2,13 +2,15 @@ import { Effect } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { type MatchDelivery, Storage, type StoredMatch } from "../../storage/storage.ts"
-import { codeOfReason } from "../../storage/letter-reason.ts"
+import { codeOfReason, type LetterCode } from "../../storage/letter-reason.ts"
 import { type Finding, reasonText, sentences } from "./explanation.ts"
 import { type Explained, type History, recheckCommand } from "./history.ts"
 
 const NO_SINK = "The monitor reaches no sink; give it sinks or a route."
 
 export const PRUNED = "It matched, but its rows are pruned, so its deliveries are no longer known."
+
+const FAILURES: ReadonlySet<LetterCode> = new Set(["predicate", "unread_state"])
 
 const deliveryText = ({ sinkTrouble }: Explained, { sink, state, attempts, reason }: MatchDelivery): string => {
   const why = reason === null ? "" : ` (${reasonText(reason)})`
@@ -48,7 +50,7 @@ export const explainStored = Effect.fnUntraced(function* (
   const [deliveries = []] = yield* (yield* Storage).matchDeliveries([{ network: definition.network, cursor, id, life }])
   const match: Match = JSON.parse(payload)
   // An event on which the monitor failed is stored like a match, with dead deliveries.
-  const hasFailed = isKnownToFail || deliveries.some(({ reason }) => codeOfReason(reason ?? "") === "predicate")
+  const hasFailed = isKnownToFail || deliveries.some(({ reason }) => FAILURES.has(codeOfReason(reason ?? "")))
   const others = sinks.filter((sink) => !deliveries.some((delivery) => delivery.sink === sink))
   const names = others.map((sink) => `"${sink}"`).join(", ")
   const missing = (): string | false => {

@@ -30,6 +30,7 @@ import type { Chain, Reading } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
 import { type Draft, eventOf } from "../reading/details/draft.ts"
 import { servedHeader } from "../reading/details/retries.ts"
+import { WebWait } from "../reading/functions/outages.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { BlockId } from "../reading/state/block-proof.ts"
 import { PeerWait } from "../reading/state/peers.ts"
@@ -293,7 +294,11 @@ export class Deferrals {
     }
     if (added === undefined) return
     const readAhead = (deferral: Deferral) =>
-      Effect.ignore(retryRpc(this.#read(deferral), (why) => (why instanceof PeerWait ? Effect.fail(why) : Effect.void)))
+      Effect.ignore(
+        retryRpc(this.#read(deferral), (why) =>
+          why instanceof PeerWait || why instanceof WebWait ? Effect.fail(why) : Effect.void,
+        ),
+      )
     for (const read of queue.readAhead(added, readAhead)) yield* this.#background.fork(read)
     yield* backlog.storePages
   })

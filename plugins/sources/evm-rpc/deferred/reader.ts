@@ -5,6 +5,7 @@ import { nearBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { withDetails } from "../reading/details/complete.ts"
 import { servedHeader } from "../reading/details/retries.ts"
+import { waitingForWeb } from "../reading/functions/outages.ts"
 import type { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
@@ -78,7 +79,7 @@ export class DeferralReader {
       isEdited && checksum !== checksumOf(interest.selector)
         ? yield* this.#selectAgain(deferral, events, this.#routingOf(interest, routing))
         : { events }
-    return ready(yield* withDetails(chain, routing.details, found))
+    return ready(yield* withDetails({ ...chain, retrying: waitingForWeb(chain.retrying) }, routing.details, found))
   })
 
   /** What an edited selector finds in the transactions of the events that waited. Their stored fields may not fit it. */

@@ -1,4 +1,4 @@
-import { type Context, Effect, Result, Semaphore } from "effect"
+import { Clock, type Context, Effect, Result, Semaphore } from "effect"
 import { decodeAbiParameters } from "viem/utils"
 import { callExtension, type Egress, type Secrets, type SourceRefused } from "../../../../../core/plugin/index.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
@@ -15,6 +15,7 @@ import {
 } from "../../selectors/reads/request.ts"
 import { servedHeader } from "../details/retries.ts"
 import type { BlockId } from "../state/block-proof.ts"
+import { WebOutage, WebRequests } from "./outages.ts"
 import { encodeResult } from "./result.ts"
 import { orUnread, Session } from "./session.ts"
 
@@ -46,6 +47,7 @@ export class FunctionRunner {
   readonly #host: FunctionHost
   readonly #requestsAtOnce: number
   readonly #permits = new Map<string, Semaphore.Semaphore>()
+  readonly #outages = new Map<string, WebOutage>()
 
   /** @param requestsAtOnce for all runs of one function, so that the network's own requests do not queue behind them */
   constructor(nodes: Nodes, host: FunctionHost, requestsAtOnce: number) {
@@ -68,9 +70,7 @@ export class FunctionRunner {
     const runOne = (request: StateRequest) =>
       Effect.gen({ self: this }, function* () {
         if (hangs.length >= MAX_HANGS) return allUnread([request], hangs[0]!)
-        const state = yield* this.#run(request.plugin!, block, request).pipe(
-          Effect.catch((why) => ("_tag" in why ? Effect.fail(why) : Effect.succeed(allUnread([request], why)))),
-        )
+        const state = yield* this.#answer(block, request)
         const why = state.unread.get(request.key)
         hangs = why?.hasHung === true ? [...hangs, why] : []
         return state
@@ -80,11 +80,32 @@ export class FunctionRunner {
     )
   }
 
+  readonly #answer = Effect.fnUntraced(function* (
+    this: FunctionRunner,
+    block: BlockId,
+    request: StateRequest,
+  ): Effect.fn.Return<StateAnswers, SourceRefused> {
+    const plugin = request.plugin!
+    const outage = this.#outages.get(plugin.name) ?? new WebOutage()
+    this.#outages.set(plugin.name, outage)
+    const web = new WebRequests()
+    const result = yield* Effect.result(this.#run(plugin, block, request, web))
+    if (Result.isSuccess(result)) {
+      if (result.success.answers.has(webKey(plugin.name))) outage.noteSuccess(block.number)
+      return result.success
+    }
+    const why = result.failure
+    if ("_tag" in why) return yield* Effect.fail(why)
+    const isWebDown = web.explains(why) && outage.noteFailure(block.number, yield* Clock.currentTimeMillis)
+    return allUnread([request], { ...why, isWebDown })
+  })
+
   readonly #run = Effect.fnUntraced(function* (
     this: FunctionRunner,
     { name, extension, abi, outputs, run }: PluginFunction,
     at: BlockId,
     { key, data }: StateRequest,
+    web: WebRequests,
   ): Effect.fn.Return<StateAnswers, Unread | SourceRefused> {
     const { clientOf } = yield* Effect.promise(() => import("./client.ts"))
     const timestamp = at.timestamp ?? (yield* this.#timeOf(at))
@@ -94,7 +115,12 @@ export class FunctionRunner {
     const permits = this.#permits.get(name) ?? Semaphore.makeUnsafe(this.#requestsAtOnce)
     this.#permits.set(name, permits)
     const { value, usedWeb } = yield* callExtension(extension, LIMITS, (tools) =>
-      run(abi.length === 0 ? [] : decodeAbiParameters(abi, `0x${data.slice(10)}`), { ...tools, client, block }),
+      run(abi.length === 0 ? [] : decodeAbiParameters(abi, `0x${data.slice(10)}`), {
+        ...tools,
+        fetch: web.watch(tools.fetch),
+        client,
+        block,
+      }),
     ).pipe(
       Effect.provideContext(this.#host.services),
       Effect.mapError(({ kind, reason }): Unread => ({

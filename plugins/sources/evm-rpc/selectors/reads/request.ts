@@ -78,6 +78,8 @@ export interface Unread {
   /** Set if a plugin's function failed, and not the nodes. `reason` then names it. */
   readonly isOfFunction?: boolean
   readonly hasHung?: boolean
+  /** Set while a web service of the function is down, and worth waiting for. */
+  readonly isWebDown?: boolean
 }
 
 export const temporarily = (reason: string): Unread => ({

@@ -8,6 +8,7 @@ import { parseFunction } from "../../../../../plugins/sources/evm-rpc/selectors/
 import { lateLogs } from "../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
+import { listen } from "../../../../support/listen.ts"
 import { databaseFile } from "../../../../support/runtime.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { live } from "../live.ts"
@@ -135,6 +136,53 @@ describe("a plugin's function", () => {
       node.fault = () => undefined
       yield* waitUntil("it matches", () => run.events("served").length === 1)
       assert.isTrue(run.events("served")[0].reads.n)
+    }),
+  )
+
+  live(
+    "waits out an outage of its web service, but not for an event that the service alone refuses",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      let outage = 0
+      const url = yield* listen((request, response) => {
+        if (outage-- === 1) request.socket.destroy()
+        else response.writeHead(outage > 0 || request.url === "/1" ? 503 : 200).end()
+      })
+      const asks = evmFunction({
+        signature: "function asks() returns (uint256)" as string,
+        run: async (_, { fetch, block }) => ((await fetch(`${url}/${block.number}`)).ok ? block.number : null),
+      })
+      chain.mine(2, one)
+      const run = yield* watch({ url: node.url }, [reading("asks")], { functions: [asks] })
+      yield* run.untilDead(1)
+      yield* waitUntil("the next event matches", () => run.events("asks").length === 1)
+
+      outage = 5
+      chain.mine(1, one)
+      const isDecided = Effect.map(
+        Effect.orDie(run.deadReasons),
+        (dead) => dead.length + run.events("asks").length === 3,
+      )
+      yield* waitUntil("the event of the outage is decided", isDecided)
+      assert.deepStrictEqual(
+        run.events("asks").map(({ reads }) => reads.n),
+        ["2", "3"],
+      )
+    }),
+  )
+
+  live(
+    "is not explained as a match where it gave no value",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      let value: bigint | null = null
+      const flaky = evmFunction({ signature: "function flaky() returns (uint256)" as string, run: () => value })
+      chain.mine(1, one)
+      const run = yield* watch({ url: node.url }, [reading("flaky")], { functions: [flaky] })
+      yield* run.untilDead(1)
+      value = 1n
+      const [explained] = yield* run.resources.explain("flaky", { block: 1 })
+      assert.strictEqual(explained!.verdict, "PREDICATE_FAILED")
     }),
   )
 
