@@ -143,11 +143,11 @@ describe("a backtest", () => {
       yield* Effect.addFinalizer(() => Effect.promise(() => orm.close(true)))
       const tables = native.prepare("SELECT name FROM sqlite_master WHERE type = 'table'").all() as Array<any>
       const rows = () => tables.map(({ name }) => native.prepare(`SELECT * FROM "${name}"`).all())
-      // Only the lease, the age of the head and the timing of the storage change by themselves, and the time of a sink's
-      // last delivery is stored up to a second late.
+      // Only the lease, the age of the head, the runs of periodic jobs and the timing of the storage change by themselves,
+      // and the time of a sink's last delivery is stored up to a second late.
       const state = Effect.map(Metric.snapshot, (metrics) => ({
         rows: JSON.stringify(rows(), (key, value) => (/^lease|^delivered_at$/.test(key) ? undefined : value)),
-        metrics: metrics.filter(({ id }) => !/storage_operation|head_age|database_size/.test(id)),
+        metrics: metrics.filter(({ id }) => !/storage_operation|head_age|database_size|job_runs/.test(id)),
         delivered,
       }))
       yield* waitUntil("all is settled", () => delivered === 9 && !JSON.stringify(rows()).match(/"(offered|pending)"/))
