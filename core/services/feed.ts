@@ -17,6 +17,7 @@ import type {
   Unacknowledged,
 } from "../history/feed/item.ts"
 import { defaultLimits, makeFeed } from "../history/feed/make.ts"
+import type { MatchCountsRequest, SeverityCount } from "../history/feed/match-counts.ts"
 import type { AlertMatch } from "../history/feed/resolutions.ts"
 import { type JsonReads, type TypedReads, withTypedReads } from "../history/feed/typed.ts"
 import { Engine } from "../runtime/engine/engine.ts"
@@ -62,6 +63,10 @@ interface FeedLookups {
   ) => Effect.Effect<ReadonlyArray<AcknowledgementState>, StorageError>
   /** The critical matches that nobody has acknowledged, for the `first` monitors that matched last; by default 50. */
   readonly unacknowledged: (first?: number) => Effect.Effect<Unacknowledged, StorageError>
+  /** The `matchCounts` of `Activity`, divided by the severity that each monitor has now. */
+  readonly matchCountsBySeverity: (
+    request: MatchCountsRequest,
+  ) => Effect.Effect<ReadonlyArray<SeverityCount>, Refused | NotFound | StorageError>
   /** The silences that hold now for a whole monitor, or for one key. Each of its destinations is under the one that ends last. */
   readonly silences: (monitor: string, key?: string) => Effect.Effect<ReadonlyArray<HoldingSilence>>
 }

@@ -187,9 +187,10 @@ const OPERATIONS = {
     acknowledge: { ...local, audit: ["acknowledge", (request) => ({ ...request })] },
     acknowledgements: local,
     unacknowledged: local,
+    matchCountsBySeverity: local,
     silences: local,
   },
-  activity: { sinks: local, monitors: local, matchCounts: local, matchCountsOf: local, matchCountsBySeverity: local },
+  activity: { sinks: local, monitors: local, matchCounts: local, matchCountsOf: local },
   seeds: { apply: local, check: local },
   auditLog: { entries: local, record: { ...local, effectOnly: true }, recordRefusal: { ...local, effectOnly: true } },
 } satisfies { [S in keyof Services]: { [Name in keyof Services[S]]-?: Declaration<Services[S][Name]> & Offer } }

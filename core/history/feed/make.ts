@@ -36,6 +36,7 @@ import { matchHistory } from "./reach.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"
+import { countBySeverity, type MatchCountsRequest } from "./match-counts.ts"
 import { type AlertMatch, isFiring, resolutionsOf } from "./resolutions.ts"
 import { type Acceptance, Subscription } from "./subscription.ts"
 import { makeUnacknowledged } from "./unacknowledged.ts"
@@ -162,6 +163,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
     acknowledgements: (matches: ReadonlyArray<AskedMatch>) => withStorage(acknowledgementsOf(matches)),
     unacknowledged: (first?: number) =>
       withStorage(Effect.andThen(syncFor({ severity: ["critical"] }), unacknowledged(first))),
+    matchCountsBySeverity: (request: MatchCountsRequest) => countBySeverity(storage, catalog.monitors, request),
     silences: (monitor: string, key?: string) => silencesOf(catalog, monitor, key),
   }
 })

@@ -1,12 +1,12 @@
+import { MAX_STEPS, type SeverityCount } from "../../../core/history/feed/match-counts.ts"
 import {
   Activity,
   type CountRange,
   type MatchCount,
-  MAX_STEPS,
   type MonitorActivity,
-  type SeverityCount,
   type SinkActivity,
 } from "../../../core/services/activity.ts"
+import { Feed } from "../../../core/services/feed.ts"
 import { batched, READS_DATABASE } from "../batches.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { defined } from "../input.ts"
@@ -155,7 +155,7 @@ builder.queryFields((t) => {
       resolve: (_, { since, step, ...filter }, context) =>
         readPage(
           context,
-          Activity.use(({ matchCountsBySeverity }) =>
+          Feed.use(({ matchCountsBySeverity }) =>
             matchCountsBySeverity({ ...defined(filter), since: since.getTime(), step }),
           ),
         ),

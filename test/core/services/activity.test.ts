@@ -354,3 +354,14 @@ for (const { name, make } of databases) {
     )
   })
 }
+
+it.live("Activity.layer needs only a storage", () =>
+  Effect.gen(function* () {
+    const layer = Layer.provide(Activity.layer, layerSqlite({ path: yield* databaseFile }))
+    const found = yield* Effect.provide(
+      Activity.use(({ monitors }) => monitors(["all"])),
+      layer,
+    )
+    assert.containSubset(found, [{ lastSample: null }])
+  }),
+)

@@ -1,0 +1,123 @@
+/* How many matches there were in each step of a range of time. */
+import { Clock, Effect } from "effect"
+import { NotFound, Refused } from "../../definitions/error.ts"
+import { idOf, type MonitorTable } from "../../definitions/monitor-table.ts"
+import { durationMs } from "../../model/duration.ts"
+import type { Severity } from "../../model/message.ts"
+import { severityOf } from "../../model/resource.ts"
+import { DAY_MS, HOUR, MINUTE, startOfPeriod, type Steps } from "../../storage/operations/match-counts.ts"
+import type { Storage } from "../../storage/storage.ts"
+import { awaitSlice } from "./time-slices.ts"
+
+/** The steps from `since` up to now. */
+export interface CountRange {
+  /** In ms since 1970. It is rounded down to a minute, or to an hour if `step` is whole hours. */
+  readonly since: number
+  /** Whole minutes, such as `5m`, `1h` or `1d`. */
+  readonly step: string
+}
+
+export interface MatchCountsRequest extends CountRange {
+  readonly network?: string | undefined
+  readonly monitor?: string | undefined
+}
+
+/** The matches whose events happened in one step, without those that were retracted. */
+export interface MatchCount {
+  /** The start of the step, in ms since 1970. */
+  readonly time: number
+  readonly count: number
+}
+
+export type SeverityCount = MatchCount & Readonly<Record<Severity, number>>
+
+/** The most steps of one range: a day by the minute fits. */
+export const MAX_STEPS = 1_500
+
+/** The most steps of all monitors of one request. */
+const MAX_COUNTS = 100_000
+
+const refuse = (path: keyof CountRange, message: string) =>
+  new Refused({ resource: "the range of counts", problems: [{ path, message }] })
+
+export const stepsOf = Effect.fnUntraced(function* ({ since, step }: CountRange, monitors = 1) {
+  const now = yield* Clock.currentTimeMillis
+  const ms = durationMs(step.trim())
+  if (!Number.isSafeInteger(ms) || ms === 0 || ms % MINUTE.ms !== 0 || ms > HOUR.keptDays * DAY_MS) {
+    return yield* refuse("step", `must be whole minutes up to ${HOUR.keptDays} days, such as "5m", "1h" or "1d"`)
+  }
+  if (!Number.isFinite(since)) return yield* refuse("since", "must be a time")
+  const period = ms % HOUR.ms === 0 ? HOUR : MINUTE
+  const start = startOfPeriod(since, period)
+  // Zeros for a time whose counts are gone would claim that nothing happened.
+  if (start < now - (period.keptDays + 1) * DAY_MS) {
+    const [unit, advice] = period === HOUR ? ["hour", ""] : ["minute", ', or a step of whole hours, such as "1h"']
+    return yield* refuse(
+      "since",
+      `counts by the ${unit} are kept for ${period.keptDays} days; use a later time${advice}`,
+    )
+  }
+  const count = Math.max(0, Math.floor((now - start) / ms) + 1)
+  const advice = "use a longer step or a later `since`"
+  if (count > MAX_STEPS) return yield* refuse("step", `gives ${count} steps, and the limit is ${MAX_STEPS}; ${advice}`)
+  if (count * monitors > MAX_COUNTS) {
+    const total = `gives ${count * monitors} steps for ${monitors} monitors, and the limit is ${MAX_COUNTS}`
+    return yield* refuse("step", `${total}; ask for fewer monitors, or ${advice}`)
+  }
+  return { period, start, ms, count } satisfies Steps
+})
+
+export const withTimes = ({ start, ms, count }: Steps, counts: ReadonlyArray<number> = []): ReadonlyArray<MatchCount> =>
+  Array.from({ length: count }, (_, i) => ({ time: start + i * ms, count: counts[i] ?? 0 }))
+
+export const totalsOf = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  request: MatchCountsRequest,
+  steps: Steps,
+) {
+  const { network = null, monitor } = request
+  const counts =
+    monitor === undefined
+      ? yield* storage.networkCounts(network, steps)
+      : (yield* storage.monitorCounts(network, [monitor], steps)).get(monitor)
+  if (counts != null) return withTimes(steps, counts)
+  const names = [monitor === undefined ? [] : `monitor "${monitor}"`, network === null ? [] : `network "${network}"`]
+  return yield* new NotFound({ resource: names.flat().join(" of ") })
+})
+
+/** The stored counts that one read may cover, which keeps it to a few ms. */
+const ROWS_PER_READ = 10_000
+
+/** Most monitors need not be read: the commoner of `warning` and `info` gets what is left of the total. */
+export const countBySeverity = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  table: MonitorTable,
+  request: MatchCountsRequest,
+) {
+  const steps = yield* stepsOf(request)
+  const totals = yield* totalsOf(storage, request, steps)
+  const monitors =
+    request.monitor === undefined ? table.ordered(request.network) : [table.get(request.monitor) ?? []].flat()
+  const ids: Record<Severity, Array<string>> = { critical: [], warning: [], info: [] }
+  for (const monitor of monitors) ids[severityOf(monitor.stored.definition)].push(idOf(monitor))
+  const [rare, common] =
+    ids.info.length > ids.warning.length ? (["warning", "info"] as const) : (["info", "warning"] as const)
+  const divided = totals.map((total) => ({ ...total, critical: 0, warning: 0, info: 0, [common]: total.count }))
+  if (totals.every(({ count }) => count === 0)) return divided
+  const size = Math.ceil((ROWS_PER_READ * steps.period.ms) / (steps.count * steps.ms))
+  for (const severity of ["critical", rare] as const) {
+    for (let next = 0; next < ids[severity].length; next += size) {
+      yield* awaitSlice
+      const found = yield* storage.monitorCounts(null, ids[severity].slice(next, next + size), steps)
+      for (const counts of found.values()) {
+        for (const [i, step] of divided.entries()) {
+          // Matches may have arrived since the total was read.
+          const moved = Math.min(counts[i]!, step[common])
+          step[severity] += moved
+          step[common] -= moved
+        }
+      }
+    }
+  }
+  return divided
+})
