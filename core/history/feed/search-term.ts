@@ -32,6 +32,18 @@ const digitsOf = (text: string): string | undefined => {
   return significant.length >= ID_LENGTH ? significant : digits
 }
 
+/** Finds 20 bytes or more inside other bytes, such as call data. Null if padding or a number could spell them by accident. */
+const inBytes = (value: string): ((word: string) => boolean) | null => {
+  const wanted = HEX.exec(value)?.[1]?.toLowerCase() ?? ""
+  if (wanted.length < 40 || wanted.length % 2 === 1 || wanted.replaceAll(/[0f]/g, "").length < 16) return null
+  return (word) => {
+    const bytes = HEX.exec(word)?.[1]?.toLowerCase() ?? ""
+    let at = bytes.indexOf(wanted)
+    while (at !== -1 && (bytes.length - at) % 2 === 1) at = bytes.indexOf(wanted, at + 1)
+    return at !== -1
+  }
+}
+
 export interface SearchTerm {
   /** Each payload that has the value contains this text, in some case. */
   readonly text: string
@@ -47,7 +59,9 @@ export const searchTermOf = (pasted = ""): SearchTerm | null => {
     digits === undefined
       ? text === value || (text.toLowerCase() === lower && BECH32.test(text))
       : digitsOf(text) === digits
-  const hasId = (text: string): boolean => text.length >= ID_LENGTH && (text.match(IDS)?.some(isSame) ?? false)
+  const isInside = inBytes(value)
+  const hasId = (text: string): boolean =>
+    text.length >= ID_LENGTH && (text.match(IDS)?.some((word) => isSame(word) || isInside?.(word)) ?? false)
   const has = (json: unknown): boolean => {
     if (typeof json === "string") return isSame(json) || hasId(json)
     if (typeof json === "number") return String(json) === value

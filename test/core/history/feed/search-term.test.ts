@@ -3,6 +3,7 @@ import { readExplorerLink } from "../../../../core/base/explorer-link.ts"
 import { searchProblem, searchTermOf } from "../../../../core/history/feed/search-term.ts"
 
 const ADDRESS = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
+const VANITY = "000000000022d473030f116ddee9f6b43ac78ba3"
 const TXID = "4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b"
 const BECH32 = "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4"
 const BASE58 = "EPjFWdd5AufqSSqeM2qN1xzybapC8G4wEGGkZwyTDt1v"
@@ -28,8 +29,15 @@ describe("a search for a value", () => {
     ["12", 12, true],
     [BASE58.toLowerCase(), BASE58, false],
     [BASE58.slice(1), BASE58, false],
-    [`0x${TXID.slice(0, 40)}`, `0x${TXID}`, false],
-    [TXID.slice(24), `0x${TXID}`, false],
+    [ADDRESS, `0xa9059cbb${ADDRESS.slice(2).toLowerCase().padStart(64, "0")}${TXID}`, true],
+    [ADDRESS, `0x1${ADDRESS.slice(2)}1${ADDRESS.slice(2)}0001f4`, true],
+    [`0x${VANITY}`, `0xff${VANITY}ff`, true],
+    [`0x${VANITY}`, `0xffffffffffff${VANITY.slice(10)}`, false],
+    [ADDRESS, `0x1${ADDRESS.slice(2)}1`, false],
+    [`0x${TXID.slice(0, 38)}`, `0x${TXID}`, false],
+    [`0x${"dead".padStart(40, "0")}`, `0x${"dead".padStart(72, "0")}`, false],
+    [`0x${"42".padEnd(38, "0")}06`, `0x00${"42".padEnd(38, "0")}0600`, false],
+    [`0x${"f".repeat(40)}`, `0x${"f".repeat(64)}`, false],
     [`0x${"0".repeat(40)}`, [`0x${"0".repeat(64)}`, "0"], false],
     ["value", "1", false],
   ])("for %j in %j is %s", (search, value, isFound) => {

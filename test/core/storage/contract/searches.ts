@@ -108,7 +108,7 @@ export const searches = (test: Test): void => {
       const address = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
       const hits = [1, 2048, 2049, 2050, ...Array.from({ length: 300 }, (_, i) => 2400 + i), 4400, 4500]
       const eventAt = (n: number) => ({
-        args: { to: [[hits.includes(n) ? address : n % 7 === 0 ? `${address}00` : "0x"]] },
+        args: { to: [[hits.includes(n) ? address : n % 7 === 0 ? `0x1${address.slice(2)}0` : "0x"]] },
         memo: n === 9 ? 'É%_!"\\x' : "x".repeat(n === 3000 ? 4_100_000 : 1),
       })
       const all = Array.from({ length: 4500 }, (_, i) => {
