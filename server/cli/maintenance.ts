@@ -81,7 +81,15 @@ export const downgrade = Command.make(
           ? " That includes the title, severity, labels and message of monitors, the names and explorer of networks, and the format of log sinks."
           : ""),
     )
-    const { unsupportedAt } = yield* Effect.promise(() => import("../../core/storage/backup/unsupported.ts"))
+    const { keyedSilencesIn, unsupportedAt } = yield* Effect.promise(
+      () => import("../../core/storage/backup/unsupported.ts"),
+    )
+    const deleted = yield* keyedSilencesIn(file)
+    if (deleted.length > 0) {
+      const warning =
+        "Warning: that release cannot silence single keys, so these silences were deleted, and the alerts that they held will be sent. Remove their seed files too:"
+      yield* Console.log([warning, ...deleted.map((id) => `silence "${id}"`)].join("\n  "))
+    }
     const unsupported = yield* unsupportedAt(migration, file)
     if (unsupported.length > 0) {
       const warning =

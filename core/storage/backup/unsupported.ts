@@ -2,7 +2,7 @@
 import { Effect, Predicate } from "effect"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import { attempt } from "./error.ts"
-import { column, useFile } from "./sqlite-file.ts"
+import { column, tablesOf, useFile } from "./sqlite-file.ts"
 
 const entriesOf = (value: unknown) => (Predicate.isObject(value) ? Object.entries(value) : [])
 
@@ -149,4 +149,13 @@ export const unsupportedAt = Effect.fnUntraced(function* (migration: string, fil
     ),
     ...sinks.flatMap((sink) => lineOf(`sink "${sink.id}"`, inSink(sink))),
   ]
+}, Effect.scoped)
+
+/** The ids of the silences in a backup that a downgrade deletes. */
+export const keyedSilencesIn = Effect.fnUntraced(function* (file: string) {
+  const { native } = yield* useFile(file)
+  const keyed = "SELECT id FROM silences WHERE json_type(definition, '$.match.keys') IS NOT NULL ORDER BY id"
+  return yield* attempt(`read ${file}`, () =>
+    tablesOf(native).includes("silences") ? column<string>(native, keyed) : [],
+  )
 }, Effect.scoped)

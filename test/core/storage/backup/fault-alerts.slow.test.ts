@@ -2,8 +2,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Blockwatcher, Storage } from "../../../../core/index.ts"
 import { revisionOf } from "../../../../core/model/canonical.ts"
+import { keyedSilencesIn } from "../../../../core/storage/backup/unsupported.ts"
 import log from "../../../../plugins/sinks/log/index.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
+import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, released, sql } from "./databases.ts"
 
 describe.each(DATABASES)("on %s", (name) => {
   it.live("a backup holds the alerts about faults, and a downgrade leaves rules that the last release reads", () =>
@@ -24,7 +25,10 @@ describe.each(DATABASES)("on %s", (name) => {
       yield* Storage.use(({ putFaultRow }) => putFaultRow(row)).pipe(Effect.provide(database.storage))
       assert.deepEqual(sql(yield* backUp(database), "SELECT * FROM blockwatcher_fault_alerts"), [row])
 
-      yield* database.downgrade(yield* newPath)
+      const file = yield* newPath
+      yield* database.downgrade(file)
+      assert.deepStrictEqual(yield* keyedSilencesIn(file), ["of-one-key"])
+      assert.isEmpty(yield* keyedSilencesIn(yield* released))
       const rules = sql(yield* backUp(database), "SELECT * FROM routes UNION ALL SELECT * FROM silences")
       assert.deepStrictEqual(
         rules.map(({ definition, revision }) => [JSON.parse(definition), revision]),
