@@ -10,6 +10,7 @@ import {
   Storage,
 } from "../../../core/index.ts"
 import { endOf } from "../../../core/model/cursor.ts"
+import { restore } from "../../../core/storage/backup/restore.ts"
 import { StorageError } from "../../../core/storage/error.ts"
 import evmRpc, { evmFunction } from "../../../plugins/sources/evm-rpc/index.ts"
 import httpJson from "../../../plugins/sources/http-json/index.ts"
@@ -23,6 +24,7 @@ import { type ScriptedEvent, ScriptedFeed, scriptedSource } from "../../support/
 import { newDatabase } from "../../support/shared-postgres.ts"
 import { waitFor, waitUntil } from "../../support/wait.ts"
 import { backtest, networkOf } from "../history/backtest/support.ts"
+import { backUp, newPath, onNewPostgres, onSqlite } from "../storage/backup/databases.ts"
 
 const start = Effect.fnUntraced(function* (
   database: Layer.Layer<Storage, unknown>,
@@ -100,6 +102,20 @@ describe("the values of a monitor", () => {
       }),
     )
   }
+
+  it.live("survive a backup, and a restore into the other database", () =>
+    Effect.gen(function* () {
+      const [database, restored, feed] = [onSqlite(yield* newPath), yield* onNewPostgres, new ScriptedFeed()]
+      feed.append(...blocks(1, 2, 3))
+      const first = yield* start(database.storage, sampling(feed))
+      yield* first.until(/^1 2 3$/)
+      yield* first.close
+      yield* restore(restored, yield* backUp(database), "new-generation")
+      feed.append(...blocks(4))
+      const second = yield* start(restored.storage, { plugins: sampling(feed).plugins })
+      yield* second.until(/^1 2 3 4$/)
+    }),
+  )
 
   it.live("hold up nothing while they cannot be stored, and are thinned meanwhile", () =>
     Effect.gen(function* () {
