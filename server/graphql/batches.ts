@@ -1,7 +1,8 @@
 import type { Effect } from "effect"
+import { type GraphQLResolveInfo, OperationTypeNode } from "graphql"
 import type { GraphqlContext } from "./builder.ts"
 import type { EngineError } from "./errors.ts"
-import { readPage } from "./run.ts"
+import { readPage, run } from "./run.ts"
 import type { Services } from "./services.ts"
 
 /** The `extensions` of a field that reads the database. The check of an operation's cost does not run its resolver. */
@@ -40,4 +41,13 @@ export const batched = <A, Args = void, Id = string>(
     const place = ids.length - 1
     return results.then((found) => found[place]!)
   }
+}
+
+/** Like `batched`, except in a subscription: a batch counts towards the size of one result, which that would exceed in time. */
+export const batchedDetail = <A, Id>(
+  read: (ids: ReadonlyArray<Id>) => Effect.Effect<ReadonlyArray<A>, EngineError, Services>,
+) => {
+  const inBatch = batched<A, void, Id>(read)
+  return async (context: GraphqlContext, { operation }: GraphQLResolveInfo, id: Id): Promise<A> =>
+    operation.operation === OperationTypeNode.SUBSCRIPTION ? (await run(context, read([id])))[0]! : inBatch(context, id)
 }

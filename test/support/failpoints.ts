@@ -99,6 +99,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   attentionOf: [],
   attentionOfLives: [],
   acknowledge: ["acknowledge"],
+  acknowledgeAlert: ["acknowledge"],
   lastRetracted: [],
   matchDeliveries: [],
   prunedBefore: [],

@@ -6,32 +6,33 @@ import type { MonitorTable } from "../../definitions/monitor-table.ts"
 import type { MatchView } from "../../definitions/views.ts"
 import { type Acknowledgement, isFollowUp } from "../../model/acknowledgement.ts"
 import { MAX_COMMENT_LENGTH } from "../../model/wording.ts"
+import type { StorageError } from "../../storage/error.ts"
 import { type Attention, needsAcknowledgement } from "../../storage/operations/acknowledgements.ts"
 import { type MatchReference, Storage } from "../../storage/storage.ts"
 import { searchesOf } from "./history.ts"
 import type { AcknowledgementState, AcknowledgeRequest } from "./item.ts"
+import { findMatch } from "./lookups.ts"
 import { aheadOf, decodePosition, itemFilter, newestOf, staleness } from "./position.ts"
 import { awaitSlice } from "./time-slices.ts"
-import { matchView } from "./view.ts"
 
 /** Matches per statement, which keeps it to a few ms. */
 const STEP = 256
 
 export type AskedMatch = MatchReference & Pick<MatchView, "alert">
 
-/** The match that holds the acknowledgement: for a follow-up, its firing match while that is stored. */
-const holderOf = Effect.fnUntraced(function* (match: AskedMatch) {
+/** The match that holds the acknowledgement: for a follow-up, its firing match while that is stored or open. */
+const holderOf = Effect.fnUntraced(function* (match: AskedMatch): Effect.fn.Return<AskedMatch, StorageError, Storage> {
   if (!isFollowUp(match.alert)) return match
   yield* awaitSlice
-  const firing = yield* (yield* Storage).matchById(match.alert!.id)
-  return firing === null
-    ? match
-    : { network: match.network, id: match.alert!.id, cursor: firing.cursor, life: firing.life }
+  return (yield* findMatch(match.alert!.id))?.match ?? match
 })
 
-const stateOf = (row: Attention | undefined): AcknowledgementState => ({
-  acknowledgement: row?.acknowledgement ?? null,
-  isNeeded: row !== undefined && needsAcknowledgement(row),
+const stateOf = Effect.fnUntraced(function* ({ id, life, alert }: AskedMatch, lives: ReadonlyArray<Attention>) {
+  const row = lives.find((one) => one.life === (life ?? one.life))
+  if (row !== undefined) return { acknowledgement: row.acknowledgement, isNeeded: needsAcknowledgement(row) }
+  yield* awaitSlice
+  const open = alert === undefined ? null : yield* (yield* Storage).openAlert(id)
+  return { acknowledgement: open?.acknowledgement ?? null, isNeeded: open?.acknowledgement === null }
 })
 
 export const acknowledgementsOf = Effect.fnUntraced(function* (matches: ReadonlyArray<AskedMatch>) {
@@ -41,17 +42,18 @@ export const acknowledgementsOf = Effect.fnUntraced(function* (matches: Readonly
     yield* awaitSlice
     const holders = yield* Effect.forEach(matches.slice(next, next + STEP), (match) => holderOf(match))
     const lives = yield* storage.attentionOfLives(holders)
-    states.push(...holders.map(({ life }, i) => stateOf(lives[i]!.find((row) => row.life === (life ?? row.life)))))
+    for (const [i, holder] of holders.entries()) states.push(yield* stateOf(holder, lives[i]!))
   }
   return states
 })
 
 const acknowledgeOne = Effect.fnUntraced(function* (id: string, acknowledgement: Acknowledgement) {
   const storage = yield* Storage
-  const row = yield* storage.matchById(id.trim().toLowerCase())
-  if (row === null) return yield* new NotFound({ resource: "a stored match with this id" })
-  const holder = yield* holderOf(matchView(row))
+  const found = yield* findMatch(id)
+  if (found === null) return yield* new NotFound({ resource: "a stored match with this id" })
+  const holder = yield* holderOf(found.match)
   const [lives] = yield* storage.attentionOfLives([holder])
+  if (lives!.length === 0) return yield* storage.acknowledgeAlert(holder.id, acknowledgement)
   // An alert that is sent again, as after a restore, has several lives that hold.
   const pks = lives!.filter(({ isRetracted }, i) => i === 0 || !isRetracted).map(({ pk }) => pk)
   return Math.min(1, yield* storage.acknowledge(holder.network, pks, acknowledgement))

@@ -124,7 +124,7 @@ export interface AcknowledgeRequest extends Omit<MatchFilter, "acknowledged"> {
 
 export interface AcknowledgementState {
   readonly acknowledgement: Acknowledgement | null
-  /** False once the match is acknowledged, retracted or pruned. */
+  /** False once the match is acknowledged or retracted, or pruned without an open alert. */
   readonly isNeeded: boolean
 }
 

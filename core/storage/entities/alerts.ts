@@ -38,6 +38,7 @@ export const AlertStateEntity = defineEntity({
     silenced: p.text().nullable(),
     reminders: p.bigint("number").nullable(),
     remindedAt: p.bigint("number").fieldName("reminded_at").nullable(),
+    acknowledgement: p.text().nullable(),
   },
 })
 

@@ -5,6 +5,7 @@ import { undo } from "./undo.ts"
 /** See acknowledgements.ts and spared-matches.ts in operations/. */
 export const statements: Statements = ({ text, rowKey }) => [
   `alter table matches add column acknowledgement ${text}`,
+  `alter table alert_states add column acknowledgement ${text}`,
   `create table spared_matches (
     match_pk ${rowKey} not null primary key,
     network ${text} not null,

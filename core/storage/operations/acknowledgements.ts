@@ -31,6 +31,8 @@ export interface AcknowledgementOperations {
 
 const m = columnsOf(MatchEntity, "m")
 
+export const HAS_ALERT = `m.payload LIKE '%},"alert":%'`
+
 const ATTENTION = rowOf({
   pk: m.pk,
   life: m.life,
@@ -40,9 +42,7 @@ const ATTENTION = rowOf({
     Boolean,
   ),
   json: m.acknowledgement,
-  payloadOfAlert: computed<string>(
-    `CASE WHEN m.acknowledgement IS NULL AND m.payload LIKE '%},"alert":%' THEN m.payload ELSE '' END`,
-  ),
+  payloadOfAlert: computed<string>(`CASE WHEN m.acknowledgement IS NULL AND ${HAS_ALERT} THEN m.payload ELSE '' END`),
 }).map(({ json, payloadOfAlert, ...row }): Attention => ({
   ...row,
   acknowledgement: json === null ? null : JSON.parse(json),

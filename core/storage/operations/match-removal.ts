@@ -5,7 +5,9 @@ import { MatchEntity } from "../entities/rows.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { all, type Queries, run } from "../queries.ts"
 import { anyOf, sql } from "../sql.ts"
+import { HAS_ALERT } from "./acknowledgements.ts"
 import { alertSql } from "./alerts.ts"
+import { acknowledgeAlert } from "./open-alerts.ts"
 import { notePruned, type PrimaryRange } from "./pruned-ranges.ts"
 import { isUnseen, mayHaveArrived, recipientsOf } from "./recipients.ts"
 import type { Reread } from "./rereads.ts"
@@ -13,11 +15,15 @@ import type { Reread } from "./rereads.ts"
 const m = columnsOf(MatchEntity, "m")
 const PLACE = rowOf({
   pk: m.pk,
+  id: m.id,
   monitor: m.monitor,
   primary: m.primaryPos,
   keptAt: computed<number>("coalesce(m.kept_primary, m.primary_pos)"),
   isRetracted: m.ended.map(Boolean),
   effective: computed<number | null>("(SELECT o.effective_primary FROM monitors o WHERE o.id = m.monitor)"),
+  alertAcknowledgement: computed<string | null>(
+    `CASE WHEN m.acknowledgement IS NOT NULL AND m.ended = 0 AND ${HAS_ALERT} THEN m.acknowledgement END`,
+  ),
   // A feed item, a note that it is spared, or an event that refers to it.
   reference: computed<number | null>(`coalesce(m.position, m.ended_position,
     (SELECT s.position FROM spared_matches s WHERE s.match_pk = m.pk),
@@ -79,6 +85,9 @@ export class MatchRemoval {
       return { ...match, sinks: holders.map(({ sink }) => sink) }
     })
     yield* notePruned(id, noted)
+    // An open alert outlasts its firing match.
+    for (const match of over)
+      if (match.alertAcknowledgement !== null) yield* acknowledgeAlert(match.id, match.alertAcknowledgement)
     const removed = over.map(({ pk }) => pk)
     const seqs = removed.flatMap(recipients).map(({ seq }) => seq)
     yield* run(matchRemovalSql.deleteDeliveries, seqs)

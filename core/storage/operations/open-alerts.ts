@@ -1,11 +1,12 @@
 /* The alerts that are firing, read from the states of their gates, which outlast the feed. Backfills open none. */
 import { Struct } from "effect"
+import type { Acknowledgement } from "../../model/acknowledgement.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { AlertStateEntity } from "../entities/alerts.ts"
 import { alertIdOf } from "../migrations/0014-searches.ts"
-import { all, type Database, type Queries, type Read } from "../queries.ts"
-import { FENCE, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
+import { all, type Database, type Queries, type Read, run } from "../queries.ts"
+import { among, FENCE, indexedBy, ROW_ID, type Sql, sql, unindexed } from "../sql.ts"
 import type { Firing } from "../../rules/gates/alert-state.ts"
 
 export interface AlertFilter {
@@ -21,6 +22,8 @@ export interface OpenAlert extends Pick<Firing, "alert" | "event" | "time"> {
   readonly network: string
   readonly monitor: string
   readonly cursor: Cursor
+  /** It counts only once the firing match is pruned. */
+  readonly acknowledgement: Acknowledgement | null
 }
 
 export interface OpenAlertOperations {
@@ -30,6 +33,8 @@ export interface OpenAlertOperations {
   /** How many alerts are open, for each monitor that has any. */
   readonly firingMonitors: () => Read<ReadonlyMap<string, number>>
   readonly openAlert: (id: string) => Read<OpenAlert | null>
+  /** Like `acknowledge`, for an open alert whose firing match is pruned. */
+  readonly acknowledgeAlert: (id: string, acknowledgement: Acknowledgement) => Read<number>
 }
 
 const PLACE = "s.network, s.primary_pos, s.secondary_pos, s.series, s.gate_key"
@@ -51,7 +56,7 @@ const firingIn = (index: string, where: Sql): Sql => {
     sqlite: `FROM alert_series a INDEXED BY ${index} CROSS JOIN alert_states s INDEXED BY alert_states_firing
       WHERE ${where.sqlite} AND ${isOfSeries}`,
     postgres: `FROM (SELECT * FROM alert_series a WHERE ${where.postgres} OFFSET 0) a CROSS JOIN LATERAL (
-      SELECT ${PLACE}, s.firing FROM alert_states s WHERE s.network = a.network AND s.status = 'firing'
+      SELECT ${PLACE}, s.firing, s.acknowledgement FROM alert_states s WHERE s.network = a.network AND s.status = 'firing'
       AND s.series BETWEEN a.series AND a.series ORDER BY s.series, s.primary_pos OFFSET 0) s WHERE true`,
   }
 }
@@ -70,11 +75,11 @@ const s = columnsOf(AlertStateEntity, "s")
 
 const alertOf = (monitor: string) =>
   rowOf({
-    ...Struct.pick(s, ["network", "series", "gateKey"]),
+    ...Struct.pick(s, ["network", "series", "gateKey", "acknowledgement"]),
     cursor: cursorIn(s),
     monitor: computed<string>(monitor),
     json: s.firing.narrow<string>(),
-  }).map(({ series, gateKey, json, ...row }): OpenAlert => {
+  }).map(({ series, gateKey, json, acknowledgement, ...row }): OpenAlert => {
     const { alert, event, time }: Firing = JSON.parse(json)
     return {
       place: [row.network, row.cursor.primary, row.cursor.secondary, series, gateKey],
@@ -82,6 +87,7 @@ const alertOf = (monitor: string) =>
       alert,
       event,
       time,
+      acknowledgement: acknowledgement === null ? null : JSON.parse(acknowledgement),
     }
   })
 
@@ -99,6 +105,24 @@ export const openAlertSql = {
     FROM (SELECT s.network, s.series ${firing("s.network >= $1")} ${FENCE}) f GROUP BY network, series) g`,
   openAlert: sql`SELECT ${ALERT} FROM alert_states s ${indexedBy("alert_states_id")}
     WHERE s.firing IS NOT NULL AND s.expires IS NULL AND ${ALERT_ID} = substr($1, 1, 7) AND ${MONITOR} IS NOT NULL`,
+  acknowledgeAlert: sql`UPDATE alert_states SET acknowledgement = $6 WHERE acknowledgement IS NULL
+    AND ${ROW_ID} ${among(sql`SELECT ${ROW_ID} FROM alert_states WHERE network = $1 AND series = $4 AND gate_key = $5
+      AND primary_pos = $2 AND secondary_pos BETWEEN $3 AND $3 ORDER BY secondary_pos LIMIT 1`)}`,
+}
+
+function* findAlert(id: string): Queries<OpenAlert | null> {
+  return (yield* ALERT.all(openAlertSql.openAlert, id)).find(({ alert }) => alert.id === id) ?? null
+}
+
+/** @param acknowledgement as JSON */
+export function* acknowledgeAlert(id: string, acknowledgement: string): Queries<number> {
+  // The statement misses a row that a commit rewrites at that moment.
+  for (let attempt = 0; attempt < 10; attempt++) {
+    const open = yield* findAlert(id)
+    if (open === null || open.acknowledgement !== null) break
+    if ((yield* run(openAlertSql.acknowledgeAlert, ...open.place, acknowledgement)) > 0) return 1
+  }
+  return 0
 }
 
 /** Every network's id is between these. */
@@ -136,9 +160,9 @@ export const openAlertOperations = ({ read }: Database): OpenAlertOperations => 
       return counts
     }),
 
-  openAlert: (id) =>
-    read("openAlert", function* () {
-      const found = yield* ALERT.all(openAlertSql.openAlert, id)
-      return found.find(({ alert }) => alert.id === id) ?? null
-    }),
+  openAlert: (id) => read("openAlert", () => findAlert(id)),
+
+  // It changes one row in one statement, so it needs no transaction and cannot deadlock.
+  acknowledgeAlert: (id, acknowledgement) =>
+    read("acknowledgeAlert", () => acknowledgeAlert(id, JSON.stringify(acknowledgement))),
 })

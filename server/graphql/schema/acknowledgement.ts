@@ -1,12 +1,11 @@
-import { type GraphQLResolveInfo, OperationTypeNode } from "graphql"
 import type { Acknowledgement } from "../../../core/model/acknowledgement.ts"
 import { Feed, type Unacknowledged, type UnacknowledgedGroup } from "../../../core/services/feed.ts"
-import { batched } from "../batches.ts"
-import { builder, type GraphqlContext } from "../builder.ts"
+import { batchedDetail } from "../batches.ts"
+import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { NOT_SHARED } from "../projection.ts"
-import { readPage, run } from "../run.ts"
+import { readPage } from "../run.ts"
 import { filterArgs, filterOf } from "./match-filter.ts"
 import { type MatchNode, MatchType } from "./match.ts"
 
@@ -19,14 +18,7 @@ const AcknowledgementType = builder.objectRef<Acknowledgement>("Acknowledgement"
   }),
 })
 
-const statesOf = (matches: ReadonlyArray<MatchNode>) => Feed.use((feed) => feed.acknowledgements(matches))
-const inBatch = batched(statesOf)
-
-/** A batch counts towards the size of one result, which a subscription would exceed in time. */
-const stateOf = async (context: GraphqlContext, { operation }: GraphQLResolveInfo, match: MatchNode) =>
-  operation.operation === OperationTypeNode.SUBSCRIPTION
-    ? (await run(context, statesOf([match])))[0]!
-    : inBatch(context, match)
+const stateOf = batchedDetail((matches: ReadonlyArray<MatchNode>) => Feed.use((feed) => feed.acknowledgements(matches)))
 
 builder.objectFields(MatchType, (t) => ({
   acknowledgement: t.field({
@@ -37,7 +29,8 @@ builder.objectFields(MatchType, (t) => ({
     resolve: async (match, _, context, info) => (await stateOf(context, info, match)).acknowledgement,
   }),
   needsAcknowledgement: t.boolean({
-    description: "False once it is acknowledged, retracted or pruned. Its severity does not matter.",
+    description:
+      "False once it is acknowledged or retracted, or pruned without an open alert. Its severity does not matter.",
     extensions: NOT_SHARED,
     resolve: async (match, _, context, info) => (await stateOf(context, info, match)).isNeeded,
   }),

@@ -1,10 +1,9 @@
-import { OperationTypeNode } from "graphql"
 import { Feed, type FiringMonitor, type FiringMonitors } from "../../../core/services/feed.ts"
-import { batched, READS_DATABASE } from "../batches.ts"
+import { batched, batchedDetail, READS_DATABASE } from "../batches.ts"
 import { builder } from "../builder.ts"
 import { pageSize } from "../input.ts"
 import { NOT_SHARED } from "../projection.ts"
-import { readPage, run } from "../run.ts"
+import { readPage } from "../run.ts"
 import { type MatchNode, MatchType } from "./match.ts"
 import { readDetail } from "./message.ts"
 import { MonitorType } from "./refs.ts"
@@ -54,8 +53,7 @@ builder.objectField(MonitorType, "firing", (t) =>
   }),
 )
 
-const resolutionsOf = (matches: ReadonlyArray<MatchNode>) => Feed.use((feed) => feed.resolutions(matches))
-const resolutionOf = batched(resolutionsOf)
+const resolutionOf = batchedDetail((matches: ReadonlyArray<MatchNode>) => Feed.use((feed) => feed.resolutions(matches)))
 
 builder.objectFields(MatchType, (t) => ({
   firing: t.boolean({
@@ -75,9 +73,6 @@ builder.objectFields(MatchType, (t) => ({
       "For a firing match or a reminder: the match that ended its alert, while the feed has it. Its `time` says " +
       "when, unless its alert has a `reason`.",
     extensions: NOT_SHARED,
-    resolve: async (match, _, context, { operation }) =>
-      operation.operation === OperationTypeNode.SUBSCRIPTION
-        ? (await run(context, resolutionsOf([match])))[0]
-        : resolutionOf(context, match),
+    resolve: (match, _, context, info) => resolutionOf(context, info, match),
   }),
 }))

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { Actor, Feed } from "../../../../core/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
-import { makeWorld } from "../../flow/silences/world.ts"
+import { calm, EDGE, makeWorld } from "../../flow/silences/world.ts"
 import { backUp, newPath, onNewPostgres, onSqlite } from "./databases.ts"
 
 it.live("a restore keeps acknowledgements and spared matches, and refuses a bound from before it", () =>
@@ -31,3 +31,40 @@ it.live("a restore keeps acknowledgements and spared matches, and refuses a boun
     assert.strictEqual(yield* feed().acknowledge({ upTo: (yield* feed().unacknowledged()).cursor }), 3)
   }),
 )
+
+for (const [name, make] of Object.entries({ SQLite: Effect.map(newPath, onSqlite), PostgreSQL: onNewPostgres })) {
+  it.live(`an open alert keeps and takes an acknowledgement after its match is pruned, on ${name}`, () =>
+    Effect.gen(function* () {
+      const database = yield* make
+      const world = yield* makeWorld(database, EDGE)
+      const feed = () => Context.get(world.running().runtime, Feed)
+      const open = Effect.suspend(() => Effect.map(feed().alerts({}), ({ items }) => items.map(({ match }) => match)))
+      const states = Effect.flatMap(open, (matches) => feed().acknowledgements(matches)).pipe(
+        Effect.map((all) =>
+          all.map(({ acknowledgement, isNeeded }) => (isNeeded ? "needed" : acknowledgement?.comment)),
+        ),
+      )
+      yield* world.mine(1, 2, 3)
+      yield* world.mine()
+      const [first, second] = (yield* open).map(({ id }) => id) as [string, string]
+      yield* feed().acknowledge({ match: first, comment: "before" })
+      yield* world.prune
+      assert.isNull(yield* world.running().storage.matchById(first))
+      assert.deepStrictEqual(yield* states, ["before", "needed", "needed"])
+      assert.strictEqual(yield* feed().acknowledge({ match: first, comment: "again" }), 0)
+      assert.strictEqual(yield* feed().acknowledge({ match: second, comment: "after" }), 1)
+      yield* world.mine(1, calm(2))
+      yield* world.fork(2, 1, 2)
+      assert.deepStrictEqual(yield* states, ["before", "after", "needed"])
+      yield* world.stop
+
+      const moved = onSqlite(yield* newPath)
+      yield* restore(moved, yield* backUp(database), "move")
+      yield* world.start(moved)
+      yield* world.mine(calm(1), 1)
+      yield* world.mine()
+      yield* world.prune
+      assert.deepStrictEqual(yield* states, ["after", "needed", "needed"])
+    }),
+  )
+}
