@@ -2,6 +2,7 @@
 import { Effect } from "effect"
 import type { MonitorTable } from "../../definitions/monitor-table.ts"
 import { jsonSize } from "../../model/json-size.ts"
+import { Severity } from "../../model/message.ts"
 import { severityOf } from "../../model/resource.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { FiringMonitor, FiringMonitors } from "./item.ts"
@@ -10,7 +11,6 @@ import { clampPage, MAX_PAGE_SIZE } from "./page-size.ts"
 import { awaitSlice } from "./time-slices.ts"
 
 const SHOWN = 3
-const RANKS = { critical: 0, warning: 1, info: 2 }
 
 const groupOf = Effect.fnUntraced(function* (monitor: string, count = 0) {
   if (count === 0) return null
@@ -27,8 +27,8 @@ export const firingOf = Effect.fn("Feed.firingOf")(function* (monitors: Readonly
 
 export const firingMonitors = Effect.fn("Feed.firing")(function* (table: MonitorTable, first?: number) {
   const counts = yield* (yield* Storage).firingMonitors()
-  const rank = (id: string) => RANKS[severityOf(table.get(id)?.stored.definition)]
-  const ids = [...counts.keys()].toSorted((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))
+  const rank = (id: string) => Severity.literals.indexOf(severityOf(table.get(id)?.stored.definition))
+  const ids = [...counts.keys()].toSorted((a, b) => rank(b) - rank(a) || (a < b ? -1 : 1))
   const groups: Array<FiringMonitor> = []
   let payload = 0
   for (const id of ids.slice(0, clampPage(first))) {

@@ -1,5 +1,6 @@
 import { Cache, Clock, Effect, Exit, Semaphore } from "effect"
 import { pastedId } from "../../base/explorer-link.ts"
+import { keyOfPageCursor, pageCursor } from "../../base/page-cursor.ts"
 import { InvalidPosition, NotFound, type Refused } from "../../definitions/error.ts"
 import { idOf } from "../../definitions/monitor-table.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
@@ -57,17 +58,6 @@ export interface ContractQueries {
 
 const INSPECTIONS = { atOnce: 4, kept: 500, keptFor: "1 hour", failureKeptFor: "2 seconds", waitS: 100 } as const
 
-const PREFIX = "contract:"
-
-const cursorOf = (key: string): string => Buffer.from(PREFIX + key).toString("base64url")
-
-const keyOf = (cursor: string): Effect.Effect<string, InvalidPosition> => {
-  const key = Buffer.from(cursor, "base64url").toString().slice(PREFIX.length)
-  return cursorOf(key) === cursor
-    ? Effect.succeed(key)
-    : Effect.fail(new InvalidPosition({ reason: "it is not a cursor of contracts" }))
-}
-
 const tooBusy = () =>
   new SourceUnavailable({
     reason: `it was not inspected within ${INSPECTIONS.waitS} s, as others came first; try again`,
@@ -118,7 +108,8 @@ export const makeContractQueries = Effect.fnUntraced(function* (
   return {
     contracts: Effect.fnUntraced(function* ({ network: only, search = "", first, after }) {
       if (only !== undefined) yield* known(only)
-      const last = after === undefined ? "" : yield* keyOf(after)
+      const last = after === undefined ? "" : keyOfPageCursor("contract", after)
+      if (last === null) return yield* new InvalidPosition({ reason: "it is not a cursor of contracts" })
       const text = pastedId(search).toLowerCase()
       const items: Array<ContractPage["items"][number]> = []
       let [totalCount, hasNextPage] = [0, false]
@@ -138,7 +129,7 @@ export const makeContractQueries = Effect.fnUntraced(function* (
             return !named.includes(canonical) && named.some((one) => watched.byMonitor.get(monitor)?.has(one))
           }
           const node = { network, address: format.format(canonical), name, monitors: ids, isAboutOthers }
-          items.push({ cursor: cursorOf(key), node })
+          items.push({ cursor: pageCursor("contract", key), node })
         }
       }
       return { items, hasNextPage, endCursor: items.at(-1)?.cursor ?? null, totalCount }

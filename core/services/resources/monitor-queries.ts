@@ -1,4 +1,5 @@
 import { Clock, Effect } from "effect"
+import { keyOfPageCursor, pageCursor } from "../../base/page-cursor.ts"
 import type { MonitorEntry } from "../../definitions/catalog.ts"
 import { InvalidPosition, Refused } from "../../definitions/error.ts"
 import { withText } from "../../definitions/monitor-search.ts"
@@ -56,14 +57,12 @@ export interface MonitorStates {
 
 const MAX_TEXT = 500
 
-const PREFIX = "monitor:"
-
-const cursorOf = (id: string): string => Buffer.from(PREFIX + id).toString("base64url")
+const cursorOf = (id: string): string => pageCursor("monitor", id)
 
 /** The index of the first monitor after a cursor, whose own monitor may be gone. */
 const indexAfter = (monitors: ReadonlyArray<MonitorEntry>, cursor: string): Effect.Effect<number, InvalidPosition> => {
-  const id = Buffer.from(cursor, "base64url").toString().slice(PREFIX.length)
-  if (cursorOf(id) !== cursor) return Effect.fail(new InvalidPosition({ reason: "it is not a cursor of monitors" }))
+  const id = keyOfPageCursor("monitor", cursor)
+  if (id === null) return Effect.fail(new InvalidPosition({ reason: "it is not a cursor of monitors" }))
   let [low, high] = [0, monitors.length]
   while (low < high) {
     const middle = (low + high) >> 1

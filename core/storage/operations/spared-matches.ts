@@ -7,7 +7,7 @@ import { anyOf, indexedBy, insertedRows, sql } from "../sql.ts"
 import { attentionOf, needsAcknowledgement } from "./acknowledgements.ts"
 
 /** A monitor keeps this many of its oldest, which show how a flood began, and as many of its newest. */
-export const SPARED_AT_EACH_END = 100
+const SPARED_AT_EACH_END = 100
 
 /** A match must not vanish under the hands of the person who has just acknowledged it. */
 const SPARED_AFTER_ACKNOWLEDGEMENT_MS = 24 * 60 * 60 * 1000

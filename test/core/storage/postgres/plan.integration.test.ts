@@ -99,7 +99,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
   }
 
   const indexes: ReadonlyArray<readonly [string, string, string]> = [
-    ...["newest", "withAlert", "deleteRows", "deleteOldest", "moveKey"].map(
+    ...["newest", "withAlert", "deleteRows", "deleteOldest", "moveKey", "acknowledgeAlert"].map(
       (name) => [name, "alert_states_pkey", "AND (gate_key = "] as const,
     ),
     ["active", "alert_states_pkey", "network = $1) AND (series = $2) AND (gate_key >= $3)"],
