@@ -9,6 +9,7 @@ import type { Services } from "./graphql/services.ts"
 import { GRAPHQL_PATH, makeYoga } from "./graphql/yoga.ts"
 import { makeGraphiql, wantsGraphiql } from "./http/graphiql.ts"
 import { guard, isJson, isLoopback, notJson } from "./http/guard.ts"
+import { originOf } from "./http/origin.ts"
 import { actionsHealth, canServe, healthBody, isReady } from "./http/health.ts"
 import { metricsBody, METRICS_TYPE } from "./http/metrics.ts"
 import { handleCors } from "./http/origins.ts"
@@ -161,16 +162,13 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
     Effect.andThen(deadLetters.endReplays, close(server, webSocket, open, options.closeTimeoutMs)),
   )
   const { port } = server.address() as AddressInfo
-  const shownHost = options.host.includes(":") ? `[${options.host}]` : options.host
-  const origin = `http://${isAnyAddress(options.host) ? "localhost" : shownHost}:${port}`
+  const origin = originOf(options.host, port)
   return GraphqlServer.of({
     address: { host: options.host, port },
     url: origin + GRAPHQL_PATH,
     consoleUrl: `${origin}/`,
   })
 })
-
-const isAnyAddress = (host: string): boolean => host === "0.0.0.0" || host === "::"
 
 const listen = (server: Server, { host, port }: GraphqlServerOptions): Effect.Effect<void, ListenError> =>
   Effect.callback((resume) => {

@@ -5,9 +5,10 @@ import type { Match, SinkEvent } from "../../core/model/sink-event.ts"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
 import type { DevnetError } from "../devnet/error.ts"
 import type { SimulatedOptions } from "../devnet/simulated/devnet.ts"
-import { type EnvironmentDefaults, readEnvironment } from "../environment.ts"
+import { type Environment, type EnvironmentDefaults, readEnvironment } from "../environment.ts"
 import { DEVNET_URLS } from "../environment/values.ts"
 import { ReorgSchedule } from "../http/graphiql-countdown.ts"
+import { originOf } from "../http/origin.ts"
 import { printText } from "../logging/layer.ts"
 import { packageRoot } from "../package.ts"
 import { CommandFailed } from "./client/command-failed.ts"
@@ -22,6 +23,12 @@ const defaultsWith = (seeds: string): EnvironmentDefaults => ({
   database: { kind: "memory" },
   seedsDir: join(packageRoot, seeds),
 })
+
+/** The demo's messages link to its own console. Port 0 is resolved only after the engine is built. */
+const withLinks = (environment: Environment): Environment => {
+  const { publicUrl, host, port } = environment
+  return publicUrl !== null || port === 0 ? environment : { ...environment, publicUrl: originOf(host, port) }
+}
 
 /**
  * A `.env` whose seeds read other nodes, as that of `init`, is for `serve`. With it, the demo would send real alerts,
@@ -100,7 +107,10 @@ const lineOf = ({ id, monitor, event, alert }: Match): string => {
   return line.length > WIDTH ? `${line.slice(0, WIDTH - 1)}…` : line
 }
 
-/** Log sinks print messages as they are and JSON as short lines, unless the user chose a log format. */
+/** It would double the length of each line. */
+const CONSOLE_LINK = / \S+\/#\/matches\/\w+$/gm
+
+/** Log sinks print messages without the console's link and JSON as short lines, unless the user chose a log format. */
 const shortOutput = Layer.effect(
   LogSinkWriter,
   Effect.gen(function* () {
@@ -108,7 +118,9 @@ const shortOutput = Layer.effect(
     const format = yield* Config.String("BLOCKWATCHER_LOG_FORMAT").pipe(Config.withDefault(""))
     const short: typeof inFull = (level, line) => {
       if (level === "Debug") return inFull(level, line)
-      return printText(line.startsWith("{") ? shortLines(JSON.parse(line) as SinkEvent) : line)
+      return printText(
+        line.startsWith("{") ? shortLines(JSON.parse(line) as SinkEvent) : line.replaceAll(CONSOLE_LINK, ""),
+      )
     }
     return format === "" ? short : inFull
   }),
@@ -118,7 +130,9 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
   Effect.gen(function* () {
     if (!simulated && (Option.isSome(faults) || Option.isSome(seed)))
       return yield* new CommandFailed({ reason: "--faults and --seed go with --simulated" })
-    const environment = yield* readEnvironment(defaultsWith(simulated ? "server/devnet/simulated/seeds" : "seeds"))
+    const environment = withLinks(
+      yield* readEnvironment(defaultsWith(simulated ? "server/devnet/simulated/seeds" : "seeds")),
+    )
     const { engineLayer, runServer } = yield* loadServer
     const node = yield* simulated
       ? startSimulated({

@@ -92,7 +92,9 @@ export const banner = (input: {
     `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
     ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
     ...(devnet?.trial?.contracts ?? []),
-    ...(environment.publicUrl === null ? [] : [`  links    in messages lead to ${environment.publicUrl}/`]),
+    environment.publicUrl === null
+      ? "  links    from messages to the console need BLOCKWATCHER_PUBLIC_URL"
+      : `  links    in messages lead to ${environment.publicUrl}/`,
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
     ...(access.length === 0 ? [] : [`  access   by ${access.join(" and ")}`]),
     ...(access.length === 0 && !isLoopback(environment.host)

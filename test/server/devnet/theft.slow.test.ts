@@ -5,6 +5,7 @@ import { deployReserve } from "../../../server/devnet/reserve.ts"
 import { deployToken } from "../../../server/devnet/token.ts"
 import { makeWallet } from "../../../server/devnet/wallet.ts"
 import { ACCOUNT, anvil } from "../../support/anvil.ts"
+import { freePort } from "../../support/free-port.ts"
 import { launchNode, temporaryFolder } from "../../support/process.ts"
 import { BIN, ENV, run } from "../../support/setup.ts"
 
@@ -16,8 +17,13 @@ describe("the demo's theft", () => {
   it.live("gives the tutorial's alarm each time, and there is none before", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
-      const { output, waitUntil } = yield* launchNode([BIN, "devnet"], { cwd, env: ENV })
+      const port = yield* Effect.promise(freePort)
+      const { output, waitUntil } = yield* launchNode([BIN, "devnet"], {
+        cwd,
+        env: { ...ENV, BLOCKWATCHER_PORT: `${port}` },
+      })
       yield* waitUntil("it is up", () => output.stdout.includes("to stop"))
+      assert.include(output.stdout, `in messages lead to http://127.0.0.1:${port}/`)
       const runPrinted = Effect.fnUntraced(function* (command: RegExp) {
         const [line] = command.exec(output.stdout)!
         assert.include(TUTORIAL, `npx blockwatcher ${line.replace(/ --(seeds|port).*/, "")}`)
