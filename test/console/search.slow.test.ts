@@ -35,7 +35,7 @@ describe("the console's search", () => {
   const app = useConsole(
     Effect.gen(function* () {
       const [node, ledger, broken] = [yield* simulatedNode(chain), yield* startReceiver(), yield* startReceiver()]
-      broken.always(respond(400))
+      broken.always(({ body }) => respond(body.includes(`${HUGE}`) ? 400 : 200))
       const config = { chain_id: 1, urls: [node.url], confirmations: 0, start: 1, poll_interval_ms: 200 }
       const monitor = {
         network: "chain",
@@ -59,6 +59,8 @@ describe("the console's search", () => {
   )
   beforeAll(async () => {
     await Effect.runPromise(waitForCheckpoint(app.runtime, "chain", 3))
+    const idle = { sinks: [{ backlog: 0 }, { backlog: 0 }] }
+    await vi.waitFor(async () => assert.deepEqual(await app.api("{ sinks { backlog } }"), idle), PATIENT)
     chain.reorg(1, { length: 2 })
     const query =
       "{ matches(last: 1, includeRetracted: true) { edges { node { deliveries { retraction { state } } } } } }"
@@ -78,6 +80,11 @@ describe("the console's search", () => {
     assert.deepEqual(await page.locator("main s").allTextContents(), ["=Paid 7"])
     await assertAccessible(page)
 
+    await rows(page).nth(1).getByRole("link").click()
+    await page.getByRole("region", { name: "What happened at each sink" }).getByText("HTTP 400").waitFor()
+    await assertAccessible(page)
+    await page.goBack()
+
     await press(page, "button", "Filters")
     await choose(page, "Time range", "Last hour")
     await page.getByText("No match that passes the filters has this address").waitFor()
@@ -92,6 +99,12 @@ describe("the console's search", () => {
     const link = await reach(page, "link", "Look it up on chain")
     assert.strictEqual(await link.getAttribute("href"), `#/transactions/chain/${unknown}`)
     await assertFitsPhone(page)
+  })
+
+  it("does not show a sink as healthy while it lacks a deposit that it refused", async () => {
+    const page = await app.open("/sinks", "read")
+    await page.getByRole("row", { name: "broken" }).getByText("Dead letters").waitFor()
+    await page.getByRole("row", { name: "ledger" }).getByText("Running").waitFor()
   })
 
   it("downloads all that is selected, or nothing", async () => {

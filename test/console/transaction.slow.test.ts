@@ -8,7 +8,7 @@ import { theftWorld } from "./support/theft.ts"
 
 type World = Effect.Success<typeof theftWorld>
 
-const handleTheft = async ({ open, context, link, hashes }: World) => {
+const handleTheft = async ({ open, context, consoleUrl, link, hashes }: World) => {
   await context.grantPermissions(["clipboard-read", "clipboard-write"])
   const page = await open(link, "operate")
   await page.setViewportSize({ width: 390, height: 844 })
@@ -30,6 +30,8 @@ const handleTheft = async ({ open, context, link, hashes }: World) => {
 
   await changes.getByRole("link", { name: THIEF }).click()
   await page.getByText(/100,000 DEVD from/).waitFor()
+  await page.getByText("The chain may have more").waitFor()
+  await assertAccessible(page)
   await page.getByRole("button", { name: "Download" }).click()
   const [file] = await Promise.all([
     page.waitForEvent("download"),
@@ -40,8 +42,18 @@ const handleTheft = async ({ open, context, link, hashes }: World) => {
   await page.goBack()
   await region("Matches and deliveries").getByRole("link", { name: "is leaving" }).click()
   await page.getByRole("button", { name: "Acknowledge" }).click()
+  await page.getByRole("dialog").waitFor()
+  await assertAccessible(page)
   await page.getByRole("dialog").getByRole("button", { name: "Acknowledge" }).click()
   await page.getByText("Acknowledged by operate").waitFor()
+
+  await page.getByRole("link", { name: "Silence", exact: true }).click()
+  await page.getByRole("button", { name: "Silence", exact: true }).click()
+  await page.getByText("Silenced until").waitFor()
+  await page.goto(`${consoleUrl}#${link}`)
+  await page.getByText("This alert is still open").waitFor()
+  await page.getByText("Silenced for slack").waitFor()
+  await assertAccessible(page)
   await page.close()
 }
 

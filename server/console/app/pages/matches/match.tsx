@@ -16,6 +16,7 @@ import { AlertEnd } from "./alert-end.tsx"
 import { Deliveries } from "./deliveries.tsx"
 import { POLL_MS } from "./live-matches.ts"
 import { MatchDeliveries } from "./outcomes.tsx"
+import { Silenced } from "./silenced.tsx"
 import "./matches.css"
 
 const MATCH = graphql(
@@ -25,6 +26,10 @@ const MATCH = graphql(
         id
         retracted
         firing
+        silences {
+          until
+          sinks
+        }
         ...MatchAcknowledgement
         time
         event
@@ -97,9 +102,10 @@ const Details = ({ match }: { readonly match: Found }) => (
     )}
     {match.firing && (
       <Notice tone={match.message.severity === "CRITICAL" ? "bad" : "warning"} title="This alert is still open">
-        <span aria-live="off">
+        <div aria-live="off">
           Firing for <Age since={match.alert!.since} />
-        </span>
+          <Silenced silences={match.silences} />
+        </div>
       </Notice>
     )}
     {!match.firing && !match.retracted && match.alert?.status === "FIRING" && <AlertEnd id={match.id} />}

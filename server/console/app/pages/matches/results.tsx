@@ -147,6 +147,9 @@ export const Results = ({ selection }: { readonly selection: Selection }) => {
                 rows={found.map((node) => ({ node, details: <Outcomes match={node} /> }))}
                 empty={paging.page === 0 && <NothingFound selection={selection} />}
               />
+              {selection.search !== undefined && found.length > 0 && (
+                <p className="hint">These are only the events that monitors matched. The chain may have more.</p>
+              )}
               <Pager
                 paging={turn}
                 next={pageInfo.hasPreviousPage ? pageInfo.startCursor : null}

@@ -5,7 +5,7 @@ import { Empty } from "../../ui/empty.tsx"
 import { Section } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
 import { Time } from "../../ui/values.tsx"
-import { sinkState } from "../sinks/state.tsx"
+import { useSinkState } from "../sinks/state.tsx"
 import type { Monitor, OfMonitor } from "./monitor.ts"
 
 type Sink = Monitor["effectiveSinks"][number]
@@ -29,6 +29,7 @@ const Origins = ({ monitor, sink }: Props) => {
 }
 
 const State = ({ monitor, sink }: Props) => {
+  const sinkState = useSinkState()
   const silence = monitor.silences.find(({ sinks }) => sinks.includes(sink.id))
   if (silence !== undefined) {
     return (

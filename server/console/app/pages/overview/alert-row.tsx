@@ -6,8 +6,9 @@ import { paths } from "../../shell/paths.ts"
 import { SeverityBadge } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
 import { MessageText } from "../../ui/message.tsx"
-import { Age, Time, visible } from "../../ui/values.tsx"
+import { Age, visible } from "../../ui/values.tsx"
 import { AcknowledgeButton } from "../matches/acknowledge.tsx"
+import { Silenced } from "../matches/silenced.tsx"
 import "./overview.css"
 
 export const AlertRow = ({ match, children }: { readonly match: OpenAlert; readonly children?: ReactNode }) => {
@@ -29,12 +30,7 @@ export const AlertRow = ({ match, children }: { readonly match: OpenAlert; reado
         <p>
           <MessageText text={message.text} />
         </p>
-        {silences.map(({ until, sinks }) => (
-          <p key={sinks.join()} className="muted">
-            Silenced for {sinks.join(", ")}. The <Link href={paths.silences()}>silence</Link> ends{" "}
-            <Time value={until} />.
-          </p>
-        ))}
+        <Silenced silences={silences} />
         {children}
       </div>
       <WithScope scope="OPERATE">

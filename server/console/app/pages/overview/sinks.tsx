@@ -5,7 +5,7 @@ import { Status } from "../../ui/badge.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Table } from "../../ui/table.tsx"
 import { formatInteger, Time } from "../../ui/values.tsx"
-import { sinkState } from "../sinks/state.tsx"
+import { useSinkState } from "../sinks/state.tsx"
 import { troubledFirst } from "./order.ts"
 
 export const SINKS = graphql(`
@@ -24,8 +24,9 @@ export const SINKS = graphql(`
 
 type Sink = ResultOf<typeof SINKS>["sinks"][number]
 
-export const Sinks = ({ sinks }: { readonly sinks: ReadonlyArray<Sink> }) =>
-  sinks.length === 0 ? (
+export const Sinks = ({ sinks }: { readonly sinks: ReadonlyArray<Sink> }) => {
+  const sinkState = useSinkState()
+  return sinks.length === 0 ? (
     <Empty title="No sinks yet">
       Matches appear only here and in the feed until there is a <Link href={paths.sinks()}>sink</Link>.
     </Empty>
@@ -48,3 +49,4 @@ export const Sinks = ({ sinks }: { readonly sinks: ReadonlyArray<Sink> }) =>
       ]}
     />
   )
+}

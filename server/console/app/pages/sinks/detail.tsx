@@ -15,7 +15,7 @@ import { DeleteButton, PauseButton } from "../../ui/resource-actions.tsx"
 import { configFacts } from "../../ui/schema-form/config-facts.tsx"
 import { counted, formatDuration, formatInteger, Time, visible } from "../../ui/values.tsx"
 import { Senders, WhyQuiet } from "./senders.tsx"
-import { NoSuchSink, SINKS, sinkState } from "./state.tsx"
+import { NoSuchSink, SINKS, useSinkState } from "./state.tsx"
 import { useTrials } from "./trials.tsx"
 
 const SINK = graphql(`
@@ -139,6 +139,7 @@ export default function SinkPage({ id }: { readonly id: string }) {
   const { sink, plugins = [] } = query.data ?? {}
   const isDestination = plugins.some(({ name, destination }) => destination && name === sink?.module)
   const trials = useTrials(id, isDestination, Boolean(sink?.failing))
+  const sinkState = useSinkState()
   const actions = sink && (
     <>
       <WithScope scope="OPERATE">

@@ -11,7 +11,7 @@ import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
 import { formatInteger, Time } from "../../ui/values.tsx"
-import { sinkState } from "./state.tsx"
+import { useSinkState } from "./state.tsx"
 
 const SINKS = graphql(`
   query SinkList {
@@ -30,6 +30,7 @@ const SINKS = graphql(`
 
 export default function SinksPage() {
   const query = useApi(SINKS, {}, { everyMs: 5_000 })
+  const sinkState = useSinkState()
   return (
     <Page
       title="Sinks"
