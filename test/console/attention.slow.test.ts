@@ -112,11 +112,11 @@ describe("what the console says needs attention", () => {
   })
 
   it("lists a critical alert before the many of another monitor", async () => {
+    const page = await app.open("/")
+    await well(page).waitFor()
     const gate = { type: "EDGE", by: "args.value" }
     await put("Monitor", { ...monitor("keys", "args.value > 5"), severity: "INFO", gate })
     await put("Monitor", { ...monitor("worst", "args.value == 259"), severity: "CRITICAL", gate })
-    const page = await app.open("/")
-    await well(page).waitFor()
     feed.append(Array.from({ length: 250 }, (_, i) => sent(10 + i)))
     const alerts = page.getByRole("region", { name: "252 open alerts" })
     await alerts.getByText("247 more of this monitor").waitFor()
