@@ -91,6 +91,7 @@ const reportSlowStart = Effect.fnUntraced(function* (status: NetworkStatus) {
 const resolveStart = (source: Source<unknown>, condition: NetworkCondition): Effect.Effect<Cursor, SourceRefused> =>
   source.start.pipe(
     Effect.raceFirst(reportSlowStart(condition.status)),
+    Effect.tapDefect(() => Effect.sync(() => void (condition.isStartLate = true))),
     Effect.tapError((error) => {
       const { status } = condition
       condition.isStartLate = true
