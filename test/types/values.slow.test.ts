@@ -21,7 +21,8 @@ import { randomEvent } from "./random-abi.ts"
 
 const root = join(import.meta.dirname, "../..")
 const SOURCES = [evm, mempool, bitcoin, solana, http]
-const buildersOf = (source: object) => Object.keys(source).filter((name) => name !== "default")
+const OTHER_EXPORTS = new Set(["default", "evmFunction", "testFunction"])
+const buildersOf = (source: object) => Object.keys(source).filter((name) => !OTHER_EXPORTS.has(name))
 
 type Case = readonly [builder: string, options: object]
 
