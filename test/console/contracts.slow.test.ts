@@ -62,6 +62,7 @@ it("shows what an address lacks, or that this is unknown, and leads to its prese
     page.getByRole("article").filter({ has: page.getByRole("heading", { name: `Gold on ${network}` }) })
   await cardOf("local").getByText("large-mint").waitFor()
   await cardOf("refusing").getByText("Unknown: it could not be inspected").waitFor()
+  await page.getByText("None. It holds the code of the proxy").waitFor()
   await assertAccessible(page)
   await assertFitsPhone(page)
   await press(cardOf("local"), "link", "Add presets")

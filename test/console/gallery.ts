@@ -33,6 +33,7 @@ type View = readonly [name: string, path: string, button?: string]
 const STATES: ReadonlyArray<View> = [
   ["matches-found", paths.matches({ search: HOLDERS[1] })],
   ["matches-not-found", paths.matches({ search: `0x${"ab".repeat(32)}`, since: "2020-01-01" })],
+  ["acknowledge", paths.overview(), "Acknowledge"],
   ["acknowledge-all", paths.matches({ monitor: "keeper" }), "Acknowledge all"],
   ["silence-key", paths.newSilence({ monitor: "keeper", key: HOLDERS[1] })],
   ["matches-refused", paths.matches({ search: "0x7099…79C8" })],
@@ -101,15 +102,22 @@ const visit = async (world: string, app: TestConsole, only?: ReadonlyArray<View>
     .map(([name, path, button]) => ({ name: `${world}-${name}`, path, button }))
     .filter(({ name }) => isChosen(name))
   const page = await app.open(paths.overview())
+  const show = async (path: string, button: string | undefined) => {
+    await page.goto(`${app.consoleUrl}#${path}`)
+    await settled(page)
+    if (button === undefined) return
+    // The empty world has no monitor to edit.
+    const opener = page.getByRole("button", { name: button }).first()
+    if (world !== "empty" || (await opener.isVisible())) await opener.click()
+  }
   for (let first = 0; first < views.length; first += PER_SHEET) {
     const some = views.slice(first, first + PER_SHEET)
     for (const { name, path, button } of some) {
-      await page.goto(`${app.consoleUrl}#${path}`)
-      await settled(page)
-      // The empty world has no monitor to edit.
-      const opener = page.getByRole("button", { name: button ?? "" }).first()
-      if (button !== undefined && (world !== "empty" || (await opener.isVisible()))) await opener.click()
-      const problems = [...(await photograph(page, name)), ...app.takeTroubles()]
+      const unopened = await show(path, button).then(
+        () => [],
+        (error: Error) => [error.message],
+      )
+      const problems = [...unopened, ...(await photograph(page, name)), ...app.takeTroubles()]
       await page.keyboard.press("Escape")
       if (problems.length > 0) process.exitCode = 1
       process.stdout.write(`${name}: ${problems.join("\n") || "ok"}\n`)

@@ -221,9 +221,9 @@ describe("the monitor editor", () => {
       kind: "State",
       selector: { ago: "1h", each: { address: ACCOUNT, function: OWNERS }, reads: { x: { balance: "$key" } } },
       write: async (page: Page) => {
-        await page.getByLabel("Ago", { exact: true }).fill("1h")
-        await page.getByLabel("Each: form").selectOption({ label: "Result of a function" })
-        const each = group(page, "Each")
+        await page.getByLabel("Compare with how long ago", { exact: true }).fill("1h")
+        await page.getByLabel("Repeat for each: form").selectOption({ label: "Result of a function" })
+        const each = group(page, "Repeat for each")
         await each.getByRole("textbox", { name: "Address" }).last().fill(ACCOUNT)
         await each.getByRole("textbox", { name: "Function" }).fill(OWNERS)
         await addRead(page, "balance", "$key")

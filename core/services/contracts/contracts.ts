@@ -44,6 +44,8 @@ export interface Coverage {
   readonly blindSpots: ReadonlyArray<string>
   readonly inspectedAt: number
   readonly missing: ReadonlyArray<MissingPreset>
+  /** The proxy for whose sake alone it is watched. That has the state and the events, so nothing is missing here. */
+  readonly implementationOf: string | null
 }
 
 export interface ContractQueries {
@@ -96,14 +98,28 @@ export const makeContractQueries = Effect.fnUntraced(function* (
         duration: INSPECTIONS.waitS * 1000,
         orElse: tooBusy,
       })
-      const { summary, blindSpots = [], suggestions } = inspection
-      return { summary, blindSpots, suggestions, inspectedAt: yield* Clock.currentTimeMillis }
+      const { summary, blindSpots = [], suggestions, proxies } = inspection
+      return { summary, blindSpots, suggestions, proxies, inspectedAt: yield* Clock.currentTimeMillis }
     }),
     {
       capacity: INSPECTIONS.kept,
       timeToLive: (exit) => (Exit.isSuccess(exit) ? INSPECTIONS.keptFor : INSPECTIONS.failureKeptFor),
     },
   )
+
+  /** A monitor of a proxy's code names the proxy first, so one inspection tells. */
+  const proxyOf = Effect.fnUntraced(function* (network: string, revision: string, canonical: string, watched: Watched) {
+    const { address: format } = watched.plugin
+    const own = [...watched.byMonitor.values()].filter((addresses) => addresses.has(canonical))
+    const firsts = own.map(([first]) => first)
+    if (firsts[0] === undefined || firsts.includes(canonical)) return null
+    const proxy = format.format(firsts[0])
+    const codes = yield* Cache.get(inspections, [network, proxy, revision] as const).pipe(
+      Effect.map(({ proxies }) => proxies.flatMap(({ implementations }) => implementations)),
+      Effect.orElseSucceed((): ReadonlyArray<string> => []),
+    )
+    return codes.some((code) => format.parse(code) === canonical) ? proxy : null
+  })
 
   return {
     contracts: Effect.fnUntraced(function* ({ network: only, search = "", first, after }) {
@@ -137,12 +153,18 @@ export const makeContractQueries = Effect.fnUntraced(function* (
     coverage: Effect.fnUntraced(function* (network, address) {
       const { definition, revision } = yield* known(network)
       if (plugins.source(definition.module)?.presets === undefined) return null
-      const { suggestions, ...inspected } = yield* Cache.get(inspections, [network, address, revision] as const)
+      const {
+        suggestions,
+        proxies: _,
+        ...inspected
+      } = yield* Cache.get(inspections, [network, address, revision] as const)
       const watched = yield* watchedOn(network)
       if (watched === null) return yield* new NotFound({ resource: `network "${network}"` })
       const existing = new Map(monitors.ordered(network).map((entry) => [idOf(entry), entry.stored]))
       const canonical = watched.plugin.address.parse(address) ?? address
-      return { ...inspected, missing: missingPresets(canonical, suggestions, watched, existing) }
+      const implementationOf = yield* proxyOf(network, revision, canonical, watched)
+      const missing = implementationOf === null ? missingPresets(canonical, suggestions, watched, existing) : []
+      return { ...inspected, implementationOf, missing }
     }),
   }
 })

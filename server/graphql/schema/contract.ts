@@ -46,6 +46,10 @@ const CoverageType = builder.objectRef<Partial<Coverage> & { readonly error?: st
       nullable: true,
       description: "The presets that it lacks.",
     }),
+    implementationOf: t.exposeString("implementationOf", {
+      nullable: true,
+      description: "The proxy that runs its code, if it is watched only as that. It then lacks no presets.",
+    }),
     blindSpots: t.exposeStringList("blindSpots", { nullable: true, description: "What no preset can see here." }),
     inspectedAt: t.expose("inspectedAt", {
       type: "DateTime",

@@ -28,8 +28,9 @@ export const WholeMessage = graphql(`
 
 type Message = ResultOf<typeof WholeMessage>
 
-/** A message's links into the console are for chats. */
-const leadsElsewhere = ({ url }: Message["links"][number]): boolean => !/\/#\/(matches\/|new-silence\?)/.test(url)
+/** A message's links into the console are for chats, and a field already has its own link. */
+const furtherLinks = ({ links, fields }: Message) =>
+  links.filter(({ url }) => !fields.some((field) => field.url === url) && !/\/#\/(matches\/|new-silence\?)/.test(url))
 
 export const MessageBadge = ({ status, lapsed, severity }: Pick<Message, "status" | "lapsed" | "severity">) => {
   if (status !== "RESOLVED") return <SeverityBadge severity={severity} />
@@ -62,7 +63,8 @@ const placeOf = (match: Origin | undefined) => {
   const { transaction, block } = (match?.event ?? {}) as Partial<Record<string, Record<string, unknown> | null>>
   const [hash, number] = [transaction?.["hash"], block?.["number"]]
   const page = match && typeof hash === "string" ? paths.transaction(match.network, hash) : undefined
-  return { hash, page, block: Number.isSafeInteger(number) ? String(number) : undefined }
+  const isSample = (match?.event as { readonly kind?: unknown } | null | undefined)?.kind === "state"
+  return { hash, page, isSample, block: Number.isSafeInteger(number) ? String(number) : undefined }
 }
 
 const TransactionButton = ({ match }: { readonly match: Origin }) => {
@@ -76,10 +78,22 @@ const TransactionButton = ({ match }: { readonly match: Origin }) => {
   )
 }
 
-const Field = ({ value, url, match }: Message["fields"][number] & { readonly match: Origin | undefined }) => {
-  const { hash, page, block } = placeOf(match)
+/** The server writes times in UTC, and the rest of the page has the browser's zone. */
+const UTC_TIME = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC$/
+
+const Field = ({ name, value, url, match }: Message["fields"][number] & { readonly match: Origin | undefined }) => {
+  const { hash, page, block, isSample } = placeOf(match)
+  const time = UTC_TIME.test(value) ? new Date(value.replace(UTC_TIME, "$1T$2Z")).toJSON() : null
+  if (time !== null && url === null) return <ExactTime value={time} />
   if (value === hash) return <Identifier value={value} href={page} url={url} />
-  return <WordedValue value={value === block ? formatInteger(value) : value} url={url} />
+  return (
+    <>
+      <WordedValue value={value === block ? formatInteger(value) : value} url={url} />
+      {name === "Block" && isSample && page !== undefined && (
+        <p className="hint">The state was read at this block. The transaction may be in an earlier one.</p>
+      )}
+    </>
+  )
 }
 
 /** A match as a destination gets it. The server renders it. */
@@ -108,9 +122,9 @@ export const MessageCard = ({
     </p>
     {match && <TransactionButton match={match} />}
     <Facts items={message.fields.map((field) => [field.name, <Field key={field.name} {...field} match={match} />])} />
-    {message.links.some(leadsElsewhere) && (
+    {furtherLinks(message).length > 0 && (
       <div className="row message-links">
-        {message.links.filter(leadsElsewhere).map(({ name, url }) => (
+        {furtherLinks(message).map(({ name, url }) => (
           <ExternalLink key={url} href={url}>
             {name}
           </ExternalLink>

@@ -17,7 +17,8 @@ const TICKS_MS = [1 / 60, 5 / 60, 0.25, 1, 2, 5, 15, 30, 60, 120, 360, 720, 1_44
 const MAX_TICKS = 5
 
 const compact = new Intl.NumberFormat("en-US", { notation: "compact" })
-const day = new Intl.DateTimeFormat("en-US", { month: "short", day: "numeric", timeZone: "UTC" })
+const day = new Intl.DateTimeFormat("en-GB", { month: "short", day: "numeric" })
+const clock = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" })
 
 /** A round number that is at least `count`, and whose half is whole. */
 const ceiling = (count: number): number => {
@@ -27,16 +28,19 @@ const ceiling = (count: number): number => {
 
 export const ticksOf = (from: number, span: number) => {
   const every = TICKS_MS.find((ms) => span / ms <= MAX_TICKS) ?? Math.ceil(span / MAX_TICKS / (7 * DAY)) * 7 * DAY
-  const first = Math.ceil(from / every) * every
+  const offset = new Date(from).getTimezoneOffset() * MINUTE
+  const first = Math.ceil((from - offset) / every) * every + offset
   return Array.from({ length: MAX_TICKS }, (_, i) => first + i * every)
     .filter((time) => time < from + span)
     .map((time) => ({
       left: `${(100 * (time - from)) / span}%`,
-      text: time % DAY === 0 ? day.format(time) : formatTime(time).slice(11, every < MINUTE ? 19 : 16),
+      // Noon is on the same day also after the clocks have changed.
+      text:
+        (time - offset) % DAY === 0 ? day.format(time + DAY / 2) : clock.format(time).slice(0, every < MINUTE ? 8 : 5),
     }))
 }
 
-const stepName = (time: string): string => formatTime(Date.parse(time)).replace(":00 UTC", " UTC")
+const stepName = (time: string): string => formatTime(Date.parse(time)).replace(":00 ", " ")
 
 /** The most severe is on top. A single match stays visible beside thousands. */
 const Bar = ({ step, top }: { readonly step: Count; readonly top: number }) => {

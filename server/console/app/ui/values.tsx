@@ -1,11 +1,17 @@
 import { type ReactNode, useSyncExternalStore } from "react"
-import { formatDuration, formatTime } from "../../../../core/base/format.ts"
+import { formatDuration, formatTime as formatUtc } from "../../../../core/base/format.ts"
 import { Store } from "../api/store.ts"
 
-export { counted, formatDuration, formatTime, shortHex } from "../../../../core/base/format.ts"
+export { counted, formatDuration, shortHex } from "../../../../core/base/format.ts"
 
 /** Exact for any size. */
 export const formatInteger = (value: string | number): string => BigInt(value).toLocaleString("en-US")
+
+const calendar = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" })
+
+/** `14 Nov 2023, 23:13:20 CET`. Every page shows times in the browser's zone, in which they are also typed. */
+export const formatTime = (ms: number): string =>
+  Number.isNaN(new Date(ms).getTime()) ? `${ms} ms` : calendar.format(ms)
 
 const clock = new Store(Date.now())
 setInterval(() => document.hidden || clock.set(Date.now()), 1_000)
@@ -52,17 +58,15 @@ export const Age = ({ since }: { readonly since: string }) => (
   </time>
 )
 
-const calendar = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long", timeZone: "UTC" })
-
-/** `14 Nov 2023, 22:13:20 UTC (4 min ago)`, with the reader's own time as its tooltip. */
+/** `14 Nov 2023, 23:13:20 CET (4 min ago)`. Its tooltip is in UTC, as messages and explorers are. */
 export const ExactTime = ({ value }: { readonly value: string }) => {
-  const [now, date] = [useNow(), new Date(value)]
+  const [now, ms] = [useNow(), Date.parse(value)]
   return (
     <span>
-      <time dateTime={value} title={date.toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" })}>
-        {calendar.format(date)}
+      <time dateTime={value} title={formatUtc(ms)}>
+        {formatTime(ms)}
       </time>{" "}
-      <span className="muted unbroken">({relative(now - date.getTime())})</span>
+      <span className="muted unbroken">({relative(now - ms)})</span>
     </span>
   )
 }

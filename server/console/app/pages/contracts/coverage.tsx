@@ -1,11 +1,12 @@
 import { useEffect, useRef } from "react"
+import { Link } from "wouter"
 import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { Badge, Status } from "../../ui/badge.tsx"
 import { Button, LinkButton } from "../../ui/button.tsx"
-import { counted, sentence, visible } from "../../ui/values.tsx"
+import { counted, sentence, shortHex, visible } from "../../ui/values.tsx"
 import type { Contract } from "./card.tsx"
 
 const COVERAGE = graphql(`
@@ -16,6 +17,7 @@ const COVERAGE = graphql(`
           address
           coverage {
             error
+            implementationOf
             blindSpots
             missingPresets {
               reason
@@ -71,7 +73,14 @@ export const Coverage = ({ contract: { network, address, monitors }, isDue, onSe
       </div>
     )
   }
-  const { missingPresets, blindSpots } = coverage
+  const { missingPresets, blindSpots, implementationOf: proxy } = coverage
+  if (proxy !== null)
+    return (
+      <p>
+        None. It holds the code of the proxy{" "}
+        <Link href={paths.contracts({ network, search: proxy })}>{shortHex(proxy)}</Link>, where the presets belong.
+      </p>
+    )
   return (
     <div className="contract-coverage">
       {missingPresets.length === 0 ? (

@@ -133,7 +133,7 @@ export const AcknowledgeAll = ({ filter, upTo }: { readonly filter: Filter; read
         {search && " that the search finds"}
         {(since ?? until) && " in the time range"}
       </strong>
-      , also those on older pages. Those that the list did not have yet when you pressed the button stay unacknowledged.
+      , also those on older pages. Newer ones stay unacknowledged.
     </AcknowledgeButton>
   )
 }

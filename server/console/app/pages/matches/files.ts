@@ -96,6 +96,8 @@ const columnsOf = ({ message, acknowledgement, alert, ...match }: Match) => ({
   comment: acknowledgement?.comment,
   alert: alert?.status.toLowerCase(),
   sum: match.sum,
+  // The file is passed on without the dialog that explains it.
+  units: "sum and event.* have amounts in the smallest unit (such as wei)",
   id: match.id,
   link: message.url,
   event: match.event,

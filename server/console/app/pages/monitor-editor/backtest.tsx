@@ -2,7 +2,7 @@ import { Notice } from "../../ui/notice.tsx"
 import { Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
 import { ValuePlots } from "../../ui/value-plots/plots.tsx"
-import { counted, formatInteger } from "../../ui/values.tsx"
+import { counted, formatInteger, sentence } from "../../ui/values.tsx"
 import { BacktestRange } from "./backtest-range.tsx"
 import type { Backtest, Range } from "./run-backtest.ts"
 
@@ -75,7 +75,7 @@ const Result = ({ backtest }: { readonly backtest: Backtest }) => {
           title={failures > 0 && `It failed on ${counted(failures, "event")}`}
         >
           {problems.map((problem) => (
-            <div key={problem}>{problem}</div>
+            <div key={problem}>{sentence(problem)}</div>
           ))}
         </Notice>
       )}

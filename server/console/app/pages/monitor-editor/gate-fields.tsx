@@ -1,6 +1,7 @@
 import { Fragment, type ReactNode } from "react"
 import type { Problem } from "../../api/request.ts"
 import { Select, TextField } from "../../ui/fields.tsx"
+import { Notice } from "../../ui/notice.tsx"
 import { errorAt } from "../../ui/problems.ts"
 import { GATE_KEYS, type GateDraft, type GateKey, type GateType } from "./draft.ts"
 import type { Examples } from "./examples.ts"
@@ -17,7 +18,7 @@ const TYPES: Readonly<Record<GateType | "", readonly [label: string, description
 
 const edgeKeyHint = (example: string): string =>
   example === ""
-    ? "Leave it empty for one alert. With members under “Each”, write key."
+    ? "Leave it empty for one alert. With “Repeat for each”, write key."
     : `Each of its values has its own alert. Write what the alert is about, such as ${example}, and no value that changes.`
 
 interface Props {
@@ -26,9 +27,10 @@ interface Props {
   readonly examples: Examples
   readonly lists: ReadonlyArray<string>
   readonly problems: ReadonlyArray<Problem>
+  readonly keyWarning: string | undefined
 }
 
-export const GateFields = ({ gate, onChange, examples, lists, problems }: Props) => {
+export const GateFields = ({ gate, onChange, examples, lists, problems, keyWarning }: Props) => {
   const bind = (key: GateKey) => ({
     value: gate[key] ?? "",
     onChange: (text: string) => onChange({ ...gate, [key]: text }),
@@ -87,7 +89,13 @@ export const GateFields = ({ gate, onChange, examples, lists, problems }: Props)
         onChange={(type) => onChange({ ...gate, type })}
         error={problems.find(({ path }) => path === "gate")?.message}
       />
-      {gate.type !== "" && GATE_KEYS[gate.type].map((key) => <Fragment key={key}>{fields[key]}</Fragment>)}
+      {gate.type !== "" &&
+        GATE_KEYS[gate.type].map((key) => (
+          <Fragment key={key}>
+            {fields[key]}
+            {key === "by" && keyWarning !== undefined && <Notice tone="warning">{keyWarning}</Notice>}
+          </Fragment>
+        ))}
     </>
   )
 }

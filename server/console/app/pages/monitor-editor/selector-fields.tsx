@@ -13,6 +13,22 @@ import { kindsOf } from "./sources.ts"
 /** The optional keys that are not folded away. */
 const COMMON = ["address", "from", "to", "min_value", "every", "include"]
 
+/** These keys of a state selector say too little as labels. */
+const STATE_LABELS: Readonly<Record<string, string>> = {
+  every: "How often to read",
+  each: "Repeat for each",
+  ago: "Compare with how long ago",
+  window: "Window for highest and lowest",
+}
+
+const stateProperties = ({ properties = {} }: JsonSchema): Readonly<Record<string, JsonSchema>> =>
+  Object.fromEntries(
+    Object.entries(properties).map(([key, one]) => [
+      key,
+      { ...(key === "each" ? membersSchema(one) : one), title: STATE_LABELS[key] ?? one.title },
+    ]),
+  )
+
 interface Props {
   readonly schema: JsonSchema | null
   readonly network: string
@@ -24,12 +40,12 @@ interface Props {
 }
 
 const KindFields = ({ schema, value, onChange, problems, ...props }: Props & { readonly schema: JsonSchema }) => {
-  const { reads, each } = schema.properties ?? {}
+  const { reads } = schema.properties ?? {}
   const read = reads?.additionalProperties || {}
   // Another plugin may mean something else by `reads`.
   const hasReads = ["function", "plugin", "storage", "decimals", "unit"].every((key) => read.properties?.[key])
   const isState = hasReads && schema.required?.includes("reads") === true
-  const properties = { ...schema.properties, ...(isState && each && { each: membersSchema(each) }) }
+  const properties = isState ? stateProperties(schema) : (schema.properties ?? {})
   // New monitors get their signatures ticked in an ABI, and store only those.
   const [hasAbi] = useState("abi" in value)
   const item = (["event", "function"] as const).find((key) => key in properties && "abi" in properties)

@@ -26,7 +26,7 @@ const gateFacts = (gate: Gate) =>
     ["Gate", GATES[gate.type](gate)],
     ["Total of", code(gate.of)],
     ["Each with another", code(gate.distinct)],
-    ["For each", code(gate.by)],
+    ["Separately by", code(gate.by)],
     ["Expected keys", code(gate.keys)],
     ["Clock starts at", code(gate.opens)],
     ["Resolves when", code(gate.resolves)],
@@ -37,6 +37,15 @@ const gateFacts = (gate: Gate) =>
 /** `min_value` as `Min value`. What follows a dot is a name of the user's. */
 const selectorName = (path: string): string =>
   path.replace(/^[^.]+/, (key) => key[0]!.toUpperCase() + key.slice(1).replaceAll("_", " "))
+
+const selectorFacts = (selector: Monitor["selector"]) => {
+  const { kind, every } = selector as Readonly<Record<string, unknown>>
+  return factsOf(selector).map(([path, value]): readonly [string, ReactNode] => {
+    if (kind === "state" && path === "every")
+      return ["Reads every", typeof every === "number" ? counted(every, "block") : value]
+    return [kind === "state" && path === "each" ? "Repeats for each" : selectorName(path), value]
+  })
+}
 
 export const Definition = ({ monitor }: OfMonitor) => {
   const { id, network, severity, selector, predicate, gate, message, seed, effectiveFrom } = monitor
@@ -53,7 +62,7 @@ export const Definition = ({ monitor }: OfMonitor) => {
               {network.id}
             </Link>,
           ],
-          ...factsOf(selector).map(([path, value]) => [selectorName(path), value] as const),
+          ...selectorFacts(selector),
           ["Predicate", code(predicate)],
           ...(gate === null ? [] : gateFacts(gate)),
           ["Message", code(message)],

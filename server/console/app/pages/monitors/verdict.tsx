@@ -9,7 +9,8 @@ const VERDICTS = {
   PREDICATE_FALSE: ["neutral", "Predicate is false"],
   PREDICATE_FAILED: ["bad", "Predicate failed"],
   HELD_BY_GATE: ["neutral", "Held by the gate"],
-  MATCHED: ["good", "Matched"],
+  // A match may be a theft, so it is not green.
+  MATCHED: ["warning", "Matched"],
 } as const
 
 const DELIVERY_TONES = {

@@ -80,7 +80,9 @@ export const MatchInWords = ({ match, isInTable }: { readonly match: Matcher; re
       {keys !== null && (
         <>
           {isInTable ? "The" : "the"} {keys.length === 1 ? "key " : "keys "}
-          <Names names={keys} />
+          <span className="rule-keys">
+            <Names names={keys} />
+          </span>
           {" of "}
         </>
       )}

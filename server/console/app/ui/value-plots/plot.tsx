@@ -1,7 +1,7 @@
 import { type KeyboardEvent, type PointerEvent, useState } from "react"
-import { formatAmount, formatTime } from "../../../../../core/base/format.ts"
+import { formatAmount } from "../../../../../core/base/format.ts"
 import { ticksOf } from "../plots.tsx"
-import { counted, visible } from "../values.tsx"
+import { counted, formatTime, visible } from "../values.tsx"
 import type { Mark } from "./marks.ts"
 import { scaleOf } from "./scale.ts"
 
