@@ -62,7 +62,7 @@ describe("writing monitors and lists", () => {
     await field(page, "Gate").selectOption("EDGE")
     await shows(page, "Leave it empty for one alert")
     await field(page, "Separately by").fill("reads.balanceOf")
-    await shows(page.getByRole("region", { name: "When it fires" }), /^This is a value .* never resolve/)
+    await shows(page, "never resolve")
     await field(page, "Title").fill("Held")
     await inspect(page)
     assert.deepEqual((await save(page, "Create monitor", "held")).selector.reads, {

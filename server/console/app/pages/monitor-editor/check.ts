@@ -48,16 +48,6 @@ export const useCheck = (draft: MonitorInput) => {
   }
 }
 
-/** Takes `gate.by: what; advice` out of the warnings, and words it for its field. All else stays in `rest`. */
-export const splitWarning = (warning: string | null): { readonly ofKey?: string; readonly rest: string | null } => {
-  const found = warning?.match(/(?:^|; )gate\.by: (is [^;]+; [^;]+)/)
-  if (warning === null || !found) return { rest: warning }
-  return {
-    ofKey: `This ${found[1]!.replace('"by": "key"', "“key” here")}.`,
-    rest: warning.replace(found[0], "").replace(/^; /, "") || null,
-  }
-}
-
 /** Whether something was typed where the problem is. What is only missing can wait until the draft is used. */
 export const isTyped = (input: MonitorInput, { path }: Problem): boolean =>
   path !== "selector" &&

@@ -41,10 +41,9 @@ interface Props {
   readonly onChange: (changed: Partial<Draft>) => void
   readonly problems: ReadonlyArray<Problem>
   readonly isChecked: boolean
-  readonly keyWarning: string | undefined
 }
 
-export const DraftFields = ({ sources, draft, input, isStored, onChange, problems, isChecked, keyWarning }: Props) => {
+export const DraftFields = ({ sources, draft, input, isStored, onChange, problems, isChecked }: Props) => {
   const { network, selector } = draft
   const [described] = usePaused({ network, selector }, 300)
   // Why a selector cannot be described shows at its fields.
@@ -101,7 +100,6 @@ export const DraftFields = ({ sources, draft, input, isStored, onChange, problem
         />
         <GateFields
           gate={draft.gate}
-          keyWarning={keyWarning}
           onChange={(gate) => onChange({ gate })}
           examples={examples}
           lists={vocabulary?.lists ?? []}

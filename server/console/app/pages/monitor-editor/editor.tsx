@@ -11,7 +11,7 @@ import { focusUnreadable, Form } from "../../ui/fields.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { toast } from "../../ui/toast.tsx"
 import { BacktestSection } from "./backtest.tsx"
-import { forTrying, isTyped, splitWarning, useCheck } from "./check.ts"
+import { forTrying, isTyped, useCheck } from "./check.ts"
 import { DraftFields, FIELDS } from "./draft-fields.tsx"
 import { type Draft, draftOf, inputOf, matchingOf, type MonitorInput, revisionOf } from "./draft.ts"
 import { ExpressionField, Expressions } from "./expression-field.tsx"
@@ -107,8 +107,6 @@ export const Editor = ({ sources, name, initial }: Props) => {
     )
 
   const isRematched = isStored && revisionOf(input) !== revisionOf(inputOf(draftOf(initial)).input)
-  const { ofKey, rest } = splitWarning(check.warning)
-  const warning = yaml === null ? rest : check.warning
   const stale = staleNumbers(initial, input)
   const isOutdated = backtests.backtest !== undefined && matchingOf(backtests.backtest.input) !== matchingOf(input)
   const discard = (
@@ -151,7 +149,6 @@ export const Editor = ({ sources, name, initial }: Props) => {
             <DraftFields
               key={start}
               {...{ sources, draft, input, isStored }}
-              keyWarning={ofKey}
               onChange={edit}
               problems={[...live, ...ofRefusal]}
               isChecked={check.isCurrent || refused !== null}
@@ -173,9 +170,9 @@ export const Editor = ({ sources, name, initial }: Props) => {
               {check.error.message}
             </Notice>
           )}
-          {warning !== null && (
+          {check.warning !== null && (
             <Notice tone="warning" title="This may be a mistake">
-              {warning}
+              {check.warning}
             </Notice>
           )}
           {stale.length > 0 && (

@@ -1,7 +1,6 @@
 import { Fragment, type ReactNode } from "react"
 import type { Problem } from "../../api/request.ts"
 import { Select, TextField } from "../../ui/fields.tsx"
-import { Notice } from "../../ui/notice.tsx"
 import { errorAt } from "../../ui/problems.ts"
 import { GATE_KEYS, type GateDraft, type GateKey, type GateType } from "./draft.ts"
 import type { Examples } from "./examples.ts"
@@ -27,10 +26,9 @@ interface Props {
   readonly examples: Examples
   readonly lists: ReadonlyArray<string>
   readonly problems: ReadonlyArray<Problem>
-  readonly keyWarning: string | undefined
 }
 
-export const GateFields = ({ gate, onChange, examples, lists, problems, keyWarning }: Props) => {
+export const GateFields = ({ gate, onChange, examples, lists, problems }: Props) => {
   const bind = (key: GateKey) => ({
     value: gate[key] ?? "",
     onChange: (text: string) => onChange({ ...gate, [key]: text }),
@@ -89,13 +87,7 @@ export const GateFields = ({ gate, onChange, examples, lists, problems, keyWarni
         onChange={(type) => onChange({ ...gate, type })}
         error={problems.find(({ path }) => path === "gate")?.message}
       />
-      {gate.type !== "" &&
-        GATE_KEYS[gate.type].map((key) => (
-          <Fragment key={key}>
-            {fields[key]}
-            {key === "by" && keyWarning !== undefined && <Notice tone="warning">{keyWarning}</Notice>}
-          </Fragment>
-        ))}
+      {gate.type !== "" && GATE_KEYS[gate.type].map((key) => <Fragment key={key}>{fields[key]}</Fragment>)}
     </>
   )
 }
