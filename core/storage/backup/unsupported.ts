@@ -91,6 +91,7 @@ const READ_KEYS_0018 = ["code", "nonce", "blocks_ago", "network"]
 
 const inMonitorAt0018 = ({ selector }: MonitorDefinition, module: string | undefined): ReadonlyArray<string> => {
   const kind = String(selector["kind"])
+  if (module === "bitcoin-rpc" && kind === "spend") return ["the selector kind spend"]
   if (module === "solana-rpc") return kind === "funds" ? ["the selector kind funds"] : []
   if (module !== "evm-rpc") return []
   return [

@@ -31,12 +31,12 @@ export class Matcher {
     for (const interest of interests) {
       const { id, selector } = interest
       if (selector.kind === "block") this.#blocks.push(id)
-      else {
+      else if (selector.kind === "output") {
         const entry = { id, least: BigInt(selector.min_value ?? 0), coinbase: selector.coinbase === true }
         this.#outputs.add(entry, selector.to, interest)
       }
     }
-    this.#wantsOutputs = this.#blocks.length < interests.length
+    this.#wantsOutputs = interests.some(({ selector }) => selector.kind === "output")
   }
 
   /** Their time is the median time past, because the times that miners write can go backwards. */

@@ -86,7 +86,7 @@ const describeContents = (
   txid: string | null,
 ): ReadonlyArray<string> => {
   const { selector } = interest
-  if (selector.kind === "block") return []
+  if (selector.kind !== "output") return []
   const position = raw.transactions.findIndex(({ id }) => hashText(id) === txid)
   const outputs = (to: Pick<OutputSelector, "to">) =>
     new Matcher(chain, { interests: [{ ...interest, selector: { kind: "output", coinbase: true, ...to } }] })

@@ -25,6 +25,35 @@ export interface BitcoinOutput<To = string | null> {
   readonly block: Block
 }
 
+export interface BitcoinSpend {
+  readonly kind: "spend"
+  readonly from: string
+  /** Of the whole coin, including what returns as change. */
+  readonly value: bigint
+  /** The output that made the coin. */
+  readonly outpoint: { readonly hash: string; readonly index: number }
+  /** `first` is true for one event of each transaction and monitor. */
+  readonly input: { readonly index: number; readonly first: boolean }
+  readonly outputs: ReadonlyArray<{
+    readonly index: number
+    readonly to: string | null
+    readonly value: bigint
+    /** Whether the same monitor watches `to`. */
+    readonly change: boolean
+  }>
+  readonly transaction: {
+    readonly hash: string
+    readonly index: number
+    /** All its coins that the monitor watches. Less `change`, that is what leaves, with the fee. */
+    readonly spent: bigint
+    /** Its outputs to addresses that the monitor watches. */
+    readonly change: bigint
+    /** Its other outputs. */
+    readonly sent: bigint
+  }
+  readonly block: Block
+}
+
 export interface BitcoinBlock {
   readonly kind: "block"
   readonly block: Block & { readonly parent_hash: string; readonly transactions: number }
@@ -44,6 +73,11 @@ export const bitcoinOutput = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"output">>,
 ): MonitorOf<Options, Options extends { readonly to: {} } ? BitcoinOutput<string> : BitcoinOutput> =>
   typedMonitor(typing, "output", options)
+
+/** A monitor of coins that leave addresses: the inputs of transactions. */
+export const bitcoinSpend = <const Options extends object>(
+  options: Exactly<Options, OptionsOf<"spend">>,
+): MonitorOf<Options, BitcoinSpend> => typedMonitor(typing, "spend", options)
 
 /** A monitor of every block. */
 export const bitcoinBlock = <const Options extends object>(

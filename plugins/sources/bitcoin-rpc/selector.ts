@@ -22,8 +22,15 @@ const OutputSelector = Schema.Struct({
 })
 export type OutputSelector = typeof OutputSelector.Type
 
+const SpendSelector = Schema.Struct({
+  kind: Schema.Literal("spend").annotateKey({ description: "Selects coins that leave: the inputs of transactions." }),
+  from: Addresses.annotateKey({ description: "The addresses whose coins are spent." }),
+})
+export type SpendSelector = typeof SpendSelector.Type
+
 export const Selector = Schema.Union([
   OutputSelector,
+  SpendSelector,
   Schema.Struct({ kind: Schema.Literal("block").annotateKey({ description: "Selects every block." }) }),
 ])
 export type Selector = typeof Selector.Type
@@ -54,10 +61,41 @@ const OUTPUT: SelectorDescription = {
   hints: { from: "an output has no sender, and the inputs of its transaction name none" },
 }
 
+const [INT, BOOL] = [{ kind: "int" }, { kind: "bool" }] as const
+
+const SPEND: SelectorDescription = {
+  fields: record({
+    kind: STRING,
+    from: { kind: "address" },
+    value: INT,
+    outpoint: record({ hash: STRING, index: NUMBER }),
+    input: record({ index: NUMBER, first: BOOL }),
+    outputs: {
+      kind: "list",
+      items: record({ index: NUMBER, to: { kind: "address", optional: true }, value: INT, change: BOOL }),
+    },
+    transaction: record({ hash: STRING, index: NUMBER, spent: INT, change: INT, sent: INT }),
+    block: record(BLOCK_FIELDS),
+  }),
+  identity: ["block.hash", "transaction.hash", "input.index"],
+  hints: { to: "a transaction can pay several addresses, which are in outputs" },
+}
+
+const describeSpend = ({ from }: SpendSelector, address: AddressFormat) => {
+  // With `field`, a second read would be shown only the new members, and take change to the others for a payment.
+  if (isListReference(from))
+    return { ...SPEND, lists: [{ list: from.list, path: "from", anyField: [["from"]], ...addressListFormat(address) }] }
+  if (Array.isArray(from) && from.length === 0)
+    return { problems: [{ path: "from", message: "the list is empty; name an address" }] }
+  const problems = addressProblems("from", from, address)
+  return problems.length > 0 ? { problems } : SPEND
+}
+
 export const describeWith =
   (address: AddressFormat): SourcePlugin<unknown, Selector>["describe"] =>
   (selector) => {
     if (selector.kind === "block") return BLOCK
+    if (selector.kind === "spend") return describeSpend(selector, address)
     const { to } = selector
     if (isListReference(to))
       return { ...OUTPUT, lists: [{ list: to.list, path: "to", field: ["to"], ...addressListFormat(address) }] }

@@ -1,14 +1,24 @@
-import { firstFew, type TestEvents } from "../../../core/plugin/index.ts"
+import { firstFew, isListReference, type TestEvent, type TestEvents } from "../../../core/plugin/index.ts"
 import { writtenAddresses } from "../../shared/blocks/addresses.ts"
 import { leastOf, madeUp, placeOf, withChoices } from "../../shared/test-events.ts"
 import { addressFormatOf, addressOfScript, anyAddress } from "./address.ts"
 import { CHAINS } from "./chains.ts"
 import type { Config } from "./config.ts"
 import { takesOutput } from "./events.ts"
-import type { Selector } from "./selector.ts"
+import type { BitcoinSpend } from "./monitors.ts"
+import type { Selector, SpendSelector } from "./selector.ts"
 
 /** It pays to the hash of a public key, which all three chains can. */
 const SCRIPT = Buffer.from(`76a914${madeUp("to").toString("hex", 0, 20)}88ac`, "hex")
+
+const spendersOf = ({ from }: SpendSelector, { interest, config, primary }: TestEvent<Config, Selector>) => {
+  if (isListReference(from)) return interest.lists!(from).members(primary)
+  const { parse } = config === undefined ? anyAddress : addressFormatOf(CHAINS[config.chain])
+  return writtenAddresses(from).flatMap((text) => parse(text) ?? [])
+}
+
+const strangerOf = ({ config }: TestEvent<Config, Selector>) =>
+  addressOfScript(CHAINS[config?.chain ?? "bitcoin"], SCRIPT)
 
 export const testEvents: TestEvents<Config, Selector> = {
   defaults: (event) => {
@@ -20,15 +30,38 @@ export const testEvents: TestEvents<Config, Selector> = {
       {
         kind,
         ...placeOf(event, (bytes) => bytes.toString("hex")),
+        ...(kind === "spend" && {
+          from: spendersOf(selector, event)[0] ?? strangerOf(event),
+          value: 1n,
+          outpoint: { hash: madeUp("coin", event.primary, event.index).toString("hex") },
+          input: { first: true },
+        }),
         ...(kind === "output" && {
-          to: writtenAddresses(selector.to)[0] ?? addressOfScript(CHAINS[event.config?.chain ?? "bitcoin"], SCRIPT),
+          to: writtenAddresses(selector.to)[0] ?? strangerOf(event),
           value: leastOf(selector.min_value),
         }),
       },
     )
   },
 
-  miss: ({ to, value, coinbase }, { interest: { selector }, config }) => {
+  derive: (fields, event) => {
+    const { selector } = event.interest
+    if (selector.kind !== "spend") return {}
+    const { value, outputs: given } = fields as unknown as BitcoinSpend
+    const watched = new Set<string | null>(spendersOf(selector, event))
+    const paid = "outputs" in event.written ? given : [{ to: strangerOf(event), value, change: false }]
+    const outputs = paid.map((one, index) => ({ ...one, index, change: one.change || watched.has(one.to) }))
+    const total = (change: boolean) => outputs.reduce((sum, one) => (one.change === change ? sum + one.value : sum), 0n)
+    return { outputs, transaction: { spent: value, change: total(true), sent: total(false) } }
+  },
+
+  miss: ({ from, to, value, coinbase }, event) => {
+    const [{ selector }, config] = [event.interest, event.config]
+    if (selector.kind === "spend") {
+      const spenders = spendersOf(selector, event)
+      if (spenders.includes(from as string)) return null
+      return `its \`from\` is ${from}, but the selector's is ${firstFew(spenders, 3)}`
+    }
     if (selector.kind === "block") return null
     const { parse } = config === undefined ? anyAddress : addressFormatOf(CHAINS[config.chain])
     const [wanted, least] = [writtenAddresses(selector.to), BigInt(selector.min_value ?? 0)]
