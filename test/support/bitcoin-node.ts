@@ -35,6 +35,8 @@ export interface NodeState {
   chain: MadeChain
   /** Added to the answer of `getblockchaininfo`. With `pruneheight`, it lacks the bodies before that. */
   info: { pruneheight?: number; headers?: number; chainwork?: string }
+  /** Chains whose last block it holds invalid. */
+  invalid?: ReadonlyArray<MadeChain>
   /** Replaces the reply to a call. */
   fault: (method: string, params: ReadonlyArray<any>, honest: Reply) => Reply
   /** If set, it answers others with HTTP 401. */
@@ -54,6 +56,15 @@ export const startBitcoinNode = Effect.fnUntraced(function* (chain: MadeChain) {
     if (method === "getblockchaininfo") {
       const chainwork = workUpTo(blocks)
       return { result: { blocks, headers: blocks, bestblockhash: state.chain[blocks]!.hash, chainwork, ...state.info } }
+    }
+    if (method === "getchaintips") {
+      const tips = [state.chain, ...(state.invalid ?? [])].map((own, i) => ({
+        height: own.length - 1,
+        hash: own.at(-1)!.hash,
+        branchlen: own.filter((block, height) => block !== state.chain[height]).length,
+        status: i === 0 ? "active" : "invalid",
+      }))
+      return { result: tips }
     }
     if (method === "getblockhash")
       return first > blocks ? rpcError(-8, "Block height out of range") : { result: state.chain[first]!.hash }

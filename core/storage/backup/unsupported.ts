@@ -92,6 +92,7 @@ const READ_KEYS_0018 = ["code", "nonce", "blocks_ago", "network"]
 const inMonitorAt0018 = ({ selector }: MonitorDefinition, module: string | undefined): ReadonlyArray<string> => {
   const kind = String(selector["kind"])
   if (module === "bitcoin-rpc" && kind === "spend") return ["the selector kind spend"]
+  if (module === "bitcoin-rpc") return "include" in selector ? ["selector.include"] : []
   if (module === "solana-rpc") return kind === "funds" ? ["the selector kind funds"] : []
   if (module !== "evm-rpc") return []
   return [
@@ -109,6 +110,9 @@ const inMonitorAt0018 = ({ selector }: MonitorDefinition, module: string | undef
   ]
 }
 
+const inNetworkAt0018: typeof inNetwork = ({ module, config }) =>
+  module === "bitcoin-rpc" && config["chain"] === "bitcoin-signet" ? ["the chain bitcoin-signet"] : []
+
 /** No release knows these keys of a sink's config. */
 const LATER_SINK_KEYS: Readonly<Record<string, string>> = {
   slack: "mention",
@@ -124,7 +128,7 @@ const inSink = ({ module, config }: SinkDefinition): ReadonlyArray<string> =>
 /** What each release lacks, by its last migration. */
 const RELEASES: Readonly<Record<string, { inNetwork: typeof inNetwork; inMonitor: typeof inMonitor }>> = {
   "0007-rules": { inNetwork, inMonitor },
-  "0018-resource-changes": { inNetwork: () => [], inMonitor: inMonitorAt0018 },
+  "0018-resource-changes": { inNetwork: inNetworkAt0018, inMonitor: inMonitorAt0018 },
 }
 
 const lineOf = (name: string, found: ReadonlyArray<string>) =>

@@ -28,6 +28,8 @@ export interface ChainHead extends Omit<SourcePoll, "intervalMs"> {
   readonly hash?: string
   /** Why the head may be behind the chain's. The blocks up to it are still read. */
   readonly trouble?: string | null
+  /** The emitted blocks from this one on are not on the chain, even if no others have replaced them yet. */
+  readonly orphanedFrom?: number | undefined
 }
 
 /** A chain that is read block by block. Primaries without a block, such as skipped slots, may lie between blocks. */
@@ -51,6 +53,10 @@ export interface BlockChain<Selector> {
   readonly blockAt: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>
   /** The nodes that gave the last head have dropped all blocks before this one. */
   readonly prunedBelow?: () => number
+  /** The first block that any node may still have, including those that are down. */
+  readonly keptFrom?: Effect.Effect<number, SourceError>
+  /** Before each `head`, a run names the newest block that it has emitted. */
+  readonly noteEmitted?: (newest: Anchor | undefined) => void
   /**
    * Whether another block has replaced this one, which is not after the last head. Fails if that cannot be told.
    * Leave it out if only final blocks are read.

@@ -37,10 +37,11 @@ class Follower<Selector> {
   }
 
   readonly step: Effect.Effect<Step, SourceError> = Effect.gen({ self: this }, function* () {
+    this.#chain.noteEmitted?.(this.#anchors.at(-1))
     const head = yield* this.#chain.head
     yield* this.#run.head(endOf(head.latest))
     yield* this.#run.polled?.({ ...head, intervalMs: this.#intervalMs }) ?? Effect.void
-    if (head.hash === undefined || head.hash !== this.#checkedHead) {
+    if (head.hash === undefined || head.hash !== this.#checkedHead || head.orphanedFrom !== undefined) {
       const fork = yield* this.#findFork(head)
       if (fork !== null) return fork
       this.#checkedHead = head.hash
@@ -76,11 +77,15 @@ class Follower<Selector> {
     return `no node has had a block after ${latest} since ${formatTime(since)}; check that the nodes have peers, or add one to urls`
   }
 
-  /** Only another block in place of an emitted one is a reorganisation. A lower head alone is not. */
+  /** An emitted block must be replaced or outvoted. A lower head alone is no reorganisation. */
   readonly #findFork = Effect.fnUntraced(function* (this: Follower<Selector>, head: ChainHead) {
     if (this.#chain.isOrphaned === undefined) return null
-    const isOrphaned = (anchor: Anchor) => this.#chain.isOrphaned!(anchor, this.#anchors.at(-1)!)
-    const anchors = this.#anchors.filter(({ primary }) => primary <= head.latest)
+    const { latest, orphanedFrom } = head
+    const isOrphaned = (anchor: Anchor) =>
+      orphanedFrom !== undefined
+        ? Effect.succeed(anchor.primary >= orphanedFrom)
+        : this.#chain.isOrphaned!(anchor, this.#anchors.at(-1)!)
+    const anchors = this.#anchors.filter(({ primary }) => primary <= latest || orphanedFrom !== undefined)
     if (anchors.length === 0 || !(yield* isOrphaned(anchors.at(-1)!))) return null
     let [kept, orphaned] = [-1, anchors.length - 1]
     while (orphaned - kept > 1) {

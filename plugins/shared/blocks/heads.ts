@@ -5,14 +5,15 @@ import { isUsable, type Nodes, type RpcFailure, type RpcNode } from "../json-rpc
 /** The wait for further nodes, after one has answered. */
 const OTHERS_MS = 3000
 
-/** The answers of the usable nodes beside `first`. One that fails or is slow is left out. */
+/** The answers of the nodes beside `first`, by default the usable ones. One that fails or is slow is left out. */
 export const askOthers = <A, Node extends RpcNode>(
   nodes: Nodes<Node>,
   first: Node,
   ask: (node: Node) => Effect.Effect<A, RpcFailure>,
+  isAsked: (node: Node) => boolean = isUsable,
 ): Effect.Effect<ReadonlyArray<A>> =>
   Effect.partition(
-    nodes.list.filter((node) => node !== first && isUsable(node)),
+    nodes.list.filter((node) => node !== first && isAsked(node)),
     (node) => Effect.timeoutOrElse(nodes.on(node, ask), { duration: OTHERS_MS, orElse: () => nodes.timedOut(node) }),
     { concurrency: "unbounded" },
   ).pipe(Effect.map(([answers]) => answers))

@@ -1,7 +1,7 @@
 import { Effect, Option, Result, Stream } from "effect"
 import type { Anchor, InterestSet, RecheckedPiece, RecheckRequest } from "../../../core/plugin/index.ts"
-import type { SourceBatch, SourceError } from "../../../core/plugin/index.ts"
-import { SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
+import type { SourceBatch, SourceError, SourceRecord } from "../../../core/plugin/index.ts"
+import { endOf, SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
 import { retryBriefly } from "../json-rpc/index.ts"
 import { anchorOf, batchOf, type BlockChain, checkLinks, failureOf, type ReadBlock } from "./chain.ts"
 
@@ -28,8 +28,7 @@ const readFirst = Effect.fnUntraced(
   (read) => retryBriefly(Effect.mapError(read, failureOf)),
 )
 
-/** A source's `scan`. */
-export const scanBlocks = <Selector>(
+const scanAll = <Selector>(
   chain: BlockChain<Selector>,
   range: Range<Selector>,
 ): Stream.Stream<SourceBatch, SourceError> =>
@@ -45,6 +44,33 @@ export const scanBlocks = <Selector>(
           return [[batch], end.primary < range.to ? Option.some(end) : Option.none()] as const
         }),
       )
+
+const PRUNED =
+  "every node has pruned them, so they were not searched for the new values of a list; add a node that has them to urls, then recheck these blocks"
+
+/** A source's `scan`. After a change of a list, which `records` marks, pruned blocks do not hold back the later ones. */
+export const scanBlocks = <Selector>(
+  chain: BlockChain<Selector>,
+  range: Range<Selector> & { readonly records?: ReadonlyArray<SourceRecord> },
+): Stream.Stream<SourceBatch, SourceError> => {
+  if (range.records === undefined || chain.keptFrom === undefined) return scanAll(chain, range)
+  const { from, interests } = range
+  return Stream.unwrap(
+    Effect.map(chain.keptFrom, (kept) => {
+      const to = Math.min(range.to, kept - 1)
+      if (to < from) return scanAll(chain, range)
+      const skipped = interests.interests.map(({ id }) => ({
+        interest: id,
+        from,
+        to,
+        count: to - from + 1,
+        reason: PRUNED,
+      }))
+      const gap: SourceBatch = { events: [], upTo: endOf(to), resume: [], skipped, interests: interests.version }
+      return Stream.concat(Stream.succeed(gap), scanAll(chain, { ...range, from: kept }))
+    }),
+  )
+}
 
 /** A source's `recheck`. A block that cannot be read does not hide the others, but it fails if no node answers. */
 export const recheckBlocks = <Selector>(

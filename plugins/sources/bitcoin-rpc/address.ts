@@ -12,6 +12,10 @@ const [OP_0, OP_1, OP_16] = [0x00, 0x51, 0x60]
 /** Litecoin holds the coins of MWEB, and those on their way into it, in outputs of these versions. */
 const MWEB_VERSIONS: ReadonlySet<number> = new Set([8, 9])
 
+/** Whether a script is of the kind that holds all coins of MWEB: a program of version 8. */
+export const isMwebPool = (chain: Chain, script: Buffer): boolean =>
+  chain.extension === "mweb" && script.length === 34 && script.readUInt16BE(0) === 0x58_20
+
 const isProgram = (chain: Chain, version: number, length: number): boolean => {
   if (version === 0) return length === 20 || length === 32
   const isMweb = chain.extension === "mweb" && MWEB_VERSIONS.has(version) && length === 32

@@ -53,6 +53,12 @@ const TABLE = {
     genesis: "00000000da84f2bafbbc53dee25a72ae507ff4914b867c565be350b0da8bf043",
     explorer: "https://mempool.space/testnet4",
   },
+  "bitcoin-signet": {
+    ...BITCOIN_TEST,
+    title: "Bitcoin signet",
+    genesis: "00000008819873e925422c1ff0f99f7cc9bbb232af63a077a480a3633bee1ef6",
+    explorer: "https://mempool.space/signet",
+  },
   "bitcoin-regtest": {
     ...BITCOIN_TEST,
     title: "Bitcoin regtest",

@@ -1,10 +1,11 @@
 import type { InterestSet, SourceEvent } from "../../../core/plugin/index.ts"
 import { AddressIndex } from "../../shared/blocks/addresses.ts"
-import { addressFormatOf, addressOfScript } from "./address.ts"
+import { addressFormatOf, addressOfScript, isMwebPool } from "./address.ts"
 import type { Chain } from "./chains.ts"
 import type { Header } from "./node.ts"
+import { type OpReturn, opReturnsOf } from "./op-return.ts"
 import { hashText, outputsOf, type RawBlock } from "./raw-block.ts"
-import type { Selector } from "./selector.ts"
+import { includesOpReturn, type Selector } from "./selector.ts"
 
 interface OutputInterest {
   readonly id: string
@@ -24,6 +25,7 @@ export class Matcher {
   readonly #blocks: Array<string> = []
   readonly #outputs: AddressIndex<OutputInterest>
   readonly #wantsOutputs: boolean
+  readonly #wantsOpReturn: boolean
 
   constructor(chain: Chain, { interests }: Pick<InterestSet<Selector>, "interests">) {
     this.#chain = chain
@@ -36,6 +38,7 @@ export class Matcher {
         this.#outputs.add(entry, selector.to, interest)
       }
     }
+    this.#wantsOpReturn = interests.some(({ selector }) => includesOpReturn(selector))
     this.#wantsOutputs = interests.some(({ selector }) => selector.kind === "output")
   }
 
@@ -53,7 +56,11 @@ export class Matcher {
     if (!this.#wantsOutputs) return events
     for (const [position, transaction] of transactions.entries()) {
       const coinbase = position === 0
-      for (const [index, { value, script }] of outputsOf(transaction).entries()) {
+      const outputs = outputsOf(transaction)
+      let opReturns: ReadonlyArray<OpReturn> | undefined
+      for (const [index, { value, script }] of outputs.entries()) {
+        // Each block carries the pool forward there, which pays nobody.
+        if (index === 0 && position === transactions.length - 1 && isMwebPool(this.#chain, script)) continue
         const to = this.#outputs.isSelective ? addressOfScript(this.#chain, script) : undefined
         const interests = this.#outputs
           .find(to ?? null, height)
@@ -66,7 +73,11 @@ export class Matcher {
           value,
           coinbase,
           output: { index, script: `0x${script.toString("hex")}` },
-          transaction: { hash: hashText(transaction.id), index: position },
+          transaction: {
+            hash: hashText(transaction.id),
+            index: position,
+            ...(this.#wantsOpReturn && { op_return: (opReturns ??= opReturnsOf(outputs)) }),
+          },
           block,
         })
         events.push({ cursor: { primary: height, secondary: 1 + position }, index, interests, time, fields })

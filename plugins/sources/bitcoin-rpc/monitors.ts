@@ -6,6 +6,7 @@ import {
   typedMonitor,
 } from "../../../core/plugin/index.ts"
 import { anyAddress } from "./address.ts"
+import type { OpReturn } from "./op-return.ts"
 import { describeWith, Selector } from "./selector.ts"
 
 type Block = {
@@ -14,14 +15,14 @@ type Block = {
   readonly timestamp: number
 }
 
-export interface BitcoinOutput<To = string | null> {
+export interface BitcoinOutput<To = string | null, Included = unknown> {
   readonly kind: "output"
   /** Null if the script has no address. A selector with `to` finds no such output. */
   readonly to: To
   readonly value: bigint
   readonly coinbase: boolean
   readonly output: { readonly index: number; readonly script: `0x${string}` }
-  readonly transaction: { readonly hash: string; readonly index: number }
+  readonly transaction: { readonly hash: string; readonly index: number } & Included
   readonly block: Block
 }
 
@@ -61,6 +62,10 @@ export interface BitcoinBlock {
 
 type OptionsOf<Kind> = MonitorOptions<Extract<typeof Selector.Encoded, { readonly kind: Kind }>>
 
+type IncludedBy<Options> = Options extends { readonly include: readonly ["op_return"] }
+  ? { readonly op_return: ReadonlyArray<OpReturn> }
+  : unknown
+
 const typing: MonitorTyping<Selector> = {
   selector: Selector,
   describe: describeWith(anyAddress),
@@ -71,8 +76,10 @@ const typing: MonitorTyping<Selector> = {
 /** A monitor of payments: the outputs of transactions. */
 export const bitcoinOutput = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"output">>,
-): MonitorOf<Options, Options extends { readonly to: {} } ? BitcoinOutput<string> : BitcoinOutput> =>
-  typedMonitor(typing, "output", options)
+): MonitorOf<
+  Options,
+  BitcoinOutput<Options extends { readonly to: {} } ? string : string | null, IncludedBy<Options>>
+> => typedMonitor(typing, "output", options)
 
 /** A monitor of coins that leave addresses: the inputs of transactions. */
 export const bitcoinSpend = <const Options extends object>(

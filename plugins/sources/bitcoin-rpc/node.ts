@@ -1,5 +1,6 @@
 import { Effect, Predicate, Schema } from "effect"
-import type { Call, ChainCheck, Dialect, RpcClient, RpcFailure } from "../../shared/json-rpc/index.ts"
+import type { Anchor } from "../../../core/plugin/index.ts"
+import type { Call, ChainCheck, Dialect, RpcClient, RpcFailure, RpcNode } from "../../shared/json-rpc/index.ts"
 import { type ChainName, chainOfGenesis, CHAINS } from "./chains.ts"
 
 /* The calls that one node is asked, and what its errors mean. Verbosity is a boolean, which old nodes need. */
@@ -33,7 +34,7 @@ export const ChainInfo = Schema.Struct({
   /** How far it knows the chain to go. */
   headers: Schema.optionalKey(Schema.Int),
   bestblockhash: Hash,
-  chainwork: Work,
+  chainwork: Schema.optionalKey(Work),
   mediantime: Schema.optionalKey(Count),
   initialblockdownload: Schema.optionalKey(Schema.Boolean),
   /** The lowest block that a pruned node has. */
@@ -66,6 +67,16 @@ export const CHAIN_INFO: Call = { method: "getblockchaininfo", params: [] }
 export const hashAt = (height: number): Call => ({ method: "getblockhash", params: [height] })
 export const headerOf = (hash: string): Call => ({ method: "getblockheader", params: [hash, true] })
 export const rawBlockOf = (hash: string): Call => ({ method: "getblock", params: [hash, false] })
+
+export const NO_WORK =
+  "it gives no chainwork, so forks cannot be compared; btcd and its offshoots are not supported. Use Bitcoin Core, Litecoin Core or Dogecoin Core"
+
+/** The hashes at some heights, if the node's chain contains `end`. */
+export const hashesOn = Effect.fnUntraced(function* ({ client }: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
+  const hashes = yield* client.getAll(Hash, [...heights, end.primary].map(hashAt))
+  if (hashes.at(-1) !== end.hash) return yield* client.failure("missing", `it has another block ${end.primary}`)
+  return hashes.slice(0, -1)
+})
 
 /** Bitcoin Cash and its offshoots have Bitcoin's first block. This is their first own. */
 const CASH = { height: 478_559, hash: "000000000000000000651ef99cb9fcbe0dadde1d424bd9f15ff20136191a5eec" }

@@ -1,5 +1,5 @@
 import { Effect, Result, Schema } from "effect"
-import type { Anchor, BlockTime, InterestSet } from "../../../core/plugin/index.ts"
+import type { Anchor, BlockTime, InterestSet, SourceError } from "../../../core/plugin/index.ts"
 import type { BlockChain, ChainHead, ReadBlock } from "../../shared/blocks/chain.ts"
 import { askOthers } from "../../shared/blocks/heads.ts"
 import {
@@ -10,9 +10,10 @@ import {
   RpcFailure,
   type RpcNode,
 } from "../../shared/json-rpc/index.ts"
+import { anchorOfTip } from "./branches.ts"
 import { type Chain, standstillMs } from "./chains.ts"
 import { Matcher } from "./events.ts"
-import { Hash, hashAt, Header, headerOf, orNull, rawBlockOf, workOf } from "./node.ts"
+import { hashesOn, Header, headerOf, orNull, rawBlockOf, workOf } from "./node.ts"
 import { parseBlock, type RawBlock } from "./raw-block.ts"
 import type { Selector } from "./selector.ts"
 import { type BestTip, type Reading, Tips } from "./tips.ts"
@@ -26,16 +27,7 @@ const CONCURRENCY = 4
 export const heightsOf = (from: number, to: number): ReadonlyArray<number> =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
-const anchorOfTip = ({ blocks, bestblockhash }: BestTip): Anchor => ({ primary: blocks, hash: bestblockhash })
-
 const timeOf = ({ height, hash, mediantime }: Header): BlockTime => ({ primary: height, hash, time: mediantime * 1000 })
-
-/** The hashes at some heights, if the node's chain contains `end`. */
-export const hashesOn = Effect.fnUntraced(function* ({ client }: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
-  const hashes = yield* client.getAll(Hash, [...heights, end.primary].map(hashAt))
-  if (hashes.at(-1) !== end.hash) return yield* client.failure("missing", `it has another block ${end.primary}`)
-  return hashes.slice(0, -1)
-})
 
 const headersOn = Effect.fnUntraced(function* (node: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
   const { client } = node
@@ -72,7 +64,7 @@ const bodyOn = Effect.fnUntraced(function* (node: RpcNode, chain: Chain, header:
   })
 })
 
-/** Reads the chain with the most work. Hashes come from nodes on that chain, and blocks from any, as they are verified. */
+/** Reads the chain of the best tip. Hashes come from nodes on that chain, and blocks from any, as they are verified. */
 export class ChainReader implements BlockChain<Selector> {
   readonly nodes: Nodes
   readonly chain: Chain
@@ -94,15 +86,24 @@ export class ChainReader implements BlockChain<Selector> {
 
   readonly head = Effect.gen({ self: this }, function* () {
     const tip = yield* orUnavailable(this.tips.poll)
-    const trouble = this.tips.syncing(tip)
+    const trouble = tip.disagreement ?? this.tips.syncing(tip)
     const confirmed = Math.max(-1, tip.blocks - this.#confirmations)
     const time = tip.mediantime === undefined ? null : tip.mediantime * 1000
     // A block's time is the median of the last eleven, so it is old from the start.
     const clock = this.chain.network === "main" ? { maxAgeMs: 2 * this.standstillMs } : undefined
     const head: ChainHead = { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble, time, clock }
     // A node that is syncing knows of blocks that it does not have yet.
-    return { ...head, mined: Math.max(tip.blocks, tip.headers ?? 0) }
+    return { ...head, orphanedFrom: tip.orphanedFrom, mined: Math.max(tip.blocks, tip.headers ?? 0) }
   })
+
+  readonly noteEmitted = (newest: Anchor | undefined): void => {
+    this.tips.vote.emitted = newest
+  }
+
+  /** A node that is down counts with what it last had, or with all blocks, so that it is waited for. */
+  readonly keptFrom: Effect.Effect<number, SourceError> = Effect.map(this.head, () =>
+    Math.min(...this.nodes.list.filter(({ isForked }) => !isForked).map(({ lowest }) => lowest)),
+  )
 
   readonly prunedBelow = (): number => {
     const lowest = this.nodes.list.filter(isUsable).map((node) => node.lowest)

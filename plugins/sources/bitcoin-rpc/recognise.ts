@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { type NetworkPurpose, PluginRefused, type RecognisedNode } from "../../../core/plugin/index.ts"
 import { askNode, type NodeKind } from "../../shared/json-rpc/recognise.ts"
 import { CHAINS, usualConfirmations } from "./chains.ts"
-import { CHAIN_INFO, ChainInfo, dialect, identify, isChainName, isStarting } from "./node.ts"
+import { CHAIN_INFO, ChainInfo, dialect, identify, isChainName, isStarting, NO_WORK } from "./node.ts"
 
 const KIND: NodeKind = {
   words: "a node of Bitcoin, Litecoin or Dogecoin",
@@ -19,6 +19,7 @@ export const recogniseBitcoin = Effect.fnUntraced(function* (written: string, pu
   const { name, info } = answer
   if (!isChainName(name))
     return yield* new PluginRefused({ reason: `the node serves ${name}, which bitcoin-rpc cannot read` })
+  if (info.chainwork === undefined) return yield* new PluginRefused({ reason: `the node cannot be used: ${NO_WORK}` })
   const chain = CHAINS[name]
   const isLocal = chain.network === "local"
   const confirmations = purpose === "alerts" ? 0 : usualConfirmations(chain)

@@ -19,6 +19,9 @@ const OutputSelector = Schema.Struct({
   coinbase: Schema.optionalKey(Schema.Boolean).annotateKey({
     description: "Also selects newly mined coins, which cannot be spent at first and vanish in a fork.",
   }),
+  include: Schema.optionalKey(Schema.Array(Schema.Literals(["op_return"]))).annotateKey({
+    description: "With op_return, the event has the data of its transaction's OP_RETURN outputs.",
+  }),
 })
 export type OutputSelector = typeof OutputSelector.Type
 
@@ -34,6 +37,9 @@ export const Selector = Schema.Union([
   Schema.Struct({ kind: Schema.Literal("block").annotateKey({ description: "Selects every block." }) }),
 ])
 export type Selector = typeof Selector.Type
+
+export const includesOpReturn = (selector: Selector): boolean =>
+  selector.kind === "output" && selector.include?.includes("op_return") === true
 
 const record = (fields: RecordType["fields"]): RecordType => ({ kind: "record", fields })
 
@@ -58,7 +64,20 @@ const OUTPUT: SelectorDescription = {
   }),
   // Two txids of 2010 are in two blocks each.
   identity: ["block.hash", "transaction.hash", "output.index"],
-  hints: { from: "an output has no sender, and the inputs of its transaction name none" },
+  hints: {
+    from: "an output has no sender, and the inputs of its transaction name none",
+    "transaction.op_return": 'add "include": ["op_return"] to the selector',
+  },
+}
+
+const OP_RETURN = record({ index: NUMBER, data: { kind: "bytes" }, size: NUMBER, text: { ...STRING, optional: true } })
+
+const OUTPUT_WITH_OP_RETURN: SelectorDescription = {
+  ...OUTPUT,
+  fields: record({
+    ...OUTPUT.fields.fields,
+    transaction: record({ hash: STRING, index: NUMBER, op_return: { kind: "list", items: OP_RETURN } }),
+  }),
 }
 
 const [INT, BOOL] = [{ kind: "int" }, { kind: "bool" }] as const
@@ -97,8 +116,9 @@ export const describeWith =
     if (selector.kind === "block") return BLOCK
     if (selector.kind === "spend") return describeSpend(selector, address)
     const { to } = selector
+    const output = includesOpReturn(selector) ? OUTPUT_WITH_OP_RETURN : OUTPUT
     if (isListReference(to))
-      return { ...OUTPUT, lists: [{ list: to.list, path: "to", field: ["to"], ...addressListFormat(address) }] }
+      return { ...output, lists: [{ list: to.list, path: "to", field: ["to"], ...addressListFormat(address) }] }
     const problems = addressProblems("to", to, address)
-    return problems.length > 0 ? { problems } : OUTPUT
+    return problems.length > 0 ? { problems } : output
   }

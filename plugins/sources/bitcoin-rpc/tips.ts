@@ -2,24 +2,22 @@ import { Effect } from "effect"
 import type { SourceRefused } from "../../../core/plugin/index.ts"
 import { askOthers } from "../../shared/blocks/heads.ts"
 import { type Nodes, noteHead, type RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
+import type { Tip } from "./branches.ts"
 import type { Chain } from "./chains.ts"
-import { CHAIN_INFO, ChainInfo, identify, workOf } from "./node.ts"
+import { CHAIN_INFO, ChainInfo, identify, NO_WORK, workOf } from "./node.ts"
+import { type Verdict, Vote } from "./vote.ts"
 
 export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 
-/** The newest block of a node. */
-export interface Tip extends ChainInfo {
-  readonly node: RpcNode
-}
-
-/** The tip with the most work. */
-export interface BestTip extends Tip {
+/** The tip with the most work among those that are not outvoted. */
+export interface BestTip extends Tip, Omit<Verdict, "standing"> {
   /** Whether other nodes answered, and none of them with this tip. */
   readonly isContested: boolean
 }
 
-/** Finds the chain with the most work among the nodes. */
+/** Finds the chain to follow among the nodes. */
 export class Tips {
+  readonly vote: Vote
   readonly #nodes: Nodes
   readonly #chain: Chain
   readonly #lastHashes = new Map<RpcNode, string>()
@@ -27,12 +25,14 @@ export class Tips {
   #isCurrent = false
 
   constructor(nodes: Nodes, chain: Chain) {
+    this.vote = new Vote(nodes)
     this.#nodes = nodes
     this.#chain = chain
   }
 
   readonly #askTip = Effect.fnUntraced(function* (this: Tips, node: RpcNode) {
     const info = yield* node.client.get(ChainInfo, CHAIN_INFO)
+    if (info.chainwork === undefined) return yield* node.client.failure("malformed", NO_WORK)
     // A URL that comes to serve another chain would look like a reorganisation.
     if (info.bestblockhash !== this.#lastHashes.get(node) && (yield* identify(node.client)) !== node.chainId) {
       node.chainId = null
@@ -49,15 +49,16 @@ export class Tips {
     const nodes = this.#nodes
     const askTip = (node: RpcNode) => this.#askTip(node)
     const first = yield* nodes.use(askTip)
-    const others = yield* askOthers(nodes, first.node, askTip)
-    const tips = [first, ...others]
+    const others = yield* askOthers(nodes, first.node, askTip, ({ health }) => !health.benched)
     // Between forks of equal work, changing sides would retract in vain.
     const isKept = (tip: Tip) => Number(tip.bestblockhash === this.#best?.bestblockhash)
-    const best = tips.toSorted((a, b) => Number(workOf(b) - workOf(a)) || isKept(b) - isKept(a))[0]!
+    const sorted = [first, ...others].toSorted((a, b) => Number(workOf(b) - workOf(a)) || isKept(b) - isKept(a))
+    const { standing: tips, ...verdict } = yield* this.vote.count(sorted)
+    const best = tips[0]!
     for (const { node, blocks } of tips) node.trouble.lags(blocks < best.blocks - 1)
     const agreeing = tips.filter(({ bestblockhash }) => bestblockhash === best.bestblockhash)
     this.#isCurrent = true
-    return (this.#best = { ...best, isContested: others.length > 0 && agreeing.length === 1 })
+    return (this.#best = { ...best, ...verdict, isContested: tips.length > 1 && agreeing.length === 1 })
   })
 
   /** Reads with the last polled tip, if that reaches `height`. After a failure, the next read polls again. */

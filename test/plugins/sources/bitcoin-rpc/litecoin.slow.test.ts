@@ -8,7 +8,7 @@ import { startServe, temporaryFolder, writeFiles } from "../../../support/proces
 import { startReceiver } from "../../../support/receiver.ts"
 import { contentOf, run } from "../../../support/setup.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { eventsAt, heldAt } from "./support.ts"
+import { eventsAt, heldAt, watch } from "./support.ts"
 
 const KEY = "0279be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798"
 
@@ -198,6 +198,14 @@ describe("a webhook holds what a Litecoin node reports as received", { timeout: 
         [addresses[2], "300000000", last.txid, n],
       )
       assert.notStrictEqual(last.txid, sent)
+
+      // Output 0 of that transaction is the pool of MWEB, with what is left of the 10 coins.
+      assert.isAbove(last.vout[0].value, 6)
+      const large = yield* watch([node], {
+        config: { chain: "litecoin-regtest", start: 433 },
+        monitor: { selector: { kind: "output", min_value: "100000000" } },
+      })
+      yield* large.holds(300_000_000)
     }),
   )
 })

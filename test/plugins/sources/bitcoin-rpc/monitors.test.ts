@@ -95,6 +95,53 @@ describe("bitcoin-rpc", () => {
     }),
   )
 
+  it.live("includes the data of OP_RETURN as text or bytes, under the same match id", () =>
+    Effect.gen(function* () {
+      const memo = "{{ 7 }} <b>é"
+      const hex = Buffer.from(memo).toString("hex")
+      const scripts = [
+        `0d${hex}`,
+        "01614c0162",
+        "",
+        "021b00",
+        "01ff",
+        "4d01",
+        "5d0100",
+        `4d0104${"61".repeat(1025)}`,
+        "00",
+      ]
+      const outputs = scripts.map((script) => [`6a${script}`, 0n] as const)
+      const noted = makeTransaction("memo", [[SCRIPTS.segwit(1), 5n], ...outputs])
+      const node = yield* startBitcoinNode(extended(undefined, paying(1), [noted]))
+      const selector = { kind: "output", to: WATCHED }
+      const plain = yield* watch([node])
+      const { holds, hook, resources } = yield* watch([node], {
+        monitor: {
+          selector: { ...selector, include: ["op_return"] },
+          predicate: "transaction.op_return.exists(one, has(one.text) && one.text == 'ab')",
+        },
+      })
+      yield* Effect.andThen(plain.holds(1, 5), holds(5))
+      const { id, event } = heldAt(hook)[0]!
+      assert.strictEqual(id, heldAt(plain.hook)[1]!.id)
+      assert.deepStrictEqual(event.transaction.op_return.map(Object.values), [
+        [1, `0x${hex}`, 13, memo],
+        [2, "0x6162", 2, "ab"],
+        [3, "0x", 0, ""],
+        [4, "0x1b00", 2, null],
+        [5, "0xff", 1, null],
+        [6, "0x4d01", 2, null],
+        [7, "0x5d0100", 3, null],
+        [8, `0x${"61".repeat(1024)}`, 1025, null],
+      ])
+
+      yield* resources.putMonitor({ id: "beside", network: "btc", selector, sinks: ["hook"] })
+      node.state.chain = extended(node.state.chain, paying(6))
+      yield* holds(5, 6)
+      assert.hasAllKeys(heldAt(hook)[1]!.event.transaction, ["hash", "index"])
+    }),
+  )
+
   it.live("refuses the addresses of a sibling chain, wherever they are written", () =>
     Effect.gen(function* () {
       const node = yield* startBitcoinNode(CHAIN)

@@ -4,8 +4,9 @@ import { Effect } from "effect"
 import { CHAINS } from "../../../../plugins/sources/bitcoin-rpc/chains.ts"
 import { extended, type NodeState, rpcError, startBitcoinNode } from "../../../support/bitcoin-node.ts"
 import { temporaryFolder, writeFiles } from "../../../support/process.ts"
-import { waitUntil } from "../../../support/wait.ts"
-import { eventsAt, paying, watch } from "./support.ts"
+import { run } from "../../../support/setup.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
+import { eventsAt, paying, watch, WATCHED } from "./support.ts"
 
 const CHAIN = extended(undefined, paying(1), paying(2), paying(3), paying(4))
 
@@ -32,10 +33,16 @@ const OTHER_CHAINS: ReadonlyArray<readonly [string, Partial<NodeState>, RegExp]>
   ],
 ]
 
+const BTCD: Partial<NodeState> = {
+  fault: (method, _params, reply) =>
+    method === "getblockchaininfo" ? { result: { blocks: 4, headers: 4, bestblockhash: CHAIN[4]!.hash } } : reply,
+}
+
 /** With what the network says, and the amounts that it still delivers. */
 const FAULTS: ReadonlyArray<readonly [string, Partial<NodeState>, RegExp, ReadonlyArray<number>]> = [
   ["is pruned", { info: { pruneheight: 3 } }, /lacks block 1, and is pruned below its pruneheight 3/, []],
   ["is starting", { fault: () => rpcError(-28, "Loading block index...") }, /Loading block index/, []],
+  ["is btcd", BTCD, /gives no chainwork.*btcd/, []],
   ["lags", { chain: CHAIN.slice(0, 3), info: { headers: 4 } }, /is syncing: it is at block 2 of 4/, [1, 2]],
   ["changes a payment", changing(3, third.slice(0, 160) + other.slice(160)), /not block 3 .*Merkle root/, [1, 2]],
   ["gives another block", changing(3, other), /not block 3 .*another hash/, [1, 2]],
@@ -140,6 +147,38 @@ describe("a node of bitcoin-rpc", () => {
       const { checked, unchecked } = yield* resources.recheckNetwork("btc", { from: 1, to: 100 })
       assert.deepStrictEqual([checked, unchecked.map(({ from, to }) => [from, to])], [10, [[1, 90]]])
       assert.include(unchecked[0]!.reason, "pruneheight 91")
+    }),
+  )
+
+  it.live("that is pruned gives what it has for since, and the rest is reported", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(CHAIN)
+      const { reaches, holds, resources, hook } = yield* watch([node], {
+        monitor: { selector: { kind: "output", to: { list: "wallets" } } },
+        lists: [{ id: "wallets", values: [] }],
+      })
+      const error = Effect.map(resources.monitors, ([monitor]) => monitor!.error)
+      yield* reaches(4)
+      node.state.info = { pruneheight: 3 }
+      yield* resources.changeList("wallets", { add: [WATCHED], since: new Date(CHAIN[0]!.timestamp * 1000) })
+      yield* holds(3, 4)
+      assert.match((yield* error) ?? "", /2 blocks from 1 to 2 were skipped: .*pruned.*recheck/)
+      node.state.info = {}
+      yield* resources.recheckNetwork("btc", { from: 1, to: 2 })
+      yield* holds(3, 4, 1, 2)
+      yield* waitFor("the error is gone", error, (now) => now === null)
+      assert.lengthOf(hook.requests, 4)
+    }),
+  )
+
+  it.live("is recognised by init on signet, and refused with the cause if it is btcd", () =>
+    Effect.gen(function* () {
+      const node = yield* startBitcoinNode(CHAIN)
+      const init = run(yield* temporaryFolder, "init", "--yes", "--rpc-url", node.url)
+      Object.assign(node.state, BTCD)
+      assert.match((yield* init).text, /gives no chainwork.*btcd.*Bitcoin Core/s)
+      Object.assign(node.state, withHashes({ 0: "00000008819873e925422c1ff0f99f7cc9bbb232af63a077a480a3633bee1ef6" }))
+      assert.include((yield* init).text, "The node serves Bitcoin signet")
     }),
   )
 

@@ -1,0 +1,47 @@
+import { isUtf8 } from "node:buffer"
+import type { Output } from "./raw-block.ts"
+
+export type OpReturn = {
+  /** Of its output. */
+  readonly index: number
+  /** What the script pushes, or all that follows `OP_RETURN` if it does more than push data. */
+  readonly data: `0x${string}`
+  /** Of the whole data, in bytes. `data` has the first 1,024. */
+  readonly size: number
+  /** Null unless the data is complete and printable UTF-8. */
+  readonly text: string | null
+}
+
+const [OP_PUSHDATA1, OP_PUSHDATA4, OP_RETURN] = [0x4c, 0x4e, 0x6a]
+
+/** A sender chooses the data, and each output of the transaction repeats it. */
+const MOST = { outputs: 8, bytes: 1024 }
+
+const UNPRINTABLE = /(?![\t\n\r])[\p{Cc}\p{Bidi_Control}]/u
+
+const dataOf = (code: Buffer): Buffer => {
+  const pushed = Buffer.alloc(code.length)
+  let size = 0
+  for (let at = 0; at < code.length;) {
+    const opcode = code[at++]!
+    const width = opcode < OP_PUSHDATA1 ? 0 : 2 ** (opcode - OP_PUSHDATA1)
+    if (opcode > OP_PUSHDATA4 || at + width > code.length) return code
+    const end = at + width + (width === 0 ? opcode : code.readUIntLE(at, width))
+    if (end > code.length) return code
+    size += code.copy(pushed, size, at + width, end)
+    at = end
+  }
+  return pushed.subarray(0, size)
+}
+
+/** The data outputs of a transaction. */
+export const opReturnsOf = (outputs: ReadonlyArray<Output>): ReadonlyArray<OpReturn> =>
+  [...outputs.entries()]
+    .filter(([, { script }]) => script[0] === OP_RETURN)
+    .slice(0, MOST.outputs)
+    .map(([index, { script }]) => {
+      const data = dataOf(script.subarray(1))
+      const isText = data.length <= MOST.bytes && isUtf8(data) && !UNPRINTABLE.test(data.toString())
+      const text = isText ? data.toString() : null
+      return { index, data: `0x${data.toString("hex", 0, MOST.bytes)}`, size: data.length, text }
+    })
