@@ -29,6 +29,12 @@ export interface MadeTransaction {
   readonly bytes: Buffer
 }
 
+const outputsOf = (payments: ReadonlyArray<Payment>) =>
+  payments.flatMap(([script, value]) => [
+    Buffer.from(BigUint64Array.of(value).buffer),
+    sized(Buffer.from(script, "hex")),
+  ])
+
 /** @param name makes its input, and so its txid, unique */
 export const makeTransaction = (
   name: string,
@@ -36,17 +42,13 @@ export const makeTransaction = (
   form: "legacy" | "witness" | "coinbase" | "mweb" = "witness",
 ): MadeTransaction => {
   const spent = form === "coinbase" ? [Buffer.alloc(32), uint32(0xff_ff_ff_ff)] : [bytesOf(name, 32), uint32(0)]
-  const outputs = payments.flatMap(([script, value]) => [
-    Buffer.from(BigUint64Array.of(value).buffer),
-    sized(Buffer.from(script, "hex")),
-  ])
   const body = Buffer.concat([
     count(1),
     ...spent,
     sized(bytesOf(name, 23)),
     uint32(0),
     count(payments.length),
-    ...outputs,
+    ...outputsOf(payments),
   ])
   const plain = Buffer.concat([uint32(2), body, uint32(0)])
   const extended = (flag: number, ...rest: ReadonlyArray<Buffer>) =>
@@ -55,6 +57,28 @@ export const makeTransaction = (
   if (form === "witness")
     return { txid, bytes: extended(1, count(2), sized(bytesOf(name, 72)), sized(bytesOf(name, 250))) }
   return { txid, bytes: form === "mweb" ? extended(8, Buffer.of(0)) : plain }
+}
+
+/** A key, and the script of its SegWit address. */
+export const keyOf = (n: number) => {
+  const key = Buffer.concat([Buffer.of(2), bytesOf(`key ${n}`, 32)])
+  return { key, script: `0014${hash("ripemd160", hash("sha256", key, "buffer"))}` }
+}
+
+/** Spends the first output of each transaction. Without a key, the witnesses are those of Taproot. */
+export const makeSpend = (
+  coins: ReadonlyArray<Pick<MadeTransaction, "txid">>,
+  payments: ReadonlyArray<Payment>,
+  key?: Buffer,
+): MadeTransaction => {
+  const inputs = coins.flatMap(({ txid }) => [unshown(txid), uint32(0), count(0), uint32(0)])
+  const body = Buffer.concat([count(coins.length), ...inputs, count(payments.length), ...outputsOf(payments)])
+  const items = key === undefined ? [bytesOf("signature", 64)] : [bytesOf("signature", 72), key]
+  const witnesses = coins.flatMap(() => [count(items.length), ...items.map(sized)])
+  return {
+    txid: shown(sha256d(Buffer.concat([uint32(2), body, uint32(0)]))),
+    bytes: Buffer.concat([uint32(2), Buffer.of(0, 1), body, ...witnesses, uint32(0)]),
+  }
 }
 
 const rootOf = (level: ReadonlyArray<Buffer>): Buffer =>

@@ -41,6 +41,8 @@ export interface NodeState {
   fault: (method: string, params: ReadonlyArray<any>, honest: Reply) => Reply
   /** If set, it answers others with HTTP 401. */
   login: string | null
+  /** By method, how long a call of its own takes. */
+  takesMs?: Readonly<Record<string, number>>
 }
 
 /** A node of the chain `bitcoin` with the errors and HTTP statuses of Bitcoin Core. Change its `state` at any time. */
@@ -96,7 +98,11 @@ export const startBitcoinNode = Effect.fnUntraced(function* (chain: MadeChain) {
     const request = JSON.parse(body.toString())
     if (Array.isArray(request)) return respond(200, { body: JSON.stringify(request.map(answer)) })
     const one = answer(request)
-    return respond(one.error === null ? 200 : one.error.code === -32_601 ? 404 : 500, { body: JSON.stringify(one) })
+    const afterMs = state.takesMs?.[request.method]
+    return respond(one.error === null ? 200 : one.error.code === -32_601 ? 404 : 500, {
+      body: JSON.stringify(one),
+      ...(afterMs !== undefined && { afterMs }),
+    })
   })
   return { url: receiver.origin, state, receiver }
 })

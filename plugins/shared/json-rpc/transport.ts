@@ -25,6 +25,8 @@ export interface Call {
   readonly params: ReadonlyArray<unknown>
   /** Turns an error that answers the call, such as a revert, into its result. Undefined for other errors. */
   readonly resultOfError?: (error: unknown) => unknown
+  /** Replaces the time limit of its request, for a call that takes long. It counts for the first call of a batch. */
+  readonly timeoutMs?: number
 }
 
 export type Answer = Result.Result<unknown, RpcFailure>
@@ -103,7 +105,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
     return new RpcFailure({ ...plain, said, ...(error.shown && { shown: error.shown }) })
   }
 
-  const post = Effect.fnUntraced(function* (body: unknown) {
+  const post = Effect.fnUntraced(function* (body: unknown, limitMs = timeoutMs) {
     const allowance = yield* Allowance
     if (allowance !== null) allowance.requests++
     const left = allowance === null ? MAX_BYTES : Math.max(1, allowance.bytes - allowance.received)
@@ -112,7 +114,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
         method: "POST",
         ...target,
         body: JSON.stringify(body),
-        timeoutMs,
+        timeoutMs: limitMs,
         maxBytes: Math.min(MAX_BYTES, left),
         overflow: "fail",
         gzip: dialect.gzip ?? true,
@@ -230,7 +232,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
     const first = nextId
     nextId += calls.length
     const items = calls.map(({ method, params }, i) => ({ jsonrpc: "2.0", id: first + i, method, params }))
-    const sent = yield* Effect.result(post(items.length === 1 ? items[0] : items))
+    const sent = yield* Effect.result(post(items.length === 1 ? items[0] : items, calls[0]?.timeoutMs))
     return Effect.flatMap(Clock.currentTimeMillis, (now) =>
       Effect.fromResult(Result.flatMap(sent, (response) => readBatch(calls, first, response, now))),
     )

@@ -62,6 +62,19 @@ const isBech32Of = (chain: Chain, text: string): boolean => {
   return Boolean(program) && isProgram(chain, decoded.words[0]!, program!.length)
 }
 
+/** In hex, the script that pays an address; null unless the text is a canonical address of the chain. */
+export const scriptOfAddress = (chain: Chain, text: string): string | null => {
+  if (text === text.toLowerCase() && isBech32Of(chain, text)) {
+    const [version, ...words] = (bech32.decodeUnsafe(text) || bech32m.decodeUnsafe(text))!.words
+    const program = bech32.fromWords(words)
+    return Buffer.of(version === 0 ? OP_0 : OP_1 + version! - 1, program.length, ...program).toString("hex")
+  }
+  const bytes = readBase58(text)
+  if (!isBase58Of(chain, bytes)) return null
+  const hashed = Buffer.from(bytes!).toString("hex", 1)
+  return bytes![0] === chain.keyPrefix ? `76a914${hashed}88ac` : `a914${hashed}87`
+}
+
 /** The canonical form of an address of one of the chains. Base58 is never folded. */
 const parseFor = (chains: ReadonlyArray<Chain>, text: string): string | null => {
   if (chains.some((chain) => isBech32Of(chain, text))) return text.toLowerCase()

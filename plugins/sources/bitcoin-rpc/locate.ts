@@ -8,6 +8,7 @@ import { Hash, hashesOn, Header, headerOf, orNull } from "./node.ts"
 import { hashText, type RawBlock } from "./raw-block.ts"
 import { type ChainReader, heightsOf } from "./reader.ts"
 import type { OutputSelector, Selector } from "./selector.ts"
+import { describeInputs } from "./spends/explain.ts"
 import { coins } from "./wording.ts"
 
 /** A node without `txindex` finds a transaction only in a block that it is told. So many are tried, in steps. */
@@ -86,8 +87,10 @@ const describeContents = (
   txid: string | null,
 ): ReadonlyArray<string> => {
   const { selector } = interest
-  if (selector.kind !== "output") return []
+  if (selector.kind === "block") return []
   const position = raw.transactions.findIndex(({ id }) => hashText(id) === txid)
+  if (selector.kind === "spend")
+    return describeInputs(chain, { ...interest, selector }, header, raw, txid === null ? null : position)
   const outputs = (to: Pick<OutputSelector, "to">) =>
     new Matcher(chain, { interests: [{ ...interest, selector: { kind: "output", coinbase: true, ...to } }] })
       .eventsOf(header, raw)

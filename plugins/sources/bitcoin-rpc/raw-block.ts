@@ -4,8 +4,8 @@ import type { Chain } from "./chains.ts"
 
 /*
  * Parses a block as nodes store it. Its hash covers the header, whose Merkle root covers every txid, and a txid covers
- * the inputs and outputs. Witnesses, the proof of merged mining and MWEB data are outside of that, so nothing is taken
- * from them: they are only skipped.
+ * the inputs and outputs. Witnesses, the proof of merged mining and MWEB data are outside of that, so no field of an
+ * event is taken from them.
  */
 
 export interface Output {
@@ -14,11 +14,22 @@ export interface Output {
   readonly script: Buffer
 }
 
+export interface Input {
+  /** The coin that it spends, as `txid:index`. */
+  readonly outpoint: string
+  readonly script: Buffer
+  readonly witness: ReadonlyArray<Buffer>
+}
+
 export interface Transaction {
   /** In the byte order in which it is hashed. */
   readonly id: Buffer
   /** The outputs with their count. They are decoded on demand, so that no false block is. */
   readonly outputs: Buffer
+  /** What it was read from, and where its inputs and their witnesses begin in that. */
+  readonly bytes: Buffer
+  readonly inputsAt: number
+  readonly witnessesAt: number | null
 }
 
 export interface RawBlock {
@@ -110,7 +121,15 @@ const readTransaction = (reader: Reader, allowedFlags: number) => {
   const hashed = isExtended
     ? Buffer.concat([bytes.subarray(start, start + 4), bytes.subarray(inputsAt, outputsEnd), lockTime])
     : bytes.subarray(start, reader.at)
-  return { id: doubleHash(hashed), outputs: bytes.subarray(outputsAt, outputsEnd), inputsAt, isMweb }
+  const witnessesAt = flags & WITNESS_FLAG ? outputsEnd : null
+  return {
+    id: doubleHash(hashed),
+    outputs: bytes.subarray(outputsAt, outputsEnd),
+    bytes,
+    inputsAt,
+    witnessesAt,
+    isMweb,
+  }
 }
 
 /** The other chain's coinbase transaction and block hash, two Merkle branches with an index each, and its header. */
@@ -166,6 +185,28 @@ export const parseBlock = ({ extension }: Chain, hex: unknown, blockHash: string
     size: bytes.length,
     transactions,
   }
+}
+
+/** Throws `MalformedAnswer` unless the text is the transaction with this txid. */
+export const parseTransaction = (hex: string, txid: string): Transaction => {
+  const transaction = readTransaction(new Reader(Buffer.from(hex, "hex")), WITNESS_FLAG | MWEB_FLAG)
+  if (hashText(transaction.id) !== txid) throw malformed("it has another txid")
+  return transaction
+}
+
+export const inputsOf = ({ bytes, inputsAt, witnessesAt }: Transaction): ReadonlyArray<Input> => {
+  const [reader, witnesses] = [new Reader(bytes), new Reader(bytes)]
+  reader.skip(inputsAt)
+  witnesses.skip(witnessesAt ?? 0)
+  return Array.from({ length: reader.count() }, () => {
+    const txid = hashText(bytes.subarray(reader.skip(HASH_BYTES), reader.at))
+    const outpoint = `${txid}:${bytes.readUInt32LE(reader.skip(4))}`
+    const script = bytes.subarray(reader.skipScript(), reader.at)
+    reader.skip(4)
+    const length = witnessesAt === null ? 0 : witnesses.count()
+    const witness = Array.from({ length }, () => bytes.subarray(witnesses.skipScript(), witnesses.at))
+    return { outpoint, script, witness }
+  })
 }
 
 export const outputsOf = ({ outputs }: Transaction): ReadonlyArray<Output> => {

@@ -24,6 +24,11 @@ const BATCH = { bytes: 8 * 2 ** 20, blocks: 32 }
 /** As many as a node has threads for requests by default. */
 const CONCURRENCY = 4
 
+export interface WholeBlock extends ReadBlock {
+  /** Null if it was read for no interest. */
+  readonly raw: RawBlock | null
+}
+
 export const heightsOf = (from: number, to: number): ReadonlyArray<number> =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -128,7 +133,11 @@ export class ChainReader implements BlockChain<Selector> {
     return this.nodes.use((node) => bodyOn(node, this.chain, header), { from: header.height })
   }
 
-  readonly read: BlockChain<Selector>["read"] = (from, to, interests) =>
+  readonly read = (
+    from: number,
+    to: number,
+    interests: InterestSet<Selector>,
+  ): Effect.Effect<ReadonlyArray<WholeBlock>, SourceError> =>
     orUnavailable(
       this.tips.with(from, (tip) =>
         from > tip.blocks
@@ -196,12 +205,12 @@ export class ChainReader implements BlockChain<Selector> {
       if (workOf(header) >= workOf(this.#heaviest ?? {})) this.#heaviest = header
       const { height, previousblockhash: hash } = header
       const parent = hash === undefined ? null : { primary: height - 1, hash }
-      return { ...timeOf(header), parent, events: raw === null ? [] : matcher.eventsOf(header, raw) }
+      return { ...timeOf(header), parent, raw, events: raw === null ? [] : matcher.eventsOf(header, raw) }
     })
     const results = yield* Effect.forEach(headers, (header) => Effect.result(readOne.call(this, header)), {
       concurrency: CONCURRENCY,
     })
-    const blocks: Array<ReadBlock> = []
+    const blocks: Array<WholeBlock> = []
     for (const result of results) {
       if (Result.isSuccess(result)) blocks.push(result.success)
       else {

@@ -1,7 +1,5 @@
 import { Effect, type Scope } from "effect"
 import type { Egress, PluginRefused, Secrets, Source } from "../../../core/plugin/index.ts"
-import { followBlocks } from "../../shared/blocks/follow.ts"
-import { recheckBlocks, scanBlocks } from "../../shared/blocks/scan.ts"
 import {
   configuredStart,
   connectNodes,
@@ -18,6 +16,7 @@ import { CHAIN_INFO, chainCheck, ChainInfo, dialect } from "./node.ts"
 import { inspect } from "./presets.ts"
 import { ChainReader } from "./reader.ts"
 import type { Selector } from "./selector.ts"
+import { readsWithSpends } from "./spends/index.ts"
 import { describeTransaction } from "./transaction.ts"
 
 const DAY = 86_400_000
@@ -49,9 +48,7 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
     }),
     configuredStart: configuredStart(config),
     reusable: true,
-    run: (run) => followBlocks(nodes, reader, config.poll_interval_ms, run),
-    scan: (range) => scanBlocks(reader, range),
-    recheck: (request) => recheckBlocks(reader, request),
+    ...readsWithSpends(reader, config.poll_interval_ms),
     head: urgently(Effect.map(reader.head, ({ mined, confirmed }) => ({ latest: mined, confirmed }))),
     blockAt: reader.blockAt,
     locate: (subject, interest) => locate(reader, subject, interest),

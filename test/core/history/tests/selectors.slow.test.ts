@@ -61,6 +61,7 @@ const SELECTORS: ReadonlyArray<readonly [module: string, selector: object, misse
     { "`to` is": { to: bitcoinAddress(2) }, min_value: { value: 4 }, coinbase: { coinbase: true } },
   ],
   ["bitcoin-rpc", { kind: "output" }, {}],
+  ["bitcoin-rpc", { kind: "spend", from: bitcoinAddress(1) }, { "`from` is": { from: bitcoinAddress(2) } }],
   ["bitcoin-rpc", { kind: "block" }, {}],
   [
     "solana-rpc",

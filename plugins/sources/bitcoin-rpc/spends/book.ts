@@ -1,0 +1,150 @@
+/*
+ * The coins of the tracked addresses, as the network's records. A run builds the book from them, so a rollback of the
+ * records is one of the book.
+ *
+ *   key      value             at                                     says
+ *   coin     a coin            its block, or 0 if it was looked up
+ *   spent    an outpoint       the block that spends it               the coin is kept only for forks
+ *   scanned  an address        the block at which a node was scanned  all its coins are known after that block
+ *   dropped  a block's height  0                                      coins that were spent up to there are gone
+ */
+import type { RecordId, SourceRecord } from "../../../../core/plugin/index.ts"
+import { type Coin, coinText, readCoin } from "./coin.ts"
+
+type Key = "coin" | "spent" | "scanned" | "dropped"
+
+export interface Changes {
+  readonly records: ReadonlyArray<SourceRecord>
+  readonly forget: ReadonlyArray<RecordId>
+}
+
+export class CoinBook {
+  readonly #coins = new Map<string, Coin>()
+  readonly #spentAt = new Map<string, number>()
+  readonly #scannedAt = new Map<string, number>()
+  /** The first block since which every new coin of an address was added. */
+  readonly #trackedFrom = new Map<string, number>()
+  /** A fork can bring back blocks in which these were watched, so they are still tracked. */
+  readonly #unwatchedFrom = new Map<string, number>()
+  #droppedUpTo = -1
+  /** In the order in which they must be stored. Without a height, a record is deleted. */
+  readonly #unstored = new Map<string, RecordId & { readonly height: number | undefined }>()
+
+  /** @param next the first block that is still to be read */
+  constructor(records: ReadonlyArray<SourceRecord>, next: number) {
+    for (const { key, value, cursor } of records) {
+      if (key === "coin") {
+        const coin = readCoin(value)
+        this.#coins.set(coin.outpoint, coin)
+        this.#trackedFrom.set(coin.address, next)
+      } else if (key === "scanned") {
+        this.#scannedAt.set(value, cursor.primary)
+        this.#trackedFrom.set(value, next)
+      } else if (key === "spent") this.#spentAt.set(value, cursor.primary)
+      else if (key === "dropped") this.#droppedUpTo = Math.max(this.#droppedUpTo, Number(value))
+    }
+  }
+
+  get tracked(): ReadonlyArray<string> {
+    return [...this.#trackedFrom.keys()]
+  }
+
+  get hasChanges(): boolean {
+    return this.#unstored.size > 0
+  }
+
+  get(outpoint: string): Coin | undefined {
+    return this.#coins.get(outpoint)
+  }
+
+  isSpent(outpoint: string): boolean {
+    return this.#spentAt.has(outpoint)
+  }
+
+  tracks(address: string): boolean {
+    return this.#trackedFrom.has(address)
+  }
+
+  isScanned(address: string): boolean {
+    return this.#scannedAt.has(address)
+  }
+
+  /** Whether it has every coin of the address that this block can spend. */
+  covers(address: string, height: number): boolean {
+    return height > Math.max(this.#droppedUpTo, this.#scannedAt.get(address) ?? Infinity)
+  }
+
+  /** Sets the addresses that are watched from a block on. */
+  watch(addresses: ReadonlySet<string>, next: number): void {
+    for (const address of addresses) if (!this.tracks(address)) this.#trackedFrom.set(address, next)
+    for (const address of this.#trackedFrom.keys()) {
+      if (addresses.has(address)) this.#unwatchedFrom.delete(address)
+      else if (!this.#unwatchedFrom.has(address)) this.#unwatchedFrom.set(address, next)
+    }
+  }
+
+  add(coin: Coin, height = 0): void {
+    if (this.#coins.has(coin.outpoint)) return
+    this.#coins.set(coin.outpoint, coin)
+    this.#change("coin", coinText(coin), height)
+  }
+
+  spend(coin: Coin, height: number): void {
+    this.add(coin)
+    this.#spentAt.set(coin.outpoint, height)
+    this.#change("spent", coin.outpoint, height)
+  }
+
+  /** Has no effect if blocks lie between the scan and those in which the address was tracked. */
+  noteScan(address: string, height: number): void {
+    if ((this.#trackedFrom.get(address) ?? Infinity) > height + 1) return
+    this.#scannedAt.set(address, height)
+    this.#change("scanned", address, height)
+  }
+
+  /** Drops the coins that were spent, and the addresses that were last watched, before a block. */
+  prune(before: number): void {
+    const left = [...this.#unwatchedFrom].filter(([, height]) => height < before)
+    for (const [address] of left) {
+      this.#unwatchedFrom.delete(address)
+      this.#trackedFrom.delete(address)
+      if (this.#scannedAt.delete(address)) this.#change("scanned", address)
+    }
+    const spent = [...this.#spentAt].filter(([, height]) => height < before)
+    const upTo = spent.reduce((newest, [, height]) => Math.max(newest, height), this.#droppedUpTo)
+    this.#setDropped(this.#trackedFrom.size === 0 ? -1 : upTo)
+    for (const [outpoint] of spent) this.#drop(outpoint)
+    if (left.length > 0)
+      for (const { outpoint, address } of this.#coins.values()) if (!this.tracks(address)) this.#drop(outpoint)
+  }
+
+  /** The oldest changes, which the caller must store. */
+  takeChanges(limit = Infinity): Changes {
+    const [records, forget]: [Array<SourceRecord>, Array<RecordId>] = [[], []]
+    for (const [id, { height, ...record }] of this.#unstored.entries().take(limit)) {
+      this.#unstored.delete(id)
+      if (height === undefined) forget.push(record)
+      else records.push({ ...record, cursor: { primary: height, secondary: 0 } })
+    }
+    return { records, forget }
+  }
+
+  #setDropped(upTo: number): void {
+    if (upTo === this.#droppedUpTo) return
+    if (upTo >= 0) this.#change("dropped", `${upTo}`, 0)
+    this.#change("dropped", `${this.#droppedUpTo}`)
+    this.#droppedUpTo = upTo
+  }
+
+  #drop(outpoint: string): void {
+    const coin = this.#coins.get(outpoint)
+    if (coin !== undefined) this.#change("coin", coinText(coin))
+    this.#coins.delete(outpoint)
+    if (this.#spentAt.delete(outpoint)) this.#change("spent", outpoint)
+  }
+
+  #change(key: Key, value: string, height?: number): void {
+    this.#unstored.delete(`${key} ${value}`)
+    this.#unstored.set(`${key} ${value}`, { key, value, height })
+  }
+}

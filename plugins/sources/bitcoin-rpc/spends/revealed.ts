@@ -1,0 +1,54 @@
+/*
+ * To spend a coin, an input must show the key or script whose hash is the coin's address. So a spend is noticed even if
+ * its coin is unknown. That only starts a search for the coin: no field of an event comes from here.
+ */
+import { hash } from "node:crypto"
+import type { Input } from "../raw-block.ts"
+
+const [OP_PUSHDATA1, OP_PUSHDATA4, OP_16] = [0x4c, 0x4e, 0x60]
+const [TAPROOT_LEAF, TAPROOT_ANNEX] = [0xc0, 0x50]
+
+const hash160 = (bytes: Buffer): string => hash("ripemd160", hash("sha256", bytes, "buffer"))
+
+/** Null unless the script only pushes, and ends with data. */
+const lastPush = (script: Buffer): Buffer | null => {
+  let last: Buffer | null = null
+  for (let at = 0; at < script.length;) {
+    const opcode = script[at++]!
+    if (opcode > OP_16) return null
+    last = null
+    if (opcode > OP_PUSHDATA4) continue
+    const width = opcode < OP_PUSHDATA1 ? 0 : 2 ** (opcode - OP_PUSHDATA1)
+    if (at + width > script.length) return null
+    const length = width === 0 ? opcode : script.readUIntLE(at, width)
+    last = script.subarray(at + width, (at += width + length))
+  }
+  return last
+}
+
+export interface Revealed {
+  /** In hex, the scripts that the coin may have. */
+  readonly scripts: ReadonlyArray<string>
+  /** Matches the scripts that it may have without showing it. */
+  readonly hidden: RegExp | null
+}
+
+const [TAPROOT, BASE58] = [/^5120/, /^(?:76)?a914/]
+
+export const revealedBy = ({ script, witness }: Input): Revealed => {
+  if (script.length > 0) {
+    const pushed = lastPush(script)
+    if (pushed === null) return { scripts: [], hidden: BASE58 }
+    const hashed = hash160(pushed)
+    return { scripts: [`76a914${hashed}88ac`, `a914${hashed}87`], hidden: null }
+  }
+  const last = witness.at(-1)
+  if (last === undefined) return { scripts: [], hidden: null }
+  const isTaproot =
+    witness.length === 1
+      ? last.length === 64 || last.length === 65
+      : last[0] === TAPROOT_ANNEX || ((last[0]! & 0xfe) === TAPROOT_LEAF && last.length % 32 === 1)
+  const hashed = hash("sha256", last, "buffer")
+  const scripts = [`0014${hash("ripemd160", hashed)}`, `0020${hashed.toString("hex")}`]
+  return { scripts, hidden: isTaproot ? TAPROOT : null }
+}
