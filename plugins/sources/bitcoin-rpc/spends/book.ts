@@ -3,15 +3,18 @@
  * records is one of the book.
  *
  *   key      value             at                                     says
- *   coin     a coin            its block, or 0 if it was looked up
+ *   coin     a coin            its block, or −1 if it was looked up
  *   spent    an outpoint       the block that spends it               the coin is kept only for forks
  *   scanned  an address        the block at which a node was scanned  all its coins are known after that block
- *   dropped  a block's height  0                                      coins that were spent up to there are gone
+ *   dropped  a block's height  −1                                     coins that were spent up to there are gone
  */
-import type { RecordId, SourceRecord } from "../../../../core/plugin/index.ts"
+import { type RecordId, type SourceRecord, startOf } from "../../../../core/plugin/index.ts"
 import { type Coin, coinText, readCoin } from "./coin.ts"
 
 type Key = "coin" | "spent" | "scanned" | "dropped"
+
+/** The height of a record that no rollback deletes. */
+const FOR_GOOD = -1
 
 export interface Changes {
   readonly records: ReadonlyArray<SourceRecord>
@@ -83,7 +86,7 @@ export class CoinBook {
     }
   }
 
-  add(coin: Coin, height = 0): void {
+  add(coin: Coin, height = FOR_GOOD): void {
     if (this.#coins.has(coin.outpoint)) return
     this.#coins.set(coin.outpoint, coin)
     this.#change("coin", coinText(coin), height)
@@ -124,14 +127,14 @@ export class CoinBook {
     for (const [id, { height, ...record }] of this.#unstored.entries().take(limit)) {
       this.#unstored.delete(id)
       if (height === undefined) forget.push(record)
-      else records.push({ ...record, cursor: { primary: height, secondary: 0 } })
+      else records.push({ ...record, cursor: height === FOR_GOOD ? startOf(0) : { primary: height, secondary: 0 } })
     }
     return { records, forget }
   }
 
   #setDropped(upTo: number): void {
     if (upTo === this.#droppedUpTo) return
-    if (upTo >= 0) this.#change("dropped", `${upTo}`, 0)
+    if (upTo >= 0) this.#change("dropped", `${upTo}`, FOR_GOOD)
     this.#change("dropped", `${this.#droppedUpTo}`)
     this.#droppedUpTo = upTo
   }

@@ -63,11 +63,11 @@ export class SpendFinder {
   }
 
   /** The chain with spends among its events. */
-  chain(onRead: (blocks: ReadonlyArray<SpendingBlock>) => void): BlockChain<Selector> {
+  chain(onRead: (blocks: ReadonlyArray<SpendingBlock>) => void): Required<BlockChain<Selector>> {
     const read: BlockChain<Selector>["read"] = (from, to, interests) =>
       Effect.tap(this.read(from, to, interests), (blocks) => Effect.sync(() => onRead(blocks)))
-    const { head, standstillMs, blockAt, prunedBelow, isOrphaned } = this.#lookups.reader
-    return { head, standstillMs, blockAt, prunedBelow, isOrphaned, read }
+    const { head, standstillMs, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned } = this.#lookups.reader
+    return { head, standstillMs, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned, read }
   }
 
   read(
