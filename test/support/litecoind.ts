@@ -86,3 +86,16 @@ export const startLitecoind = Effect.fnUntraced(function* (args: ReadonlyArray<s
 })
 
 export type Litecoind = Effect.Success<ReturnType<typeof startLitecoind>>
+
+/** One transaction with two outputs to an address, which the node's own calls refuse to make. */
+export const payTwice = Effect.fnUntraced(function* (node: Litecoind, address: string) {
+  const stand = yield* node.newAddress()
+  const [from, to] = yield* Effect.forEach([stand, address], (one) => node.call("getaddressinfo", one))
+  const raw = yield* node.call("createrawtransaction", [], [{ [address]: "0.5" }, { [stand]: "0.5" }])
+  const funded = yield* node.call("fundrawtransaction", raw)
+  const signed = yield* node.call(
+    "signrawtransactionwithwallet",
+    funded.hex.replace(from.scriptPubKey, to.scriptPubKey),
+  )
+  return yield* node.call<string>("sendrawtransaction", signed.hex)
+})
