@@ -15,6 +15,8 @@ export interface Chain {
   readonly extension?: "mweb" | "auxpow"
   /** The time between blocks that it aims at. */
   readonly blockMs: number
+  /** In whole coins, a fee that is far above the usual ones. */
+  readonly highFee: string
   /** A test network can be without blocks for long. A local one mines on demand. */
   readonly network: "main" | "test" | "local"
   readonly explorer?: string
@@ -22,9 +24,9 @@ export interface Chain {
 
 export const DECIMALS = 8
 
-const BITCOIN = { unit: "BTC", blockMs: 600_000 }
-const LITECOIN = { unit: "LTC", blockMs: 150_000, extension: "mweb" } as const
-const DOGECOIN = { unit: "DOGE", blockMs: 60_000, extension: "auxpow" } as const
+const BITCOIN = { unit: "BTC", highFee: "0.01", blockMs: 600_000 }
+const LITECOIN = { unit: "LTC", highFee: "0.01", blockMs: 150_000, extension: "mweb" } as const
+const DOGECOIN = { unit: "DOGE", highFee: "100", blockMs: 60_000, extension: "auxpow" } as const
 
 const TEST = { network: "test", keyPrefix: 0x6f, scriptPrefix: 0xc4 } as const
 const BITCOIN_TEST = { ...BITCOIN, ...TEST, bech32: "tb" }

@@ -1,7 +1,8 @@
 import type { Inspection, MonitorDraft, Preset, PresetParameter } from "../../../core/plugin/index.ts"
 import { type Amount, draftsFrom } from "../../shared/preset-values.ts"
-import { shortAddress } from "../../shared/worded-values.ts"
 import { type Chain, DECIMALS } from "./chains.ts"
+import { fundsLeaving } from "./funds-leaving.ts"
+import { LIST, watchedBy } from "./preset-list.ts"
 
 /** An address has no code and no account, so there is nothing to ask a node. */
 export const inspect = (chain: Chain, address: string): Inspection<Chain> => ({
@@ -11,14 +12,11 @@ export const inspect = (chain: Chain, address: string): Inspection<Chain> => ({
   proxies: [],
   abi: null,
   notes: [],
+  blindSpots: [
+    "Most wallets send their change to a new address, which is not watched. To watch a whole wallet, give funds-leaving a list of its addresses.",
+  ],
   facts: chain,
 })
-
-const LIST: PresetParameter = {
-  name: "list",
-  description: "the id of a list of addresses, to watch in place of the address",
-  type: "text",
-}
 
 const CHANGE =
   "Change that returns to a watched address looks like any other payment, so do not watch change addresses."
@@ -40,12 +38,12 @@ const payments = (
     draftsFrom(written, (values) => {
       const least = values.amount("amount", DECIMALS)
       if (least.value >= 2n ** 63n) values.refuse("amount", "is larger than any amount can be")
-      const list = values.list("list")
+      const { idPart, label, addresses } = watchedBy(address, values)
       return [
         {
-          id: `${list ?? address.slice(-8)}-${name}`,
-          ...word(list === undefined ? shortAddress(address) : `the list ${list}`, least, facts.unit),
-          selector: { kind: "output", to: list === undefined ? address : { list }, min_value: `${least.value || 1n}` },
+          id: `${idPart}-${name}`,
+          ...word(label, least, facts.unit),
+          selector: { kind: "output", to: addresses, min_value: `${least.value || 1n}` },
           comments: { selector: `min_value is in the smallest unit. ${CHANGE}` },
         },
       ]
@@ -53,6 +51,7 @@ const payments = (
 })
 
 export const PRESETS: ReadonlyArray<Preset<Chain>> = [
+  fundsLeaving,
   payments(
     {
       name: "deposits",

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { graphqlData } from "../../../support/graphql.ts"
-import { type Litecoind, LITECOIND_PASSWORD, startLitecoind } from "../../../support/litecoind.ts"
+import { type Litecoind, LITECOIND_PASSWORD, payTwice, startLitecoind } from "../../../support/litecoind.ts"
 import { startServe, temporaryFolder, writeFiles } from "../../../support/process.ts"
 import { startReceiver } from "../../../support/receiver.ts"
 import { contentOf, run } from "../../../support/setup.ts"
@@ -82,19 +82,6 @@ const startWorld = Effect.gen(function* () {
     )
   const server = yield* serve
   return { node, hook, addresses, serve, server, hasRead, agrees, add }
-})
-
-/** One transaction with two outputs to an address, which the node's own calls refuse to make. */
-const payTwice = Effect.fnUntraced(function* (node: Litecoind, address: string) {
-  const stand = yield* node.newAddress()
-  const [from, to] = yield* Effect.forEach([stand, address], (one) => node.call("getaddressinfo", one))
-  const raw = yield* node.call("createrawtransaction", [], [{ [address]: "0.5" }, { [stand]: "0.5" }])
-  const funded = yield* node.call("fundrawtransaction", raw)
-  const signed = yield* node.call(
-    "signrawtransactionwithwallet",
-    funded.hex.replace(from.scriptPubKey, to.scriptPubKey),
-  )
-  return yield* node.call<string>("sendrawtransaction", signed.hex)
 })
 
 const explain = (url: string, transaction: string) =>
@@ -222,10 +209,16 @@ describe("init and add", { timeout: 240_000 }, () => {
       assert.include(init.text, "The node serves Litecoin regtest, at block 111")
       const add = yield* run(cwd, "add", address, "--yes")
       assert.match(add.text, /^deposits +1 time/m)
+      assert.match(add.text, /^funds-leaving /m)
       assert.include(add.text, "--preset large-transfer --set amount=")
       assert.notInclude(JSON.stringify(contentOf(join(cwd, "my-seeds"))) + init.text + add.text, LITECOIND_PASSWORD)
       const server = yield* startServe({}, { cwd })
       yield* server.waitUntil("it is logged", () => /Deposit: 1\.25 LTC to rltc1/.test(JSON.stringify(server.output)))
+      const [{ txid, vout }] = yield* node.call("listunspent", 1, 9, [address])
+      const raw = yield* node.call("createrawtransaction", [{ txid, vout }], { [yield* node.newAddress()]: "1.249" })
+      yield* node.call("sendrawtransaction", (yield* node.call("signrawtransactionwithwallet", raw)).hex)
+      yield* node.mine()
+      yield* server.waitUntil("it alarms", () => JSON.stringify(server.output).includes("Of 1.25 LTC spent in all"))
     }),
   )
 })

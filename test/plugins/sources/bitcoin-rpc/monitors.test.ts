@@ -247,7 +247,7 @@ describe("bitcoin-rpc", () => {
       const inspection = yield* resources.inspectAddress("btc", WATCHED.toUpperCase())
       assert.deepStrictEqual(
         inspection.suggestions.map(({ preset }) => preset.name),
-        ["deposits", "large-transfer"],
+        ["funds-leaving", "deposits", "large-transfer"],
       )
       const [large] = yield* resources.generateMonitors(inspection, "large-transfer", { amount: "1.5" })
       assert.deepStrictEqual(large!.definition.selector, { kind: "output", to: WATCHED, min_value: "150000000" })
