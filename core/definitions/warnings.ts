@@ -1,4 +1,4 @@
-import { Clock, Effect, Result } from "effect"
+import { Clock, Effect, Result, Struct } from "effect"
 import { messageProblemOf } from "../flow/message/messages.ts"
 import { problemText } from "../model/problem.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
@@ -50,15 +50,21 @@ const digestWarning = (
 /** Decoded once per network, not for each of its monitors. */
 const configs = new WeakMap<NetworkDefinition, { plugin: SourcePlugin; config: Result.Result<unknown, unknown> }>()
 
-const selectorWarnings = ({ catalog, plugins }: Surroundings, id: string, selector: unknown): ReadonlyArray<string> => {
-  const network = catalog.networks.get(id)?.definition
+const selectorWarnings = (
+  { catalog, plugins }: Surroundings,
+  monitor: MonitorDefinition,
+  selector: unknown,
+): ReadonlyArray<string> => {
+  const network = catalog.networks.get(monitor.network)?.definition
   const plugin = network && plugins.source(network.module)
   if (network === undefined || plugin?.warnings === undefined) return []
   if (configs.get(network)?.plugin !== plugin) {
     configs.set(network, { plugin, config: decodeConfig(plugin.config, network.config, plugin.sensitive) })
   }
   const { config } = configs.get(network)!
-  return Result.isSuccess(config) ? plugin.warnings(selector, config.success) : []
+  return Result.isSuccess(config)
+    ? plugin.warnings(selector, config.success, Struct.pick(monitor, ["id", "predicate", "message"]))
+    : []
 }
 
 /** What a monitor's definition shows, without a look at the chain. */
@@ -67,7 +73,7 @@ const monitorWarnings = (around: Surroundings, { stored, active }: MonitorEntry)
   const { predicate, gate, lists, tolerated = [] } = active.success.compiled
   return [
     ...[...tolerated, ...(lists?.misfits() ?? []), ...(lists?.emptied() ?? [])].map(problemText),
-    ...selectorWarnings(around, stored.definition.network, active.success.selector),
+    ...selectorWarnings(around, stored.definition, active.success.selector),
     ...(predicate?.warnings ?? []).map((text) => `predicate: ${text}`),
     ...(gate?.warnings ?? []),
     ...unroutedWarning(around.catalog, stored.definition),

@@ -37,8 +37,8 @@ describe("the console", () => {
     await press(editor, "button", /^Create/)
     await editor.waitForURL(/#\/monitors/)
     assert.deepStrictEqual((await app.api("{ monitors { selector } }")).monitors, [
-      { selector: { kind: "native_balance", address: alice, direction: "in" } },
-      { selector: { kind: "token_balance", owner: alice, direction: "in" } },
+      { selector: { kind: "native_balance", address: alice, direction: "in", include: ["changes"] } },
+      { selector: { kind: "token_balance", owner: alice, direction: "in", include: ["changes"] } },
     ])
 
     payAlice(ledger, 7)

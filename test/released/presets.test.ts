@@ -19,9 +19,12 @@ for (const release of RELEASES.filter((one) => isSince(one, "c8cbbf5")))
       yield* waitFor("all are in effect", Effect.andThen(mine, waiting), ({ length }) => length === 0)
       const views = yield* resources.monitors
       assert.lengthOf(views, monitors.length)
+      // These take every rise of a balance for a deposit.
+      const outdated = views.filter(({ id }) => release === "c8cbbf5" && /^solana-.*-deposits/.test(id))
       assert.deepStrictEqual(
-        views.flatMap(({ id, error, warning }) => ((error ?? warning) === null ? [] : [{ id, error, warning }])),
-        [],
+        views.flatMap(({ id, error, warning }) => ((error ?? warning) === null ? [] : [{ id, error }])),
+        outdated.map(({ id }) => ({ id, error: null })),
       )
+      for (const { warning } of outdated) assert.include(warning, "`received > 0`")
     }),
   )

@@ -69,6 +69,8 @@ const DESCRIBED: ReadonlyArray<Case> = [
   ["bitcoinBlock", {}],
   ["solanaNativeBalance", {}],
   ["solanaTokenBalance", {}],
+  ["solanaNativeBalance", { include: ["signers"] }],
+  ["solanaTokenBalance", { include: ["signers", "changes"] }],
   ["solanaFunds", { owner: "1".repeat(32), window: "1h" }],
   [
     "httpJsonFields",

@@ -146,7 +146,11 @@ export interface Journaling {
 /** Capability of a plugin: helping people to set up monitors and to read their matches. */
 export interface Guidance<Config, Selector> {
   /** What a valid selector will miss on a network with this config, shown as the monitor's `warning`. Must be pure. */
-  readonly warnings?: (selector: Selector, config: Config) => ReadonlyArray<string>
+  readonly warnings?: (
+    selector: Selector,
+    config: Config,
+    monitor?: { readonly id: string; readonly predicate: string | null; readonly message?: string },
+  ) => ReadonlyArray<string>
   /** The parts of a selector, as it is written, whose addresses it watches. By default, all of it. Must be pure. */
   readonly watchedIn?: (selector: Readonly<Record<string, unknown>>) => ReadonlyArray<unknown>
   /** Words its events for people. Without it, a message lists the fields of the event. */

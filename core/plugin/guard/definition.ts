@@ -119,9 +119,14 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
       },
     }),
     ...((plugin.warnings || plugin.forNetwork || unworded.length > 0) && {
-      warnings: (selector, config) => {
+      warnings: (selector, config, monitor) => {
         const own = ofNetwork(config, String)
-        const found = pure("warnings", texts, () => (plugin.warnings ? plugin.warnings(selector, config) : []), String)
+        const found = pure(
+          "warnings",
+          texts,
+          () => (plugin.warnings ? plugin.warnings(selector, config, monitor) : []),
+          String,
+        )
         return [typeof own === "string" ? own : [], found, unworded].flat()
       },
     }),

@@ -60,18 +60,18 @@ const inHttpJsonSelector = (selector: MonitorDefinition["selector"]): ReadonlyAr
 
 const STRING_OR_COMMENT = /'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\/\/.*/g
 const LATER_FUNCTION = /\b(?:abs|min|max|sum|keccak256)(?=\s*\()/g
+const LATER_SOLANA_FIELD = /\b(?:received|owner_changed)\b/g
 
-/** The texts of a gate that are no expressions have no brackets. */
-const inExpressions = ({ predicate, gate }: MonitorDefinition): ReadonlyArray<string> =>
+/** The texts of a gate that are no expressions have no brackets, and name no fields. */
+const namesIn = ({ predicate, gate }: MonitorDefinition, names: RegExp): ReadonlyArray<string> =>
   [predicate, ...Object.values(gate ?? {})]
     .filter(Predicate.isString)
-    .flatMap((source) => source.replace(STRING_OR_COMMENT, " ").match(LATER_FUNCTION) ?? [])
-    .map((name) => `${name}()`)
+    .flatMap((source) => source.replace(STRING_OR_COMMENT, " ").match(names) ?? [])
 
 const inMonitor = (monitor: MonitorDefinition, module: string | undefined): ReadonlyArray<string> => [
   ...(module === "evm-rpc" ? inEvmSelector(monitor.selector) : []),
   ...(module === "http-json" ? inHttpJsonSelector(monitor.selector) : []),
-  ...inExpressions(monitor),
+  ...namesIn(monitor, LATER_FUNCTION).map((name) => `${name}()`),
 ]
 
 const inNetwork = ({ module, config }: NetworkDefinition): ReadonlyArray<string> => {
@@ -89,11 +89,18 @@ const SELECTOR_KEYS_0018: typeof SELECTOR_KEYS = {
 }
 const READ_KEYS_0018 = ["code", "nonce", "blocks_ago", "network"]
 
-const inMonitorAt0018 = ({ selector }: MonitorDefinition, module: string | undefined): ReadonlyArray<string> => {
+const inSolanaMonitor = (monitor: MonitorDefinition): ReadonlyArray<string> => [
+  ...(monitor.selector["kind"] === "funds" ? ["the selector kind funds"] : []),
+  ...("include" in monitor.selector ? ["selector.include"] : []),
+  ...namesIn(monitor, LATER_SOLANA_FIELD).map((name) => `the field ${name}`),
+]
+
+const inMonitorAt0018 = (monitor: MonitorDefinition, module: string | undefined): ReadonlyArray<string> => {
+  const { selector } = monitor
   const kind = String(selector["kind"])
   if (module === "bitcoin-rpc" && kind === "spend") return ["the selector kind spend"]
   if (module === "bitcoin-rpc") return "include" in selector ? ["selector.include"] : []
-  if (module === "solana-rpc") return kind === "funds" ? ["the selector kind funds"] : []
+  if (module === "solana-rpc") return inSolanaMonitor(monitor)
   if (module !== "evm-rpc") return []
   return [
     ...unknownKeys("selector", selector, SELECTOR_KEYS[kind]?.concat(SELECTOR_KEYS_0018[kind]!)),

@@ -29,6 +29,8 @@ export interface Transaction {
   /** In the whole block, with votes and failed transactions. */
   readonly index: number
   readonly feePayer: string
+  /** The fee payer is the first. */
+  readonly signers: ReadonlyArray<string>
   readonly fee: bigint
   /** In base58. */
   readonly memos: ReadonlyArray<string>
@@ -60,6 +62,7 @@ interface Holding {
 
 export interface TokenChange extends BalanceChange, Holding {
   readonly kind: "token_balance"
+  readonly ownerChanged: boolean
 }
 
 export type Change = NativeChange | TokenChange
@@ -160,18 +163,37 @@ const readTokenBalances = (entries: unknown, keys: ReadonlyArray<unknown>) => {
 type TokenBalances = NonNullable<ReturnType<typeof readTokenBalances>>
 
 const addTokenChanges = (changes: Array<Change>, transaction: Transaction, pre: TokenBalances, post: TokenBalances) => {
-  const add = (index: number, { account, owner, mint, decimals }: Holding, before: bigint, after: bigint) => {
-    if (before === after) return
-    changes.push({ kind: "token_balance", transaction, index, account, owner, mint, decimals, before, after })
-  }
   for (const index of [...new Set([...pre.keys(), ...post.keys()])].toSorted((a, b) => a - b)) {
     const [was, is] = [pre.get(index), post.get(index)]
-    if (was !== undefined && is !== undefined && (was.owner !== is.owner || was.mint !== is.mint)) {
+    const ownerChanged = was !== undefined && is !== undefined && was.owner !== is.owner
+    const add = (at: number, { account, owner, mint, decimals }: Holding, before: bigint, after: bigint) => {
+      if (before === after) return
+      const kind = "token_balance"
+      changes.push({ kind, transaction, index: at, account, owner, ownerChanged, mint, decimals, before, after })
+    }
+    if (was !== undefined && is !== undefined && (ownerChanged || was.mint !== is.mint)) {
       // The account has changed hands, so one owner loses all that it held, and another gains all that it holds.
       add(MAX_ACCOUNTS + index, was, was.amount, 0n)
       add(index, is, 0n, is.amount)
     } else add(index, (is ?? was)!, was?.amount ?? 0n, is?.amount ?? 0n)
   }
+}
+
+/** Those of SOL come first. It cannot throw for a transaction of a block that was read. */
+export const changesOf = (transaction: Transaction): ReadonlyArray<Change> => {
+  const { keys } = transaction
+  const { lamports: pre, tokens: preTokens } = transaction.before
+  const { lamports: post, tokens: postTokens } = transaction.after
+  const changes: Array<Change> = []
+  for (let i = 0; i < keys.length; i++) {
+    if (pre[i] === post[i] && Number.isSafeInteger(pre[i])) continue
+    const [before, after] = [readAmount(pre[i], "a balance"), readAmount(post[i], "a balance")]
+    if (before === after) continue
+    const address = readAddress(keys[i], "an account key")
+    changes.push({ kind: "native_balance", transaction, index: i, address, before, after })
+  }
+  if (preTokens !== null && postTokens !== null) addTokenChanges(changes, transaction, preTokens, postTokens)
+  return changes
 }
 
 export const readBlock = (answer: unknown, slot: number): Block => {
@@ -195,25 +217,20 @@ export const readBlock = (answer: unknown, slot: number): Block => {
     if (pre.length !== keys.length || post.length !== keys.length) malformed("an account key or its balance")
     const preTokens = readTokenBalances(meta["preTokenBalances"], keys)
     const postTokens = readTokenBalances(meta["postTokenBalances"], keys)
+    const signers = readList(signatures, "signatures", MAX_ACCOUNTS).map((_, i) => readAddress(keys[i], "a signer"))
     const transaction: Transaction = {
       signature: readSignature(readList(signatures, "signatures")[0]),
       index,
-      feePayer: readAddress(keys[0], "the fee payer"),
+      feePayer: signers[0]!,
+      signers,
       fee: readAmount(meta["fee"], "fee"),
       memos: readMemos(instructions, keys),
       keys,
       before: { lamports: pre, tokens: preTokens },
       after: { lamports: post, tokens: postTokens },
     }
-    for (let i = 0; i < keys.length; i++) {
-      if (pre[i] === post[i] && Number.isSafeInteger(pre[i])) continue
-      const [before, after] = [readAmount(pre[i], "a balance"), readAmount(post[i], "a balance")]
-      if (before === after) continue
-      const address = readAddress(keys[i], "an account key")
-      changes.push({ kind: "native_balance", transaction, index: i, address, before, after })
-    }
+    changes.push(...changesOf(transaction))
     if (preTokens === null || postTokens === null) unknown.token_balance = `the token balances of transaction ${index}`
-    else addTokenChanges(changes, transaction, preTokens, postTokens)
   }
   return { ...header, changes, unknown }
 }

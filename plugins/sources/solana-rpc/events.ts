@@ -1,10 +1,19 @@
 import type { Fields, Interest, SourceEvent } from "../../../core/plugin/index.ts"
 import { isListReference } from "../../../core/plugin/index.ts"
 import { AddressIndex, writtenAddresses } from "../../shared/blocks/addresses.ts"
+import { SOL_DECIMALS } from "./address.ts"
 import { isAssociated } from "./associated.ts"
-import type { Block, Change, Header } from "./block.ts"
+import { type Block, type Change, changesOf, type Header } from "./block.ts"
 import { FundsRouting } from "./funds/steps.ts"
-import { type AddressKey, addressKeys, type ChangeSelector, listedBy, type Selector } from "./selector.ts"
+import { ownerOf, receivedIn, senderOf } from "./gains.ts"
+import {
+  type AddressKey,
+  addressKeys,
+  type ChangeSelector,
+  type Included,
+  listedBy,
+  type Selector,
+} from "./selector.ts"
 import { transactionFields } from "./transaction-fields.ts"
 
 /** Up to this many addresses are read by their signatures. Each costs a request per poll. */
@@ -18,13 +27,32 @@ export const timeOf = ({ timestamp }: Header): number | null => (timestamp === n
 
 const addressIn = (change: Change, key: AddressKey): string => (change as Change & Record<AddressKey, string>)[key]
 
-const fieldsOf = (change: Change, { slot, hash, timestamp }: Header): Fields => {
+const otherChanges = ({ transaction, kind, index }: Change): ReadonlyArray<Fields> =>
+  changesOf(transaction)
+    .filter((other) => other.kind !== kind || other.index !== index)
+    .map((other) => ({
+      owner: ownerOf(other),
+      ...(other.kind === "native_balance"
+        ? { account: other.address, mint: null, decimals: SOL_DECIMALS }
+        : { account: other.account, mint: other.mint, decimals: other.decimals }),
+      direction: directionOf(other),
+      value: valueOf(other),
+    }))
+
+/** @param include what any of the event's interests includes. Each sees only the fields of its own selector. */
+const fieldsOf = (change: Change, { slot, hash, timestamp }: Header, include: ReadonlyArray<Included>): Fields => {
   const common = {
     kind: change.kind,
     direction: directionOf(change),
     value: valueOf(change),
+    received: receivedIn(change),
     balance: change.after,
-    transaction: transactionFields(change.transaction),
+    ...(include.includes("changes") && { sender: senderOf(change) }),
+    transaction: {
+      ...transactionFields(change.transaction),
+      ...(include.includes("signers") && { signers: change.transaction.signers }),
+      ...(include.includes("changes") && { changes: otherChanges(change) }),
+    },
     block: { number: slot, hash, timestamp },
   }
   if (change.kind === "native_balance") return { ...common, address: change.address }
@@ -33,6 +61,7 @@ const fieldsOf = (change: Change, { slot, hash, timestamp }: Header): Fields => 
   return {
     ...common,
     owner,
+    owner_changed: change.ownerChanged,
     account,
     mint,
     decimals,
@@ -77,6 +106,9 @@ export class Routing {
   readonly fewAddresses: ReadonlyArray<string> | null
   readonly funds = new FundsRouting()
   readonly #indexes = new Map<Change["kind"], Map<AddressKey, AddressIndex<Route>>>()
+  /** By interest. */
+  readonly #included = new Map<string, ReadonlyArray<Included>>()
+  #includesChanges = false
 
   constructor(interests: ReadonlyArray<Interest<Selector>>) {
     const listed = interests.map(({ selector }) => listedBy(selector))
@@ -90,6 +122,8 @@ export class Routing {
 
   #add(interest: Interest<ChangeSelector>): void {
     const { id, selector } = interest
+    if (selector.include !== undefined) this.#included.set(id, selector.include)
+    if (selector.include?.includes("changes")) this.#includesChanges = true
     const [key = selector.kind === "native_balance" ? "address" : "account", written] = addressKeys(selector)[0] ?? []
     const indexes = this.#indexes.get(selector.kind) ?? new Map<AddressKey, AddressIndex<Route>>()
     const index = indexes.get(key) ?? new AddressIndex<Route>((address) => address)
@@ -100,7 +134,7 @@ export class Routing {
   /** What a block lacks that an interest needs; undefined if nothing. */
   unknownIn({ unknown }: Block): string | undefined {
     // Whatever a block lacks, it lacks token balances too.
-    if (this.funds.isUsed) return unknown.token_balance
+    if (this.funds.isUsed || this.#includesChanges) return unknown.token_balance
     return [...this.#indexes.keys()].map((kind) => unknown[kind]).find((part) => part !== undefined)
   }
 
@@ -113,13 +147,14 @@ export class Routing {
         for (const { id, conditions } of index.find(addressIn(change, key), slot))
           if (conditions.every(({ holds }) => holds(change, slot))) interests.push(id)
       if (interests.length === 0) continue
+      const include = interests.flatMap((id) => this.#included.get(id) ?? [])
       let fields: Fields | undefined
       events.push({
         cursor: { primary: slot, secondary: 1 + change.transaction.index },
         index: change.index,
         interests,
         time: timeOf(header),
-        fields: () => (fields ??= fieldsOf(change, header)),
+        fields: () => (fields ??= fieldsOf(change, header, include)),
       })
     }
     return events

@@ -5,6 +5,7 @@ import { lazyTestEvents } from "../../shared/test-events.ts"
 import { solanaAddress } from "./address.ts"
 import { Config } from "./config.ts"
 import { describeSelector, Selector } from "./selector.ts"
+import { warnings } from "./warnings.ts"
 import { wording } from "./wording.ts"
 
 export * from "./monitors.ts"
@@ -25,6 +26,7 @@ export default SourcePlugin.make({
   journalDepth: 20_000,
   describe: describeSelector,
   watchedIn: (selector) => [Struct.omit(selector, ["trusted"])],
+  warnings,
   wording,
   testEvents: lazyTestEvents<Config, Selector>(() => import("./test-events.ts")),
   presets: Effect.promise(async () => (await import("./presets.ts")).PRESETS),

@@ -1,4 +1,5 @@
 import { type Exactly, type MonitorOf, type MonitorOptions, typedMonitor } from "../../../core/plugin/index.ts"
+import type { Including } from "../../shared/including.ts"
 import { describeSelector, Selector } from "./selector.ts"
 
 type Transaction = {
@@ -18,6 +19,8 @@ type Block = {
 interface Change {
   readonly direction: "in" | "out"
   readonly value: bigint
+  /** The part of `value` that other wallets paid. A ledger credits this. */
+  readonly received: bigint
   readonly balance: bigint
   readonly transaction: Transaction
   readonly block: Block
@@ -31,6 +34,7 @@ export interface SolanaNativeBalance extends Change {
 export interface SolanaTokenBalance extends Change {
   readonly kind: "token_balance"
   readonly owner: string
+  readonly owner_changed: boolean
   readonly account: string
   readonly associated: boolean
   readonly mint: string
@@ -58,6 +62,26 @@ export interface SolanaFunds {
   readonly block: Block
 }
 
+type OtherChange = {
+  readonly owner: string
+  readonly account: string
+  readonly mint: string | null
+  readonly decimals: number
+  readonly direction: "in" | "out"
+  readonly value: bigint
+}
+
+type Included<Options> = Including<
+  Options,
+  "signers",
+  { readonly transaction: { readonly signers: ReadonlyArray<string> } }
+> &
+  Including<
+    Options,
+    "changes",
+    { readonly sender: string | null; readonly transaction: { readonly changes: ReadonlyArray<OtherChange> } }
+  >
+
 type OptionsOf<Kind> = MonitorOptions<Extract<typeof Selector.Encoded, { readonly kind: Kind }>>
 
 const typing = { selector: Selector, describe: describeSelector }
@@ -65,12 +89,12 @@ const typing = { selector: Selector, describe: describeSelector }
 /** A monitor of changes of balances in SOL. */
 export const solanaNativeBalance = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"native_balance">>,
-): MonitorOf<Options, SolanaNativeBalance> => typedMonitor(typing, "native_balance", options)
+): MonitorOf<Options, SolanaNativeBalance & Included<Options>> => typedMonitor(typing, "native_balance", options)
 
 /** A monitor of changes of token balances. */
 export const solanaTokenBalance = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"token_balance">>,
-): MonitorOf<Options, SolanaTokenBalance> => typedMonitor(typing, "token_balance", options)
+): MonitorOf<Options, SolanaTokenBalance & Included<Options>> => typedMonitor(typing, "token_balance", options)
 
 /** A monitor that compares a balance with its highest in a window of time. */
 export const solanaFunds = <const Options extends object>(

@@ -1,8 +1,11 @@
 import type { JsonObject, MonitorDraft, Preset } from "../../../core/plugin/index.ts"
 import { draftsFrom, type Values } from "../../shared/preset-values.ts"
 import { shortAddress } from "../../shared/worded-values.ts"
+import { associatedAccount, TOKEN_PROGRAMS } from "./associated.ts"
 import { fundsLeaving } from "./funds/preset.ts"
+import { NATIVE_MINT, WRAPPED_SOL } from "./funds/tokens.ts"
 import { type Facts, idPart, type Inspected, unlessMint } from "./inspect.ts"
+import { DEPOSIT_MESSAGE } from "./warnings.ts"
 
 /** The changes of what an address holds, or of every account of a mint. */
 const balanceOf = ({ address, facts: { kind } }: Inspected): JsonObject => {
@@ -43,14 +46,21 @@ const deposit = (id: string, title: string, selector: JsonObject, comment: strin
   id,
   title,
   severity: "info",
-  selector: { ...selector, direction: "in" },
-  ...("owner" in selector && { predicate: "associated" }),
-  message: "Deposit: {{ message.text }}",
+  selector: { ...selector, direction: "in", include: ["changes"] },
+  predicate: "min_value" in selector ? `received >= ${selector["min_value"]}` : "received > 0",
+  message: DEPOSIT_MESSAGE,
   comments: {
     selector: comment,
-    predicate: "Only the owner's standard account. Anyone can hand a wallet another one, which it may not find.",
+    predicate: "Credit received, not value: it leaves out own funds, returned rent and accounts that change hands.",
   },
 })
+
+/** It names the accounts, so that the network need not read every block. */
+const wrappedSolOf = ({ address: owner, facts }: Inspected): JsonObject => {
+  const held = facts.holdings.all.flatMap(({ mint, accounts }) => (WRAPPED_SOL.has(mint) ? accounts : []))
+  const account = [...new Set([associatedAccount(owner, NATIVE_MINT, TOKEN_PROGRAMS[0]!), ...held])]
+  return { kind: "token_balance", owner, account, mint: [...WRAPPED_SOL] }
+}
 
 const SMALLEST_UNIT = "min_value is in the smallest unit."
 
@@ -99,12 +109,16 @@ const deposits: Preset<Facts> = {
           subject.address,
         )
       }
-      const selector = { ...balanceOf(subject), ...leastOf(values, subject).key }
+      const least = leastOf(values, subject).key
+      const selector = { ...balanceOf(subject), ...least }
       if (isAccount) return [deposit(id, `Deposit to ${name}`, selector, SMALLEST_UNIT)]
-      const rent = "The rent of a closed account counts too. Set min_value, in lamports, to leave it out."
-      const coin = deposit(`${id}-coin`, `Deposit to ${name}`, selector, rent)
-      if (values.text("amount") !== undefined) return [coin]
-      const anyone = "Anyone can make a token. Before you credit deposits, list your tokens under mint."
+      const once = "Wrapped SOL is a deposit when it arrives as a token, not when it is unwrapped."
+      const coin = deposit(`${id}-coin`, `Deposit to ${name}`, selector, once)
+      if (values.text("amount") !== undefined) {
+        const wrapped = { ...wrappedSolOf(subject), ...least }
+        return [coin, deposit(`${id}-wrapped`, `Deposit of wrapped SOL to ${name}`, wrapped, SMALLEST_UNIT)]
+      }
+      const anyone = "Anyone can make a token. Before you credit deposits, list your tokens and wrapped SOL under mint."
       const any = { kind: "token_balance", owner: subject.address }
       return [coin, deposit(`${id}-tokens`, `Token deposit to ${name}`, any, anyone)]
     }),

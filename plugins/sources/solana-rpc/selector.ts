@@ -7,6 +7,9 @@ import { solanaAddress } from "./address.ts"
 const addresses = (what: string) =>
   Schema.optionalKey(Addresses).annotateKey({ description: `${what}: one address, several or a list.` })
 
+const Included = Schema.Literals(["signers", "changes"])
+export type Included = typeof Included.Type
+
 const change = (unit: string) => ({
   direction: Schema.optionalKey(Schema.Literals(["in", "out"])).annotateKey({
     description: "Selects only balances that rise (in), or only those that fall (out).",
@@ -17,6 +20,9 @@ const change = (unit: string) => ({
       Schema.String.check(Schema.isPattern(/^\d{1,20}$/)),
     ]).annotate({ message: `expected an amount in ${unit}: an integer, as a string if it is above 2^53 - 1` }),
   ).annotateKey({ description: `The least change, in ${unit}.` }),
+  include: Schema.optionalKey(Schema.Array(Included)).annotateKey({
+    description: "Adds the transaction's signers, or its other changes of balances and the sender.",
+  }),
 })
 
 export const MAX_WINDOW_DAYS = 7
@@ -98,6 +104,7 @@ const fieldsWith = (own: RecordType["fields"]): RecordType => ({
     direction: { kind: "string" },
     ...own,
     value: AMOUNT,
+    received: AMOUNT,
     balance: AMOUNT,
     transaction: TRANSACTION,
     block: BLOCK,
@@ -132,15 +139,51 @@ const FUNDS: RecordType = {
 }
 
 const FIELDS = {
-  funds: FUNDS,
   native_balance: fieldsWith({ address: { kind: "address" } }),
   token_balance: fieldsWith({
     owner: { kind: "address" },
+    owner_changed: { kind: "bool" },
     account: { kind: "address" },
     associated: { kind: "bool" },
     mint: { kind: "address" },
     decimals: { kind: "number" },
   }),
+}
+
+const OTHER_CHANGE: RecordType = {
+  kind: "record",
+  fields: {
+    owner: { kind: "address" },
+    account: { kind: "address" },
+    mint: { kind: "address", optional: true },
+    decimals: { kind: "number" },
+    direction: { kind: "string" },
+    value: AMOUNT,
+  },
+}
+
+const withIncluded = ({ kind, include = [] }: ChangeSelector): RecordType => ({
+  kind: "record",
+  fields: {
+    ...FIELDS[kind].fields,
+    ...(include.includes("changes") && { sender: { kind: "address", optional: true } }),
+    transaction: {
+      kind: "record",
+      fields: {
+        ...TRANSACTION.fields,
+        ...(include.includes("signers") && { signers: { kind: "list", items: { kind: "address" } } }),
+        ...(include.includes("changes") && { changes: { kind: "list", items: OTHER_CHANGE } }),
+      },
+    },
+  },
+})
+
+const hintOf = (what: Included) => `add "include": ["${what}"] to the selector`
+
+const HINTS = {
+  sender: hintOf("changes"),
+  "transaction.changes": hintOf("changes"),
+  "transaction.signers": hintOf("signers"),
 }
 
 function* fundsProblems({ owner, mint, account, window, trusted }: FundsSelector): Iterable<Problem> {
@@ -164,5 +207,6 @@ export const describeSelector = (
   const lists = keys.flatMap(([path, written]): ReadonlyArray<ListUse> =>
     isListReference(written) ? [{ list: written.list, path, field: [path], ...addressListFormat(solanaAddress) }] : [],
   )
-  return { fields: FIELDS[selector.kind], identity: ["block.hash", "transaction.hash"], lists }
+  const shape = selector.kind === "funds" ? { fields: FUNDS } : { fields: withIncluded(selector), hints: HINTS }
+  return { ...shape, identity: ["block.hash", "transaction.hash"], lists }
 }

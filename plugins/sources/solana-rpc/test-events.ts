@@ -1,5 +1,5 @@
 import { base58 } from "@scure/base"
-import { BigInt as BigInts } from "effect"
+import { BigInt as BigInts, Predicate } from "effect"
 import { durationMs, type Fields, type TestEvent, type TestEvents } from "../../../core/plugin/index.ts"
 import { writtenAddresses } from "../../shared/blocks/addresses.ts"
 import { afterStep, type History, NO_HISTORY, worstSince } from "../../shared/blocks/balance-history.ts"
@@ -25,6 +25,13 @@ const ownDefaults = (selector: Selector): Fields => {
     writtenAddresses(named.get(key))[0] ?? someAddress(key),
   ])
   return { ...Object.fromEntries(addresses), direction: selector.direction ?? "in", value: leastOf(selector.min_value) }
+}
+
+/** For each of the other changes that a test writes. */
+const changeDefaults = ({ written }: Event): ReadonlyArray<Fields> => {
+  const changes = Predicate.hasProperty(written["transaction"], "changes") ? written["transaction"].changes : []
+  const other = someAddress("other")
+  return Array.isArray(changes) ? changes.map(() => ({ owner: other, account: other, direction: "out" })) : []
 }
 
 const stepOf = (fields: Fields) => {
@@ -74,7 +81,7 @@ export const testEvents: TestEvents<unknown, Selector> = {
         ...ownDefaults(selector),
         kind: selector.kind,
         block,
-        transaction: { ...transaction, fee_payer: someAddress("fee_payer") },
+        transaction: { ...transaction, fee_payer: someAddress("fee_payer"), changes: changeDefaults(event) },
       },
     )
   },
@@ -82,12 +89,20 @@ export const testEvents: TestEvents<unknown, Selector> = {
   derive: (fields, event) => {
     const { selector } = event.interest
     if (selector.kind === "funds") return fundsFields(selector, fields, event)
-    const balance = fields["direction"] === "in" ? fields["value"]! : 0n
-    if (selector.kind === "native_balance") return { balance }
+    const isIn = fields["direction"] === "in"
+    const given = fields["value"] as bigint
+    const value = event.written["value"] === undefined ? BigInts.max(given, fields["received"] as bigint) : given
+    const common = {
+      value,
+      balance: isIn ? value : 0n,
+      received: isIn && fields["owner_changed"] !== true ? value : 0n,
+      transaction: { signers: [fieldAt(fields, "transaction.fee_payer") as string] },
+    }
+    if (selector.kind === "native_balance") return common
     const { account, owner, mint } = fields as Record<"account" | "owner" | "mint", string>
     return (event.written["account"] ?? selector.account) === undefined
-      ? { balance, account: associatedAccount(owner, mint, TOKEN_PROGRAMS[0]!), associated: true }
-      : { balance, associated: isAssociated(account, owner, mint) }
+      ? { ...common, account: associatedAccount(owner, mint, TOKEN_PROGRAMS[0]!), associated: true }
+      : { ...common, associated: isAssociated(account, owner, mint) }
   },
 
   miss: (fields, { interest, primary }) => {

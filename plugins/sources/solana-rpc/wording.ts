@@ -4,6 +4,7 @@ import { type Addresses, writtenAddresses } from "../../shared/blocks/addresses.
 import { addressValue, shortAddress } from "../../shared/worded-values.ts"
 import { SOL_DECIMALS } from "./address.ts"
 import type { Config } from "./config.ts"
+import { WRAPPED_SOL } from "./funds/tokens.ts"
 import { type FundsEvent, wordFunds } from "./funds/wording.ts"
 import { addressKeys, type Selector } from "./selector.ts"
 
@@ -13,14 +14,23 @@ type Context = WordingContext<Config, Selector>
 type Event = {
   readonly direction: "in" | "out"
   readonly value: string
+  /** Stored matches may lack it. */
+  readonly received?: string
+  readonly sender?: string | null
   readonly balance: string
-  readonly transaction: { readonly hash: string; readonly fee_payer: string; readonly memos: ReadonlyArray<string> }
+  readonly transaction: {
+    readonly hash: string
+    readonly fee_payer: string
+    readonly memos: ReadonlyArray<string>
+    readonly signers?: ReadonlyArray<string>
+  }
   readonly block: { readonly number: number; readonly timestamp: number | null }
 } & (
   | { readonly kind: "native_balance"; readonly address: string }
   | {
       readonly kind: "token_balance"
       readonly owner: string
+      readonly owner_changed?: boolean
       readonly account: string
       readonly associated: boolean
       readonly mint: string
@@ -33,11 +43,22 @@ const only = (written: Addresses | undefined): string | undefined => {
   return addresses.length === 1 ? addresses[0] : undefined
 }
 
+const isPartlyPaid = ({ value, received = value }: Event): boolean => received !== "0" && received !== value
+
+/** Why a change is not simply a payment. */
+const causeOf = (event: Event): string => {
+  if (event.kind === "token_balance" && event.owner_changed)
+    return `, ${event.received === "0" ? "because" : "and"} the token account changed its owner`
+  if (isPartlyPaid(event)) return ", besides funds of its own"
+  return event.direction === "in" && event.received === "0" ? ", which is no gain from others" : ""
+}
+
 /** Blocks hold no symbols, so a token is called what the network's `names` call its mint. */
 const amountOf = (event: Event, { nameOf, selector }: Context): WordedAmount => {
-  const amount = { value: BigInt(event.value), path: "value" }
+  const path = isPartlyPaid(event) ? "received" : "value"
+  const amount = { value: BigInt(event[path]!), path }
   if (event.kind === "native_balance") return { ...amount, decimals: SOL_DECIMALS, unit: "SOL" }
-  const name = nameOf(event.mint)
+  const name = nameOf(event.mint) ?? (WRAPPED_SOL.has(event.mint) ? "wrapped SOL" : undefined)
   return {
     ...amount,
     decimals: event.decimals,
@@ -50,16 +71,18 @@ const amountOf = (event: Event, { nameOf, selector }: Context): WordedAmount => 
 const wordEvent = (event: Event, context: Context) => {
   const { transaction, block } = event
   const amount = amountOf(event, context)
-  const inUnit = (value: string) => `${formatAmount(BigInt(value), amount.decimals)} ${amount.unit}`
+  const inUnit = (value: string | bigint) => `${formatAmount(BigInt(value), amount.decimals)} ${amount.unit}`
   const page = (path: string) => context.explorer && `${context.explorer}/${path}`
   const isToken = event.kind === "token_balance"
   const holder = isToken ? addressValue("Owner", event.owner, context) : addressValue("Account", event.address, context)
   const signature = { name: "Transaction", value: transaction.hash, url: page(`tx/${transaction.hash}`) }
-  const moved = [inUnit(event.value), amount.note].filter(Boolean).join(" ")
+  const sender = event.sender == null ? null : addressValue("Sender", event.sender, context)
+  const moved = [inUnit(amount.value), amount.note, sender && `from ${sender.short}`].filter(Boolean).join(" ")
   const aside = isToken && !event.associated ? ", not in its standard token account" : ""
   const fields: ReadonlyArray<WordedField> = [
     holder,
-    { name: "Amount", value: inUnit(event.value) },
+    ...(sender === null ? [] : [sender]),
+    { name: "Amount", value: inUnit(amount.value) },
     { name: "Balance", value: inUnit(event.balance) },
     ...(isToken
       ? [addressValue("Mint", event.mint, context), addressValue("Token account", event.account, context)]
@@ -67,10 +90,11 @@ const wordEvent = (event: Event, context: Context) => {
     { ...signature, identifies: true },
     { name: "Slot", value: `${block.number}`, url: page(`block/${block.number}`) },
     addressValue("Fee payer", transaction.fee_payer, context),
+    ...(transaction.signers ?? []).slice(1, 4).map((signer) => addressValue("Signer", signer, context)),
     ...transaction.memos.slice(0, 3).map((memo) => ({ name: "Memo", value: `"${harmless(memo, 200)}"` })),
   ]
   return {
-    text: `${holder.short} ${event.direction === "in" ? "received" : "sent"} ${moved}${aside}`,
+    text: `${holder.short} ${event.direction === "in" ? "received" : "sent"} ${moved}${aside}${causeOf(event)}`,
     fields,
     links: [signature, holder].flatMap(({ name, url }) => (url ? [{ name, url }] : [])),
     time: block.timestamp === null ? null : block.timestamp * 1000,

@@ -1,15 +1,9 @@
 /* The events of each kind of selector, by a monitor's options. test/types/values.slow.test.ts compares them with selectors/. */
 import type { Address, Hex } from "viem"
+import type { Including } from "../../../shared/including.ts"
 import type { At, Decoded, Each, Flat, ItemOf, Returned, Selected, ValueOf } from "./abi.ts"
 
 type Nullable<T> = { readonly [K in keyof T]: T[K] | null }
-
-/** `Fields`, if the options certainly include `What`. */
-type Including<Options, What, Fields> = Options extends { readonly include: infer All }
-  ? true extends { [I in keyof All]: All[I] extends What ? true : never }[keyof All & `${number}`]
-    ? Fields
-    : unknown
-  : unknown
 
 // Aliases, because a program that emits declarations could not name an interface that is not exported.
 type Block = {

@@ -125,6 +125,16 @@ describe("the events of a test", () => {
     await passes({ kind: "state", window: "1h", reads }, "highest.x.fall > 50", ...falling)
   })
 
+  it("tell a payment on Solana from a change of owner, and have a sender", () =>
+    passes(
+      { kind: "token_balance", owner: alice, include: ["signers", "changes"] },
+      "received >= 5 && transaction.fee_payer in transaction.signers",
+      { value: 5, sender: bob, expect: "match", message: `from ${bob.slice(0, 8)}` },
+      { received: 7, transaction: { changes: [{ owner: bob, value: 7 }] }, expect: "match" },
+      { value: 9, received: 4, expect: "none" },
+      { value: 9, owner_changed: true, expect: "none" },
+    ))
+
   it("follow a balance on Solana, and the answers of a web service", async () => {
     await passes(
       { kind: "funds", owner: alice, window: "1h", trusted: bob },

@@ -54,6 +54,7 @@ it.live("a downgrade names what the last release cannot run, and nothing else", 
     const later = [
       monitor("h", { kind: "state", window: "1h", include: ["transaction"], reads }),
       monitor("i", { kind: "funds" }, { network: "sol" }),
+      monitor("i2", { kind: "native_balance", include: [] }, { network: "sol", predicate: "received > 0" }),
       monitor("j", {
         kind: "event",
         include: ["gas", "calls"],
@@ -67,6 +68,7 @@ it.live("a downgrade names what the last release cannot run, and nothing else", 
     assert.deepStrictEqual(yield* unsupportedAt("0018-resource-changes", file), [
       'monitor "h": selector.window, selector.include, selector.reads.x.decimals, selector.reads.x.unit, selector.reads.x.trusted',
       'monitor "i": the selector kind funds',
+      'monitor "i2": selector.include, the field received',
       'monitor "j": calls in selector.include, selector.logs._a, selector.logs.b.optional, selector.reads.x.optional',
       'monitor "k": selector.each.plugin, selector.reads.x.plugin',
       'sink "email": config.oauth2',

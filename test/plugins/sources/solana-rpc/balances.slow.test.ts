@@ -7,6 +7,7 @@ import { choices } from "../../../support/seed.ts"
 import { addressOf, associatedAccountOf, memo, signer, SOL, SolanaLedger } from "../../../support/solana-ledger.ts"
 import { TOKEN, TOKEN_2022, transferSol, transferTokens } from "../../../support/solana-ledger.ts"
 import { solanaNode } from "../../../support/solana-node.ts"
+import { handOver } from "./wallets.ts"
 import { alice, bob, carol, watch } from "./watch.ts"
 
 const NAMES: Readonly<Record<string, string>> = { [alice]: "alice", [bob]: "bob", [carol]: "carol" }
@@ -35,14 +36,6 @@ const funded = Effect.fnUntraced(function* (feeBasisPoints?: number) {
 
 const tokens = { kind: "token_balance", owner: [alice, bob, carol] }
 
-const handOver = (owned: Address, owner: Address, newAuthority: Address) =>
-  token.getSetAuthorityInstruction({
-    owned,
-    newAuthority,
-    owner: signer(owner),
-    authorityType: token.AuthorityType.AccountOwner,
-  })
-
 describe("balances", () => {
   it.live("gives the fields of a deposit whose transaction does not list the owner", () =>
     Effect.gen(function* () {
@@ -57,11 +50,13 @@ describe("balances", () => {
           kind: "token_balance",
           direction: "in",
           owner: bob,
+          owner_changed: false,
           account: to,
           associated: true,
           mint: mint.address,
           decimals: 6,
           value: "990000",
+          received: "990000",
           balance: "990000",
           transaction: { hash, index: 1, fee_payer: ledger.payer, fee: "10000", memos: ["customer 7 ✓"] },
           block: { number: block.slot, hash: block.blockhash, timestamp: block.blockTime },

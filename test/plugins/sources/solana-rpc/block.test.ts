@@ -17,7 +17,7 @@ const { slot, transactions, ...header } = ledger.blocks.get(ledger.mine())!
 const text = nodeJson({ result: { ...header, transactions: transactions.map(({ json }) => json) } })
 
 const routing = new Routing([
-  { id: "native", selector: { kind: "native_balance" } },
+  { id: "native", selector: { kind: "native_balance", include: ["signers", "changes"] } },
   { id: "tokens", selector: { kind: "token_balance" } },
 ])
 
