@@ -26,6 +26,8 @@ export interface WatchedBalance {
 /** A history that still matters is stored again after this many primaries, so that old copies can be pruned. */
 const KEPT_PRIMARIES = 1000
 
+const UNSTORED = -Infinity
+
 const Stored = Schema.fromJsonString(History)
 const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
 
@@ -69,7 +71,11 @@ const advance = Effect.fnUntraced(function* (
 ) {
   const events: Array<{ readonly block: BlockTime; readonly event: SourceEvent }> = []
   const changed = new Map<number, { readonly hash: string; readonly history: History }>()
-  const store = ({ primary, hash }: BlockTime) => changed.set((storedAt = primary), { hash, history })
+  const store = ({ primary, hash }: BlockTime) => {
+    // What a missed block changes is stored with the next one that is on time, which is committed after its events.
+    if (primary < from) storedAt = UNSTORED
+    else changed.set((storedAt = primary), { hash, history })
+  }
   const emit = (block: BlockTime, next: History, worst: number, step?: BalanceStep) => {
     const cursor = { primary: block.primary, secondary: step?.secondary ?? 0 }
     const all = () => ({ ...fields, ...balanceFields(next, block, step), worst_percent: worst })
@@ -86,11 +92,15 @@ const advance = Effect.fnUntraced(function* (
       const first = from < primary ? yield* firstBlockAfter(blockAt, deadline, { from, to: primary }) : null
       emit(first ?? block, withoutLosses(history), 0)
     }
+    // A missed block that later steps have overtaken is judged by the points before it, and changes no history.
+    const overtaking = primary <= (history.points.at(-1)?.primary ?? -1) && primary < from ? history : null
+    if (overtaking !== null) history = { ...history, points: history.points.filter((point) => point.primary < primary) }
     for (const step of block.steps?.get(id) ?? [])
       emit(block, afterStep(history, step, { primary, time }, windowMs), worstSince(history, time - windowMs), step)
+    history = overtaking ?? history
     const isInWindow = (history.points.at(-1)?.time ?? -Infinity) + windowMs >= time
-    if (isInWindow && primary >= storedAt + KEPT_PRIMARIES) store(block)
-    from = primary + 1
+    if (storedAt === UNSTORED || (isInWindow && primary >= storedAt + KEPT_PRIMARIES)) store(block)
+    from = Math.max(from, primary + 1)
   }
   const answers = Array.from(changed, ([primary, { hash, history }]): StoredAnswer => {
     return { primary, hash, key, value: encode(history), keptUntil: primary + KEPT_PRIMARIES }
@@ -130,7 +140,7 @@ export const withBalances = <Selector>(
       )
       yield* answers.put(results.flatMap((result) => result.answers))
       reached = {
-        next: blocks.at(-1)!.primary + 1,
+        next: Math.max(from, blocks.at(-1)!.primary + 1),
         byKey: new Map(results.map(({ key, progress }) => [key, progress])),
       }
 

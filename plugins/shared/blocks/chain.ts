@@ -49,6 +49,11 @@ export interface BlockChain<Selector> {
     interests: InterestSet<Selector>,
     last?: Anchor,
   ) => Effect.Effect<ReadonlyArray<ReadBlock>, SourceError>
+  /**
+   * Set for a run over final blocks, if `read` begins with the blocks before `from` that earlier reads missed. It is then
+   * also called with an empty range.
+   */
+  readonly findsMissed?: boolean
   /** Answers for a primary without a block with the hash and time of the block before it. */
   readonly blockAt: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>
   /** The nodes that gave the last head have dropped all blocks before this one. */

@@ -2,6 +2,7 @@ import { Clock, Effect } from "effect"
 import type {
   Anchor,
   Cursor,
+  InterestSet,
   SetTrouble,
   SourceError,
   SourceOutcome,
@@ -52,7 +53,7 @@ class Follower<Selector> {
     yield* this.#run.waiting?.(unconfirmed(head, next)) ?? Effect.void
     const interests = yield* this.#run.interests
     const last = this.#anchors.at(-1)
-    const read = next > head.confirmed ? [] : yield* this.#chain.read(next, head.confirmed, interests, last)
+    const read = yield* this.#read(next, head.confirmed, interests, last)
     const blocks = read.filter(({ primary }) => primary <= head.confirmed)
     if (blocks.length === 0) {
       const awaited = yield* this.#run.awaited ?? Effect.succeed([])
@@ -67,6 +68,22 @@ class Follower<Selector> {
     this.#anchors = [...this.#anchors, ...blocks.map(anchorOf)].slice(-this.#run.resume.depth - 1)
     return batch.upTo.primary < head.confirmed ? "more" : "idle"
   }).pipe(Effect.tapError(() => Effect.sync(() => (this.#checkedHead = undefined))))
+
+  /** Emits the events of missed blocks late, and returns the other blocks. */
+  readonly #read = Effect.fnUntraced(function* (
+    this: Follower<Selector>,
+    from: number,
+    to: number,
+    interests: InterestSet<Selector>,
+    last: Anchor | undefined,
+  ) {
+    if (this.#chain.findsMissed !== true) return from > to ? [] : yield* this.#chain.read(from, to, interests, last)
+    const read = yield* this.#chain.read(from, Math.max(to, from - 1), interests, last)
+    const missed = read.filter(({ primary }) => primary < from)
+    const events = missed.flatMap((block) => block.events)
+    if (events.length > 0) yield* this.#run.late({ events, resume: missed.map(anchorOf), interests: interests.version })
+    return read.slice(missed.length)
+  })
 
   #standstill({ latest }: ChainHead, now: number): string | null {
     if (latest !== this.#newest.latest) this.#newest = { latest, since: now }

@@ -9,7 +9,7 @@ export interface Header {
   readonly hash: string
   /** −1 for the first block of the chain. */
   readonly parentSlot: number
-  /** Null if the node lacks the parent. */
+  /** Null if the node lacks the parent. Some archives do at the start of each epoch. */
   readonly parentHash: string | null
   /** How many blocks came before it. */
   readonly height: number | null
@@ -119,7 +119,7 @@ export const readHeader = (answer: unknown, slot: number): Header => {
     slot,
     hash: readAddress(blockhash, "blockhash"),
     parentSlot: slot === 0 ? -1 : readCount(parentSlot, "parentSlot", slot - 1),
-    parentHash: previousBlockhash === NO_HASH ? null : readAddress(previousBlockhash, "previousBlockhash"),
+    parentHash: (previousBlockhash ?? NO_HASH) === NO_HASH ? null : readAddress(previousBlockhash, "previousBlockhash"),
     height: blockHeight == null ? null : readCount(blockHeight, "blockHeight"),
     timestamp: blockTime == null ? null : readCount(blockTime, "blockTime", 8e12),
   }

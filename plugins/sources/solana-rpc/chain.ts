@@ -1,14 +1,16 @@
 import { Effect } from "effect"
-import type { Anchor, BlockTime, InterestSet, SourceError } from "../../../core/plugin/index.ts"
+import type { Anchor, Answers, BlockTime, InterestSet, SourceError } from "../../../core/plugin/index.ts"
 import { SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
 import { type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
-import type { Block, Header } from "./block.ts"
+import type { Block } from "./block.ts"
 import { Routing, timeOf } from "./events.ts"
 import { makeHead } from "./head.ts"
-import { type Fetch, getBlock, headerUpTo, NEWEST_VERSION, UNSUPPORTED_VERSION } from "./rpc.ts"
+import { type Blocks, makeReadWithMissed, type Reader } from "./missed.ts"
+import { RecentBlocks } from "./recent.ts"
+import { type Fetch, getBlock, headerUpTo, NEWEST_VERSION, noBlock, UNSUPPORTED_VERSION } from "./rpc.ts"
 import type { Selector } from "./selector.ts"
-import { readBySignatures } from "./signatures.ts"
+import { type Asked, listSignatures, readBySignatures } from "./signatures.ts"
 import { BATCH_BLOCKS, type Range, readWholeBlocks } from "./whole-blocks.ts"
 
 const blockAt = (nodes: Nodes, primary: number, end?: Anchor): Effect.Effect<BlockTime, SourceError> =>
@@ -23,10 +25,25 @@ const blockAt = (nodes: Nodes, primary: number, end?: Anchor): Effect.Effect<Blo
     )
     .pipe(orUnavailable)
 
+const readRange = (range: Range, reader: Reader): Effect.Effect<Blocks, SourceError> => {
+  const asked = reader.addresses.map((address) => ({ address, open: range.from }))
+  return Effect.map(reader.read(range, asked), ({ blocks }) => blocks)
+}
+
+/** Ways to read one chain. */
+interface Chains {
+  /** For blocks that are not needed again. */
+  readonly once: BlockChain<Selector>
+  /** Keeps the newest blocks, which a change of a list reads again. */
+  readonly keeping: BlockChain<Selector>
+  /** For one run. It also finds what an index of signatures left out. */
+  readonly following: (answers: Answers) => BlockChain<Selector>
+}
+
 /** @param mayUseSignatures whether the nodes' index of addresses may choose the blocks */
-export const makeChain = (nodes: Nodes, mayUseSignatures: boolean): BlockChain<Selector> => {
-  /** A change of a list reads the last batch again. */
-  const recent = new Map<number, Block>()
+export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
+  const recent = new RecentBlocks()
+  const head = makeHead(nodes)
   let routed: { readonly interests: unknown; readonly routing: Routing } | undefined
   let hasWarned = false
 
@@ -37,19 +54,17 @@ export const makeChain = (nodes: Nodes, mayUseSignatures: boolean): BlockChain<S
 
   const fetchFor = (routing: Routing): Fetch<Block> =>
     Effect.fnUntraced(function* (client, slot) {
-      const block = recent.get(slot) ?? (yield* getBlock(client, slot))
+      const kept = recent.get(slot)
+      if (kept === "skipped") return yield* noBlock(client, slot)
+      if (kept !== undefined && routing.unknownIn(kept) === undefined) return kept
+      const block = yield* getBlock(client, slot)
       const unknown = routing.unknownIn(block)
       if (unknown === undefined) return block
       return yield* client.failure("missing", `the node has not recorded ${unknown} in slot ${slot}`)
     })
 
-  const remember = (block: Block) => {
-    if (Object.keys(block.unknown).length === 0) recent.set(block.slot, block)
-    if (recent.size > BATCH_BLOCKS) recent.delete(recent.keys().next().value!)
-  }
-
   /** Null if whole blocks must be read instead. */
-  const bySignatures = (range: Range, addresses: ReadonlyArray<string>, fetch: Fetch<Block>) =>
+  const bySignatures = (range: Range, addresses: ReadonlyArray<Asked>, fetch: Fetch<Block>) =>
     Effect.catchTag(
       nodes.use(({ client }) => readBySignatures(client, range, addresses, fetch)),
       "RpcFailure",
@@ -68,7 +83,8 @@ export const makeChain = (nodes: Nodes, mayUseSignatures: boolean): BlockChain<S
       nodes.use(({ client }) => Effect.tapError(readWholeBlocks(client, range, fetch), note)),
       "RpcFailure",
       (cause): Effect.Effect<never, SourceError> => {
-        recent.clear()
+        // A kept block may be the one that does not link.
+        recent.forget(range.from, Math.min(range.to, range.from + BATCH_BLOCKS))
         const fact = `slot ${range.from} and later ones cannot be read: ${cause.reason}`
         if (!isTooNew)
           return unavailable(new RpcFailure({ ...cause, reason: `${fact}. If this lasts, add another node to urls` }))
@@ -78,23 +94,46 @@ export const makeChain = (nodes: Nodes, mayUseSignatures: boolean): BlockChain<S
     )
   }
 
-  return {
-    head: makeHead(nodes),
+  const readerFor = (routing: Routing, keeps: boolean): Reader => {
+    const [fetch, few] = [fetchFor(routing), routing.fewAddresses]
+    const usesIndex = few !== null && (mayUseSignatures || few.length === 0)
+    return {
+      addresses: usesIndex ? few : [],
+      read: Effect.fnUntraced(function* (range, asked) {
+        const chosen = usesIndex ? yield* bySignatures(range, asked, fetch) : null
+        const read = chosen ?? { blocks: yield* wholeBlocks(range, fetch) }
+        if (keeps) for (const block of read.blocks) if ("changes" in block) recent.add(block)
+        return read
+      }),
+      wholeBlocks: (range) => wholeBlocks(range, fetch),
+      list: (asked, next) =>
+        Effect.catchTag(
+          nodes.use(({ client }) => listSignatures(client, asked, next, next - 1)),
+          "RpcFailure",
+          () => Effect.succeed(null),
+        ),
+    }
+  }
+
+  const chainOf = (read: typeof readRange, keeps: boolean): BlockChain<Selector> => ({
+    head,
     standstillMs: 60_000,
     blockAt: (primary, end) => blockAt(nodes, primary, end),
     read: Effect.fnUntraced(function* (from, to, interests, last) {
       const routing = routingOf(interests)
-      const [range, fetch, few] = [{ from, to, last }, fetchFor(routing), routing.fewAddresses]
-      const chosen =
-        few !== null && (mayUseSignatures || few.length === 0) ? yield* bySignatures(range, few, fetch) : null
-      const blocks: ReadonlyArray<Block | Header> = chosen ?? (yield* wholeBlocks(range, fetch))
+      const blocks = yield* read({ from, to, last }, readerFor(routing, keeps))
       return blocks.map((block): ReadBlock => {
-        if ("changes" in block) remember(block)
         const events = "changes" in block ? routing.eventsOf(block) : []
         const steps = routing.funds.stepsOf("changes" in block ? block.changes : [])
         // The links were checked with each node's answer, so that another node can take over.
         return { primary: block.slot, hash: block.hash, time: timeOf(block), parent: null, events, steps }
       })
     }),
+  })
+
+  return {
+    once: chainOf(readRange, false),
+    keeping: chainOf(readRange, true),
+    following: (answers) => ({ ...chainOf(makeReadWithMissed(answers), true), findsMissed: true }),
   }
 }

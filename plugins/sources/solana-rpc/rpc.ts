@@ -1,7 +1,7 @@
-import { Effect, Predicate } from "effect"
+import { Effect, Predicate, Result } from "effect"
 import { type Anchor, backoffSchedule } from "../../../core/plugin/index.ts"
 import type { Dialect, FailureKind, RpcClient } from "../../shared/json-rpc/index.ts"
-import { namesQuota, parseJson, RpcFailure } from "../../shared/json-rpc/index.ts"
+import { half, isTooLarge, LearnedLimit, namesQuota, parseJson, RpcFailure } from "../../shared/json-rpc/index.ts"
 import { type Block, type Header, readAddress, readBlock, readCount, readHeader, readList } from "./block.ts"
 import { chainOf } from "./config.ts"
 
@@ -18,6 +18,12 @@ const NO_BLOCK = [-32004, -32007, -32009, -32014]
 const OUT_OF_REACH = [-32001, -32005, -32011, -32016]
 const NOT_YET = new Set([-32004, -32014, -32016])
 const ARCHIVE_UNREACHABLE = -32019
+
+/** QuickNode's codes for a range that the plan does not allow. */
+const RANGE_LIMITED = new Set<number | null>([-32614, -32615])
+
+/** The most slots that an error allows, as QuickNode and Agave word it. It only shortens the search for that limit. */
+const NAMED_RANGE = /(?:limited to a|range too large; max) (\d[\d,]*)/i
 
 const KINDS = new Map<number | null, FailureKind>([
   ...[...NO_BLOCK, ...OUT_OF_REACH].map((code) => [code, "missing"] as const),
@@ -49,6 +55,7 @@ const LONGEST_ERROR = 64 * 1024
 export const dialect: Dialect = {
   trivialCall: GENESIS,
   classify: ({ status, code, message }) => {
+    if (RANGE_LIMITED.has(code)) return { kind: "range" }
     // Some providers use the code of a lagging node for their rate limit.
     const kind = status === 429 || (code === -32005 && namesQuota(message)) ? undefined : KINDS.get(code)
     return kind === undefined ? null : { kind }
@@ -72,8 +79,7 @@ export const getSlot = (
 export const getFirstSlot = (client: RpcClient): Effect.Effect<number, RpcFailure> =>
   client.getWith({ method: "getFirstAvailableBlock", params: [] }, readSlot)
 
-/** The slots of a range for which the node has a block, in order. It may leave some out. */
-export const getSlots = (
+const getSlots = (
   client: RpcClient,
   from: number,
   to: number,
@@ -84,6 +90,42 @@ export const getSlots = (
     return [...slots].filter((slot) => slot >= from && slot <= to).toSorted((a, b) => a - b)
   })
 
+const slotLimits = new WeakMap<RpcClient, LearnedLimit>()
+
+/**
+ * The slots for which the node has a block, in order, from `from` to the `end` that its provider allows in one request.
+ * It may leave some out.
+ */
+export const getFirstSlots = Effect.fnUntraced(function* (
+  client: RpcClient,
+  from: number,
+  to: number,
+  minContextSlot?: number,
+): Effect.fn.Return<{ readonly slots: ReadonlyArray<number>; readonly end: number }, RpcFailure> {
+  const limit = slotLimits.get(client) ?? new LearnedLimit()
+  slotLimits.set(client, limit)
+  const wanted = limit.take(to - from + 1)
+  for (let [size, named] = [wanted, 0]; ;) {
+    const answer = yield* Effect.result(getSlots(client, from, from + size - 1, minContextSlot))
+    if (Result.isSuccess(answer)) {
+      // Providers share no code for this. A refusal was about the range if a shorter one is served.
+      if (size < wanted) limit.lower(size, size === named)
+      else limit.accepted(size)
+      return { slots: answer.success, end: from + size - 1 }
+    }
+    const { failure } = answer
+    if (size === 1 || !(isTooLarge(failure) || failure.kind === "refused" || failure.status === 400))
+      return yield* failure
+    named = Number(NAMED_RANGE.exec(failure.said?.message ?? "")?.[1]?.replaceAll(",", "") ?? 0)
+    size = [named, limit.known].find((slots) => slots > 0 && slots < size) ?? half(size)
+  }
+})
+
+export const noBlock = (client: RpcClient, slot: number): RpcFailure => {
+  const { kind, reason } = client.failure("missing", `getBlock: no block for slot ${slot}`)
+  return new RpcFailure({ kind, reason, code: NO_BLOCK[0]! })
+}
+
 const fetchBlock = <A>(transactionDetails: "full" | "none", read: (answer: unknown, slot: number) => A) => {
   const options = { encoding: "json", rewards: false, maxSupportedTransactionVersion: NEWEST_VERSION }
   return Effect.fnUntraced(function* (client: RpcClient, slot: number): Effect.fn.Return<A, RpcFailure> {
@@ -91,9 +133,7 @@ const fetchBlock = <A>(transactionDetails: "full" | "none", read: (answer: unkno
       method: "getBlock",
       params: [slot, { ...FINALIZED, ...options, transactionDetails }],
     })
-    if (answer !== null) return yield* client.read(() => read(answer, slot))
-    const { kind, reason } = client.failure("missing", `getBlock: no block for slot ${slot}`)
-    return yield* new RpcFailure({ kind, reason, code: NO_BLOCK[0]! })
+    return yield* answer === null ? noBlock(client, slot) : client.read(() => read(answer, slot))
   })
 }
 
@@ -127,24 +167,33 @@ export const brokenLink = (client: RpcClient, block: Header, last: Anchor | unde
   return client.failure("malformed", reason)
 }
 
-/** Most gaps are a few slots. The longer range is the most that nodes list at once. */
-const SEARCHED_SLOTS = [100, 500_000]
+/** Most gaps are a few slots. */
+const NEAR_SLOTS = 100
+/** The most that nodes list at once. */
+const FAR_SLOTS = 500_000
+const MAX_LISTS = 2000
+
+const slotAfter = Effect.fnUntraced(function* (client: RpcClient, slot: number) {
+  let { slots, end } = yield* getFirstSlots(client, slot + 1, slot + NEAR_SLOTS)
+  if (slots.length > 0) return slots[0]
+  const last = Math.min(slot + FAR_SLOTS, yield* getSlot(client))
+  for (let lists = 1; slots.length === 0 && end < last && lists < MAX_LISTS; lists++)
+    ({ slots, end } = yield* getFirstSlots(client, end + 1, last))
+  return slots[0]
+})
 
 /** The first block after a slot; null if the node knows none. */
 export const headerAfter = Effect.fnUntraced(function* (client: RpcClient, slot: number) {
-  for (const count of SEARCHED_SLOTS) {
-    const [listed] = yield* getSlots(client, slot + 1, slot + count)
-    if (listed === undefined) continue
-    let header = yield* getHeader(client, listed)
-    while (header.parentSlot > slot) {
-      const child = header
-      header = yield* Effect.catchIf(getHeader(client, child.parentSlot), mayBeSkipped, (cause) =>
-        lacks(client, child, cause),
-      )
-    }
-    return header
+  const listed = yield* slotAfter(client, slot)
+  if (listed === undefined) return null
+  let header = yield* getHeader(client, listed)
+  while (header.parentSlot > slot) {
+    const child = header
+    header = yield* Effect.catchIf(getHeader(client, child.parentSlot), mayBeSkipped, (cause) =>
+      lacks(client, child, cause),
+    )
   }
-  return null
+  return header
 })
 
 /** The block of a slot, or the last one before it if a later block proves that it was skipped. */

@@ -1,15 +1,32 @@
 import { Effect } from "effect"
 import type { RpcClient, RpcFailure } from "../../shared/json-rpc/index.ts"
 import { type Block, type Header, readCount, readList, readObject, readSignature } from "./block.ts"
-import { brokenLink, type Fetch, FINALIZED, getHeader, getSlots, headerUpTo, lacks, untilReached } from "./rpc.ts"
+import { brokenLink, type Fetch, FINALIZED, getFirstSlots, getHeader, headerUpTo, lacks, untilReached } from "./rpc.ts"
 import { anchorOf, BATCH_BLOCKS, BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /** The most slots of one batch. */
-const BATCH_SLOTS = 50_000
+export const BATCH_SLOTS = 50_000
 /** Enough for one poll of a quiet address. */
-const SHORT_PAGE = 20
+export const SHORT_PAGE = 20
 const PAGE = 1000
 const MAX_PAGES = 10
+/** The most requests that list the slots of one batch. */
+const MAX_LISTS = 200
+
+/** An address, and the first slot of which its transactions are wanted. */
+export interface Asked {
+  readonly address: string
+  readonly open: number
+}
+
+/** A transaction that the index names. */
+export interface Listed {
+  readonly slot: number
+  readonly hasFailed: boolean
+}
+
+/** By address, newest first. */
+export type Listing = ReadonlyMap<string, ReadonlyArray<Listed>>
 
 const getPage = (client: RpcClient, address: string, options: object) =>
   client.getWith({ method: "getSignaturesForAddress", params: [address, { ...FINALIZED, ...options }] }, (answer) =>
@@ -19,23 +36,47 @@ const getPage = (client: RpcClient, address: string, options: object) =>
     }),
   )
 
-/** The slots of a range in which a successful transaction lists an address. Null if the pages do not reach its start. */
-const slotsListing = Effect.fnUntraced(function* (client: RpcClient, address: string, from: number, to: number) {
-  const slots = new Set<number>()
+/** The transactions of an address up to the slot `to`. Null if the pages do not even reach back to `from`. */
+const listOne = Effect.fnUntraced(function* (client: RpcClient, { address, open }: Asked, from: number, to: number) {
+  const listed = new Map<string, Listed>()
+  const all = () => [...listed.values()].toSorted((a, b) => b.slot - a.slot)
   let before: string | undefined
-  let wasFull = false
+  let [wasFull, reached] = [false, Infinity]
   for (let pages = 0; pages <= MAX_PAGES; pages++) {
     const limit = pages === 0 ? SHORT_PAGE : PAGE
     const page = yield* untilReached(getPage(client, address, { minContextSlot: to, limit, before }))
     // A node also answers so if it does not know `before`.
-    if (page.length === 0) return wasFull ? null : [...slots]
-    for (const { slot, hasFailed } of page) if (slot >= from && slot <= to && !hasFailed) slots.add(slot)
-    wasFull = page.length >= limit
+    if (page.length === 0 && wasFull) break
+    for (const entry of page) if (entry.slot >= open && entry.slot <= to) listed.set(entry.signature, entry)
     // A long page that is not full may have met a provider's own limit.
-    if (page.at(-1)!.slot < from || page.length < SHORT_PAGE) return [...slots]
+    if (page.length < SHORT_PAGE || page.at(-1)!.slot < open) return all()
+    ;[wasFull, reached] = [page.length >= limit, page.at(-1)!.slot]
     if (pages > 0) before = page.at(-1)!.signature
   }
-  return null
+  return reached < from ? all() : null
+})
+
+/** Null if an address is too busy. */
+export const listSignatures = (
+  client: RpcClient,
+  asked: ReadonlyArray<Asked>,
+  from: number,
+  to: number,
+): Effect.Effect<Listing | null, RpcFailure> =>
+  Effect.map(
+    Effect.forEach(asked, (one) => listOne(client, one, from, to), { concurrency: BLOCKS_AT_ONCE }),
+    (lists) => (lists.includes(null) ? null : new Map(asked.map(({ address }, i) => [address, lists[i]!]))),
+  )
+
+/** The first slots of a range that have a block. */
+const listSlots = Effect.fnUntraced(function* (client: RpcClient, from: number, to: number) {
+  const lists: Array<ReadonlyArray<number>> = []
+  for (let next = from; next <= to && lists.length < MAX_LISTS;) {
+    const { slots, end } = yield* untilReached(getFirstSlots(client, next, to, to))
+    lists.push(slots)
+    next = end + 1
+  }
+  return lists.flat()
 })
 
 /**
@@ -48,22 +89,22 @@ const slotsListing = Effect.fnUntraced(function* (client: RpcClient, address: st
 export const readBySignatures = Effect.fnUntraced(function* (
   client: RpcClient,
   { from, to, last }: Range,
-  addresses: ReadonlyArray<string>,
+  addresses: ReadonlyArray<Asked>,
   fetch: Fetch<Block>,
-): Effect.fn.Return<ReadonlyArray<Block | Header> | null, RpcFailure> {
+): Effect.fn.Return<{ readonly blocks: ReadonlyArray<Block | Header>; readonly listing?: Listing } | null, RpcFailure> {
   const end = yield* untilReached(
     headerUpTo(client, addresses.length === 0 ? to : Math.min(to, from + BATCH_SLOTS - 1)),
   )
   if (end.slot < from) return null
-  if (addresses.length === 0) return [end]
-  const listing = yield* Effect.forEach(addresses, (address) => slotsListing(client, address, from, end.slot), {
-    concurrency: BLOCKS_AT_ONCE,
-  })
-  if (listing.includes(null)) return null
-  const hits = [...new Set(listing.flatMap((slots) => slots!))].toSorted((a, b) => a - b)
-  const chosen = new Set(hits.slice(0, BATCH_BLOCKS))
-  const lastSlot = hits.length > BATCH_BLOCKS ? hits[BATCH_BLOCKS - 1]! : end.slot
-  const slots = yield* untilReached(getSlots(client, from, lastSlot, lastSlot))
+  if (addresses.length === 0) return { blocks: [end] }
+  const listing = yield* listSignatures(client, addresses, from, end.slot)
+  if (listing === null) return null
+  const listed = [...listing.values()].flat().filter(({ slot, hasFailed }) => slot >= from && !hasFailed)
+  const hits = [...new Set(listed.map(({ slot }) => slot))].toSorted((a, b) => a - b)
+  const wanted = hits.length > BATCH_BLOCKS ? hits[BATCH_BLOCKS - 1]! : end.slot
+  const slots = yield* listSlots(client, from, wanted)
+  const lastSlot = slots.at(-1) ?? wanted
+  const chosen = new Set(hits.filter((slot) => slot <= lastSlot))
   const incomplete = client.failure("missing", `the node does not list every block of the slots ${from} to ${lastSlot}`)
   if (![lastSlot, ...chosen].every((slot) => slots.includes(slot))) return yield* incomplete
 
@@ -81,5 +122,5 @@ export const readBySignatures = Effect.fnUntraced(function* (
   if (first.height === null || final.height !== first.height + slots.length - 1) return yield* incomplete
   for (const [i, block] of blocks.entries())
     yield* brokenLink(client, block, i === 0 ? last : anchorOf(blocks[i - 1]!)) ?? Effect.void
-  return blocks
+  return { blocks, listing }
 })

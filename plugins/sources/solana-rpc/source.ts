@@ -1,5 +1,5 @@
 import { Effect, Stream } from "effect"
-import type { Source } from "../../../core/plugin/index.ts"
+import { noAnswers, type Source } from "../../../core/plugin/index.ts"
 import { withBalances } from "../../shared/blocks/balances.ts"
 import { followBlocks } from "../../shared/blocks/follow.ts"
 import { recheckBlocks, scanBlocks } from "../../shared/blocks/scan.ts"
@@ -12,7 +12,7 @@ import {
   spareRequestsOf,
   urgently,
 } from "../../shared/json-rpc/index.ts"
-import { makeChain } from "./chain.ts"
+import { makeChains } from "./chain.ts"
 import { chainCheck } from "./chain-check.ts"
 import { type Config, GENESIS_HASHES } from "./config.ts"
 import { forecast } from "./forecast.ts"
@@ -29,7 +29,7 @@ const EXPERIMENTAL =
 
 export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config) {
   const nodes = yield* connectNodes(config, dialect, chainCheck(config))
-  const chain = makeChain(nodes, config.whole_blocks !== true)
+  const { once, keeping, following } = makeChains(nodes, config.whole_blocks !== true)
 
   /** A false head would skip every slot up to it. */
   const latest = nodes.use(({ client }) => Effect.tap(getSlot(client), (slot) => headerUpTo(client, slot)))
@@ -44,19 +44,26 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     run: (run) =>
       Effect.andThen(
         Effect.logWarning(EXPERIMENTAL),
-        followBlocks(nodes, withBalances(chain, watchedFunds, run.answers), config.poll_interval_ms, run),
+        followBlocks(
+          nodes,
+          withBalances(following(run.answers ?? noAnswers), watchedFunds, run.answers),
+          config.poll_interval_ms,
+          run,
+        ),
       ),
-    scan: (range) => scanBlocks(withBalances(chain, watchedFunds, range.answers), range),
+    // Only a change of a list comes with records.
+    scan: (range) =>
+      scanBlocks(withBalances(range.records === undefined ? once : keeping, watchedFunds, range.answers), range),
     // A new chain has kept no blocks, and a recheck should find what an index has left out.
     recheck: (request) =>
       Stream.suspend(() =>
-        recheckBlocks(withBalances(makeChain(nodes, false), watchedFunds, request.answers), request),
+        recheckBlocks(withBalances(makeChains(nodes, false).once, watchedFunds, request.answers), request),
       ),
-    head: urgently(Effect.flatMap(chain.head, (head) => withProcessed(nodes, head))),
+    head: urgently(Effect.flatMap(once.head, (head) => withProcessed(nodes, head))),
     isLocal: nodes
       .use(({ client }) => Effect.map(getChain(client), (name) => !GENESIS_HASHES.has(name)))
       .pipe(orUnavailable),
-    blockAt: chain.blockAt,
+    blockAt: once.blockAt,
     forecast: (interests) => Effect.sync(() => forecast(config, interests)),
     spareRequests: spareRequestsOf(nodes),
     locate: (subject, interest) => locate(nodes, subject, interest),

@@ -174,11 +174,13 @@ describe("solana-rpc", () => {
       node.alter = ({ method }, result) =>
         method === "getSignaturesForAddress" ? result.filter(({ slot }: any) => slot !== 5) : result
       const { resources, reached, sol } = yield* watch(node.config, { m: toAlice })
-      yield* reached(payAlice(ledger, 6))
-      assert.deepStrictEqual(sol(), [6])
+      yield* reached(ledger.mine())
+      assert.isEmpty(sol())
       yield* resources.recheckNetwork("sol", { from: 1, to: 6 })
-      yield* waitUntil("the missed deposit arrives", () => sol().length > 1)
-      assert.deepStrictEqual(sol(), [6, 5])
+      yield* waitUntil("the missed deposit arrives", () => sol().length > 0)
+      // The jump of the balance reveals the same deposit again.
+      yield* reached(payAlice(ledger, 7))
+      assert.deepStrictEqual(sol(), [5, 7])
     }),
   )
 

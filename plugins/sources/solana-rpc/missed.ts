@@ -1,0 +1,153 @@
+import { Clock, Effect, Schema } from "effect"
+import type { Answers, SourceError } from "../../../core/plugin/index.ts"
+import { failureOf } from "../../shared/blocks/chain.ts"
+import { isTransient } from "../../shared/json-rpc/index.ts"
+import type { Block, Header } from "./block.ts"
+import { type Asked, BATCH_SLOTS, type Listing } from "./signatures.ts"
+import { advance, gapsIn, missedIn, newTrail, Trail, unreadOf } from "./trail.ts"
+import { BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
+
+/*
+ * Finds the blocks that an index of signatures left out when their slots were passed. Either it names them later, or a
+ * balance jumps between two transactions. Rewards also make a balance jump, so that search is bounded.
+ */
+
+/** How many slots before a jump are read. */
+const SEARCHED_SLOTS = 512
+/** The index is still asked about an address for so many slots after it last chose the blocks. */
+const GRACE_SLOTS = 1000
+/** The least time between such questions, and between those while the head stands still. */
+const ASKED_EVERY_MS = 2000
+/** Unchanged trails are stored again after so many slots, so that old copies can be pruned. */
+const STORED_EVERY = 500
+
+const KEY = "signatures"
+const Stored = Schema.fromJsonString(Schema.Array(Trail))
+const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
+
+export type Blocks = ReadonlyArray<Block | Header>
+
+/** How the chain is read for the current interests. */
+export interface Reader {
+  /** Those whose signatures may choose the blocks. */
+  readonly addresses: ReadonlyArray<string>
+  /** `listing` is set if they did. */
+  readonly read: (
+    range: Range,
+    asked: ReadonlyArray<Asked>,
+  ) => Effect.Effect<{ readonly blocks: Blocks; readonly listing?: Listing }, SourceError>
+  readonly wholeBlocks: (range: Range) => Effect.Effect<Blocks, SourceError>
+  /** What the index names before a slot; null if it fails. */
+  readonly list: (asked: ReadonlyArray<Asked>, next: number) => Effect.Effect<Listing | null, SourceError>
+}
+
+const isWhole = (block: Block | Header): block is Block => "changes" in block
+
+/** Adds the missed blocks to `found`, with only the transactions that list one of the addresses. */
+const findMissed = Effect.fnUntraced(function* (
+  reader: Reader,
+  trails: ReadonlyArray<Trail>,
+  named: ReadonlySet<number>,
+  found: Map<number, Block>,
+) {
+  const addresses = new Set<unknown>(trails.map(({ address }) => address))
+  const read = Effect.fnUntraced(function* (slot: number) {
+    if (found.has(slot)) return
+    const [block] = (yield* reader.wholeBlocks({ from: slot, to: slot, last: undefined })).filter(isWhole)
+    if (block === undefined) return
+    const changes = block.changes.filter(({ transaction }) => transaction.keys.some((key) => addresses.has(key)))
+    found.set(slot, { ...block, changes })
+  })
+  yield* Effect.forEach(named, read, { concurrency: BLOCKS_AT_ONCE })
+
+  /** False if no node has the block. It may hold nothing, so the network does not wait for it. */
+  const search = (slot: number) =>
+    Effect.catch(Effect.as(read(slot), true), (error) => {
+      const failure = failureOf(error)
+      return failure._tag === "RpcFailure" && isTransient(failure) ? Effect.fail(error) : Effect.succeed(false)
+    })
+  for (const trail of trails) {
+    for (const { from, to } of gapsIn(trail, found.values())) {
+      const isOpen = () => gapsIn(trail, found.values()).some((gap) => gap.from === from)
+      let [next, isServed] = [to, true]
+      while (next >= from && to - next < SEARCHED_SLOTS && isServed && isOpen()) {
+        const slots = Array.from({ length: Math.min(BLOCKS_AT_ONCE, next - from + 1) }, (_, i) => next - i)
+        isServed = (yield* Effect.forEach(slots, search, { concurrency: BLOCKS_AT_ONCE })).every(Boolean)
+        if (isServed) next -= slots.length
+      }
+      if (next >= from && isOpen())
+        yield* Effect.logWarning(
+          `the balance of ${trail.address} changed in the slots ${from} to ${next}, but the node's index names no transaction there. Unless that was a reward, recheck these slots`,
+        )
+    }
+  }
+})
+
+/**
+ * Makes the reads of one run, whose blocks begin with the missed ones before the range. The range may be empty. What was
+ * found is stored with a later slot, so a run that resumes before that slot finds it again.
+ */
+export const makeReadWithMissed = (answers: Answers) => {
+  let known: ReadonlyArray<Trail> | undefined
+  /** Counts once the next read begins there. */
+  let ahead = { next: -1, trails: known }
+  let stored = { slot: -Infinity, state: "[]" }
+  let askedAt = -Infinity
+
+  /** Without `trusted`, which changes with every poll. */
+  const stateOf = (trails: ReadonlyArray<Trail>) => encode(trails.map((trail) => ({ ...trail, trusted: 0 })))
+
+  const load = Effect.fnUntraced(function* (from: number) {
+    const [last] = yield* answers.before(KEY, from)
+    if (last === undefined) return []
+    const trails = decode(last.value)
+    stored = { slot: last.primary, state: stateOf(trails) }
+    return trails.map((trail) => ({ ...trail, trusted: from - 1 }))
+  })
+
+  const store = Effect.fnUntraced(function* (slot: number, trails: ReadonlyArray<Trail>) {
+    const state = stateOf(trails)
+    const isFresh = slot >= stored.slot && (trails.length === 0 || slot < stored.slot + STORED_EVERY)
+    if (state === stored.state && isFresh) return
+    const keptUntil = slot + STORED_EVERY + BATCH_SLOTS
+    yield* answers.put([{ primary: slot, hash: "finalized", key: KEY, value: state, keptUntil }])
+    stored = { slot, state }
+  })
+
+  return Effect.fnUntraced(function* (range: Range, reader: Reader): Effect.fn.Return<Blocks, SourceError> {
+    const { from, to } = range
+    if (ahead.next === from) known = ahead.trails
+    const old = (known ??= yield* load(from))
+    const current = reader.addresses.map(
+      (address) => old.find((trail) => trail.address === address) ?? newTrail(address, from),
+    )
+    // The addresses of monitors that have gone are dropped, unless whole blocks are read now.
+    const before = current.length > 0 ? current : old.filter(({ trusted }) => from <= trusted + GRACE_SLOTS)
+    const { blocks, listing: chosenBy } = from > to ? { blocks: [] } : yield* reader.read(range, current)
+    if (before.length === 0 && stored.state === "[]") return blocks
+
+    const now = yield* Clock.currentTimeMillis
+    const isDue = (from > to || current.length === 0) && before.length > 0 && now >= askedAt + ASKED_EVERY_MS
+    const listing = chosenBy ?? (isDue ? yield* reader.list(before, from) : null)
+    if (isDue || chosenBy !== undefined) askedAt = now
+    const end = blocks.findLast(({ slot }) => slot <= to)?.slot ?? from - 1
+    const listedFor = ({ address }: Trail) => (listing?.get(address) ?? []).filter(({ slot }) => slot <= end)
+    const trails = before.map((trail) => ({
+      ...trail,
+      trusted: chosenBy === undefined ? trail.trusted : end,
+      failed: Math.max(trail.failed, listedFor(trail).find(({ hasFailed }) => hasFailed)?.slot ?? -1),
+    }))
+    const found = new Map(blocks.filter(isWhole).map((block) => [block.slot, block]))
+    const named = new Set(trails.flatMap((trail) => missedIn(trail, listedFor(trail), from)))
+    yield* findMissed(reader, trails, named, found)
+
+    const after = trails.map((trail) => advance(trail, listedFor(trail), found.values()))
+    ahead = { next: end + 1, trails: after }
+    if (end >= from) yield* store(end, after)
+    // The search for one address also meets blocks that were read for another.
+    const unread = new Set(before.flatMap((trail) => unreadOf(trail, found.values())))
+    const isNew = ({ slot }: Block) => named.has(slot) || unread.has(slot)
+    const all = new Map([...blocks, ...found.values().filter(isNew)].map((block) => [block.slot, block]))
+    return [...all.values()].toSorted((a, b) => a.slot - b.slot)
+  })
+}

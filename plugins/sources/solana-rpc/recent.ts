@@ -1,0 +1,46 @@
+import { deserialize, serialize } from "node:v8"
+import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib"
+import type { Block } from "./block.ts"
+
+const MAX_BYTES = 128 * 2 ** 20
+const MAX_BLOCKS = 4096
+
+const FAST = { params: { [constants.BROTLI_PARAM_QUALITY]: 1 } }
+
+/** The newest blocks that were read, for changes of lists that read them again. Packed, so that their size is known. */
+export class RecentBlocks {
+  /** Oldest first. */
+  readonly #kept: Array<{ readonly slot: number; readonly parentSlot: number; readonly packed: Uint8Array }> = []
+  #bytes = 0
+
+  /** The position of the first block at or after a slot. */
+  #indexOf(slot: number): number {
+    return this.#kept.findLastIndex((kept) => kept.slot < slot) + 1
+  }
+
+  #remove(index: number, count: number): void {
+    for (const { packed } of this.#kept.splice(index, count)) this.#bytes -= packed.length
+  }
+
+  get(slot: number): Block | "skipped" | undefined {
+    const next = this.#kept[this.#indexOf(slot)]
+    if (next === undefined || next.parentSlot >= slot) return undefined
+    return next.slot === slot ? (deserialize(brotliDecompressSync(next.packed)) as Block) : "skipped"
+  }
+
+  add(block: Block): void {
+    const { slot, parentSlot } = block
+    const index = this.#indexOf(slot)
+    if (this.#kept[index]?.slot === slot) return
+    // A small result is a view of a larger buffer, which the copy lets go.
+    const packed = new Uint8Array(brotliCompressSync(serialize(block), FAST))
+    this.#kept.splice(index, 0, { slot, parentSlot, packed })
+    this.#bytes += packed.length
+    while (this.#bytes > MAX_BYTES || this.#kept.length > MAX_BLOCKS) this.#remove(0, 1)
+  }
+
+  forget(from: number, to: number): void {
+    const index = this.#indexOf(from)
+    this.#remove(index, this.#indexOf(to + 1) - index)
+  }
+}
