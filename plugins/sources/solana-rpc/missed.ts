@@ -25,6 +25,9 @@ const KEY = "signatures"
 const Stored = Schema.fromJsonString(Schema.Array(Trail))
 const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
 
+/** Without `trusted`, which changes with every poll. */
+const stateOf = (trails: ReadonlyArray<Trail>) => encode(trails.map((trail) => ({ ...trail, trusted: 0 })))
+
 export type Blocks = ReadonlyArray<Block | Header>
 
 /** How the chain is read for the current interests. */
@@ -53,7 +56,7 @@ const findMissed = Effect.fnUntraced(function* (
   const addresses = new Set<unknown>(trails.map(({ address }) => address))
   const read = Effect.fnUntraced(function* (slot: number) {
     if (found.has(slot)) return
-    const [block] = (yield* reader.wholeBlocks({ from: slot, to: slot, last: undefined })).filter(isWhole)
+    const block = (yield* reader.wholeBlocks({ from: slot, to: slot, last: undefined })).find(isWhole)
     if (block === undefined) return
     const changes = block.changes.filter(({ transaction }) => transaction.keys.some((key) => addresses.has(key)))
     found.set(slot, { ...block, changes })
@@ -62,10 +65,13 @@ const findMissed = Effect.fnUntraced(function* (
 
   /** False if no node has the block. It may hold nothing, so the network does not wait for it. */
   const search = (slot: number) =>
-    Effect.catch(Effect.as(read(slot), true), (error) => {
-      const failure = failureOf(error)
-      return failure._tag === "RpcFailure" && isTransient(failure) ? Effect.fail(error) : Effect.succeed(false)
-    })
+    read(slot).pipe(
+      Effect.as(true),
+      Effect.catch((error) => {
+        const failure = failureOf(error)
+        return failure._tag === "RpcFailure" && isTransient(failure) ? Effect.fail(error) : Effect.succeed(false)
+      }),
+    )
   for (const trail of trails) {
     for (const { from, to } of gapsIn(trail, found.values())) {
       const isOpen = () => gapsIn(trail, found.values()).some((gap) => gap.from === from)
@@ -93,9 +99,6 @@ export const makeReadWithMissed = (answers: Answers) => {
   let ahead = { next: -1, trails: known }
   let stored = { slot: -Infinity, state: "[]" }
   let askedAt = -Infinity
-
-  /** Without `trusted`, which changes with every poll. */
-  const stateOf = (trails: ReadonlyArray<Trail>) => encode(trails.map((trail) => ({ ...trail, trusted: 0 })))
 
   const load = Effect.fnUntraced(function* (from: number) {
     const [last] = yield* answers.before(KEY, from)

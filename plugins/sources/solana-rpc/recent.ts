@@ -1,11 +1,11 @@
 import { deserialize, serialize } from "node:v8"
-import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib"
+import { constants, zstdCompressSync, zstdDecompressSync } from "node:zlib"
 import type { Block } from "./block.ts"
 
 const MAX_BYTES = 128 * 2 ** 20
 const MAX_BLOCKS = 4096
 
-const FAST = { params: { [constants.BROTLI_PARAM_QUALITY]: 1 } }
+const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 
 /** The newest blocks that were read, for changes of lists that read them again. Packed, so that their size is known. */
 export class RecentBlocks {
@@ -25,7 +25,7 @@ export class RecentBlocks {
   get(slot: number): Block | "skipped" | undefined {
     const next = this.#kept[this.#indexOf(slot)]
     if (next === undefined || next.parentSlot >= slot) return undefined
-    return next.slot === slot ? (deserialize(brotliDecompressSync(next.packed)) as Block) : "skipped"
+    return next.slot === slot ? (deserialize(zstdDecompressSync(next.packed)) as Block) : "skipped"
   }
 
   add(block: Block): void {
@@ -33,7 +33,7 @@ export class RecentBlocks {
     const index = this.#indexOf(slot)
     if (this.#kept[index]?.slot === slot) return
     // A small result is a view of a larger buffer, which the copy lets go.
-    const packed = new Uint8Array(brotliCompressSync(serialize(block), FAST))
+    const packed = new Uint8Array(zstdCompressSync(serialize(block), FAST))
     this.#kept.splice(index, 0, { slot, parentSlot, packed })
     this.#bytes += packed.length
     while (this.#bytes > MAX_BYTES || this.#kept.length > MAX_BLOCKS) this.#remove(0, 1)
