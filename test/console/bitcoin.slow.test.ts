@@ -24,6 +24,10 @@ describe("the console", () => {
 
     const editor = await app.open("/new-monitor")
     await fill(editor, "Address", WATCHED)
+    await editor
+      .getByRole("checkbox", { name: /^BTC is leaving/, checked: true })
+      .first()
+      .waitFor()
     await press(editor, "button", "Untick all")
     await press(editor, "checkbox", /^Deposit/)
     await press(editor.getByRole("listitem").filter({ hasText: /^Deposit/ }), "button", /^Edit/)

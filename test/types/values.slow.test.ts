@@ -65,6 +65,7 @@ const DESCRIBED: ReadonlyArray<Case> = [
   ["evmState", { reads, each: { address: PAYEE, function: "function all() view returns ((uint8 a)[])" } }],
   ["mempoolCall", transfer],
   ["mempoolTransaction", {}],
+  ["bitcoinOutput", { include: ["OP_RETURN"] }],
   ["bitcoinOutput", {}],
   ["bitcoinBlock", {}],
   ["solanaNativeBalance", {}],

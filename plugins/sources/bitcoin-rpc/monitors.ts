@@ -62,7 +62,7 @@ export interface BitcoinBlock {
 
 type OptionsOf<Kind> = MonitorOptions<Extract<typeof Selector.Encoded, { readonly kind: Kind }>>
 
-type IncludedBy<Options> = Options extends { readonly include: readonly ["op_return"] }
+type IncludedBy<Options> = Options extends { readonly include: readonly ["op_return" | "OP_RETURN"] }
   ? { readonly op_return: ReadonlyArray<OpReturn> }
   : unknown
 

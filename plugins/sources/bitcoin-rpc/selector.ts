@@ -19,8 +19,8 @@ const OutputSelector = Schema.Struct({
   coinbase: Schema.optionalKey(Schema.Boolean).annotateKey({
     description: "Also selects newly mined coins, which cannot be spent at first and vanish in a fork.",
   }),
-  include: Schema.optionalKey(Schema.Array(Schema.Literals(["op_return"]))).annotateKey({
-    description: "With op_return, the event has the data of its transaction's OP_RETURN outputs.",
+  include: Schema.optionalKey(Schema.Array(Schema.Literals(["op_return", "OP_RETURN"]))).annotateKey({
+    description: "With op_return, in either spelling, the event has the data of its transaction's OP_RETURN outputs.",
   }),
 })
 export type OutputSelector = typeof OutputSelector.Type
@@ -39,7 +39,7 @@ export const Selector = Schema.Union([
 export type Selector = typeof Selector.Type
 
 export const includesOpReturn = (selector: Selector): boolean =>
-  selector.kind === "output" && selector.include?.includes("op_return") === true
+  selector.kind === "output" && (selector.include ?? []).length > 0
 
 const record = (fields: RecordType["fields"]): RecordType => ({ kind: "record", fields })
 
