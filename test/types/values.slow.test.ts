@@ -68,6 +68,7 @@ const DESCRIBED: ReadonlyArray<Case> = [
   ["bitcoinOutput", { include: ["OP_RETURN"] }],
   ["bitcoinOutput", {}],
   ["bitcoinBlock", {}],
+  ["bitcoinSpend", { from: "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4" }],
   ["solanaNativeBalance", {}],
   ["solanaTokenBalance", {}],
   ["solanaNativeBalance", { include: ["signers"] }],
