@@ -30,28 +30,32 @@ const play = Effect.fnUntraced(function* (seed: number) {
   const stranger = yield* node.newAddress()
   const synced = node.call("syncwithvalidationinterfacequeue")
 
-  /** The wallet may pay with coins of the watched addresses. */
-  const pay = Effect.suspend(() => node.pay(pick(addresses), coinsOf(10_000_000 + below(90_000_000))))
-  /** Also takes coins that are not mined yet. */
-  const spend = Effect.gen(function* () {
-    const unspent = yield* node.call<ReadonlyArray<any>>("listunspent", 0, 9999, addresses)
-    const sorted = unspent.filter(({ amount }) => amount > 0.01).toSorted((a, b) => a.amount - b.amount)
-    const coins = [...new Set([pick(sorted), pick(sorted)])]
-    const total = coins.reduce((sum, { amount }) => sum + unitsOf(amount), -FEE)
-    const sent = Math.floor(total / 3)
-    const outputs = [{ [stranger]: coinsOf(sent) }, { [pick(addresses)]: coinsOf(total - sent) }]
-    const raw = yield* node.call(
-      "createrawtransaction",
-      coins.map(({ txid, vout }) => ({ txid, vout })),
-      outputs,
+  /** Smallest first, including those that are not mined yet. */
+  const unspentOf = (owners: ReadonlyArray<string>) =>
+    Effect.map(Effect.andThen(synced, node.call<ReadonlyArray<any>>("listunspent", 0, 9999, owners)), (all) =>
+      all.filter(({ amount }) => amount > 0.01).toSorted((a, b) => a.amount - b.amount),
     )
+  /** Pays a part of the coins to an address, and the rest to the stranger. */
+  const send = Effect.fnUntraced(function* (coins: ReadonlyArray<any>, to: string) {
+    const total = coins.reduce((sum, { amount }) => sum + unitsOf(amount), -FEE)
+    const part = Math.floor(total / 4) + below(Math.floor(total / 4))
+    const inputs = coins.map(({ txid, vout }) => ({ txid, vout }))
+    const raw = yield* node.call("createrawtransaction", inputs, {
+      [stranger]: coinsOf(total - part),
+      [to]: coinsOf(part),
+    })
     yield* node.call("sendrawtransaction", (yield* node.call("signrawtransactionwithwallet", raw)).hex)
   })
+  const payTo = (address: string) => Effect.flatMap(unspentOf([]), (all) => send(all.slice(-1), address))
+  const pay = Effect.suspend(() => payTo(pick(addresses)))
+  const spend = Effect.flatMap(unspentOf(addresses), (all) =>
+    all.length === 0 ? pay : send([...new Set([pick(all), pick(all)])], pick(addresses)),
+  )
   const balanceOf = (address: string) =>
     Effect.map(node.call("scantxoutset", "start", [`addr(${address})`]), ({ total_amount }) => unitsOf(total_amount))
 
-  for (let i = 0; i < 4; i++)
-    yield* node.call("sendmany", "", Object.fromEntries(addresses.map((one) => [one, coinsOf(1e8 + below(1e8))])))
+  yield* node.mine(10)
+  for (let i = 0; i < 3; i++) yield* Effect.forEach(addresses, payTo)
   // These coins are then too old to be found in earlier blocks.
   yield* node.call("generatetoaddress", 300, (yield* node.call("decodescript", "51")).p2sh)
 
@@ -105,7 +109,7 @@ const play = Effect.fnUntraced(function* (seed: number) {
     for (let step = 0; step < STEPS; step++) {
       const restarts = below(8) === 0
       if (restarts) yield* server.close
-      for (let i = below(4); i > 0; i--) yield* Effect.andThen(synced, pick([pay, spend]))
+      for (let i = below(4); i > 0; i--) yield* pick([pay, spend])
       yield* node.mine()
       if (!restarts && below(2) === 0) yield* settle
       // It can reach below the scan, but not below the opening balances.
