@@ -186,7 +186,7 @@ export class SpendFinder {
     const interests = { version: 0, interests: spenders.map(({ interest }) => interest) }
     for (let next = from; next <= earlier.to;) {
       const read = retryBriefly(Effect.mapError(reader.read(next, earlier.to, interests), failureOf))
-      const blocks = yield* Effect.catch(read, () => Effect.as(orUnavailable(reader.tips.poll), []))
+      const blocks = yield* read.pipe(Effect.catch(() => Effect.as(orUnavailable(reader.tips.poll), [])))
       if (blocks.length === 0) return false
       for (const { raw } of blocks) {
         earlier.bytes += raw!.size

@@ -88,8 +88,8 @@ export class BookKeeper {
     const spenders = yield* watched.spendersOf(interests)
     if (this.#spenders === null && spenders.length > 0) yield* watched.learn(this.#book.tracked)
     if (spenders !== this.#spenders) this.#watch(spenders)
-    yield* Effect.catch(this.#takeScan(interests), () => Effect.void)
-    yield* Effect.catch(this.#confirmScans(), () => Effect.void)
+    yield* Effect.ignore(this.#takeScan(interests))
+    yield* Effect.ignore(this.#confirmScans())
     yield* this.#startScan()
     yield* this.#report()
     const empty = { events: [], upTo: this.#cursor, resume: [], interests: interests.version }

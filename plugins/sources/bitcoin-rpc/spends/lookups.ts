@@ -141,7 +141,9 @@ export class Lookups {
 
   /** Null if the call keeps failing, so that it holds up no deposit. Fails only in an outage. */
   #attempt<A>(ask: Effect.Effect<A, RpcFailure>): Effect.Effect<A | null, SourceError> {
-    const once = Effect.catch(ask, (failure) => (isTransient(failure) ? Effect.fail(failure) : Effect.succeed(null)))
-    return Effect.catch(retryBriefly(once), () => Effect.as(orUnavailable(this.reader.tips.poll), null))
+    const once = ask.pipe(
+      Effect.catch((failure) => (isTransient(failure) ? Effect.fail(failure) : Effect.succeed(null))),
+    )
+    return retryBriefly(once).pipe(Effect.catch(() => Effect.as(orUnavailable(this.reader.tips.poll), null)))
   }
 }
