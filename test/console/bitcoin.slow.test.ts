@@ -24,10 +24,7 @@ describe("the console", () => {
 
     const editor = await app.open("/new-monitor")
     await fill(editor, "Address", WATCHED)
-    await editor
-      .getByRole("checkbox", { name: /^BTC is leaving/, checked: true })
-      .first()
-      .waitFor()
+    await editor.getByRole("checkbox", { name: /^Funds leaving/, checked: true }).waitFor()
     await press(editor, "button", "Untick all")
     await press(editor, "checkbox", /^Deposit/)
     await press(editor.getByRole("listitem").filter({ hasText: /^Deposit/ }), "button", /^Edit/)
