@@ -63,7 +63,7 @@ export class SpendFinder {
   }
 
   /** The chain with spends among its events. */
-  chain(onRead: (blocks: ReadonlyArray<SpendingBlock>) => void): Required<BlockChain<Selector>> {
+  chain(onRead: (blocks: ReadonlyArray<SpendingBlock>) => void): Required<Omit<BlockChain<Selector>, "findsMissed">> {
     const read: BlockChain<Selector>["read"] = (from, to, interests) =>
       Effect.tap(this.read(from, to, interests), (blocks) => Effect.sync(() => onRead(blocks)))
     const { head, standstillMs, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned } = this.#lookups.reader
