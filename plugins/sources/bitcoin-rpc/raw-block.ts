@@ -18,7 +18,9 @@ export interface Input {
   /** The coin that it spends, as `txid:index`. */
   readonly outpoint: string
   readonly script: Buffer
-  readonly witness: ReadonlyArray<Buffer>
+  /** The number of items in its witness, and the last of them. */
+  readonly witnessItems: number
+  readonly lastWitness: Buffer
 }
 
 export interface Transaction {
@@ -194,18 +196,23 @@ export const parseTransaction = (hex: string, txid: string): Transaction => {
   return transaction
 }
 
+/** Shared by all inputs, because a block has thousands. */
+const reversed = Buffer.alloc(HASH_BYTES)
+
 export const inputsOf = ({ bytes, inputsAt, witnessesAt }: Transaction): ReadonlyArray<Input> => {
   const [reader, witnesses] = [new Reader(bytes), new Reader(bytes)]
   reader.skip(inputsAt)
   witnesses.skip(witnessesAt ?? 0)
   return Array.from({ length: reader.count() }, () => {
-    const txid = hashText(bytes.subarray(reader.skip(HASH_BYTES), reader.at))
-    const outpoint = `${txid}:${bytes.readUInt32LE(reader.skip(4))}`
+    reader.skip(HASH_BYTES)
+    for (let i = 0; i < HASH_BYTES; i++) reversed[i] = bytes[reader.at - 1 - i]!
+    const outpoint = `${reversed.toString("hex")}:${bytes.readUInt32LE(reader.skip(4))}`
     const script = bytes.subarray(reader.skipScript(), reader.at)
     reader.skip(4)
-    const length = witnessesAt === null ? 0 : witnesses.count()
-    const witness = Array.from({ length }, () => bytes.subarray(witnesses.skipScript(), witnesses.at))
-    return { outpoint, script, witness }
+    const witnessItems = witnessesAt === null ? 0 : witnesses.count()
+    let lastAt = witnesses.at
+    for (let i = 0; i < witnessItems; i++) lastAt = witnesses.skipScript()
+    return { outpoint, script, witnessItems, lastWitness: bytes.subarray(lastAt, witnesses.at) }
   })
 }
 

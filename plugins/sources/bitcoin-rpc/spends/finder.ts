@@ -55,6 +55,8 @@ export class SpendFinder {
   readonly #answers: Answers
   /** What the search of earlier blocks has found, and where it goes on. New addresses need a new search. */
   #earlier: { spenders: unknown; coins: Map<string, Coin>; to: number; lowest: number; bytes: number } | null = null
+  /** By a spender's addresses. One that is covered stays so in later blocks while it is watched, and is not asked again. */
+  readonly #uncovered = new WeakMap<object, { readonly height: number; readonly addresses: ReadonlyArray<string> }>()
 
   constructor(lookups: Lookups, book: CoinBook, answers: Answers) {
     this.#lookups = lookups
@@ -141,11 +143,12 @@ export class SpendFinder {
 
   /** @param scripts limits the question to addresses with such scripts */
   #lacksCoins({ addresses, watches }: Spender, height: number, scripts?: RegExp): boolean {
-    return addresses.some(
-      (address) =>
-        !this.#book.covers(address, height) &&
-        (scripts?.test(this.#lookups.watched.scriptOf(address)) ?? true) &&
-        watches(address, height),
+    const known = this.#uncovered.get(addresses)
+    const candidates = known !== undefined && known.height <= height ? known.addresses : addresses
+    const uncovered = candidates.filter((address) => !this.#book.covers(address, height))
+    this.#uncovered.set(addresses, { height, addresses: uncovered })
+    return uncovered.some(
+      (address) => (scripts?.test(this.#lookups.watched.scriptOf(address)) ?? true) && watches(address, height),
     )
   }
 

@@ -35,20 +35,19 @@ export interface Revealed {
 
 const [TAPROOT, BASE58] = [/^5120/, /^(?:76)?a914/]
 
-export const revealedBy = ({ script, witness }: Input): Revealed => {
+export const revealedBy = ({ script, witnessItems, lastWitness: last }: Input): Revealed => {
   if (script.length > 0) {
     const pushed = lastPush(script)
     if (pushed === null) return { scripts: [], hidden: BASE58 }
     const hashed = hash160(pushed)
     return { scripts: [`76a914${hashed}88ac`, `a914${hashed}87`], hidden: null }
   }
-  const last = witness.at(-1)
-  if (last === undefined) return { scripts: [], hidden: null }
+  if (witnessItems === 0) return { scripts: [], hidden: null }
   const isTaproot =
-    witness.length === 1
+    witnessItems === 1
       ? last.length === 64 || last.length === 65
       : last[0] === TAPROOT_ANNEX || ((last[0]! & 0xfe) === TAPROOT_LEAF && last.length % 32 === 1)
-  const hashed = hash("sha256", last, "buffer")
-  const scripts = [`0014${hash("ripemd160", hashed)}`, `0020${hashed.toString("hex")}`]
+  const hashed = hash("sha256", last)
+  const scripts = [`0014${hash("ripemd160", Buffer.from(hashed, "hex"))}`, `0020${hashed}`]
   return { scripts, hidden: isTaproot ? TAPROOT : null }
 }
