@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Anchor, BlockTime, Cursor, Fields, InterestSet, Skipped } from "../../../core/plugin/index.ts"
+import type { Anchor, BlockTime, Cursor, Fields, InterestSet, LateBatch, Skipped } from "../../../core/plugin/index.ts"
 import type { SourceBatch, SourceError, SourceEvent, SourcePoll, SourceRefused } from "../../../core/plugin/index.ts"
 import { endOf, isAfter, SourceUnavailable } from "../../../core/plugin/index.ts"
 import { RpcFailure } from "../json-rpc/index.ts"
@@ -110,6 +110,16 @@ export const checkLinks = Effect.fnUntraced(function* (
 })
 
 export const anchorOf = ({ primary, hash }: Anchor): Anchor => ({ primary, hash })
+
+const EDITED =
+  "events were found there only after the monitor was created or edited; if you need their matches, run a backfill"
+
+/** Events of blocks that were emitted without them. */
+export const lateBatchOf = (
+  blocks: ReadonlyArray<Anchor>,
+  events: ReadonlyArray<SourceEvent>,
+  interests: number,
+): LateBatch => ({ events, resume: blocks.map(anchorOf), interests, reasonIfIgnored: EDITED })
 
 /** The events after a cursor, up to the end of the last block. */
 export const batchOf = (blocks: ReadonlyArray<ReadBlock>, after: Cursor, interests: number): SourceBatch => ({

@@ -11,7 +11,7 @@ import type {
 } from "../../../core/plugin/index.ts"
 import { endOf, formatTime, makeTrouble, nextOf } from "../../../core/plugin/index.ts"
 import { type Nodes, pollNodes, type Step } from "../json-rpc/index.ts"
-import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks, failureOf } from "./chain.ts"
+import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks, failureOf, lateBatchOf } from "./chain.ts"
 
 class Follower<Selector> {
   readonly #chain: BlockChain<Selector>
@@ -81,7 +81,7 @@ class Follower<Selector> {
     const read = yield* this.#chain.read(from, Math.max(to, from - 1), interests, last)
     const missed = read.filter(({ primary }) => primary < from)
     const events = missed.flatMap((block) => block.events)
-    if (events.length > 0) yield* this.#run.late({ events, resume: missed.map(anchorOf), interests: interests.version })
+    if (events.length > 0) yield* this.#run.late(lateBatchOf(missed, events, interests.version))
     return read.slice(missed.length)
   })
 

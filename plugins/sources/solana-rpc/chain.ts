@@ -1,8 +1,9 @@
 import { Effect } from "effect"
-import type { Anchor, Answers, BlockTime, InterestSet, SourceError } from "../../../core/plugin/index.ts"
-import { SourceRefused } from "../../../core/plugin/index.ts"
+import type { Anchor, BlockTime, Finding, InterestSet, SourceError, SourceRun } from "../../../core/plugin/index.ts"
+import { noAnswers, SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
 import { type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
+import { unnamedAccounts, unsearched } from "./blind-spots.ts"
 import type { Block } from "./block.ts"
 import { Routing, timeOf } from "./events.ts"
 import { makeHead } from "./head.ts"
@@ -25,9 +26,21 @@ const blockAt = (nodes: Nodes, primary: number, end?: Anchor): Effect.Effect<Blo
     )
     .pipe(orUnavailable)
 
-const readRange = (range: Range, reader: Reader): Effect.Effect<Blocks, SourceError> => {
+type Read = (range: Range, reader: Reader, interests: InterestSet<Selector>) => Effect.Effect<Blocks, SourceError>
+
+const readRange: Read = (range, reader) => {
   const asked = reader.addresses.map((address) => ({ address, open: range.from }))
   return Effect.map(reader.read(range, asked), ({ blocks }) => blocks)
+}
+
+const readForRun = ({ answers = noAnswers, report = () => Effect.void }: SourceRun<Selector>): Read => {
+  const read = makeReadWithMissed(answers)
+  const warn = (findings: ReadonlyArray<Finding>) => Effect.forEach(findings, (one) => report(one), { discard: true })
+  return Effect.fnUntraced(function* (range, reader, { interests }) {
+    const blocks = yield* read(range, reader, (address, gap) => warn(unsearched(interests, address, gap)))
+    for (const block of blocks) if ("changes" in block) yield* warn(unnamedAccounts(interests, block.changes))
+    return blocks
+  })
 }
 
 /** Ways to read one chain. */
@@ -37,7 +50,7 @@ interface Chains {
   /** Keeps the newest blocks, which a change of a list reads again. */
   readonly keeping: BlockChain<Selector>
   /** For one run. It also finds what an index of signatures left out. */
-  readonly following: (answers: Answers) => BlockChain<Selector>
+  readonly following: (run: SourceRun<Selector>) => BlockChain<Selector>
 }
 
 /** @param mayUseSignatures whether the nodes' index of addresses may choose the blocks */
@@ -102,7 +115,7 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
       read: Effect.fnUntraced(function* (range, asked) {
         const chosen = usesIndex ? yield* bySignatures(range, asked, fetch) : null
         const read = chosen ?? { blocks: yield* wholeBlocks(range, fetch) }
-        if (keeps) for (const block of read.blocks) if ("changes" in block) recent.add(block)
+        if (keeps && routing.usesLists) for (const block of read.blocks) if ("changes" in block) recent.add(block)
         return read
       }),
       wholeBlocks: (range) => wholeBlocks(range, fetch),
@@ -115,13 +128,13 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
     }
   }
 
-  const chainOf = (read: typeof readRange, keeps: boolean): BlockChain<Selector> => ({
+  const chainOf = (read: Read, keeps: boolean): BlockChain<Selector> => ({
     head,
     standstillMs: 60_000,
     blockAt: (primary, end) => blockAt(nodes, primary, end),
     read: Effect.fnUntraced(function* (from, to, interests, last) {
       const routing = routingOf(interests)
-      const blocks = yield* read({ from, to, last }, readerFor(routing, keeps))
+      const blocks = yield* read({ from, to, last }, readerFor(routing, keeps), interests)
       return blocks.map((block): ReadBlock => {
         const events = "changes" in block ? routing.eventsOf(block) : []
         const steps = routing.funds.stepsOf("changes" in block ? block.changes : [])
@@ -134,6 +147,6 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
   return {
     once: chainOf(readRange, false),
     keeping: chainOf(readRange, true),
-    following: (answers) => ({ ...chainOf(makeReadWithMissed(answers), true), findsMissed: true }),
+    following: (run) => ({ ...chainOf(readForRun(run), true), findsMissed: true }),
   }
 }

@@ -104,6 +104,7 @@ export class Routing {
    * such addresses: a transfer of tokens need not list their owner or their mint.
    */
   readonly fewAddresses: ReadonlyArray<string> | null
+  readonly usesLists: boolean
   readonly funds = new FundsRouting()
   readonly #indexes = new Map<Change["kind"], Map<AddressKey, AddressIndex<Route>>>()
   /** By interest. */
@@ -114,6 +115,7 @@ export class Routing {
     const listed = interests.map(({ selector }) => listedBy(selector))
     const distinct = [...new Set(listed.flat())]
     this.fewAddresses = distinct.length <= FEW_ADDRESSES && listed.every(({ length }) => length > 0) ? distinct : null
+    this.usesLists = interests.some(({ selector }) => addressKeys(selector).some(([, one]) => isListReference(one)))
     for (const { selector, ...interest } of interests) {
       if (selector.kind === "funds") this.funds.add({ ...interest, selector })
       else this.#add({ ...interest, selector })

@@ -4,7 +4,7 @@ import { failureOf } from "../../shared/blocks/chain.ts"
 import { isTransient } from "../../shared/json-rpc/index.ts"
 import type { Block, Header } from "./block.ts"
 import { type Asked, BATCH_SLOTS, type Listing } from "./signatures.ts"
-import { advance, gapsIn, missedIn, newTrail, Trail, unreadOf } from "./trail.ts"
+import { advance, type Gap, gapsIn, missedIn, newTrail, Trail, unreadOf } from "./trail.ts"
 import { BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /*
@@ -44,6 +44,8 @@ export interface Reader {
   readonly list: (asked: ReadonlyArray<Asked>, next: number) => Effect.Effect<Listing | null, SourceError>
 }
 
+type OnUnsearched = (address: string, gap: Gap) => Effect.Effect<void>
+
 const isWhole = (block: Block | Header): block is Block => "changes" in block
 
 /** Adds the missed blocks to `found`, with only the transactions that list one of the addresses. */
@@ -52,6 +54,7 @@ const findMissed = Effect.fnUntraced(function* (
   trails: ReadonlyArray<Trail>,
   named: ReadonlySet<number>,
   found: Map<number, Block>,
+  onUnsearched: OnUnsearched,
 ) {
   const addresses = new Set<unknown>(trails.map(({ address }) => address))
   const read = Effect.fnUntraced(function* (slot: number) {
@@ -81,10 +84,7 @@ const findMissed = Effect.fnUntraced(function* (
         isServed = (yield* Effect.forEach(slots, search, { concurrency: BLOCKS_AT_ONCE })).every(Boolean)
         if (isServed) next -= slots.length
       }
-      if (next >= from && isOpen())
-        yield* Effect.logWarning(
-          `the balance of ${trail.address} changed in the slots ${from} to ${next}, but the node's index names no transaction there. Unless that was a reward, recheck these slots`,
-        )
+      if (next >= from && isOpen()) yield* onUnsearched(trail.address, { from, to: next })
     }
   }
 })
@@ -117,7 +117,11 @@ export const makeReadWithMissed = (answers: Answers) => {
     stored = { slot, state }
   })
 
-  return Effect.fnUntraced(function* (range: Range, reader: Reader): Effect.fn.Return<Blocks, SourceError> {
+  return Effect.fnUntraced(function* (
+    range: Range,
+    reader: Reader,
+    onUnsearched: OnUnsearched,
+  ): Effect.fn.Return<Blocks, SourceError> {
     const { from, to } = range
     if (ahead.next === from) known = ahead.trails
     const old = (known ??= yield* load(from))
@@ -142,7 +146,7 @@ export const makeReadWithMissed = (answers: Answers) => {
     }))
     const found = new Map(blocks.filter(isWhole).map((block) => [block.slot, block]))
     const named = new Set(trails.flatMap((trail) => missedIn(trail, listedFor(trail), from)))
-    yield* findMissed(reader, trails, named, found)
+    yield* findMissed(reader, trails, named, found, onUnsearched)
 
     const after = trails.map((trail) => advance(trail, listedFor(trail), found.values()))
     ahead = { next: end + 1, trails: after }

@@ -1,5 +1,5 @@
 import { Effect, Stream } from "effect"
-import { noAnswers, type Source } from "../../../core/plugin/index.ts"
+import type { Source } from "../../../core/plugin/index.ts"
 import { withBalances } from "../../shared/blocks/balances.ts"
 import { followBlocks } from "../../shared/blocks/follow.ts"
 import { recheckBlocks, scanBlocks } from "../../shared/blocks/scan.ts"
@@ -44,12 +44,7 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     run: (run) =>
       Effect.andThen(
         Effect.logWarning(EXPERIMENTAL),
-        followBlocks(
-          nodes,
-          withBalances(following(run.answers ?? noAnswers), watchedFunds, run.answers),
-          config.poll_interval_ms,
-          run,
-        ),
+        followBlocks(nodes, withBalances(following(run), watchedFunds, run.answers), config.poll_interval_ms, run),
       ),
     // Only a change of a list comes with records.
     scan: (range) =>

@@ -49,7 +49,7 @@ const visitsOf = (address: string, blocks: Iterable<Block>) =>
     .toSorted((a, b) => a.slot - b.slot)
 
 /** Slots that may hide a transaction, because a balance is not the same after them. */
-interface Gap {
+export interface Gap {
   readonly from: number
   readonly to: number
 }

@@ -1,12 +1,56 @@
 import { assert, describe, it } from "@effect/vitest"
+import * as token from "@solana-program/token"
 import type { Address, Instruction } from "@solana/kit"
 import { Effect } from "effect"
 import { choices, seed } from "../../../support/seed.ts"
-import { addressOf, type Mint, SOL, transferSol, transferTokens } from "../../../support/solana-ledger.ts"
+import { addressOf, type Mint, signer, SOL, transferSol, transferTokens } from "../../../support/solana-ledger.ts"
 import { close, handOver, open, start, wrap } from "./wallets.ts"
 import { alice, bob, carol } from "./watch.ts"
 
 const WALLETS = [alice, bob, carol]
+
+describe("a side account", () => {
+  const side = addressOf("side")
+
+  it.live("of wrapped SOL that the preset does not name is reported when it is unwrapped", () =>
+    Effect.gen(function* () {
+      const { ledger, sol, a, generate, run } = yield* start
+      const monitors = yield* generate(alice, { amount: "1" })
+      ledger.send(ledger.openAccount(side, alice, sol))
+      for (const account of [side, a.wrapped]) {
+        ledger.mine()
+        ledger.send(wrap(bob, account, 2n * SOL))
+        ledger.mine()
+        ledger.send([close(account, alice)])
+      }
+      const [coin, wrapped] = yield* (yield* run(monitors)).resources.monitors
+      assert.isNull(coin!.warning)
+      assert.include(wrapped!.warning ?? "", side)
+      assert.notInclude(wrapped!.warning, a.wrapped)
+    }),
+  )
+
+  it.live.each(["usd", "sol"] as const)("of %s leaves its former owner no way to take a deposit back", (name) =>
+    Effect.gen(function* () {
+      const { ledger, b, generate, run, [name]: mint } = yield* start
+      const monitors = yield* generate(alice)
+      const [own, owner] = [name === "usd" ? b.usd : b.wrapped, signer(bob)]
+      const authorityType = token.AuthorityType.CloseAccount
+      ledger.send([
+        ...wrap(bob, b.wrapped, SOL),
+        ...ledger.openAccount(side, bob, mint),
+        token.getApproveInstruction({ source: side, delegate: bob, owner, amount: SOL }),
+        token.getSetAuthorityInstruction({ owned: side, owner, authorityType, newAuthority: bob }),
+        handOver(side, bob, alice),
+      ])
+      ledger.send([transferTokens(mint, own, bob, side, 5n)])
+      for (const attempt of [transferTokens(mint, side, bob, own, 5n), close(side, bob)])
+        ledger.send([attempt], { fails: true })
+      const credited = (yield* run(monitors)).events.map(({ received }) => received)
+      assert.deepStrictEqual([credited, ledger.tokensIn(side)!.amount], [["5"], 5n])
+    }),
+  )
+})
 
 describe("deposits in a random history", () => {
   it.live(`are each transaction's net gain from others, in both ways of reading (seed ${seed})`, () =>

@@ -85,10 +85,33 @@ describe("an index of signatures that trails", () => {
     }),
   )
 
+  it.live("reports a deposit that it names only after an edit of the monitor", () =>
+    Effect.gen(function* () {
+      const { ledger, node, hidden } = yield* trailing
+      const { resources, reached, matches } = yield* watch(node.config, {})
+      const put = Effect.fnUntraced(function* (predicate: string) {
+        yield* resources.putMonitor({ id: "m", network: "sol", sinks: ["out"], selector: toAlice, predicate })
+        for (let i = 0; i < 2; i++) yield* reached(ledger.mine())
+      })
+      yield* put("received > 0")
+      const slot = payAlice(ledger, 2)
+      hidden.add(slot)
+      yield* reached(slot)
+      yield* put("received > 1")
+      hidden.clear()
+      for (let i = 0; i < 2; i++) yield* reached(ledger.mine())
+      assert.isEmpty(matches)
+      assert.match((yield* resources.monitors)[0]!.error ?? "", new RegExp(`^block ${slot} was skipped: .* backfill`))
+    }),
+  )
+
   it.live("searches no block for a failed transaction's fee, and goes on after a reward", () =>
     Effect.gen(function* () {
       const { ledger, node } = yield* trailing
-      const { reached, sol } = yield* watch(node.config, { m: toAlice })
+      const { resources, reached, sol } = yield* watch(node.config, {
+        m: toAlice,
+        other: { ...toAlice, address: carol },
+      })
       yield* reached(payAlice(ledger, 1))
       ledger.send([transferSol(alice, bob, 9n * SOL)], { payer: alice, fails: true })
       yield* reached(mine(ledger, 5))
@@ -98,6 +121,9 @@ describe("an index of signatures that trails", () => {
       yield* reached(mine(ledger, 700))
       yield* reached(payAlice(ledger, 3))
       assert.isBelow(node.slotsRead.length, 600)
+      const [own, other] = yield* resources.monitors
+      assert.match(own!.warning ?? "", /changed in the slots 8 to \d+,.* recheck/)
+      assert.isNull(other!.warning)
       ledger.setBalance(alice, 20n * SOL)
       yield* reached(mine(ledger, 5))
       node.first = ledger.head
