@@ -5,7 +5,7 @@
 import { Clock, Effect, type Fiber, Result, type Scope } from "effect"
 import type { Cursor, InterestSet, SourceBatch, SourceRun } from "../../../../core/plugin/index.ts"
 import { backoff, formatCount, nextOf, noAnswers } from "../../../../core/plugin/index.ts"
-import { anchorOf, type BlockChain } from "../../../shared/blocks/chain.ts"
+import { type BlockChain, lateBatchOf } from "../../../shared/blocks/chain.ts"
 import type { Selector } from "../selector.ts"
 import { CoinBook } from "./book.ts"
 import { SpendFinder, type SpendingBlock } from "./finder.ts"
@@ -159,8 +159,7 @@ export class BookKeeper {
       const blocks = yield* this.#finder.read(next, last, interests)
       if (blocks.length === 0) return
       const events = blocks.flatMap(({ spendEvents }) => spendEvents).filter(({ coin }) => unspent.has(coin.outpoint))
-      if (events.length > 0)
-        yield* this.#given.late({ events, resume: blocks.map(anchorOf), interests: interests.version })
+      if (events.length > 0) yield* this.#given.late(lateBatchOf(blocks, events, interests.version))
       for (const { primary, spends } of blocks)
         for (const { coin } of spends) if (unspent.has(coin.outpoint)) book.spend(coin, primary)
       next += blocks.length

@@ -213,6 +213,18 @@ describe("the selector spend", () => {
     }),
   )
 
+  it.live("reports a spend that a scan finds only after an edit of the monitor", () =>
+    Effect.gen(function* () {
+      let reply = rpcError(-8, "Scan already in progress")
+      const { mine, says, resources } = yield* start({ scantxoutset: () => reply })
+      yield* mine([THEFT])
+      yield* resources.putMonitor({ ...SPENDS, predicate: "value > 1" })
+      for (let i = 0; i < 2; i++) yield* mine([])
+      reply = scanned(UNSPENTS)
+      yield* says("error", /block 3 was skipped: .* run a backfill/)
+    }),
+  )
+
   it.live("scans again after a fork below the scan", () =>
     Effect.gen(function* () {
       let reply = scanned([])
