@@ -38,8 +38,6 @@ const startReceiver = Effect.fnUntraced(function* (cwd: string, name: string, pr
     env: {},
   })
   yield* waitUntil("the receiver listens", () => output.stdout.includes("listening"))
-  // The first request creates the tables.
-  yield* Effect.promise(() => fetch(`http://127.0.0.1:${port}`, { headers: { connection: "close" } }))
   return output
 })
 
@@ -87,6 +85,8 @@ it.live(
         const textOf = (row: object) => Object.values(row).slice(0, 3).join(" ")
         return waitFor(`it shows ${expected}`, rows, (now) => `${now.map(textOf).toSorted()}` === `${expected}`)
       }
+
+      assert.isEmpty(yield* rows, "the query works before the first delivery")
 
       const step = [0, CUSTOMER, 7n, "0x"] as const
       const data = encodeFunctionData({ abi, functionName: "run", args: [[step, step]] })
