@@ -1,13 +1,13 @@
 import { type Finding, type Interest, oncePerObject } from "../../../core/plugin/index.ts"
 import { writtenAddresses } from "../../shared/blocks/addresses.ts"
-import type { Change } from "./block.ts"
-import { directionOf, valueOf } from "./events.ts"
+import type { Block, Change } from "./block.ts"
+import { directionOf, type Routing, valueOf } from "./events.ts"
 import { WRAPPED_SOL } from "./funds/tokens.ts"
-import { receivedIn } from "./gains.ts"
+import { receivedIn, wrappedLateIn } from "./gains.ts"
 import { listedBy, type Selector } from "./selector.ts"
 import type { Gap } from "./trail.ts"
 
-/* Signs that a monitor of a few addresses has missed a payment. Each can be harmless, so they are warnings. */
+/* Signs that a monitor has missed a payment. Each can be harmless, so they are warnings. */
 
 type Interests = ReadonlyArray<Interest<Selector>>
 
@@ -44,3 +44,19 @@ export const unnamedAccounts = (interests: Interests, changes: ReadonlyArray<Cha
         return [{ interest, subject: account, level: "warning", problem }]
       })
     })
+
+/** Plain SOL that is sent to a token account shows no owner, and the transaction that wraps it shows no payer. */
+export const wrappedLate = (interests: Interests, routing: Routing, block: Block): ReadonlyArray<Finding> =>
+  block.changes.flatMap((change) => {
+    const amount = wrappedLateIn(change)
+    if (change.kind !== "token_balance" || amount === 0n) return []
+    const selecting = routing.eventsOf({ ...block, changes: [change] }).flatMap((event) => event.interests)
+    const problem = `a transaction in slot ${block.slot} wrapped ${amount} lamports that had reached ${change.account} earlier, so they do not count as received. If someone else sent them, credit them by hand`
+    return interests
+      .filter(({ id, selector }) => selecting.includes(id) && isOfDeposits(selector))
+      .map((interest): Finding => ({ interest, subject: `${change.account} wrapped`, level: "warning", problem }))
+  })
+
+/** As the preset `deposits` writes it. */
+const isOfDeposits = (selector: Selector): boolean =>
+  selector.kind === "token_balance" && selector.direction === "in" && selector.include?.includes("changes") === true

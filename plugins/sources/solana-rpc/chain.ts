@@ -3,7 +3,7 @@ import type { Anchor, BlockTime, Finding, InterestSet, SourceError, SourceRun } 
 import { noAnswers, SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
 import { type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
-import { unnamedAccounts, unsearched } from "./blind-spots.ts"
+import { unnamedAccounts, unsearched, wrappedLate } from "./blind-spots.ts"
 import type { Block } from "./block.ts"
 import { Routing, timeOf } from "./events.ts"
 import { makeHead } from "./head.ts"
@@ -26,7 +26,12 @@ const blockAt = (nodes: Nodes, primary: number, end?: Anchor): Effect.Effect<Blo
     )
     .pipe(orUnavailable)
 
-type Read = (range: Range, reader: Reader, interests: InterestSet<Selector>) => Effect.Effect<Blocks, SourceError>
+type Read = (
+  range: Range,
+  reader: Reader,
+  interests: InterestSet<Selector>,
+  routing: Routing,
+) => Effect.Effect<Blocks, SourceError>
 
 const readRange: Read = (range, reader) => {
   const asked = reader.addresses.map((address) => ({ address, open: range.from }))
@@ -36,9 +41,11 @@ const readRange: Read = (range, reader) => {
 const readForRun = ({ answers = noAnswers, report = () => Effect.void }: SourceRun<Selector>): Read => {
   const read = makeReadWithMissed(answers)
   const warn = (findings: ReadonlyArray<Finding>) => Effect.forEach(findings, (one) => report(one), { discard: true })
-  return Effect.fnUntraced(function* (range, reader, { interests }) {
+  return Effect.fnUntraced(function* (range, reader, { interests }, routing) {
     const blocks = yield* read(range, reader, (address, gap) => warn(unsearched(interests, address, gap)))
-    for (const block of blocks) if ("changes" in block) yield* warn(unnamedAccounts(interests, block.changes))
+    for (const block of blocks)
+      if ("changes" in block)
+        yield* warn([...unnamedAccounts(interests, block.changes), ...wrappedLate(interests, routing, block)])
     return blocks
   })
 }
@@ -134,7 +141,7 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
     blockAt: (primary, end) => blockAt(nodes, primary, end),
     read: Effect.fnUntraced(function* (from, to, interests, last) {
       const routing = routingOf(interests)
-      const blocks = yield* read({ from, to, last }, readerFor(routing, keeps), interests)
+      const blocks = yield* read({ from, to, last }, readerFor(routing, keeps), interests, routing)
       return blocks.map((block): ReadBlock => {
         const events = "changes" in block ? routing.eventsOf(block) : []
         const steps = routing.funds.stepsOf("changes" in block ? block.changes : [])

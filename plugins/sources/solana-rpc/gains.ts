@@ -91,3 +91,11 @@ export const senderOf = (change: Change): string | null => {
   const able = [...flowsOf(change.transaction).get(assetOf(change))!].filter(([, { net }]) => -net >= received)
   return able.length === 1 ? able[0]![0] : null
 }
+
+/** The part of a rise of wrapped SOL whose lamports were in the account before the transaction. */
+export const wrappedLateIn = (change: Change): bigint => {
+  if (change.kind !== "token_balance" || !WRAPPED_SOL.has(change.mint)) return 0n
+  const { transaction, index } = change
+  const lamports = BigInt(`${transaction.after.lamports[index]}`) - BigInt(`${transaction.before.lamports[index]}`)
+  return positive(riseOf(change) - positive(lamports))
+}

@@ -52,6 +52,18 @@ describe("a side account", () => {
   )
 })
 
+it.live("plain SOL that is sent to a token account is reported when a later transaction wraps it", () =>
+  Effect.gen(function* () {
+    const { ledger, a, c, generate, run } = yield* start
+    const monitors = { ...(yield* generate(alice)), ...(yield* generate(carol)) }
+    ledger.send(wrap(bob, c.wrapped, SOL))
+    for (const step of wrap(bob, a.wrapped, 2n * SOL)) ledger.send([step])
+    const warnings = (yield* (yield* run(monitors)).resources.monitors).flatMap(({ warning }) => warning ?? [])
+    assert.lengthOf(warnings, 1)
+    assert.include(warnings[0], `2000000000 lamports that had reached ${a.wrapped}`)
+  }),
+)
+
 describe("deposits in a random history", () => {
   it.live(`are each transaction's net gain from others, in both ways of reading (seed ${seed})`, () =>
     Effect.gen(function* () {
