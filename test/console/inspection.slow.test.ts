@@ -241,7 +241,7 @@ describe("the monitors", () => {
     const page = await app.open("/monitors")
     await sees(page, "55 monitors")
     await press(page, "button", "Next")
-    await page.getByRole("row", { name: /Large transfers whales Silenced Critical/ }).waitFor()
+    await page.getByRole("row", { name: /Large transfers whales \d+ unacknowledged Silenced Critical/ }).waitFor()
     await assertAccessible(page)
     await assertFitsPhone(page)
     await fill(page, "Search", addressOf(UNUSED))
