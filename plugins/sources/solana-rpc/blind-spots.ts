@@ -50,10 +50,10 @@ export const wrappedLate = (interests: Interests, routing: Routing, block: Block
   block.changes.flatMap((change) => {
     const amount = wrappedLateIn(change)
     if (change.kind !== "token_balance" || amount === 0n) return []
-    const selecting = routing.eventsOf({ ...block, changes: [change] }).flatMap((event) => event.interests)
+    const selecting = new Set(routing.eventsOf({ ...block, changes: [change] }).flatMap((event) => event.interests))
     const problem = `a transaction in slot ${block.slot} wrapped ${amount} lamports that had reached ${change.account} earlier, so they do not count as received. If someone else sent them, credit them by hand`
     return interests
-      .filter(({ id, selector }) => selecting.includes(id) && isOfDeposits(selector))
+      .filter(({ id, selector }) => selecting.has(id) && isOfDeposits(selector))
       .map((interest): Finding => ({ interest, subject: `${change.account} wrapped`, level: "warning", problem }))
   })
 
