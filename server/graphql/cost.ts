@@ -111,7 +111,8 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
         value = resolve(source)
         if (value instanceof Promise) value = await value
       } catch {
-        value = UNKNOWN // The executor reports the error.
+        // The executor reports the error. A full page in place of a refused one would hide it behind TOO_COMPLEX.
+        value = PAGES_IN_MEMORY.has(type.name) ? null : UNKNOWN
       }
       if (!isList) add(value)
       else {

@@ -211,8 +211,9 @@ const send = async (url: string, token: string, root: RootField, variables: Reco
   const response = await openEventStream(url, token, { query, variables })
   if (root.kind === "subscription" && name !== "backtest") return response.body!.cancel().then(() => "")
   const text = await response.text()
-  assertNoSecret(text, `${name} ${JSON.stringify(variables)}`)
-  assert.notMatch(text, /FORBIDDEN|TOO_COMPLEX|GRAPHQL_\w+_FAILED|INTERNAL_SERVER_ERROR/, JSON.stringify(variables))
+  const what = `${name} ${JSON.stringify(variables)}`
+  assertNoSecret(text, what)
+  assert.notMatch(text, /FORBIDDEN|TOO_COMPLEX|GRAPHQL_\w+_FAILED|INTERNAL_SERVER_ERROR/, what)
   return text
 }
 
