@@ -67,6 +67,9 @@ describe("silences, routes and lists in the console", () => {
     await waitUntilAsync("the alert", () => told.people.length === 1)
     const page = await app.open("/", "operate")
     await press(page, "link", /^Silence Vault/)
+    await sees(page, /^No destination gets a message from the key 1 of the monitor vault until/)
+    await page.locator("form summary").press("Enter")
+    await fill(page, "Only these keys", "")
     await sees(page, /^No destination gets a message from the monitor vault until/)
     await press(page, "radio", "4 hours")
     await fill(page, "Comment", "On it")
@@ -242,6 +245,12 @@ describe("silences, routes and lists in the console", () => {
     const operator = await app.open("/routes/seeded/edit", "operate")
     await sees(operator, "needs a token with the scope admin")
     assert.deepEqual(await controlsOf(operator, "/routes", "Routes"), [])
-    assert.deepEqual(await controlsOf(operator, "/lists/deposits", "Values"), ["Add", "Remove", "Previous", "Next"])
+    assert.deepEqual(await controlsOf(operator, "/lists/deposits", "Values"), [
+      "Upload a CSV file",
+      "Add",
+      "Remove",
+      "Previous",
+      "Next",
+    ])
   })
 })
