@@ -53,6 +53,9 @@ const heldAfter = (deliveries: ReadonlyArray<string>): Array<number> => {
   return [...held.values()]
 }
 
+/** Adds the one field that a release's plain payment of SOL lacks. */
+const withReceived = (delivery: string): string => delivery.replace(/"value":("\d+"),/, '$&"received":$1,')
+
 const cases = RELEASES.flatMap((release) => [
   ["sqlite database", release] as const,
   ["postgres database", release] as const,
@@ -161,7 +164,12 @@ describe.each(casesOf(cases.filter(isFirst), further))("a %s of %s", (name, rele
     ["edits the messages and ends the incidents of a resolved alert", "resolved"],
     ["sends the silenced alert once the silence ends", "unsilenced"],
   ] as const)("%s, as the release did", (_, step) => {
-    assert.deepStrictEqual(today.onCall!.sent[step], released.onCall!.sent[step])
+    const sent = released.onCall!.sent[step]
+    const solana = sent.webhooks["solana"]?.map(withReceived)
+    assert.deepStrictEqual(today.onCall!.sent[step], {
+      ...sent,
+      webhooks: { ...sent.webhooks, ...(solana && { solana }) },
+    })
   })
 
   it("delivers each backfilled match and each payment on Bitcoin and Solana once", () => {
