@@ -94,7 +94,7 @@ export const senderOf = (change: Change): string | null => {
 
 /** The part of a rise of wrapped SOL whose lamports were in the account before the transaction. */
 export const wrappedLateIn = (change: Change): bigint => {
-  if (change.kind !== "token_balance" || !WRAPPED_SOL.has(change.mint)) return 0n
+  if (change.kind !== "token_balance" || !WRAPPED_SOL.has(change.mint) || change.after <= change.before) return 0n
   const { transaction, index } = change
   const lamports = BigInt(`${transaction.after.lamports[index]}`) - BigInt(`${transaction.before.lamports[index]}`)
   return positive(riseOf(change) - positive(lamports))
