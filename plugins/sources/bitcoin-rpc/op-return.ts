@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer"
+import { pushAt } from "./push.ts"
 import type { Output } from "./raw-block.ts"
 
 export type OpReturn = {
@@ -12,7 +13,7 @@ export type OpReturn = {
   readonly text: string | null
 }
 
-const [OP_PUSHDATA1, OP_PUSHDATA4, OP_RETURN] = [0x4c, 0x4e, 0x6a]
+const OP_RETURN = 0x6a
 
 /** A sender chooses the data, and each output of the transaction repeats it. */
 const MOST = { outputs: 8, bytes: 1024 }
@@ -23,13 +24,10 @@ const dataOf = (code: Buffer): Buffer => {
   const pushed = Buffer.alloc(code.length)
   let size = 0
   for (let at = 0; at < code.length;) {
-    const opcode = code[at++]!
-    const width = opcode < OP_PUSHDATA1 ? 0 : 2 ** (opcode - OP_PUSHDATA1)
-    if (opcode > OP_PUSHDATA4 || at + width > code.length) return code
-    const end = at + width + (width === 0 ? opcode : code.readUIntLE(at, width))
-    if (end > code.length) return code
-    size += code.copy(pushed, size, at + width, end)
-    at = end
+    const push = pushAt(code, at)
+    if (push === null || push.end > code.length) return code
+    size += code.copy(pushed, size, push.start, push.end)
+    at = push.end
   }
   return pushed.subarray(0, size)
 }

@@ -3,9 +3,10 @@
  * its coin is unknown. That only starts a search for the coin: no field of an event comes from here.
  */
 import { hash } from "node:crypto"
+import { OP_PUSHDATA4, pushAt } from "../push.ts"
 import type { Input } from "../raw-block.ts"
 
-const [OP_PUSHDATA1, OP_PUSHDATA4, OP_16] = [0x4c, 0x4e, 0x60]
+const OP_16 = 0x60
 const [TAPROOT_LEAF, TAPROOT_ANNEX] = [0xc0, 0x50]
 
 const hash160 = (bytes: Buffer): string => hash("ripemd160", hash("sha256", bytes, "buffer"))
@@ -14,14 +15,11 @@ const hash160 = (bytes: Buffer): string => hash("ripemd160", hash("sha256", byte
 const lastPush = (script: Buffer): Buffer | null => {
   let last: Buffer | null = null
   for (let at = 0; at < script.length;) {
-    const opcode = script[at++]!
-    if (opcode > OP_16) return null
-    last = null
-    if (opcode > OP_PUSHDATA4) continue
-    const width = opcode < OP_PUSHDATA1 ? 0 : 2 ** (opcode - OP_PUSHDATA1)
-    if (at + width > script.length) return null
-    const length = width === 0 ? opcode : script.readUIntLE(at, width)
-    last = script.subarray(at + width, (at += width + length))
+    const push = pushAt(script, at)
+    const pushesNumber = script[at]! > OP_PUSHDATA4 && script[at]! <= OP_16
+    if (push === null && !pushesNumber) return null
+    last = push && script.subarray(push.start, push.end)
+    at = push?.end ?? at + 1
   }
   return last
 }
