@@ -47,10 +47,12 @@ export class ValueBuffer {
     else if (monitor.samples === true) this.skip(monitor, cursor.primary)
   }
 
+  /** Notes blocks whose samples are missing, so that a plot shows a gap there. */
   skip(monitor: CompiledMonitor | undefined, ...primaries: ReadonlyArray<number>): void {
     if (monitor?.plotted !== undefined) for (const primary of primaries) this.#skipped.push([monitor, primary])
   }
 
+  /** Adds what was noted to the histories, now that its blocks are stored. */
   committed(upTo: number, now: number): void {
     for (const sighting of this.#sightings.splice(0)) this.#add(sighting, now)
     for (const [monitor, primary] of this.#skipped.splice(0)) {
