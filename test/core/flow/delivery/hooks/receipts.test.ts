@@ -34,8 +34,10 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
         yield* world.resources().deleteSink("board")
         assert.deepStrictEqual(yield* world.stored, [])
         yield* world.stop
+        // The first database has yet to follow the fork, and a network with a backlog cannot be deleted.
         yield* world.start(database)
-        assert.deepStrictEqual(yield* world.stored, ["1", "2", "3"])
+        yield* world.settled
+        assert.deepStrictEqual(yield* world.stored, ["1", "2", "3", "4"])
         yield* world.resources().deleteMonitor("test")
         yield* world.resources().deleteNetwork("test")
         assert.deepStrictEqual(yield* world.stored, [])
