@@ -257,8 +257,10 @@ export class SolanaLedger {
   }
 
   #balances(keys: ReadonlyArray<Address>): readonly [ReadonlyArray<bigint>, ReadonlyArray<object>] {
+    // A validator records token balances only if the transaction lists a token program.
+    const hasProgram = keys.includes(TOKEN) || keys.includes(TOKEN_2022)
     const tokens = keys.flatMap((key, accountIndex) => {
-      const account = this.tokensIn(key)
+      const account = hasProgram ? this.tokensIn(key) : null
       if (account === null) return []
       const { mint, owner, amount, program: programId } = account
       const { decimals } = token.decodeMint(this.#svm.getAccount(mint) as kit.EncodedAccount).data

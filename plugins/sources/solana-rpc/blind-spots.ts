@@ -1,62 +1,78 @@
-import { type Finding, type Interest, oncePerObject } from "../../../core/plugin/index.ts"
-import { writtenAddresses } from "../../shared/blocks/addresses.ts"
-import type { Block, Change } from "./block.ts"
-import { directionOf, type Routing, valueOf } from "./events.ts"
-import { WRAPPED_SOL } from "./funds/tokens.ts"
-import { receivedIn, wrappedLateIn } from "./gains.ts"
-import { listedBy, type Selector } from "./selector.ts"
-import type { Gap } from "./trail.ts"
+import { Clock, Effect, Schema } from "effect"
+import type { Answers, Finding, Interest } from "../../../core/plugin/index.ts"
+import type { TokenChange } from "./block.ts"
+import { listedBy, type Selector, walletsOf } from "./selector.ts"
+import { type Gap, keptAnswer, STORED_EVERY, type Watched } from "./trail.ts"
 
 /* Signs that a monitor has missed a payment. Each can be harmless, so they are warnings. */
 
 type Interests = ReadonlyArray<Interest<Selector>>
 
-export const unsearched = (interests: Interests, address: string, { from, to }: Gap): ReadonlyArray<Finding> => {
-  const problem = `the balance of ${address} changed in the slots ${from} to ${to}, but the node's index names no transaction there. Unless that was a reward, recheck these slots`
-  return interests
-    .filter(({ selector }) => listedBy(selector).includes(address))
-    .map((interest) => ({ interest, subject: `${address} ${from}`, level: "warning", problem }))
+export interface BlindSpot {
+  readonly concerns: (interest: Interest<Selector>) => boolean
+  readonly problem: string
 }
 
-/** By owner, the interests in payments of any wrapped SOL to named accounts, as the preset `deposits` writes them. */
-const wrappedDeposits = oncePerObject((interests: Interests) => {
-  const all = interests.flatMap((interest) => {
-    const { selector } = interest
-    if (selector.kind !== "token_balance" || selector.direction !== "in") return []
-    const [accounts, least] = [writtenAddresses(selector.account), BigInt(selector.min_value ?? 0)]
-    if (accounts.length === 0 || !WRAPPED_SOL.isSubsetOf(new Set(writtenAddresses(selector.mint)))) return []
-    return writtenAddresses(selector.owner).map((owner) => ({ owner, interest, accounts, least }))
-  })
-  return Map.groupBy(all, ({ owner }) => owner)
+export const unsearched = ({ address, owner }: Watched, { from, to }: Gap): BlindSpot => ({
+  concerns: ({ selector }) => listedBy(selector).includes(address) || walletsOf(selector).some((one) => one === owner),
+  problem: `the balance of ${address} changed in the slots ${from} to ${to}, but the node's index names no transaction there. Unless that was a reward, recheck these slots`,
 })
 
-/** A payment to another account need not list the wallet. Unwrapping it does, but no longer shows who paid. */
-export const unnamedAccounts = (interests: Interests, changes: ReadonlyArray<Change>): ReadonlyArray<Finding> =>
-  changes
-    .filter((change) => change.kind === "token_balance")
-    .filter(({ mint }) => WRAPPED_SOL.has(mint))
-    .flatMap((change) => {
-      const { owner, account } = change
-      return (wrappedDeposits(interests).get(owner) ?? []).flatMap(({ interest, accounts, least }): Array<Finding> => {
-        const amount = directionOf(change) === "in" ? receivedIn(change) : valueOf(change)
-        if (accounts.includes(account) || amount === 0n || amount < least) return []
-        const problem = `${owner} has held wrapped SOL in ${account}, which the selector does not name. Look in an explorer for payments to that account, and credit them by hand. To see later ones, remove account from the selector, which makes the network read every block`
-        return [{ interest, subject: account, level: "warning", problem }]
-      })
-    })
+export const unlisted = (account: string, owner: string): BlindSpot => ({
+  concerns: ({ selector }) => walletsOf(selector).includes(owner),
+  problem: `${owner} has had the token account ${account}, which the node did not name in time. Look in an explorer for payments to that account, and recheck their slots`,
+})
 
-/** Plain SOL that is sent to a token account shows no owner, and the transaction that wraps it shows no payer. */
-export const wrappedLate = (interests: Interests, routing: Routing, block: Block): ReadonlyArray<Finding> =>
-  block.changes.flatMap((change) => {
-    const amount = wrappedLateIn(change)
-    if (change.kind !== "token_balance" || amount === 0n) return []
-    const selecting = new Set(routing.eventsOf({ ...block, changes: [change] }).flatMap((event) => event.interests))
-    const problem = `a transaction in slot ${block.slot} wrapped ${amount} lamports that had reached ${change.account} earlier, so they do not count as received. If someone else sent them, credit them by hand`
-    return interests
-      .filter(({ id, selector }) => selecting.has(id) && isOfDeposits(selector))
-      .map((interest): Finding => ({ interest, subject: `${change.account} wrapped`, level: "warning", problem }))
+export const untraced = (
+  ids: ReadonlyArray<string>,
+  { account }: TokenChange,
+  amount: bigint,
+  slot: number,
+): BlindSpot => ({
+  concerns: ({ id }) => ids.includes(id),
+  problem: `${amount} lamports reached ${account} as plain SOL up to slot ${slot}, and are not credited, because their payer was not found. Look in an explorer, and if someone else sent them, credit them by hand`,
+})
+
+const KEY = "blind spots"
+const SHOWN_MS = 7 * 86_400_000
+const MAX_KEPT = 200
+
+const Kept = Schema.Struct({
+  interest: Schema.Struct({ id: Schema.String, revision: Schema.String }),
+  problem: Schema.String,
+  until: Schema.Number,
+})
+type Kept = typeof Kept.Type
+const Stored = Schema.fromJsonString(Schema.Array(Kept))
+const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
+
+/** Reports the blind spots of a run and those of earlier runs. Call it after each read, with the slot that it reached. */
+export const makeWarn = (answers: Answers, report: (finding: Finding) => Effect.Effect<void>) => {
+  let stored: { readonly slot: number; readonly all: ReadonlyArray<Kept> } | undefined
+  let shownTo: Interests | undefined
+
+  const load = Effect.map(answers.before(KEY, Number.MAX_SAFE_INTEGER), ([last]) =>
+    last === undefined ? { slot: 0, all: [] } : { slot: last.primary, all: decode(last.value) },
+  )
+  const show = ({ interest, problem: subject }: Kept, problem: string | null) =>
+    report({ interest, subject, level: "warning", problem })
+
+  return Effect.fnUntraced(function* (spots: ReadonlyArray<BlindSpot>, interests: Interests, reached: number) {
+    const { slot, all: old } = (stored ??= yield* load)
+    const now = yield* Clock.currentTimeMillis
+    const added = spots.flatMap(({ concerns, problem }) =>
+      interests
+        .filter(concerns)
+        .map(({ id, revision = "" }): Kept => ({ interest: { id, revision }, problem, until: now + SHOWN_MS })),
+    )
+    const both = [...new Map([...old, ...added].map((one) => [`${one.interest.id} ${one.problem}`, one])).values()]
+    const all = both.filter(({ until }) => until > now).slice(-MAX_KEPT)
+    if (added.length > 0 || all.length < old.length || (all.length > 0 && reached >= slot + STORED_EVERY)) {
+      stored = { slot: Math.max(slot, reached), all }
+      yield* answers.put([keptAnswer(KEY, stored.slot, encode(all))])
+    }
+    for (const one of shownTo === interests ? added : [...all, ...added]) yield* show(one, one.problem)
+    for (const one of both) if (!all.includes(one)) yield* show(one, null)
+    shownTo = interests
   })
-
-/** As the preset `deposits` writes it. */
-const isOfDeposits = (selector: Selector): boolean =>
-  selector.kind === "token_balance" && selector.direction === "in" && selector.include?.includes("changes") === true
+}

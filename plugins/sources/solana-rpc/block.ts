@@ -53,7 +53,7 @@ export interface NativeChange extends BalanceChange {
   readonly address: string
 }
 
-interface Holding {
+export interface Holding {
   readonly account: string
   readonly owner: string
   readonly mint: string
@@ -63,6 +63,8 @@ interface Holding {
 export interface TokenChange extends BalanceChange, Holding {
   readonly kind: "token_balance"
   readonly ownerChanged: boolean
+  /** Set if this credits plain SOL that an earlier transaction sent to the account. */
+  readonly paid?: { readonly transaction: Transaction; readonly sender: string | null }
 }
 
 export type Change = NativeChange | TokenChange
@@ -74,7 +76,14 @@ export interface Block extends Header {
   readonly unknown: { readonly [kind in Change["kind"]]?: string }
 }
 
-const MAX_ACCOUNTS = 256
+/** The successful ones, in order. Each changes a balance, by its fee. */
+export const transactionsOf = ({ changes }: Block): ReadonlyArray<Transaction> => [
+  ...new Set(changes.map(({ transaction }) => transaction)),
+]
+
+export const lamportsAt = ({ lamports }: Balances, index: number): bigint => BigInt(`${lamports[index]}`)
+
+export const MAX_ACCOUNTS = 256
 /** A transaction has at most 4,096 bytes. */
 const MAX_MEMO_LENGTH = 5600
 const NO_HASH = "1".repeat(32)

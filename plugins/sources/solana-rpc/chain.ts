@@ -1,18 +1,20 @@
 import { Effect } from "effect"
-import type { Anchor, BlockTime, Finding, InterestSet, SourceError, SourceRun } from "../../../core/plugin/index.ts"
-import { noAnswers, SourceRefused } from "../../../core/plugin/index.ts"
+import type { Anchor, BlockTime, InterestSet, SourceError, SourceRun } from "../../../core/plugin/index.ts"
+import { noAnswers, oncePerObject, SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
 import { type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
-import { unnamedAccounts, unsearched, wrappedLate } from "./blind-spots.ts"
-import type { Block } from "./block.ts"
+import { type BlindSpot, makeWarn } from "./blind-spots.ts"
+import type { Block, Header } from "./block.ts"
 import { Routing, timeOf } from "./events.ts"
 import { makeHead } from "./head.ts"
-import { type Blocks, makeReadWithMissed, type Reader } from "./missed.ts"
+import { makeReadWithMissed, type Reader } from "./missed.ts"
+import { makeFindOwned } from "./owned.ts"
 import { RecentBlocks } from "./recent.ts"
 import { type Fetch, getBlock, headerUpTo, NEWEST_VERSION, noBlock, UNSUPPORTED_VERSION } from "./rpc.ts"
 import type { Selector } from "./selector.ts"
-import { type Asked, listSignatures, readBySignatures } from "./signatures.ts"
-import { BATCH_BLOCKS, type Range, readWholeBlocks } from "./whole-blocks.ts"
+import { listSignatures, readBySignatures } from "./signatures.ts"
+import { historyOf, withCredits } from "./unsynced.ts"
+import { anchorOf, BATCH_BLOCKS, type Range, readWholeBlocks } from "./whole-blocks.ts"
 
 const blockAt = (nodes: Nodes, primary: number, end?: Anchor): Effect.Effect<BlockTime, SourceError> =>
   nodes
@@ -26,28 +28,43 @@ const blockAt = (nodes: Nodes, primary: number, end?: Anchor): Effect.Effect<Blo
     )
     .pipe(orUnavailable)
 
-type Read = (
-  range: Range,
-  reader: Reader,
-  interests: InterestSet<Selector>,
-  routing: Routing,
-) => Effect.Effect<Blocks, SourceError>
+type Interests = InterestSet<Selector>["interests"]
 
-const readRange: Read = (range, reader) => {
-  const asked = reader.addresses.map((address) => ({ address, open: range.from }))
-  return Effect.map(reader.read(range, asked), ({ blocks }) => blocks)
+interface EventReader extends Reader {
+  readonly route: (
+    block: Block | Header,
+  ) => Effect.Effect<{ readonly block: ReadBlock; readonly spots: ReadonlyArray<BlindSpot> }, SourceError>
 }
 
-const readForRun = ({ answers = noAnswers, report = () => Effect.void }: SourceRun<Selector>): Read => {
-  const read = makeReadWithMissed(answers)
-  const warn = (findings: ReadonlyArray<Finding>) => Effect.forEach(findings, (one) => report(one), { discard: true })
-  return Effect.fnUntraced(function* (range, reader, { interests }, routing) {
-    const blocks = yield* read(range, reader, (address, gap) => warn(unsearched(interests, address, gap)))
-    for (const block of blocks)
-      if ("changes" in block)
-        yield* warn([...unnamedAccounts(interests, block.changes), ...wrappedLate(interests, routing, block)])
-    return blocks
+type Read = (
+  range: Range,
+  reader: EventReader,
+  interests: Interests,
+) => Effect.Effect<ReadonlyArray<ReadBlock>, SourceError>
+
+const readRange: Read = Effect.fnUntraced(function* (range, reader, interests) {
+  const watched = yield* reader.watched(range, [])
+  const { blocks } = yield* reader.read(range, watched && watched.map(({ address }) => ({ address, open: range.from })))
+  return (yield* Effect.forEach(blocks, reader.route)).map(({ block, spots }) => {
+    const place = { from: block.primary, to: block.primary, count: 1 }
+    const skipped = spots.flatMap(({ concerns, problem }) =>
+      interests.filter(concerns).map(({ id }) => ({ ...place, interest: id, reason: problem })),
+    )
+    return { ...block, skipped }
   })
+})
+
+const readForRun = ({ answers = noAnswers, report = () => Effect.void }: SourceRun<Selector>): Read => {
+  const [read, warn] = [makeReadWithMissed(answers), makeWarn(answers, report)]
+  return (range, reader, interests) =>
+    read(range, reader, (blocks, missed) =>
+      Effect.gen(function* () {
+        const routed = yield* Effect.forEach(blocks, reader.route)
+        const reached = Math.max(range.from, blocks.at(-1)?.slot ?? 0)
+        yield* warn([...missed, ...routed.flatMap(({ spots }) => spots)], interests, reached)
+        return routed.map(({ block }) => block)
+      }),
+    )
 }
 
 /** Ways to read one chain. */
@@ -64,13 +81,7 @@ interface Chains {
 export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
   const recent = new RecentBlocks()
   const head = makeHead(nodes)
-  let routed: { readonly interests: unknown; readonly routing: Routing } | undefined
   let hasWarned = false
-
-  const routingOf = ({ interests }: InterestSet<Selector>): Routing => {
-    if (routed?.interests !== interests) routed = { interests, routing: new Routing(interests) }
-    return routed.routing
-  }
 
   const fetchFor = (routing: Routing): Fetch<Block> =>
     Effect.fnUntraced(function* (client, slot) {
@@ -84,9 +95,9 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
     })
 
   /** Null if whole blocks must be read instead. */
-  const bySignatures = (range: Range, addresses: ReadonlyArray<Asked>, fetch: Fetch<Block>) =>
+  const byIndex = <A>(read: Effect.Effect<A, RpcFailure | SourceRefused>) =>
     Effect.catchTag(
-      nodes.use(({ client }) => readBySignatures(client, range, addresses, fetch)),
+      read,
       "RpcFailure",
       Effect.fnUntraced(function* (failure) {
         if (failure.kind === "quota") return yield* unavailable(failure)
@@ -114,13 +125,32 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
     )
   }
 
-  const readerFor = (routing: Routing, keeps: boolean): Reader => {
-    const [fetch, few] = [fetchFor(routing), routing.fewAddresses]
-    const usesIndex = few !== null && (mayUseSignatures || few.length === 0)
+  const readerFor = (routing: Routing, keeps: boolean): EventReader => {
+    const { fewAddresses: few, wallets } = routing
+    const fetch = fetchFor(routing)
+    const history = historyOf(nodes, fetch)
+    // The blocks that show a wallet's accounts are soon read again for their events.
+    const findOwned = makeFindOwned(nodes, wallets, (client, slot) =>
+      Effect.tap(fetch(client, slot), (block) => Effect.sync(() => recent.add(block))),
+    )
     return {
-      addresses: usesIndex ? few : [],
+      wallets,
+      watched: Effect.fnUntraced(function* (range, earlier) {
+        if (few === null || (!mayUseSignatures && few.length > 0)) return null
+        const owned = yield* byIndex(findOwned(range, earlier))
+        if (owned === null) return null
+        const named = few.filter((address) => !owned.some((one) => one.address === address))
+        return [...named.map((address) => ({ address })), ...owned]
+      }),
+      route: Effect.fnUntraced(function* (read) {
+        const { block, spots } = yield* withCredits({ changes: [], unknown: {}, ...read }, routing, history)
+        const [events, steps] = [routing.eventsOf(block), routing.funds.stepsOf(block.changes)]
+        // The links were checked with each node's answer, so that another node can take over.
+        return { block: { ...anchorOf(block), time: timeOf(block), parent: null, events, steps }, spots }
+      }),
       read: Effect.fnUntraced(function* (range, asked) {
-        const chosen = usesIndex ? yield* bySignatures(range, asked, fetch) : null
+        const chosen =
+          asked && (yield* byIndex(nodes.use(({ client }) => readBySignatures(client, range, asked, fetch))))
         const read = chosen ?? { blocks: yield* wholeBlocks(range, fetch) }
         if (keeps && routing.usesLists) for (const block of read.blocks) if ("changes" in block) recent.add(block)
         return read
@@ -135,21 +165,16 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
     }
   }
 
-  const chainOf = (read: Read, keeps: boolean): BlockChain<Selector> => ({
-    head,
-    standstillMs: 60_000,
-    blockAt: (primary, end) => blockAt(nodes, primary, end),
-    read: Effect.fnUntraced(function* (from, to, interests, last) {
-      const routing = routingOf(interests)
-      const blocks = yield* read({ from, to, last }, readerFor(routing, keeps), interests, routing)
-      return blocks.map((block): ReadBlock => {
-        const events = "changes" in block ? routing.eventsOf(block) : []
-        const steps = routing.funds.stepsOf("changes" in block ? block.changes : [])
-        // The links were checked with each node's answer, so that another node can take over.
-        return { primary: block.slot, hash: block.hash, time: timeOf(block), parent: null, events, steps }
-      })
-    }),
-  })
+  const chainOf = (read: Read, keeps: boolean): BlockChain<Selector> => {
+    const readerOf = oncePerObject((interests: Interests) => readerFor(new Routing(interests), keeps))
+    return {
+      head,
+      standstillMs: 60_000,
+      blockAt: (primary, end) => blockAt(nodes, primary, end),
+      read: (from, to, { interests }, last) =>
+        Effect.suspend(() => read({ from, to, last }, readerOf(interests), interests)),
+    }
+  }
 
   return {
     once: chainOf(readRange, false),

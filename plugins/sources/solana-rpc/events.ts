@@ -11,8 +11,11 @@ import {
   addressKeys,
   type ChangeSelector,
   type Included,
+  isOfTokenDeposits,
   listedBy,
+  mintsOf,
   type Selector,
+  walletsOf,
 } from "./selector.ts"
 import { transactionFields } from "./transaction-fields.ts"
 
@@ -65,6 +68,7 @@ const fieldsOf = (change: Change, { slot, hash, timestamp }: Header, include: Re
     account,
     mint,
     decimals,
+    ...(include.includes("changes") && { paid_in: change.paid ? transactionFields(change.paid.transaction) : null }),
     // This takes about a millisecond, so it waits for a predicate that asks, or for a hit.
     get associated() {
       return (associated ??= isAssociated(account, owner, mint))
@@ -100,10 +104,14 @@ interface Route {
 /** Finds the interests that select a change. */
 export class Routing {
   /**
-   * Addresses of which every selected change needs one among its transaction's keys. Null if there are too many, or no
-   * such addresses: a transfer of tokens need not list their owner or their mint.
+   * Every selected change needs one of these among its transaction's keys, or a token account of `wallets`. Null if there
+   * are too many, or no such addresses: a transfer of tokens need not list their owner or their mint.
    */
   readonly fewAddresses: ReadonlyArray<string> | null
+  /** The mints whose accounts must be looked up, by wallet. */
+  readonly wallets = new Map<string, ReadonlySet<string>>()
+  /** The interests that get credits of unsynced SOL. */
+  readonly ofDeposits = new Set<string>()
   readonly usesLists: boolean
   readonly funds = new FundsRouting()
   readonly #indexes = new Map<Change["kind"], Map<AddressKey, AddressIndex<Route>>>()
@@ -124,6 +132,9 @@ export class Routing {
 
   #add(interest: Interest<ChangeSelector>): void {
     const { id, selector } = interest
+    if (isOfTokenDeposits(selector)) this.ofDeposits.add(id)
+    for (const wallet of walletsOf(selector))
+      this.wallets.set(wallet, new Set([...(this.wallets.get(wallet) ?? []), ...mintsOf(selector)]))
     if (selector.include !== undefined) this.#included.set(id, selector.include)
     if (selector.include?.includes("changes")) this.#includesChanges = true
     const [key = selector.kind === "native_balance" ? "address" : "account", written] = addressKeys(selector)[0] ?? []
@@ -140,14 +151,24 @@ export class Routing {
     return [...this.#indexes.keys()].map((kind) => unknown[kind]).find((part) => part !== undefined)
   }
 
+  #selecting(change: Change, slot: number): ReadonlyArray<string> {
+    const interests: Array<string> = []
+    for (const [key, index] of this.#indexes.get(change.kind) ?? [])
+      for (const { id, conditions } of index.find(addressIn(change, key), slot))
+        if (conditions.every(({ holds }) => holds(change, slot))) interests.push(id)
+    return interests
+  }
+
+  /** The interests that select a credit of unsynced SOL. */
+  crediting(change: Change, slot: number): ReadonlyArray<string> {
+    return this.#selecting(change, slot).filter((id) => this.ofDeposits.has(id))
+  }
+
   eventsOf({ changes, ...header }: Block): ReadonlyArray<SourceEvent> {
     const { slot } = header
     const events: Array<SourceEvent> = []
     for (const change of changes) {
-      const interests: Array<string> = []
-      for (const [key, index] of this.#indexes.get(change.kind) ?? [])
-        for (const { id, conditions } of index.find(addressIn(change, key), slot))
-          if (conditions.every(({ holds }) => holds(change, slot))) interests.push(id)
+      const interests = "paid" in change ? this.crediting(change, slot) : this.#selecting(change, slot)
       if (interests.length === 0) continue
       const include = interests.flatMap((id) => this.#included.get(id) ?? [])
       let fields: Fields | undefined

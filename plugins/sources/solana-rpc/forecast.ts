@@ -8,13 +8,17 @@ const SLOT_MS = 400
 
 /** A poll by signatures takes this many calls besides the head, and one for each address. */
 const SIGNATURE_CALLS = 3
+/** Three find the token accounts of a wallet, which usually has one. */
+const WALLET_CALLS = 4
 
 /** Only finalized blocks are read, so no setting delays a match or lets it be retracted. */
 export const forecast = (config: Config, interests: ReadonlyArray<Interest<Selector>>): Forecast => {
   const polls = DAY / config.poll_interval_ms
   const reads = Math.min(polls, DAY / SLOT_MS)
-  const few = new Routing(interests).fewAddresses
+  const { fewAddresses: few, wallets } = new Routing(interests)
   const selectorCalls =
-    few === null || config.whole_blocks === true ? reads + DAY / SLOT_MS : reads * (SIGNATURE_CALLS + few.length)
+    few === null || config.whole_blocks === true
+      ? reads + DAY / SLOT_MS
+      : reads * (SIGNATURE_CALLS + few.length + wallets.size * WALLET_CALLS)
   return { followingCalls: polls, selectorCalls, delayMs: 0, isUnconfirmed: false }
 }

@@ -1,6 +1,6 @@
 import { BigInt as BigInts } from "effect"
 import { oncePerObject } from "../../../core/plugin/index.ts"
-import { type Change, changesOf, type Transaction } from "./block.ts"
+import { type Balances, type Change, changesOf, type Holding, lamportsAt, type Transaction } from "./block.ts"
 import { WRAPPED_SOL } from "./funds/tokens.ts"
 
 /* Tells payments from moves within a wallet, by the balances of one transaction alone. */
@@ -14,13 +14,38 @@ export const ownerOf = (change: Change): string => (change.kind === "native_bala
 
 const positive = (amount: bigint): bigint => BigInts.max(0n, amount)
 
+/** Undefined unless the account is known to hold wrapped SOL. */
+export const wrappedAt = ({ tokens }: Balances, index: number): (Holding & { readonly amount: bigint }) | undefined => {
+  const held = tokens?.get(index)
+  return held !== undefined && WRAPPED_SOL.has(held.mint) ? held : undefined
+}
+
+/** The bytes for which a token account pays rent: a plain one, and an associated one of Token-2022. */
+const RENTED_BYTES = [293n, 298n]
+/** At the first price of a byte, which has been lowered since. */
+export const HIGHEST_RENT = 298n * 6960n
+
+/** Blocks do not give an account's rent, but it is a whole price for each byte. */
+export const isRent = (lamports: bigint): boolean =>
+  lamports > 0n && lamports <= HIGHEST_RENT && RENTED_BYTES.some((bytes) => lamports % bytes === 0n)
+
+/** The rent and the unsynced SOL in an account of wrapped SOL; 0 for any other account. */
+export const surplusAt = (balances: Balances, index: number): bigint => {
+  const held = wrappedAt(balances, index)
+  return held === undefined ? 0n : lamportsAt(balances, index) - held.amount
+}
+
+/** The plain SOL that a transaction adds to an existing account of wrapped SOL without syncing it. */
+const unsyncedAt = (before: Balances, after: Balances, index: number): bigint =>
+  wrappedAt(before, index) === undefined ? 0n : positive(surplusAt(after, index) - surplusAt(before, index))
+
 /** What a transaction does to one asset of one wallet. */
 interface Flow {
   /** The change over all of its accounts, without the fee. */
   net: bigint
   /** The part of that in the wallet's own account. */
   direct: bigint
-  /** The lamports that its token accounts gained without gaining tokens. */
+  /** The lamports that its token accounts gained, other than wrapped SOL and SOL that awaits a sync. */
   rent: bigint
 }
 
@@ -35,7 +60,7 @@ const flowsOf = oncePerObject(({ keys, before, after, fee }: Transaction) => {
     return flow
   }
   for (const [i, key] of keys.entries()) {
-    const lamports = BigInt(`${after.lamports[i]}`) - BigInt(`${before.lamports[i]}`) + (i === 0 ? fee : 0n)
+    const lamports = lamportsAt(after, i) - lamportsAt(before, i) + (i === 0 ? fee : 0n)
     const [was, is] = [before.tokens?.get(i), after.tokens?.get(i)]
     if (was === undefined && is === undefined) {
       if (lamports !== 0n) add(SOL, key as string, lamports).direct += lamports
@@ -49,7 +74,7 @@ const flowsOf = oncePerObject(({ keys, before, after, fee }: Transaction) => {
       if (WRAPPED_SOL.has(mint)) wrapped += amount
       else add(mint, holder(amount), amount)
     }
-    add(SOL, holder(lamports), lamports).rent += positive(lamports - positive(wrapped))
+    add(SOL, holder(lamports), lamports).rent += positive(lamports - positive(wrapped) - unsyncedAt(before, after, i))
   }
   return flows
 })
@@ -65,37 +90,89 @@ const riseOf = (change: Change): bigint => {
   return was !== undefined || transaction.after.tokens?.has(index) ? 0n : positive(after - before)
 }
 
-/** Shares each wallet's gain among its balances that rose, so that no part is counted twice. */
+/** Shares each wallet's gain among its balances that rose, and then its unsynced SOL, so that no part counts twice. */
 const sharesOf = oncePerObject((transaction: Transaction) => {
-  const shares = { native_balance: new Map<number, bigint>(), token_balance: new Map<number, bigint>() }
+  const shares = new Map<`${Change["kind"] | "unsynced"} ${number}`, bigint>()
   const left = new Map<Flow, bigint>()
-  for (const change of changesOf(transaction)) {
-    const flow = flowsOf(transaction).get(assetOf(change))?.get(ownerOf(change))
-    if (flow === undefined) continue
+  const take = (asset: string, owner: string, most: bigint): bigint => {
+    const flow = flowsOf(transaction).get(asset)?.get(owner)
+    if (flow === undefined) return 0n
     const gain = left.get(flow) ?? gainOf(flow)
-    const share = BigInts.min(gain, riseOf(change))
-    shares[change.kind].set(change.index, share)
-    left.set(flow, gain - share)
+    left.set(flow, positive(gain - most))
+    return BigInts.min(gain, most)
   }
+  for (const change of changesOf(transaction))
+    shares.set(`${change.kind} ${change.index}`, take(assetOf(change), ownerOf(change), riseOf(change)))
+  const { before, after } = transaction
+  for (const [index, { owner }] of after.tokens ?? [])
+    shares.set(`unsynced ${index}`, take(SOL, owner, unsyncedAt(before, after, index)))
   return shares
 })
 
 /** The part of a rise that came from other wallets. */
-export const receivedIn = ({ transaction, kind, index, before, after }: Change): bigint =>
-  after > before ? (sharesOf(transaction)[kind].get(index) ?? 0n) : 0n
+export const receivedIn = (change: Change): bigint => {
+  const { transaction, kind, index, before, after } = change
+  if ("paid" in change) return after - before
+  return after > before ? (sharesOf(transaction).get(`${kind} ${index}`) ?? 0n) : 0n
+}
 
-/** The only wallet that lost enough to have paid that part. Null if there is none, or several. */
-export const senderOf = (change: Change): string | null => {
-  const received = receivedIn(change)
+const payerOf = (transaction: Transaction, asset: string, received: bigint): string | null => {
   if (received === 0n) return null
-  const able = [...flowsOf(change.transaction).get(assetOf(change))!].filter(([, { net }]) => -net >= received)
+  const able = [...flowsOf(transaction).get(asset)!].filter(([, { net }]) => -net >= received)
   return able.length === 1 ? able[0]![0] : null
 }
 
-/** The part of a rise of wrapped SOL whose lamports were in the account before the transaction. */
-export const wrappedLateIn = (change: Change): bigint => {
-  if (change.kind !== "token_balance" || !WRAPPED_SOL.has(change.mint) || change.after <= change.before) return 0n
-  const { transaction, index } = change
-  const lamports = BigInt(`${transaction.after.lamports[index]}`) - BigInt(`${transaction.before.lamports[index]}`)
-  return positive(riseOf(change) - positive(lamports))
+/** The only wallet that lost enough to have paid that part. Null if there is none, or several. */
+export const senderOf = (change: Change): string | null =>
+  change.kind === "token_balance" && change.paid !== undefined
+    ? change.paid.sender
+    : payerOf(change.transaction, assetOf(change), receivedIn(change))
+
+/** Plain SOL that a transaction left in an account of wrapped SOL. */
+interface UnsyncedPayment {
+  readonly arrived: bigint
+  /** The part that came from other wallets, and that the transaction's own changes do not count. */
+  readonly received: bigint
+  /** What would count too if another receiver, whose owner was not recorded, is also an account of the wallet. */
+  readonly doubtful: bigint
+  readonly sender: string | null
+}
+
+/** A transaction that opens an account has counted all of its surplus as rent. */
+const openingPaymentIn = (transaction: Transaction, index: number, owner: string, rent: bigint): UnsyncedPayment => {
+  const flow = flowsOf(transaction).get(SOL)!.get(owner)!
+  const arrived = positive(surplusAt(transaction.after, index) - (isRent(-flow.direct) ? -flow.direct : rent))
+  const gain = gainOf({ ...flow, rent: positive(flow.rent - arrived) })
+  const received = BigInts.min(arrived, positive(gain - gainOf(flow)))
+  return { arrived, received, doubtful: 0n, sender: payerOf(transaction, SOL, received) }
+}
+
+/** `holding` and `rent` are what a later transaction shows of the account. */
+export const unsyncedPaymentIn = (
+  recorded: Transaction,
+  index: number,
+  holding: Holding,
+  rent: bigint,
+): UnsyncedPayment => {
+  const opened = recorded.before.tokens?.has(index) ? undefined : wrappedAt(recorded.after, index)
+  if (opened !== undefined) return openingPaymentIn(recorded, index, opened.owner, rent)
+  const owned = ({ lamports, tokens }: Balances): Balances => ({
+    lamports,
+    tokens: new Map(tokens).set(index, { ...holding, amount: 0n }),
+  })
+  const isShown = recorded.before.tokens?.has(index) || recorded.after.tokens?.has(index)
+  const transaction = isShown ? recorded : { ...recorded, before: owned(recorded.before), after: owned(recorded.after) }
+  const arrived = unsyncedAt(transaction.before, transaction.after, index)
+  // Owning the account can raise the shares of the wallet's other changes, which were credited without knowing that.
+  const totalIn = (one: Transaction) => BigInts.sumAll(sharesOf(one).values())
+  const asWallet = sharesOf(recorded).get(`native_balance ${index}`) ?? 0n
+  const received = isShown
+    ? (sharesOf(recorded).get(`unsynced ${index}`) ?? 0n)
+    : BigInts.min(arrived, positive(totalIn(transaction) - totalIn(recorded) + asWallet))
+
+  const others = [...flowsOf(transaction).get(SOL)!].filter(([wallet]) => wallet !== holding.owner)
+  const lost = BigInts.sumAll(others.map(([, { net }]) => positive(-net)))
+  const isUnclear = !recorded.after.tokens?.size && others.some(([, { net }]) => net > 0n)
+  const doubtful = isUnclear ? positive(BigInts.min(arrived, lost) - received) : 0n
+  return { arrived, received, doubtful, sender: payerOf(transaction, SOL, received) }
 }

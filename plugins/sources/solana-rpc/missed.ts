@@ -2,24 +2,23 @@ import { Clock, Effect, Schema } from "effect"
 import type { Answers, SourceError } from "../../../core/plugin/index.ts"
 import { failureOf } from "../../shared/blocks/chain.ts"
 import { isTransient } from "../../shared/json-rpc/index.ts"
+import { type BlindSpot, unlisted, unsearched } from "./blind-spots.ts"
 import type { Block, Header } from "./block.ts"
-import { type Asked, BATCH_SLOTS, type Listing } from "./signatures.ts"
-import { advance, type Gap, gapsIn, missedIn, newTrail, Trail, unreadOf } from "./trail.ts"
+import { ownedIn, type Wallets } from "./owned.ts"
+import type { Asked, Listing } from "./signatures.ts"
+import { advance, gapsIn, GRACE_SLOTS, keptAnswer, missedIn, newTrail, STORED_EVERY, Trail, unreadOf } from "./trail.ts"
+import type { Seen, Watched } from "./trail.ts"
 import { BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /*
  * Finds the blocks that an index of signatures left out when their slots were passed. Either it names them later, or a
- * balance jumps between two transactions. Rewards also make a balance jump, so that search is bounded.
+ * balance jumps without a transaction. Rewards also make a balance jump, so that search is bounded.
  */
 
 /** How many slots before a jump are read. */
 const SEARCHED_SLOTS = 512
-/** The index is still asked about an address for so many slots after it last chose the blocks. */
-const GRACE_SLOTS = 1000
-/** The least time between such questions, and between those while the head stands still. */
+/** How often an index is asked that does not choose the blocks, or while the head stands still. */
 const ASKED_EVERY_MS = 2000
-/** Unchanged trails are stored again after so many slots, so that old copies can be pruned. */
-const STORED_EVERY = 500
 
 const KEY = "signatures"
 const Stored = Schema.fromJsonString(Schema.Array(Trail))
@@ -32,30 +31,36 @@ export type Blocks = ReadonlyArray<Block | Header>
 
 /** How the chain is read for the current interests. */
 export interface Reader {
-  /** Those whose signatures may choose the blocks. */
-  readonly addresses: ReadonlyArray<string>
+  readonly wallets: Wallets
+  /** The addresses whose signatures may choose the blocks of a range; null if none may. */
+  readonly watched: (
+    range: Range,
+    earlier: ReadonlyArray<Watched>,
+  ) => Effect.Effect<ReadonlyArray<Watched> | null, SourceError>
   /** `listing` is set if they did. */
   readonly read: (
     range: Range,
-    asked: ReadonlyArray<Asked>,
+    asked: ReadonlyArray<Asked> | null,
   ) => Effect.Effect<{ readonly blocks: Blocks; readonly listing?: Listing }, SourceError>
   readonly wholeBlocks: (range: Range) => Effect.Effect<Blocks, SourceError>
   /** What the index names before a slot; null if it fails. */
   readonly list: (asked: ReadonlyArray<Asked>, next: number) => Effect.Effect<Listing | null, SourceError>
 }
 
-type OnUnsearched = (address: string, gap: Gap) => Effect.Effect<void>
+/** The rest of a read. If it fails, the blocks do not count as found. */
+type Finish<A> = (blocks: Blocks, spots: ReadonlyArray<BlindSpot>) => Effect.Effect<A, SourceError>
 
 const isWhole = (block: Block | Header): block is Block => "changes" in block
 
-/** Adds the missed blocks to `found`, with only the transactions that list one of the addresses. */
+/** Adds the missed blocks to `found`, with only the transactions that list one of the addresses. Returns what is left. */
 const findMissed = Effect.fnUntraced(function* (
   reader: Reader,
   trails: ReadonlyArray<Trail>,
   named: ReadonlySet<number>,
   found: Map<number, Block>,
-  onUnsearched: OnUnsearched,
+  seenOf: (trail: Trail) => ReadonlyArray<Seen>,
 ) {
+  const spots: Array<BlindSpot> = []
   const addresses = new Set<unknown>(trails.map(({ address }) => address))
   const read = Effect.fnUntraced(function* (slot: number) {
     if (found.has(slot)) return
@@ -76,17 +81,19 @@ const findMissed = Effect.fnUntraced(function* (
       }),
     )
   for (const trail of trails) {
-    for (const { from, to } of gapsIn(trail, found.values())) {
-      const isOpen = () => gapsIn(trail, found.values()).some((gap) => gap.from === from)
+    const gaps = () => gapsIn(trail, found.values(), seenOf(trail))
+    for (const { from, to } of gaps()) {
+      const isOpen = () => gaps().some((gap) => gap.from === from)
       let [next, isServed] = [to, true]
       while (next >= from && to - next < SEARCHED_SLOTS && isServed && isOpen()) {
         const slots = Array.from({ length: Math.min(BLOCKS_AT_ONCE, next - from + 1) }, (_, i) => next - i)
         isServed = (yield* Effect.forEach(slots, search, { concurrency: BLOCKS_AT_ONCE })).every(Boolean)
         if (isServed) next -= slots.length
       }
-      if (next >= from && isOpen()) yield* onUnsearched(trail.address, { from, to: next })
+      if (next >= from && isOpen()) spots.push(unsearched(trail, { from, to: next }))
     }
   }
+  return spots
 })
 
 /**
@@ -112,26 +119,27 @@ export const makeReadWithMissed = (answers: Answers) => {
     const state = stateOf(trails)
     const isFresh = slot >= stored.slot && (trails.length === 0 || slot < stored.slot + STORED_EVERY)
     if (state === stored.state && isFresh) return
-    const keptUntil = slot + STORED_EVERY + BATCH_SLOTS
-    yield* answers.put([{ primary: slot, hash: "finalized", key: KEY, value: state, keptUntil }])
+    yield* answers.put([keptAnswer(KEY, slot, state)])
     stored = { slot, state }
   })
 
-  return Effect.fnUntraced(function* (
+  return Effect.fnUntraced(function* <A>(
     range: Range,
     reader: Reader,
-    onUnsearched: OnUnsearched,
-  ): Effect.fn.Return<Blocks, SourceError> {
+    finish: Finish<A>,
+  ): Effect.fn.Return<A, SourceError> {
     const { from, to } = range
     if (ahead.next === from) known = ahead.trails
     const old = (known ??= yield* load(from))
-    const current = reader.addresses.map(
-      (address) => old.find((trail) => trail.address === address) ?? newTrail(address, from),
-    )
+    const watched = yield* reader.watched(range, old)
+    const current = (watched ?? []).map(({ address, owner }): Trail => ({
+      ...(old.find((trail) => trail.address === address) ?? newTrail(address, from)),
+      ...(owner !== undefined && { owner }),
+    }))
     // The addresses of monitors that have gone are dropped, unless whole blocks are read now.
     const before = current.length > 0 ? current : old.filter(({ trusted }) => from <= trusted + GRACE_SLOTS)
-    const { blocks, listing: chosenBy } = from > to ? { blocks: [] } : yield* reader.read(range, current)
-    if (before.length === 0 && stored.state === "[]") return blocks
+    const { blocks, listing: chosenBy } = from > to ? { blocks: [] } : yield* reader.read(range, watched && current)
+    if (before.length === 0 && stored.state === "[]") return yield* finish(blocks, [])
 
     const now = yield* Clock.currentTimeMillis
     const isDue = (from > to || current.length === 0) && before.length > 0 && now >= askedAt + ASKED_EVERY_MS
@@ -146,15 +154,22 @@ export const makeReadWithMissed = (answers: Answers) => {
     }))
     const found = new Map(blocks.filter(isWhole).map((block) => [block.slot, block]))
     const named = new Set(trails.flatMap((trail) => missedIn(trail, listedFor(trail), from)))
-    yield* findMissed(reader, trails, named, found, onUnsearched)
+    const seenOf = ({ address }: Trail) =>
+      watched?.find((one) => one.address === address)?.seen?.filter(({ slot }) => slot <= end) ?? []
+    const spots = yield* findMissed(reader, trails, named, found, seenOf)
+    for (const block of watched === null ? [] : found.values())
+      for (const { account, owner } of ownedIn(reader.wallets, block))
+        if (!trails.some(({ address }) => address === account)) spots.push(unlisted(account, owner))
 
-    const after = trails.map((trail) => advance(trail, listedFor(trail), found.values()))
-    ahead = { next: end + 1, trails: after }
-    if (end >= from) yield* store(end, after)
+    const after = trails.map((trail) => advance(trail, listedFor(trail), found.values(), seenOf(trail).at(-1)))
     // The search for one address also meets blocks that were read for another.
     const unread = new Set(before.flatMap((trail) => unreadOf(trail, found.values())))
     const isNew = ({ slot }: Block) => named.has(slot) || unread.has(slot)
     const all = new Map([...blocks, ...found.values().filter(isNew)].map((block) => [block.slot, block]))
-    return [...all.values()].toSorted((a, b) => a.slot - b.slot)
+    const inOrder = [...all.values()].toSorted((a, b) => a.slot - b.slot)
+    const result = yield* finish(inOrder, spots)
+    ahead = { next: end + 1, trails: after }
+    if (end >= from) yield* store(end, after)
+    return result
   })
 }

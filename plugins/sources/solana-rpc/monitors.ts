@@ -82,6 +82,8 @@ type Included<Options> = Including<
     { readonly sender: string | null; readonly transaction: { readonly changes: ReadonlyArray<OtherChange> } }
   >
 
+type PaidIn<Options> = Including<Options, "changes", { readonly paid_in: Transaction | null }>
+
 type OptionsOf<Kind> = MonitorOptions<Extract<typeof Selector.Encoded, { readonly kind: Kind }>>
 
 const typing = { selector: Selector, describe: describeSelector }
@@ -94,7 +96,8 @@ export const solanaNativeBalance = <const Options extends object>(
 /** A monitor of changes of token balances. */
 export const solanaTokenBalance = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"token_balance">>,
-): MonitorOf<Options, SolanaTokenBalance & Included<Options>> => typedMonitor(typing, "token_balance", options)
+): MonitorOf<Options, SolanaTokenBalance & Included<Options> & PaidIn<Options>> =>
+  typedMonitor(typing, "token_balance", options)
 
 /** A monitor that compares a balance with its highest in a window of time. */
 export const solanaFunds = <const Options extends object>(

@@ -1,9 +1,8 @@
 import type { JsonObject, MonitorDraft, Preset } from "../../../core/plugin/index.ts"
 import { draftsFrom, type Values } from "../../shared/preset-values.ts"
 import { shortAddress } from "../../shared/worded-values.ts"
-import { associatedAccount, TOKEN_PROGRAMS } from "./associated.ts"
 import { fundsLeaving } from "./funds/preset.ts"
-import { NATIVE_MINT, WRAPPED_SOL } from "./funds/tokens.ts"
+import { WRAPPED_SOL } from "./funds/tokens.ts"
 import { type Facts, idPart, type Inspected, unlessMint } from "./inspect.ts"
 import { DEPOSIT_MESSAGE } from "./warnings.ts"
 
@@ -54,13 +53,6 @@ const deposit = (id: string, title: string, selector: JsonObject, comment: strin
     predicate: "Credit received, not value: it leaves out own funds, returned rent and accounts that change hands.",
   },
 })
-
-/** It names the accounts, so that the network need not read every block. */
-const wrappedSolOf = ({ address: owner, facts }: Inspected): JsonObject => {
-  const held = facts.holdings.all.flatMap(({ mint, accounts }) => (WRAPPED_SOL.has(mint) ? accounts : []))
-  const account = [...new Set([associatedAccount(owner, NATIVE_MINT, TOKEN_PROGRAMS[0]!), ...held])]
-  return { kind: "token_balance", owner, account, mint: [...WRAPPED_SOL] }
-}
 
 const SMALLEST_UNIT = "min_value is in the smallest unit."
 
@@ -115,7 +107,7 @@ const deposits: Preset<Facts> = {
       const once = "Wrapped SOL is a deposit when it arrives as a token, not when it is unwrapped."
       const coin = deposit(`${id}-coin`, `Deposit to ${name}`, selector, once)
       if (values.text("amount") !== undefined) {
-        const wrapped = { ...wrappedSolOf(subject), ...least }
+        const wrapped = { kind: "token_balance", owner: subject.address, mint: [...WRAPPED_SOL], ...least }
         return [coin, deposit(`${id}-wrapped`, `Deposit of wrapped SOL to ${name}`, wrapped, SMALLEST_UNIT)]
       }
       const anyone = "Anyone can make a token. Before you credit deposits, list your tokens and wrapped SOL under mint."

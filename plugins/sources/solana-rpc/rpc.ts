@@ -17,7 +17,7 @@ const NO_BLOCK = [-32004, -32007, -32009, -32014]
 /** Pruned, behind, without history, and behind again. */
 const OUT_OF_REACH = [-32001, -32005, -32011, -32016]
 const NOT_YET = new Set([-32004, -32014, -32016])
-const ARCHIVE_UNREACHABLE = -32019
+export const ARCHIVE_UNREACHABLE = -32019
 
 /** QuickNode's codes for a range that the plan does not allow. */
 const RANGE_LIMITED = new Set<number | null>([-32614, -32615])

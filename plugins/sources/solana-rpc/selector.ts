@@ -62,10 +62,30 @@ export const Selector = Schema.Union([
 export type Selector = typeof Selector.Type
 export type ChangeSelector = Exclude<Selector, FundsSelector>
 
-/** The addresses of which each selected transaction lists one; none if the selector does not tell. */
+/** Whether it looks for payments to certain wallets or token accounts, as those of the preset `deposits` do. */
+export const isOfTokenDeposits = (selector: Selector): boolean =>
+  selector.kind === "token_balance" &&
+  selector.direction === "in" &&
+  selector.include?.includes("changes") === true &&
+  (selector.owner ?? selector.account) !== undefined
+
+/** The mints that it names itself. */
+export const mintsOf = (selector: Selector): ReadonlyArray<string> =>
+  selector.kind === "native_balance" ? [] : writtenAddresses(selector.mint)
+
+/** The wallets whose accounts for those mints are looked up, so that signatures can choose the blocks. */
+export const walletsOf = (selector: Selector): ReadonlyArray<string> => {
+  if (selector.kind !== "token_balance" || selector.account !== undefined) return []
+  return isOfTokenDeposits(selector) && mintsOf(selector).length > 0 ? writtenAddresses(selector.owner) : []
+}
+
+/** Each selected transaction lists one of these, or an account of `walletsOf`. None if the selector does not tell. */
 export const listedBy = (selector: Selector): ReadonlyArray<string> => {
   if (selector.kind === "native_balance") return writtenAddresses(selector.address)
-  return [...(selector.kind === "funds" ? writtenAddresses(selector.owner) : []), ...writtenAddresses(selector.account)]
+  return [
+    ...(selector.kind === "funds" ? writtenAddresses(selector.owner) : walletsOf(selector)),
+    ...writtenAddresses(selector.account),
+  ]
 }
 
 /** Each is also the name of the field that it tests. */
@@ -167,6 +187,7 @@ const withIncluded = ({ kind, include = [] }: ChangeSelector): RecordType => ({
   fields: {
     ...FIELDS[kind].fields,
     ...(include.includes("changes") && { sender: { kind: "address", optional: true } }),
+    ...(include.includes("changes") && kind === "token_balance" && { paid_in: { ...TRANSACTION, optional: true } }),
     transaction: {
       kind: "record",
       fields: {

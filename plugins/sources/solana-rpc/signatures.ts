@@ -36,6 +36,16 @@ const getPage = (client: RpcClient, address: string, options: object) =>
     }),
   )
 
+/** The slots of an address's last successful transactions before one of them, newest first. */
+export const listSlotsBefore = (
+  client: RpcClient,
+  address: string,
+  before: string,
+): Effect.Effect<ReadonlyArray<number>, RpcFailure> =>
+  Effect.map(getPage(client, address, { limit: PAGE, before }), (page) =>
+    page.flatMap(({ slot, hasFailed }) => (hasFailed ? [] : [slot])),
+  )
+
 /** The transactions of an address up to the slot `to`. Null if the pages do not even reach back to `from`. */
 const listOne = Effect.fnUntraced(function* (client: RpcClient, { address, open }: Asked, from: number, to: number) {
   const listed = new Map<string, Listed>()

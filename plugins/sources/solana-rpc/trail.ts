@@ -1,18 +1,44 @@
 import { Schema } from "effect"
-import type { Balances, Block } from "./block.ts"
-import { type Listed, SHORT_PAGE } from "./signatures.ts"
+import type { StoredAnswer } from "../../../core/plugin/index.ts"
+import { type Balances, type Block, transactionsOf } from "./block.ts"
+import { BATCH_SLOTS, type Listed, SHORT_PAGE } from "./signatures.ts"
 
 /* What is known of an address that is read by signatures, to tell later what the index left out. Its size is bounded. */
 
 /** So many of the newest signatures are compared again. They leave room for new ones in a poll's page. */
 const COMPARED = SHORT_PAGE / 2
 const MAX_READ = 200
+/** The index is still asked about an address for so many slots after it last chose the blocks. */
+export const GRACE_SLOTS = 1000
+/** What has not changed is stored again after so many slots, so that old copies can be pruned. */
+export const STORED_EVERY = 500
 
-const Held = Schema.Struct({ lamports: Schema.String, tokens: Schema.NullOr(Schema.String) })
+export const keptAnswer = (key: string, slot: number, value: string): StoredAnswer => {
+  return { primary: slot, hash: "finalized", key, value, keptUntil: slot + STORED_EVERY + BATCH_SLOTS }
+}
+
+/** What a list of a wallet's accounts says that one of them held after a slot. */
+export interface Seen {
+  readonly slot: number
+  readonly tokens: string
+  /** The list before it lacked the account. */
+  readonly isNew: boolean
+}
+
+/** An address whose signatures choose blocks. The other keys are set for a token account that was looked up. */
+export interface Watched {
+  readonly address: string
+  readonly owner?: string
+  readonly seen?: ReadonlyArray<Seen>
+}
+
+/** Null is unknown. */
+const Held = Schema.Struct({ lamports: Schema.NullOr(Schema.String), tokens: Schema.NullOr(Schema.String) })
 type Held = typeof Held.Type
 
 export const Trail = Schema.Struct({
   address: Schema.String,
+  owner: Schema.optionalKey(Schema.String),
   /** The first slot for which the index may still name more. */
   open: Schema.Int,
   /** The slots since then that list the address and were read, in order. */
@@ -21,7 +47,7 @@ export const Trail = Schema.Struct({
   trusted: Schema.Int,
   /** The slot of the last failed transaction that the index named. */
   failed: Schema.Int,
-  /** After the last transaction that was read. */
+  /** After the last transaction that was read, or as it was seen if no transaction explains that. */
   last: Schema.NullOr(Schema.Struct({ slot: Schema.Int, after: Held })),
 })
 export type Trail = typeof Trail.Type
@@ -32,19 +58,19 @@ export const newTrail = (address: string, from: number): Trail => {
 
 const heldIn = ({ lamports, tokens }: Balances, index: number): Held => ({
   lamports: String(lamports[index]),
-  tokens: tokens === null ? null : String(tokens.get(index)?.amount ?? 0n),
+  // A transaction that lists no token program has no token balances.
+  tokens: tokens?.size ? String(tokens.get(index)?.amount ?? 0n) : null,
 })
 
 /** What an address held before and after each of the blocks that list it, in order. */
 const visitsOf = (address: string, blocks: Iterable<Block>) =>
   [...blocks]
-    .flatMap(({ slot, changes }) => {
-      const all = new Set(changes.map(({ transaction }) => transaction))
-      const own = [...all].filter(({ keys }) => keys.includes(address))
+    .flatMap((block) => {
+      const own = transactionsOf(block).filter(({ keys }) => keys.includes(address))
       if (own.length === 0) return []
       const [first, last] = [own[0]!, own.at(-1)!]
       const before = heldIn(first.before, first.keys.indexOf(address))
-      return [{ slot, before, after: heldIn(last.after, last.keys.indexOf(address)) }]
+      return [{ slot: block.slot, before, after: heldIn(last.after, last.keys.indexOf(address)) }]
     })
     .toSorted((a, b) => a.slot - b.slot)
 
@@ -54,18 +80,26 @@ export interface Gap {
   readonly to: number
 }
 
-export const gapsIn = ({ address, last, failed, trusted }: Trail, blocks: Iterable<Block>): ReadonlyArray<Gap> => {
+const agree = (a: string | null, b: string | null) => a === null || b === null || a === b
+
+/** @param seen oldest first, and not after the slots that were read */
+export const gapsIn = (trail: Trail, blocks: Iterable<Block>, seen: ReadonlyArray<Seen>): ReadonlyArray<Gap> => {
+  const { address, open, last, failed, trusted } = trail
   const visits = visitsOf(address, blocks).filter(({ slot }) => slot > (last?.slot ?? -1))
-  return visits.flatMap(({ slot, before }, i) => {
+  const gaps = visits.flatMap(({ slot, before }, i) => {
     const previous = visits[i - 1] ?? last
     if (previous === null) return []
     const { lamports, tokens } = previous.after
     // Failed transactions are not read, but cost fees.
-    const isFee = failed >= previous.slot && BigInt(before.lamports) < BigInt(lamports)
-    const hasSameTokens = tokens === null || before.tokens === null || tokens === before.tokens
-    const gap = { from: previous.slot + 1, to: Math.min(slot - 1, trusted) }
-    return ((isFee || lamports === before.lamports) && hasSameTokens) || gap.from > gap.to ? [] : [gap]
+    const isFee = failed >= previous.slot && BigInt(before.lamports ?? 0) < BigInt(lamports ?? 0)
+    const isSame = (isFee || agree(lamports, before.lamports)) && agree(tokens, before.tokens)
+    return isSame ? [] : [{ from: previous.slot + 1, to: slot - 1 }]
   })
+  const [newest, now] = [visits.at(-1) ?? last, seen.at(-1)]
+  const expected = newest === null && seen.some(({ isNew }) => isNew) ? "0" : (newest?.after.tokens ?? null)
+  if (now !== undefined && !agree(expected, now.tokens))
+    gaps.push({ from: newest === null ? open : newest.slot + 1, to: now.slot })
+  return gaps.map(({ from, to }) => ({ from, to: Math.min(to, trusted) })).filter(({ from, to }) => from <= to)
 }
 
 /** The slots before `from` that the index names only now. */
@@ -77,12 +111,19 @@ export const unreadOf = ({ address, last, open }: Trail, blocks: Iterable<Block>
   visitsOf(address, blocks).flatMap(({ slot }) => (slot > (last?.slot ?? open - 1) ? [slot] : []))
 
 /** @param listed newest first; all of their slots must have been read */
-export const advance = (trail: Trail, listed: ReadonlyArray<Listed>, blocks: Iterable<Block>): Trail => {
+export const advance = (
+  trail: Trail,
+  listed: ReadonlyArray<Listed>,
+  blocks: Iterable<Block>,
+  now: Seen | undefined,
+): Trail => {
   const visits = visitsOf(trail.address, blocks)
   const slots = [...visits, ...listed.filter(({ hasFailed }) => !hasFailed)].map(({ slot }) => slot)
   const read = [...new Set([...trail.read, ...slots])].toSorted((a, b) => a - b)
   const open = Math.max(trail.open, (listed[COMPARED]?.slot ?? -1) + 1, read.at(-MAX_READ) ?? 0)
   const newest = visits.findLast(({ slot }) => slot > (trail.last?.slot ?? -1))
-  const last = newest === undefined ? trail.last : { slot: newest.slot, after: newest.after }
+  let last = newest === undefined ? trail.last : { slot: newest.slot, after: newest.after }
+  if (now !== undefined && now.slot >= (last?.slot ?? open - 1) && now.tokens !== last?.after.tokens)
+    last = { slot: now.slot, after: { lamports: null, tokens: now.tokens } }
   return { ...trail, open, read: read.filter((slot) => slot >= open), last }
 }

@@ -31,6 +31,7 @@ type Event = {
       readonly kind: "token_balance"
       readonly owner: string
       readonly owner_changed?: boolean
+      readonly paid_in?: { readonly hash: string } | null
       readonly account: string
       readonly associated: boolean
       readonly mint: string
@@ -49,6 +50,7 @@ const isPartlyPaid = ({ value, received = value }: Event): boolean => received !
 const causeOf = (event: Event): string => {
   if (event.kind === "token_balance" && event.owner_changed)
     return `, ${event.received === "0" ? "because" : "and"} the token account changed its owner`
+  if (event.kind === "token_balance" && event.paid_in) return ", sent earlier as plain SOL"
   if (isPartlyPaid(event)) return ", besides funds of its own"
   return event.direction === "in" && event.received === "0" ? ", which is no gain from others" : ""
 }

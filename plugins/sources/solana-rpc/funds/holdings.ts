@@ -51,15 +51,20 @@ export const readTokenAccount = (account: unknown) => {
   }
 }
 
-const getAccounts = (client: RpcClient, owner: string, programId: string) =>
-  client.getWith({ method: "getTokenAccountsByOwner", params: [owner, { programId }, PARSED] }, (answer) =>
-    readList(readObject(answer, "the answer")["value"], "the token accounts").flatMap((item) => {
+/** A wallet's accounts in one token program, as they were after `slot`. */
+export const getAccounts = (client: RpcClient, owner: string, programId: string, minContextSlot?: number) => {
+  const params = [owner, { programId }, { ...PARSED, minContextSlot }]
+  return client.getWith({ method: "getTokenAccountsByOwner", params }, (answer) => {
+    const { context, value } = readObject(answer, "the answer")
+    const accounts = readList(value, "the token accounts").flatMap((item) => {
       const { pubkey, account } = readObject(item, "a token account")
       // A node cannot parse an account whose mint was closed.
       if (!Predicate.hasProperty(readObject(account, "the account")["data"], "parsed")) return []
       return [{ ...readTokenAccount(account), address: readAddress(pubkey, "a token account"), programId }]
-    }),
-  )
+    })
+    return { slot: readCount(readObject(context, "the context")["slot"], "a slot"), accounts }
+  })
+}
 
 /** The maker of such a token can take it out of any account, and so set off an alarm at will. */
 const hasPermanentDelegate = (client: RpcClient, mint: string) =>
@@ -95,7 +100,9 @@ export const findHoldings = Effect.fnUntraced(function* (nodes: Nodes, owner: st
     const blindSpot = `Its tokens could not be listed (${listed.failure.reason}). Name their mints under tokens.`
     return { all: [], watched: [], blindSpots: [blindSpot] }
   }
-  const fullestFirst = listed.success.flat().toSorted((a, b) => BigInts.Order(b.amount, a.amount))
+  const fullestFirst = listed.success
+    .flatMap(({ accounts }) => accounts)
+    .toSorted((a, b) => BigInts.Order(b.amount, a.amount))
   const all = Array.from(Map.groupBy(fullestFirst, ({ mint }) => mint).values(), (accounts) => ({
     ...accounts[0]!,
     amount: BigInts.sumAll(accounts.map(({ amount }) => amount)),

@@ -1,32 +1,86 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as token from "@solana-program/token"
 import type { Address, Instruction } from "@solana/kit"
-import { Effect } from "effect"
+import { Effect, Stream } from "effect"
+import type { Match } from "../../../../core/index.ts"
+import { databaseFile } from "../../../support/runtime.ts"
 import { choices, seed } from "../../../support/seed.ts"
 import { addressOf, type Mint, signer, SOL, transferSol, transferTokens } from "../../../support/solana-ledger.ts"
-import { close, handOver, open, start, wrap } from "./wallets.ts"
+import { NodeError, type SolanaNode } from "../../../support/solana-node.ts"
+import { close, handOver, open, start, sync, wrap } from "./wallets.ts"
 import { alice, bob, carol } from "./watch.ts"
 
 const WALLETS = [alice, bob, carol]
 
+/** The node's index leaves out the transactions whose signatures are added to the result. */
+const hiddenIn = (node: SolanaNode): Set<string> => {
+  const hidden = new Set<string>()
+  node.alter = ({ method }, result) =>
+    method === "getSignaturesForAddress" ? result.filter(({ signature }: any) => !hidden.has(signature)) : result
+  return hidden
+}
+
 describe("a side account", () => {
   const side = addressOf("side")
 
-  it.live("of wrapped SOL that the preset does not name is reported when it is unwrapped", () =>
+  it.live("is found although it was closed after the slots that are read", () =>
     Effect.gen(function* () {
-      const { ledger, sol, a, generate, run } = yield* start
+      const { ledger, node, sol, generate, run } = yield* start
       const monitors = yield* generate(alice, { amount: "1" })
-      ledger.send(ledger.openAccount(side, alice, sol))
-      for (const account of [side, a.wrapped]) {
-        ledger.mine()
-        ledger.send(wrap(bob, account, 2n * SOL))
-        ledger.mine()
-        ledger.send([close(account, alice)])
+      ledger.send([...ledger.openAccount(side, alice, sol), ...wrap(bob, side, 2n * SOL)])
+      const [paid, quiet] = [ledger.mine(), ledger.mine()]
+      ledger.send([close(side, alice)])
+      const watched = yield* run(monitors)
+      assert.deepStrictEqual(watched.sol(), [2])
+      const backtest = watched.resources.backtest(Object.values(monitors)[1]!, { from: paid, to: quiet })
+      assert.deepInclude((yield* Stream.runCollect(backtest)).at(-1), { matches: 1 })
+      assert.notInclude(node.slotsRead, quiet)
+    }),
+  )
+
+  it.live.each(["too many", "not listed"])("is found in whole blocks if the accounts are %s", (cause) =>
+    Effect.gen(function* () {
+      const { ledger, node, sol, generate, run } = yield* start
+      const monitors = yield* generate(alice, { amount: "1" })
+      node.alter = ({ method }, result) => {
+        if (cause === "not listed" && method === "getTokenAccountsByOwner") throw new NodeError(-32601)
+        return result
       }
-      const [coin, wrapped] = yield* (yield* run(monitors)).resources.monitors
-      assert.isNull(coin!.warning)
-      assert.include(wrapped!.warning ?? "", side)
-      assert.notInclude(wrapped!.warning, a.wrapped)
+      for (let i = 0; i < 40; i++) ledger.send(ledger.openAccount(addressOf(`spam ${i}`), alice, sol))
+      ledger.send([...ledger.openAccount(side, alice, sol), ...wrap(bob, side, 2n * SOL)])
+      assert.deepStrictEqual((yield* run(monitors)).sol(), [2])
+      assert.isFalse(node.calls.some(({ params }) => params[0] === side))
+    }),
+  )
+
+  it.live("shows by its balance a last payment that the index never names, also after a restart", () =>
+    Effect.gen(function* () {
+      const { ledger, node, sol, a, generate, run } = yield* start
+      const [monitors, path, hidden] = [yield* generate(alice, { amount: "1" }), yield* databaseFile, hiddenIn(node)]
+      yield* Effect.scoped(run(monitors, {}, path))
+      hidden.add(ledger.send(wrap(bob, a.wrapped, SOL)))
+      ledger.mine()
+      const watched = yield* run(monitors, {}, path)
+      hidden.add(ledger.send([...ledger.openAccount(side, alice, sol), ...wrap(bob, side, 2n * SOL)]))
+      yield* watched.reached(ledger.mine())
+      assert.deepStrictEqual(watched.sol(), [1, 2])
+      hidden.clear()
+      yield* watched.reached(ledger.mine())
+      assert.deepStrictEqual(watched.sol(), [1, 2])
+    }),
+  )
+
+  it.live("gives a warning if it was never listed, and the index names its end too late", () =>
+    Effect.gen(function* () {
+      const { ledger, node, sol, generate, run } = yield* start
+      const [monitors, hidden] = [yield* generate(alice, { amount: "1" }), hiddenIn(node)]
+      ledger.send([...ledger.openAccount(side, alice, sol), ...wrap(bob, side, 2n * SOL)])
+      ledger.mine()
+      hidden.add(ledger.send([close(side, alice)]))
+      const { resources, reached } = yield* run(monitors)
+      hidden.clear()
+      yield* reached(ledger.mine())
+      assert.include((yield* resources.monitors)[1]!.warning ?? "", side)
     }),
   )
 
@@ -52,17 +106,67 @@ describe("a side account", () => {
   )
 })
 
-it.live("plain SOL that is sent to a token account is reported when a later transaction wraps it", () =>
-  Effect.gen(function* () {
-    const { ledger, a, c, generate, run } = yield* start
-    const monitors = { ...(yield* generate(alice)), ...(yield* generate(carol)) }
-    ledger.send(wrap(bob, c.wrapped, SOL))
-    for (const step of wrap(bob, a.wrapped, 2n * SOL)) ledger.send([step])
-    const warnings = (yield* (yield* run(monitors)).resources.monitors).flatMap(({ warning }) => warning ?? [])
-    assert.lengthOf(warnings, 1)
-    assert.include(warnings[0], `2000000000 lamports that had reached ${a.wrapped}`)
-  }),
-)
+describe("plain SOL that is sent to an account of wrapped SOL", () => {
+  it.live.each([{}, { amount: "1" }])("is credited once, unless it is the wallet's own, with %j", (values) =>
+    Effect.gen(function* () {
+      const { ledger, node, sol, a, b, generate, run } = yield* start
+      const [monitors, hidden] = [yield* generate(alice, values), hiddenIn(node)]
+      const send = (...instructions: Array<Instruction>) => [ledger.send(instructions), ledger.mine()] as const
+      const pay = (from: Address, amount: bigint) => transferSol(from, a.wrapped, amount * SOL)
+      const rent = ledger.balanceOf(a.wrapped)
+      const [paid] = send(pay(bob, 1n))
+      send(pay(alice, 20n))
+      hidden.add(send(pay(carol, 2n))[0])
+      const [synced] = send(sync(a.wrapped))
+      send(pay(bob, 3n))
+      send(sync(a.wrapped), transferTokens(sol, a.wrapped, alice, b.wrapped, 26n * SOL))
+      send(pay(bob, 4n))
+      send(close(a.wrapped, alice))
+      send(open(a.wrapped, alice, sol, alice), pay(bob, 5n))
+      send(handOver(a.wrapped, alice, carol))
+      send(pay(bob, 30n))
+      send(handOver(a.wrapped, carol, alice))
+      send(close(a.wrapped, alice))
+      send(transferSol(bob, a.wrapped, 6n * SOL + rent))
+      send(open(a.wrapped, alice, sol, alice))
+      send(close(a.wrapped, alice))
+      send(open(a.wrapped, alice, sol, bob), pay(bob, 7n))
+      send(sync(a.wrapped))
+      const { texts, events } = yield* run(monitors)
+      assert.deepStrictEqual(
+        yield* texts,
+        [1, 2, 3, 4, 5, 6, 7].map(
+          (n) =>
+            `Deposit: Alice received ${n} wrapped SOL from ${n === 2 ? "Carol" : "Bob"}, sent earlier as plain SOL`,
+        ),
+      )
+      assert.deepStrictEqual([events[0].paid_in.hash, events[0].transaction.hash], [paid, synced])
+      const plain = yield* run({ ...monitors, plain: { kind: "token_balance", owner: alice, direction: "in" } })
+      assert.deepStrictEqual(
+        plain.eventsOf("plain").map(({ value }) => value / 1e9),
+        [23, 6, 7],
+      )
+    }),
+  )
+
+  it.live("gives a warning that survives a restart if the node has pruned the payment", () =>
+    Effect.gen(function* () {
+      const { ledger, node, a, generate, run } = yield* start
+      const [monitors, path] = [yield* generate(alice), yield* databaseFile]
+      ledger.send([transferSol(bob, a.wrapped, 2n * SOL)])
+      yield* Effect.scoped(run(monitors, {}, path))
+      node.first = ledger.mine()
+      ledger.send([sync(a.wrapped)])
+      const check = Effect.gen(function* () {
+        const { resources, matches } = yield* run(monitors, {}, path)
+        const [coin, tokens] = yield* resources.monitors
+        assert.deepStrictEqual([matches, coin!.warning], [[], null])
+        assert.include(tokens!.warning ?? "", `2000000000 lamports reached ${a.wrapped}`)
+      })
+      for (let i = 0; i < 2; i++) yield* Effect.scoped(check)
+    }),
+  )
+})
 
 describe("deposits in a random history", () => {
   it.live(`are each transaction's net gain from others, in both ways of reading (seed ${seed})`, () =>
@@ -74,7 +178,11 @@ describe("deposits in a random history", () => {
       const [ofWallets, ofFew] = [{}, {}]
       for (const own of [a, b, c]) {
         Object.assign(ofWallets, yield* generate(own.owner))
-        Object.assign(ofFew, yield* generate(own.owner, { amount: "0.000000001" }), yield* generate(own.usd))
+        Object.assign(
+          ofFew,
+          yield* generate(own.owner, { amount: "0.000000001" }),
+          yield* generate(own.owner, { token: usd.address }),
+        )
       }
       const standard = [a, b, c].flatMap(({ owner, ...own }) => [
         { owner, account: own.usd, mint: usd },
@@ -107,52 +215,65 @@ describe("deposits in a random history", () => {
         if (mint === sol && random.chance(0.6)) {
           const amount = upTo(SOL)
           note(someone, owner, sol, amount)
-          return wrap(someone, account, amount)
+          return random.chance(0.5) ? wrap(someone, account, amount) : [transferSol(someone, account, amount)]
         }
+        if (mint === sol && random.chance(0.3)) return [sync(account)]
         const to = pick(accounts.filter((one) => one.mint === mint && ledger.tokensIn(one.account))).account
         const amount = pick([held.amount, upTo(held.amount)])
         note(owner, ledger.tokensIn(to)!.owner, mint, amount)
         return [transferTokens(mint, account, owner, to, amount)]
       }
 
-      const [expected, expectedOfFew] = [new Map<string, bigint>(), new Map<string, bigint>()]
-      /** Where a wallet gains and an account is used that the few monitors do not name, they may see only a part. */
-      const partial = new Set<string>()
-      const quiet = [ledger.mine(), ledger.mine(), ledger.mine()][1]
-      for (let i = 0; i < 200; i++) {
+      const expected = new Map<string, bigint>()
+      /** Empty blocks, which signatures do not choose. */
+      const quiet: Array<number> = []
+      const step = () => {
         payments = []
         const fails = random.chance(0.05)
         const instructions = [...useAccount(), ...(random.chance(0.4) ? paySol() : [])]
         const hash = ledger.send([...instructions, ...(fails ? [transferSol(bob, alice, SOL * SOL)] : [])], { fails })
-        const listed = new Set(instructions.flatMap((one) => one.accounts!.map(({ address }) => address)))
         for (const wallet of fails ? [] : WALLETS)
           for (const mint of [usd, sol]) {
             const total = (side: "from" | "to") =>
               payments.reduce((sum, one) => (one[side] === wallet && one.mint === mint ? sum + one.amount : sum), 0n)
             const [key, gain] = [`${hash} ${wallet} ${mint.address}`, total("to") - total("from")]
-            if (gain <= 0n) continue
-            expected.set(key, gain)
-            const unnamed = accounts.filter((one) => one.mint === mint && one.owner !== wallet)
-            if (unnamed.some(({ account }) => listed.has(account) && ledger.tokensIn(account)?.owner === wallet))
-              partial.add(key)
-            else expectedOfFew.set(key, gain)
+            if (gain > 0n) expected.set(key, gain)
           }
-        if (random.chance(0.2)) ledger.mine()
+        if (random.chance(0.5)) quiet.push([ledger.mine(), ledger.mine()][1]!)
         if (random.chance(0.05)) ledger.skip(2)
       }
 
+      // One network follows the history, and is down for half of it.
+      const path = yield* databaseFile
+      const followed: Array<Match> = []
+      const follow = Effect.gen(function* () {
+        for (let i = 0; i < 40; i++) step()
+        const { matches, reached } = yield* run(ofFew, {}, path)
+        for (let i = 1; i <= 40; i++) {
+          step()
+          if (i % 10 === 0) yield* reached(ledger.mine())
+        }
+        followed.push(...matches)
+      })
+      for (let i = 0; i < 3; i++) yield* Effect.scoped(follow)
+      for (const { account, mint } of accounts)
+        if (mint === sol && ledger.tokensIn(account)) ledger.send([sync(account)])
+      followed.push(...(yield* Effect.scoped(run(ofFew, {}, path))).matches)
+
       const credited = ({ events }: { readonly events: ReadonlyArray<any> }) => {
         const sums = new Map<string, bigint>()
-        for (const { transaction, owner, address, mint = sol.address, received } of events) {
-          const key = `${transaction.hash} ${owner ?? address} ${mint}`
+        for (const { transaction, paid_in, owner, address, mint = sol.address, received } of events) {
+          const key = `${(paid_in ?? transaction).hash} ${owner ?? address} ${mint}`
           sums.set(key, (sums.get(key) ?? 0n) + BigInt(received))
         }
         return sums
       }
       const bySignatures = yield* run(ofFew)
-      assert.notInclude(node.slotsRead, quiet)
-      assert.isAbove(expectedOfFew.size, 30)
-      assert.deepStrictEqual(new Map([...credited(bySignatures)].filter(([key]) => !partial.has(key))), expectedOfFew)
+      assert.isEmpty(node.slotsRead.filter((slot) => quiet.includes(slot)))
+      assert.isAbove(expected.size, 60)
+      assert.isTrue(bySignatures.events.some(({ paid_in }) => paid_in))
+      assert.deepStrictEqual(credited(bySignatures), expected)
+      assert.deepStrictEqual(followed, bySignatures.matches)
       assert.deepStrictEqual((yield* run(ofFew, { whole_blocks: true })).matches, bySignatures.matches)
       assert.deepStrictEqual(credited(yield* run(ofWallets)), expected)
     }),

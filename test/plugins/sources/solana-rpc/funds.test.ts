@@ -115,8 +115,9 @@ describe("funds-leaving on Solana", () => {
       const [monitors, wary] = [yield* generate(alice, { trusted: [cold] }), yield* generate(alice)]
       const [wrapped, second] = [addressOf("wrapped"), addressOf("second")]
       const sol = ledger.createMint("So11111111111111111111111111111111111111112", 9)
-      after(1, ...ledger.openAccount(wrapped, alice, sol), ...ledger.openAccount(second, alice, usdc))
-      after(1, transferSol(alice, wrapped, 90n * SOL))
+      after(1, ...ledger.openAccount(wrapped, alice, sol))
+      // Only a transaction that lists a token program shows whose account gets the SOL.
+      after(1, transferSol(alice, wrapped, 90n * SOL), ...ledger.openAccount(second, alice, usdc))
       after(1, token.getSyncNativeInstruction({ account: wrapped }))
       for (let i = 0; i < 2; i++) after(HOURS + 1, pay(accounts.thief, 150n))
       after(2 * HOURS, pay(accounts.cold, 600n))

@@ -18,9 +18,11 @@ const network = { names: { [alice]: "Alice", [bob]: "Bob", [carol]: "Carol", [ad
 export const open = (ata: Address, owner: Address, mint: Mint, payer: Address) =>
   token.getCreateAssociatedTokenIdempotentInstruction({ payer: signer(payer), ata, owner, mint: mint.address })
 
+export const sync = (account: Address) => token.getSyncNativeInstruction({ account })
+
 export const wrap = (from: Address, account: Address, amount: bigint) => [
   transferSol(from, account, amount),
-  token.getSyncNativeInstruction({ account }),
+  sync(account),
 ]
 
 export const close = (account: Address, owner: Address, destination = owner) =>
@@ -53,9 +55,9 @@ export const start = Effect.gen(function* () {
     const monitors = yield* resources.generateMonitors(yield* resources.inspectAddress("sol", address), preset, values)
     return Object.fromEntries(monitors.map(({ definition }) => [definition.id, { ...definition, sinks: ["out"] }]))
   })
-  const run = Effect.fnUntraced(function* (monitors: object, config: object = {}) {
+  const run = Effect.fnUntraced(function* (monitors: object, config: object = {}, path = ":memory:") {
     const slot = ledger.mine()
-    const watched = yield* watch({ ...node.config, start: first, ...config }, monitors, { network })
+    const watched = yield* watch({ ...node.config, start: first, ...config }, monitors, { network, path })
     yield* watched.reached(slot)
     const texts = Effect.forEach(watched.matches, (one) => Effect.map(watched.resources.message(one), (m) => m.text))
     return { ...watched, texts, events: watched.matches.map(({ event }): any => event) }
