@@ -172,8 +172,10 @@ export class World {
     return followsChange || (this.providers?.mayBeLate(hash, index) ?? false)
   }
 
-  wasDeferred({ monitor, hash }: Member): boolean {
-    return this.rules?.deferred.has(`${monitor} ${hash}`) ?? false
+  wasDeferred({ monitor, block, hash }: Member): boolean {
+    return (
+      this.rules?.deferred.has(`${monitor} ${hash}`) === true || this.rules?.held.has(`${monitor} ${block}`) === true
+    )
   }
 
   /** Whether a log may never be found. */

@@ -17,11 +17,15 @@ export const judgesOf = (
 ) => {
   if (deferral === undefined || selector === undefined) return { monitors: interests.peek(version), effectiveFrom }
   const { current } = interests
-  const fits = isDeepStrictEqual(current.interests.find(({ id }) => id === deferral.interest)?.selector, selector)
+  const monitors = interests.peek(current.version)
+  const interest = current.interests.find(({ id }) => id === deferral.interest)
+  // An edited absence needs all hits, but only those that could match before the edit have waited.
+  if (interest?.mustBeOnTime === true) return { monitors, effectiveFrom }
+  const fits = isDeepStrictEqual(interest?.selector, selector)
   // An edit moves `effectiveFrom` past the events that still wait.
   const from = fits ? startOf(deferral.next ?? deferral.from) : null
   return {
-    monitors: interests.peek(current.version),
+    monitors,
     effectiveFrom: (monitor: CompiledMonitor) => (monitor.id === deferral.interest ? from : effectiveFrom(monitor)),
   }
 }

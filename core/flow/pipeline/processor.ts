@@ -256,15 +256,15 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     return commit(progress, [])
   })
 
-  const remindLate = Effect.fnUntraced(function* (
+  const runLateTimers = Effect.fnUntraced(function* (
     monitors: ReadonlyMap<string, CompiledMonitor>,
     deferred: DeferredEvents,
     late?: LateBatch,
   ) {
-    if (!alerts.mayRemindLate(deferred)) return
+    if (!alerts.hasLateTimers(monitors, deferred)) return
     yield* flush
     const committed = options.committed()
-    if (committed !== null) yield* alerts.remindLate(monitors, deferred, committed, late)
+    if (committed !== null) yield* alerts.runLateTimers(monitors, deferred, committed, late)
   })
 
   /**
@@ -355,8 +355,8 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     if (batch.skipped !== undefined) yield* skipped.note(monitors, batch.skipped)
     for (const { interest, from, to } of batch.skipped ?? []) values?.skip(monitors.get(interest), from, to)
     const begun = yield* noteGaps(batch, monitors, before ?? batch.upTo)
-    // Before the batch is pending, so that it forgets a deferral only after the reminders that waited for it.
-    for (const deferred of batch.deferred ?? []) yield* remindLate(monitors, deferred)
+    // Before the batch is pending, so that it forgets a deferral only after the absences and reminders that waited for it.
+    for (const deferred of batch.deferred ?? []) yield* runLateTimers(monitors, deferred)
     pending = extend(batch, monitors.values(), before ?? batch.upTo, yield* Clock.currentTimeMillis)
     if (begun.length > 0) pending = { ...pending, effective: [...pending.effective, ...begun] }
     position = batch.upTo
@@ -403,7 +403,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     const isCommitted = ({ cursor }: { readonly cursor: Cursor }) =>
       committed !== null && compareCursors(cursor, committed) <= 0
     checkRecords(batch.records)
-    if (batch.deferral !== undefined) yield* remindLate(interests.peek(batch.interests), batch.deferral, batch)
+    if (batch.deferral !== undefined) yield* runLateTimers(interests.peek(batch.interests), batch.deferral, batch)
     const { monitors, effectiveFrom: judgesFrom } = judgesOf(batch, { interests, effectiveFrom })
     const seen = limitToEffective(batch.events.filter(isCommitted), monitors, judgesFrom, batch.reasonIfIgnored)
     yield* skipped.note({ get: currentOf }, seen.skipped)

@@ -119,6 +119,8 @@ export interface DeferredEvents {
   readonly from: number
   /** The primary of its oldest deferral that was not emitted before this batch; null if there is none. */
   readonly next: number | null
+  /** Makes the clock of an `absence` gate wait too. Set it only if no event of the interest overtakes a deferred one. */
+  readonly holdsClock?: boolean
 }
 
 /** Whether a part of a selector decodes the events that are meant for it. */
@@ -151,7 +153,7 @@ export interface LateBatch {
   readonly deferral?: DeferredEvents
   /**
    * With `deferral`: the selector for which the events were read. If their monitor has it, the monitor judges them as it is
-   * defined now, even if it was edited after their primary.
+   * defined now, even if it was edited after their primary. One with the gate `absence` does not.
    */
   readonly selector?: unknown
 }

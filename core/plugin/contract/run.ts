@@ -18,7 +18,7 @@ export interface Interest<Selector> {
   readonly mayHit?: (fields: Fields) => boolean
   /** Changes with the monitor's selector, predicate or gate. `late` ignores the events from before such a change, unless it is given their `selector`. */
   readonly revision?: string
-  /** True if an event that is held back and emitted late can cause a false alert, as with the gate `absence`. */
+  /** True if an event that is held back and emitted late can cause a false alert, as with the gate `absence`, unless its deferral has `holdsClock`. */
   readonly mustBeOnTime?: boolean
   /** Set if the description of the selector names lists. */
   readonly lists?: ListViews

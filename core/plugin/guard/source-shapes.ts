@@ -53,7 +53,12 @@ const interestIds = shape("an array of the interests' ids", (ids) =>
 const events = listOf(
   struct({ cursor, index: optional(integer), interests: interestIds, time: optional(finite), fields: callable }),
 )
-const deferral = struct({ interest: text, from: optional(finite), next: optional(finite) })
+const deferral = struct({
+  interest: text,
+  from: optional(finite),
+  next: optional(finite),
+  holdsClock: optional(boolean),
+})
 const anchors = listOf(struct({ primary: integer, hash: storable }))
 const records = optionalList({ key: storable, value: storable, cursor })
 

@@ -39,8 +39,13 @@ export interface AlertOperations {
   readonly keyStates: (network: string, keys: ReadonlyArray<SeriesKey>) => Read<ReadonlyArray<KeyState>>
   /** The row that holds a key's state at a cursor; null if it had none, or that is pruned. */
   readonly keyStateAt: (network: string, key: SeriesKey, cursor: Cursor) => Read<KeyState | null>
-  /** Keys with a running clock and no alert, the oldest clock first. An ended series has none. */
-  readonly waitingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
+  /** Keys with a running clock and no alert, the oldest clock first, from `since` on. An ended series has none. */
+  readonly waitingKeys: (
+    network: string,
+    series: number,
+    limit: number,
+    since?: number,
+  ) => Read<ReadonlyArray<KeyState>>
   /** Keys with a firing alert, by `remindedAt`. An ended series has none. */
   readonly remindedKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Keys with a running clock or an alert, in their own order, starting at `from`. */
@@ -157,8 +162,8 @@ export const alertSql = {
   stateAt: sql`${states} WHERE network = $1 AND series = $2 AND gate_key = $3 AND (primary_pos, secondary_pos) <= ($4, $5)
     ORDER BY primary_pos DESC, secondary_pos DESC LIMIT 1`,
   withAlert: sql`${states} WHERE ${oneEach("DESC", [...KEY, "firing"], "AND s.firing LIKE u.firing")}`,
-  waiting: sql`${states} WHERE network = $1 AND series = $2 AND status = 'waiting' AND ${IS_OPEN}
-    ORDER BY since, gate_key LIMIT $3`,
+  waiting: sql`${states} WHERE network = $1 AND series = $2 AND status = 'waiting' AND since >= $3 AND ${IS_OPEN}
+    ORDER BY since, gate_key LIMIT $4`,
   reminded: sql`${states} ${indexedBy("alert_states_reminded")}
     WHERE network = $1 AND series = $2 AND status = 'firing' AND reminded_at IS NOT NULL AND ${IS_OPEN}
     ORDER BY reminded_at, gate_key LIMIT $3`,
@@ -440,7 +445,8 @@ export const alertOperations = ({ read, write }: Database): AlertOperations => (
       const [found] = yield* KEY_STATE.all(alertSql.stateAt, network, series, key, primary, secondary)
       return found ?? null
     }),
-  waitingKeys: (network, series, limit) => read("waitingKeys", () => statesByStatus("waiting", network, series, limit)),
+  waitingKeys: (network, series, limit, since = UNSTARTED) =>
+    read("waitingKeys", () => statesByStatus("waiting", network, series, since, limit)),
   remindedKeys: (...input) => read("remindedKeys", () => statesByStatus("reminded", ...input)),
   activeKeys: (...input) => read("activeKeys", () => statesByStatus("active", ...input)),
   firingKeys: (network, series, limit) => read("firingKeys", () => statesByStatus("firing", network, series, limit)),

@@ -44,5 +44,15 @@ export const functionMonitors = (
         return folded(chain, this.gate!, seen)
       },
     },
+    {
+      id: "quoted-silent",
+      selector: TRANSFERS,
+      predicate: "reads.x % 2 == 0",
+      gate: { type: "absence", window: "30s", by: null },
+      expected(chain) {
+        const seen = transfers(chain).map((it) => ({ ...it, key: "", holds: it.x % 2 === 0 }))
+        return folded(chain, this.gate!, seen, [""])
+      },
+    },
   ]
 }

@@ -52,6 +52,8 @@ export class Quotes {
     const matches = this.#world.receivers.get(RULES_SINK.id)!.accepted.map(({ body }) => JSON.parse(body))
     for (const { type, monitor, event } of matches) {
       if (type !== "match" || !this.monitors.some(({ id }) => id === monitor)) continue
+      // The event of an absence is made by its gate, and has no reads.
+      if (event.kind === "absence") continue
       for (const { block, args, reads } of event.previous ? [event.previous, event] : [event]) {
         const [question, value] = [questionOf(block, args?.from ?? VAULT), Number(reads.x ?? NaN)]
         const first = this.#delivered.get(question) ?? value

@@ -38,6 +38,8 @@ export class Rules {
   readonly deferred = new Set<string>()
   /** Those of them that were emitted late. */
   readonly released = new Set<string>()
+  /** The monitor and the number of each block that was emitted while the clock of an absence waited for a deferral. */
+  readonly held = new Set<string>()
   /** The block of each reminder, by its id. That of an edge shows only the block in which its alert fired. */
   readonly reminders = new Map<string, { readonly block: number; readonly hash: string }>()
   readonly #hashes = new Map<number, string>()
@@ -85,6 +87,10 @@ export class Rules {
         for (const { interest, cursor, hash } of deferralsIn(batch.records)) {
           world.log(`${interest} is deferred at ${cursor.primary}`)
           this.deferred.add(`${interest} ${hash}`)
+        }
+        for (const { interest, next } of batch.deferred ?? []) {
+          if (next === null || this.monitors.find(({ id }) => id === interest)?.gate?.type !== "absence") continue
+          for (let block = next; block <= batch.upTo.primary; block++) this.held.add(`${interest} ${block}`)
         }
         return run.emit(batch)
       })

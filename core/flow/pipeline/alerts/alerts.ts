@@ -17,7 +17,7 @@ import { resolveEndedSeries } from "./ended.ts"
 import { type Changes, Fold, type OpenSeries } from "../../../rules/gates/fold.ts"
 import { keyListsOf } from "./key-lists.ts"
 import { applyListsBeforeBatch, removeKeysBetweenBatches, startClocks } from "./keys.ts"
-import { remindLate } from "./late-reminders.ts"
+import { runLateTimers } from "./late-timers.ts"
 import type { Pass } from "./pass.ts"
 import { isHit, isObservation, pieces } from "./pieces.ts"
 import { mayHaveEnded, sendUnsilenced } from "./silenced.ts"
@@ -237,16 +237,17 @@ export const makeAlerts = Effect.fnUntraced(function* (
       return fold.take()
     }, Effect.provideContext(services)),
 
-    /** Whether reminders may have waited in the blocks that these deferred events have passed. */
-    mayRemindLate: ({ interest, from, next }: DeferredEvents): boolean =>
-      from !== next && monitors.repeatOf(interest) !== null,
+    /** Whether absences or reminders may have waited in the blocks that these deferred events have passed. */
+    hasLateTimers: (all: Monitors, { interest, from, next, holdsClock = false }: DeferredEvents): boolean =>
+      from !== next &&
+      (all.get(interest)?.gate?.gate.type === "absence" ? holdsClock : monitors.repeatOf(interest) !== null),
 
     /**
-     * Commits those reminders. Call it when all batches so far are committed.
+     * Commits them. Call it when all batches so far are committed.
      *
      * @param late the batch of the deferral `next`, if that reports the progress
      */
-    remindLate: Effect.fnUntraced(function* (
+    runLateTimers: Effect.fnUntraced(function* (
       all: Monitors,
       deferred: DeferredEvents,
       committed: Cursor,
@@ -256,7 +257,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       // A late batch may come before its run has checked the stored head. An orphaned one would end every run that early.
       const end = (late?.resume ?? (yield* storage.anchors(network, committed.primary, 1))).at(-1)
       const time = late?.events[0]?.time ?? endTime
-      yield* remindLate(
+      yield* runLateTimers(
         { fold, blocks, open, repeatOf: monitors.repeatOf },
         deferred,
         { committed, end, time },

@@ -31,11 +31,14 @@ export const foldBatch = Effect.fnUntraced(function* (pass: Pass, { matches, obs
   const endTime = batch.times?.at(-1)?.time ?? -Infinity
   const timed = endTime === -Infinity ? [] : [...open.values()]
   const timers = timed.flatMap((series) => timersOf(owned, fold, series, pass.repeatOf(series.monitor)))
-  const stops = new Map(batch.deferred?.map(({ interest, next }) => [interest, next]))
+  const deferred = new Map(batch.deferred?.map((one) => [one.interest, one]))
   const fireDue = runTimers(timers, nextOf(pass.before), {
     blockAt: blocks.at,
-    // An absence is never deferred. What is listed for it belongs to its monitor's last revision.
-    stopOf: ({ monitor, gate }) => (gate.gate.type === "edge" ? stops.get(monitor) : null) ?? Infinity,
+    stopOf: ({ monitor, gate }) => {
+      const { next, holdsClock = false } = deferred.get(monitor) ?? {}
+      // Without `holdsClock`, the events of an absence are on time, and those listed belong to its monitor's last revision.
+      return (gate.gate.type === "edge" || holdsClock ? next : null) ?? Infinity
+    },
     store: (primary, fired) =>
       fold.hasChanges
         ? commit(justBefore(endOf(primary)), fold.take(), fired && missingAnchor(batch, fired))

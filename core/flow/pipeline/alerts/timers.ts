@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { type BlockTime, firstBlockAfter } from "../../../model/block-time.ts"
 import type { NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
-import { type KeyState, remindedAt } from "../../../rules/gates/alert-state.ts"
+import { type KeyState, remindedAt, UNSTARTED } from "../../../rules/gates/alert-state.ts"
 import { COMMIT_SIZE } from "../chunks.ts"
 import type { StaleBatch } from "../stale-batch.ts"
 import type { DueBlock, Fold, OpenSeries } from "../../../rules/gates/fold.ts"
@@ -40,7 +40,8 @@ export const timersOf = (
       oldest: "oldestSince",
       startOf: ({ since }) => since!,
       waitMs: series.gate.windowMs,
-      next: (limit) => storage.waitingKeys(network, series.id, limit),
+      // Late timers may run before a batch has started the clocks that a rollback stopped.
+      next: (limit) => storage.waitingKeys(network, series.id, limit, UNSTARTED + 1),
       fire: (state, block) => fold.expire(series, state, block),
     })
   }

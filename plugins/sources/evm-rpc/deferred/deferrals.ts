@@ -139,6 +139,7 @@ export class Deferrals {
   /** Follows the edits and removals of monitors, and shows how far behind each one is. */
   readonly track: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     const { interests, readingPeers, functions } = yield* this.#routing
+    const now = yield* Clock.currentTimeMillis
     for (const [id, queue] of this.#queues) {
       const interest = interests.get(id)
       if (interest === undefined) {
@@ -156,6 +157,7 @@ export class Deferrals {
         size: queue.size,
         oldestBlock,
         isOld,
+        delaysAbsence: interest.mustBeOnTime === true && oldestBlock <= queue.overdue.at(now, this.#emitted.primary),
         readsPeers: readingPeers.has(id),
         readsFunctions: functions.has(id),
       }
@@ -177,7 +179,7 @@ export class Deferrals {
   takeChanges(): Required<Pick<SourceBatch, "records" | "forget" | "skipped" | "deferred" | "abandoned">> {
     const deferred = Array.from(new Set([...this.#finished.keys(), ...this.#queues.keys()]), (interest) => {
       const next = this.#queues.get(interest)?.first!.cursor.primary ?? null
-      return { interest, from: this.#finished.get(interest) ?? next!, next }
+      return { interest, from: this.#finished.get(interest) ?? next!, next, holdsClock: true }
     })
     this.#finished.clear()
     const abandoned = new Map(this.#abandoned)
@@ -211,11 +213,12 @@ export class Deferrals {
 
   /**
    * Decides which monitors may be deferred in these blocks. A network that catches up defers only those that already are,
-   * and those that read another network or a plugin's function.
+   * and those that read another network or a plugin's function. The same holds for an absence near the head.
    */
   forBatch({ from, to }: Range, routing: Routing, isNear: boolean): BatchDeferrals {
     const fits = this.#run.answers !== undefined && to <= from + this.#run.resume.depth
-    const mayBeLate = (id: string) => fits && routing.interests.get(id)?.mustBeOnTime !== true
+    const mayBeLate = (id: string) =>
+      fits && (routing.interests.get(id)?.mustBeOnTime !== true || routing.indirect.has(id) || this.#queues.has(id))
     return new BatchDeferrals(
       (id) => mayBeLate(id) && (this.#queues.has(id) || this.#background.has(id)),
       (id) => (isNear || routing.indirect.has(id)) && mayBeLate(id),
@@ -353,7 +356,12 @@ export class Deferrals {
       resume: [{ primary, hash: entry.hash }],
       interests: version,
       ...(isRepeated ? { fingerprint } : { selector, reasonIfIgnored: EDITED }),
-      deferral: { interest: entry.interest, from: Math.min(before?.cursor.primary ?? primary, primary), next: primary },
+      deferral: {
+        interest: entry.interest,
+        from: Math.min(before?.cursor.primary ?? primary, primary),
+        next: primary,
+        holdsClock: true,
+      },
     })
     return isRepeated ? [] : skipped
   })

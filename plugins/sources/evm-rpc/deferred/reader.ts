@@ -63,9 +63,11 @@ export class DeferralReader {
     const interest = routing.interests.get(deferral.interest)
     const isSample = deferral.cursor.secondary === sampleCursor(block).secondary
     if (isPage(deferral)) return ready(lost(deferral, MISSING))
-    if (interest === undefined || interest.mustBeOnTime || isSample !== (interest.selector.kind === "state"))
+    if (interest === undefined || isSample !== (interest.selector.kind === "state"))
       return ready(lost(deferral, EDITED))
     const isEdited = (interest.revision ?? null) !== deferral.revision
+    // Events that could not match before the edit did not wait, and an absence would take that for silence.
+    if (isEdited && interest.mustBeOnTime === true) return ready(lost(deferral, EDITED))
     const searching = routing.pending.get(interest.id)
     const route = routing.states.find(({ id }) => id === interest.id)
     if (searching !== undefined && (isEdited || (isSample && route === undefined)))

@@ -1,7 +1,7 @@
 import { Effect, Option } from "effect"
 import { isDirect, type StateRequest, type Unread } from "../selectors/reads/request.ts"
 import { DEFER_AFTER_MS } from "./background-reads.ts"
-import { awaited, type Chain } from "./chain.ts"
+import type { Chain } from "./chain.ts"
 import type { Draft } from "./details/draft.ts"
 import type { Retrying } from "./details/retries.ts"
 import type { BlockId } from "./state/block-proof.ts"
@@ -45,7 +45,7 @@ export class BatchDeferrals {
   /** The chain with which to read the batch's events. */
   applyTo(chain: Chain): Chain {
     return {
-      ...awaited(chain),
+      ...chain,
       retrying: this.#once(chain.retrying),
       defers: (draft) => {
         this.deferIfIndirect(draft.interest.id, draft.interest.reads)

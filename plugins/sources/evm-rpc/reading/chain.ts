@@ -11,8 +11,7 @@ import { type Block, blocksOfHeaders } from "./blocks.ts"
 import type { Draft } from "./details/draft.ts"
 import { makeRetrying, type Retrying } from "./details/retries.ts"
 import { Tokens } from "./details/tokens.ts"
-import { pausingAfterHangs } from "./functions/hangs.ts"
-import { type AroundRun, type FunctionHost, FunctionRunner } from "./functions/runner.ts"
+import { type FunctionHost, FunctionRunner } from "./functions/runner.ts"
 import { heightReader, isBlock } from "./gaps.ts"
 import { type Expected, type Head, readHead } from "./head-read.ts"
 import { type AnsweredLogs, type BlockLogs, logsOfHeaders } from "./logs/near-head.ts"
@@ -36,9 +35,6 @@ export interface Chain {
   readonly functions: FunctionRunner
   /** The values of functions that are being computed, by block hash and key. Each ends with the failures of its read. */
   readonly computing: Map<string, Deferred.Deferred<StateAnswers["unread"]>>
-  /** Wraps each run of a function. `awaited` sets it to the next one. */
-  readonly aroundRun?: AroundRun
-  readonly aroundAwaitedRun: AroundRun
   /** Is told the answers of reads. Only that of a run reports anything. */
   readonly readCheck: ReadCheck
   readonly retrying: Retrying
@@ -85,9 +81,6 @@ export interface Chain {
   readonly receiptsOf: (blocks: ReadonlyArray<TransactionsOfBlock>) => Reading<Receipts>
 }
 
-/** The chain for reads that the whole network waits for. */
-export const awaited = (chain: Chain): Chain => ({ ...chain, aroundRun: chain.aroundAwaitedRun })
-
 const REQUESTS_PER_FUNCTION = 8
 
 const headersOn: Chain["headersOn"] = Effect.fnUntraced(function* (node, numbers) {
@@ -122,7 +115,6 @@ export const makeChain = (
     peers,
     functions: new FunctionRunner(nodes, host, spareCalls(REQUESTS_PER_FUNCTION)),
     computing: new Map(),
-    aroundAwaitedRun: pausingAfterHangs(),
     readCheck: new ReadCheck(nodes, peers),
     retrying: makeRetrying(nodes),
     defers: () => false,

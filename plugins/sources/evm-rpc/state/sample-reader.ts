@@ -3,7 +3,7 @@ import type { Answers } from "../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../shared/json-rpc/index.ts"
 import { DEFER_AFTER_MS } from "../reading/background-reads.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
-import { awaited, type Chain, type Reading } from "../reading/chain.ts"
+import type { Chain, Reading } from "../reading/chain.ts"
 import { blockOfHeight, isBlock } from "../reading/gaps.ts"
 import type { ReadCheck } from "../reading/state/read-check.ts"
 import { readState } from "../reading/state/reader.ts"
@@ -76,9 +76,8 @@ export class SampleReader {
     deferred?: BatchDeferrals,
   ) {
     const due = yield* deferred === undefined ? this.#load(wanted) : this.#attemptOnce(fork, wanted, deferred)
-    const chain = deferred === undefined ? this.#chain : awaited(this.#chain)
     for (let failures = 0; due.some(({ isOpen }) => isOpen);) {
-      failures = (yield* this.#attempt(due, (_, block, requests) => readAnywhere(chain, block, requests)))
+      failures = (yield* this.#attempt(due, (_, block, requests) => readAnywhere(this.#chain, block, requests)))
         ? 1
         : failures + 1
       if (due.every(({ isComplete }) => isComplete)) break

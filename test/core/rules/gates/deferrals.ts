@@ -12,6 +12,9 @@ const GATES = [
   [{ type: "edge", by: "key", repeat: "1m", repeatWhen: "value >= 6" }, { repeatMs: 60_000 }],
   [{ type: "sum", of: "value", above: "11", window: "3m", by: "key" }, {}],
   [{ type: "max_once", window: "2m", by: "key" }, { windowMs: 120_000 }],
+  [{ type: "absence", window: "1m", repeat: "90s" }, { repeatMs: 90_000 }],
+  [{ type: "absence", window: "2m", by: "key" }, {}],
+  [{ type: "absence", window: "1m", by: "key", opens: "value % 3 == 0" }, {}],
 ] as const
 
 const recordOf = (primary: number) => ({ key: "deferred", value: `${primary}`, cursor: { primary, secondary: 0 } })
@@ -53,7 +56,8 @@ export const playDeferrals = Effect.fnUntraced(function* (history: number) {
       events: whole.events.filter(({ cursor }) => !held.has(cursor.primary)),
       records: Array.from(held, recordOf),
       forget: forgotten.map(recordOf),
-      deferred: oldest === null ? [] : definitions.map(({ id }) => ({ interest: id, from: oldest, next })),
+      deferred:
+        oldest === null ? [] : definitions.map(({ id }) => ({ interest: id, from: oldest, next, holdsClock: true })),
     }
     if (!(yield* send(({ emit }) => emit(batch), commits(mayDie)))) yield* resume
   })
@@ -62,7 +66,7 @@ export const playDeferrals = Effect.fnUntraced(function* (history: number) {
     const next = waiting[0]!
     for (const { id } of definitions) {
       const batch = chain.batch(endOf(next - 1), next, interests.current, (_, monitor) => monitor === id)
-      const deferral = { interest: id, from: before.get(next) ?? next, next }
+      const deferral = { interest: id, from: before.get(next) ?? next, next, holdsClock: true }
       if (!(yield* send(({ late }) => late({ ...batch, deferral }), commits(mayDie && chance(0.3)))))
         return yield* resume
     }
@@ -95,26 +99,28 @@ export const playDeferrals = Effect.fnUntraced(function* (history: number) {
   while (waiting.length > 0) yield* emitLate(false)
   yield* read(chain.head, false)
 
-  const blocks = chain.blocks.map(({ primary, time, readings }) => ({
-    number: primary,
-    time,
-    events: readings.map(({ key, value }) => ({
-      key,
-      holds: value >= 3,
-      repeatWhen: value >= 6,
-      amount: BigInt(value),
-    })),
-  }))
+  const blocksFor = (gate: object) =>
+    chain.blocks.map(({ primary, time, readings }) => ({
+      number: primary,
+      time,
+      events: readings.map(({ key, value }) => ({
+        key: "by" in gate ? key : "",
+        opens: "opens" in gate && value % 3 === 0,
+        holds: value >= 3,
+        repeatWhen: value >= 6,
+        amount: BigInt(value),
+      })),
+    }))
   const all = yield* stepper.matches
   for (const [i, [gate, workedOut]] of GATES.entries()) {
     assert.sameMembers(
       all
         .filter(({ monitor }) => monitor === definitions[i]!.id)
         .map(({ cursor, event, alert, sum }) =>
-          [cursor.primary, event["key"], alert?.status, alert?.reminder, alert?.update, sum].join(),
+          [cursor.primary, alert ? alert.key : event["key"], alert?.status, alert?.reminder, alert?.update, sum].join(),
         ),
-      naiveFold({ ...gate, ...workedOut } as FoldGate, blocks).map(({ block, key, status, reminder, update, sum }) =>
-        [block, key, status, reminder, update, sum].join(),
+      naiveFold({ ...gate, ...workedOut } as FoldGate, blocksFor(gate), new Map("by" in gate ? [] : [["", 0]])).map(
+        ({ block, key, status, reminder, update, sum }) => [block, key, status, reminder, update, sum].join(),
       ),
       `seed ${seed}, history ${history} of ${JSON.stringify(gate)}`,
     )

@@ -32,7 +32,7 @@ describe.each(DATABASES)("gates on $name", ({ runs, storage }) => {
   )
 
   it.live(
-    "the gates of deferred events equal a naive fold, and remind in the same blocks as on time",
+    "the gates of deferred events equal a naive fold, and fire and remind in the same blocks as on time",
     () =>
       Effect.gen(function* () {
         for (let history = 0; history < runs / (isLong ? 100 : 15); history++) yield* playDeferrals(history)

@@ -56,16 +56,8 @@ export class FunctionRunner {
     this.#requestsAtOnce = requestsAtOnce
   }
 
-  /**
-   * Answers requests of one `plugin`, at exactly this block.
-   *
-   * @param around wraps each run
-   */
-  run(
-    block: BlockId,
-    requests: ReadonlyArray<StateRequest>,
-    around: AroundRun = (_, run) => run,
-  ): Effect.Effect<StateAnswers, SourceRefused> {
+  /** Answers requests of one `plugin`, at exactly this block. */
+  run(block: BlockId, requests: ReadonlyArray<StateRequest>): Effect.Effect<StateAnswers, SourceRefused> {
     let hangs: ReadonlyArray<Unread> = []
     const runOne = (request: StateRequest) =>
       Effect.gen({ self: this }, function* () {
@@ -75,9 +67,7 @@ export class FunctionRunner {
         hangs = why?.hasHung === true ? [...hangs, why] : []
         return state
       })
-    return Effect.forEach(requests, (one) => around(one, runOne(one)), { concurrency: RUNS_AT_ONCE }).pipe(
-      Effect.map(joinStates),
-    )
+    return Effect.forEach(requests, runOne, { concurrency: RUNS_AT_ONCE }).pipe(Effect.map(joinStates))
   }
 
   readonly #answer = Effect.fnUntraced(function* (
@@ -147,8 +137,3 @@ export class FunctionRunner {
     )
   }
 }
-
-export type AroundRun = (
-  request: StateRequest,
-  run: Effect.Effect<StateAnswers, SourceRefused>,
-) => Effect.Effect<StateAnswers, SourceRefused>

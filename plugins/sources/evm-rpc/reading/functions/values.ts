@@ -67,7 +67,7 @@ const once = Effect.fnUntraced(function* <E>(
 })
 
 const readAt = (chain: Chain, block: BlockId, requests: Requests) =>
-  once(chain, block, requests, (missing) => chain.functions.run(block, missing, chain.aroundRun))
+  once(chain, block, requests, (missing) => chain.functions.run(block, missing))
 
 /** With `blocks_ago`, a value is the one that the earlier block has. */
 const readEarlier = Effect.fnUntraced(function* (chain: Chain, earlier: BlockId, requests: Requests) {

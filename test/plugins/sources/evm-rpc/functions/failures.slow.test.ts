@@ -10,7 +10,7 @@ import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
 import { listen } from "../../../../support/listen.ts"
 import { databaseFile } from "../../../../support/runtime.ts"
-import { waitUntil } from "../../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { live } from "../live.ts"
 import { one, twoChains } from "../peer/support.ts"
 import { monitor, watch } from "../reading/details/watch.ts"
@@ -80,19 +80,40 @@ describe("a plugin's function", () => {
   )
 
   live(
-    "that hangs under the gate absence holds its network only once",
+    "that hangs under the gate absence holds only that clock, also over a restart and a fork",
     Effect.gen(function* () {
       const { chain, node } = yield* setUp
-      chain.mine(20, one)
-      let runs = 0
-      const hangs = evmFunction({
-        signature: "function hangs() returns (bool)",
-        run: () => new Promise<boolean>(() => runs++),
-      })
-      const quiet = { ...reading("hangs"), gate: { type: "absence", window: "1h" } }
-      const run = yield* watch({ url: node.url }, [quiet], { functions: [hangs] })
-      yield* run.untilDead(20)
-      assert.isBelow(runs, 20)
+      const path = yield* databaseFile
+      chain.mine(4, one).mine(3).mine(5, one)
+      const answer = Promise.withResolvers<boolean>()
+      const hangs = evmFunction({ signature: "function hangs() returns (bool)", run: () => answer.promise })
+      const gate = { type: "absence", window: "20s" }
+      const sampling = { kind: "state", every: 4, reads: { n: { plugin: "hangs" } } }
+      const monitors = [
+        { ...reading("hangs"), gate },
+        { ...monitor("sampled", sampling), gate },
+        monitor("plain", transfers),
+      ]
+      const start = watch({ url: node.url }, monitors, { path, functions: [hangs] })
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const run = yield* start
+          yield* run.reach(12)
+          assert.lengthOf(run.events("plain"), 9)
+          assert.deepStrictEqual([run.matches("hangs"), run.matches("sampled"), yield* run.deadReasons], [[], [], []])
+        }),
+      )
+      chain.reorg(3, { logs: () => [], length: 4 })
+      const run = yield* start
+      yield* run.reach(13)
+      const warning = Effect.map(run.resources.monitors, (all) => all.find(({ id }) => id === "hangs")!.warning)
+      yield* waitFor("it shows its lag", warning, (text) => /is behind: .* block 1,/.test(`${text}`))
+      answer.resolve(true)
+      const alerts = (id: string) => run.matches(id).map(({ alert, event }) => `${alert.status} ${event.block.number}`)
+      yield* waitUntil("the alerts arrive", () => alerts("hangs").length >= 3 && alerts("sampled").length >= 4)
+      assert.deepStrictEqual(alerts("hangs"), ["firing 6", "resolved 8", "firing 11"])
+      assert.deepStrictEqual(alerts("sampled"), ["firing 6", "resolved 8", "firing 10", "resolved 12"])
+      yield* waitFor("it has caught up", warning, (text) => !`${text}`.includes("is behind"))
     }),
   )
 
@@ -106,8 +127,8 @@ describe("a plugin's function", () => {
         run: (_, { block }) => (block.number === 1n ? Promise.reject(new Error("no price")) : 7n),
       })
       const second = reading("price", "second", { optional: true })
-      // It is never deferred, so it always reads first.
-      const first = { ...second, id: "first", gate: { type: "absence", window: "1h" } }
+      // It is deferred first, so it computes the values.
+      const first = { ...second, id: "first" }
       const run = yield* watch({ url: node.url }, [first, second], { functions: [price] })
       const warning = Effect.map(run.resources.monitors, (all) => `${all.find(({ id }) => id === "second")!.warning}`)
       yield* waitUntil("it matches", () => run.events("second").length === 1)

@@ -15,10 +15,10 @@ interface Bounds {
 }
 
 /**
- * Commits the reminders that waited for a monitor's deferred events, in the blocks where they were due. It keeps no state:
- * the source names the blocks until their deferral is forgotten, which commits after these reminders.
+ * Commits the absences and reminders that waited for a monitor's deferred events, in the blocks where they were due. It keeps
+ * no state: the source names the blocks until their deferral is forgotten, which commits after these matches.
  */
-export const remindLate = Effect.fnUntraced(function* (
+export const runLateTimers = Effect.fnUntraced(function* (
   { fold, blocks, open, repeatOf }: Pick<Pass, "fold" | "blocks" | "open" | "repeatOf">,
   { interest, from, next }: DeferredEvents,
   { committed, end, time }: Bounds,
