@@ -30,7 +30,7 @@ export const untraced = (
   slot: number,
 ): BlindSpot => ({
   concerns: ({ id }) => ids.includes(id),
-  problem: `${amount} lamports reached ${account} as plain SOL up to slot ${slot}, and are not credited, because their payer was not found. Look in an explorer, and if someone else sent them, credit them by hand`,
+  problem: `${amount} lamports reached ${account} as plain SOL up to slot ${slot}, and are not credited, because their payer was not found. Recheck that slot. If that finds nothing, and an explorer shows that someone else sent them, credit them by hand`,
 })
 
 const KEY = "blind spots"

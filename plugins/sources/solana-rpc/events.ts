@@ -44,6 +44,7 @@ const otherChanges = ({ transaction, kind, index }: Change): ReadonlyArray<Field
 
 /** @param include what any of the event's interests includes. Each sees only the fields of its own selector. */
 const fieldsOf = (change: Change, { slot, hash, timestamp }: Header, include: ReadonlyArray<Included>): Fields => {
+  const paidIn = "paid" in change ? transactionFields(change.paid.transaction) : null
   const common = {
     kind: change.kind,
     direction: directionOf(change),
@@ -53,6 +54,8 @@ const fieldsOf = (change: Change, { slot, hash, timestamp }: Header, include: Re
     ...(include.includes("changes") && { sender: senderOf(change) }),
     transaction: {
       ...transactionFields(change.transaction),
+      // Ledgers find the customer by the memo, and anyone can sync an account.
+      ...(paidIn && { memos: paidIn["memos"] }),
       ...(include.includes("signers") && { signers: change.transaction.signers }),
       ...(include.includes("changes") && { changes: otherChanges(change) }),
     },
@@ -68,7 +71,7 @@ const fieldsOf = (change: Change, { slot, hash, timestamp }: Header, include: Re
     account,
     mint,
     decimals,
-    ...(include.includes("changes") && { paid_in: change.paid ? transactionFields(change.paid.transaction) : null }),
+    ...(include.includes("changes") && { paid_in: paidIn }),
     // This takes about a millisecond, so it waits for a predicate that asks, or for a hit.
     get associated() {
       return (associated ??= isAssociated(account, owner, mint))

@@ -7,6 +7,11 @@ const MAX_BLOCKS = 4096
 
 const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 
+/** A small result is a view of a larger buffer, which the copy lets go. */
+export const pack = (block: Block): Uint8Array => new Uint8Array(zstdCompressSync(serialize(block), FAST))
+
+export const unpack = (packed: Uint8Array): Block => deserialize(zstdDecompressSync(packed)) as Block
+
 /** The newest blocks that were read, for changes of lists that read them again. Packed, so that their size is known. */
 export class RecentBlocks {
   /** Oldest first. */
@@ -25,15 +30,14 @@ export class RecentBlocks {
   get(slot: number): Block | "skipped" | undefined {
     const next = this.#kept[this.#indexOf(slot)]
     if (next === undefined || next.parentSlot >= slot) return undefined
-    return next.slot === slot ? (deserialize(zstdDecompressSync(next.packed)) as Block) : "skipped"
+    return next.slot === slot ? unpack(next.packed) : "skipped"
   }
 
   add(block: Block): void {
     const { slot, parentSlot } = block
     const index = this.#indexOf(slot)
     if (this.#kept[index]?.slot === slot) return
-    // A small result is a view of a larger buffer, which the copy lets go.
-    const packed = new Uint8Array(zstdCompressSync(serialize(block), FAST))
+    const packed = pack(block)
     this.#kept.splice(index, 0, { slot, parentSlot, packed })
     this.#bytes += packed.length
     while (this.#bytes > MAX_BYTES || this.#kept.length > MAX_BLOCKS) this.#remove(0, 1)

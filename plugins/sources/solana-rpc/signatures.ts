@@ -36,11 +36,11 @@ const getPage = (client: RpcClient, address: string, options: object) =>
     }),
   )
 
-/** The slots of an address's last successful transactions before one of them, newest first. */
+/** The slots of an address's last successful transactions, or of those before one of them, newest first. */
 export const listSlotsBefore = (
   client: RpcClient,
   address: string,
-  before: string,
+  before?: string,
 ): Effect.Effect<ReadonlyArray<number>, RpcFailure> =>
   Effect.map(getPage(client, address, { limit: PAGE, before }), (page) =>
     page.flatMap(({ slot, hasFailed }) => (hasFailed ? [] : [slot])),

@@ -1,10 +1,12 @@
 import { BigInt as BigInts, Effect } from "effect"
 import type { SourceError, SourceRefused } from "../../../core/plugin/index.ts"
 import { isTransient, type Nodes, type RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
+import { isAssociated } from "./associated.ts"
 import { type BlindSpot, untraced } from "./blind-spots.ts"
 import { type Block, lamportsAt, MAX_ACCOUNTS, type TokenChange, type Transaction, transactionsOf } from "./block.ts"
 import type { Routing } from "./events.ts"
 import { HIGHEST_RENT, isRent, surplusAt, unsyncedPaymentIn, wrappedAt } from "./gains.ts"
+import { pack, unpack } from "./recent.ts"
 import { ARCHIVE_UNREACHABLE, type Fetch, untilReached } from "./rpc.ts"
 import { listSlotsBefore } from "./signatures.ts"
 
@@ -17,10 +19,12 @@ import { listSlotsBefore } from "./signatures.ts"
 
 /** The most blocks that are read for one settlement. */
 const MAX_BLOCKS = 64
+/** One cheap transaction can list many accounts, whose settlements would each fetch its block. */
+const KEPT_BLOCKS = 2 * MAX_BLOCKS
 
 export interface History {
-  /** The slots of an account's transactions before one of them, newest first. Some may be missing. */
-  readonly slotsBefore: (account: string, signature: string) => Effect.Effect<ReadonlyArray<number>, SourceError>
+  /** The slots of an account's last transactions, or of those before one, newest first. Some may be missing. */
+  readonly slotsBefore: (account: string, signature?: string) => Effect.Effect<ReadonlyArray<number>, SourceError>
   /** Null if no node has it. */
   readonly block: (slot: number) => Effect.Effect<Block | null, SourceError>
 }
@@ -34,22 +38,40 @@ const orElse = <A, B>(
     isTransient(failure) && failure.code !== ARCHIVE_UNREACHABLE ? unavailable(failure) : Effect.succeed(fallback),
   )
 
-export const historyOf = (nodes: Nodes, fetch: Fetch<Block>): History => ({
-  slotsBefore: (account, signature) =>
-    orElse(
-      nodes.use(({ client }) => listSlotsBefore(client, account, signature)),
-      [],
-    ),
-  block: (slot) =>
-    orElse(
-      nodes.use(({ client }) => untilReached(fetch(client, slot))),
-      null,
-    ),
-})
+export const historyOf = (nodes: Nodes, fetch: Fetch<Block>): History => {
+  const kept = new Map<number, Uint8Array>()
+  return {
+    slotsBefore: (account, signature) =>
+      orElse(
+        nodes.use(({ client }) => listSlotsBefore(client, account, signature)),
+        [],
+      ),
+    block: Effect.fnUntraced(function* (slot) {
+      const packed = kept.get(slot)
+      if (packed !== undefined) return unpack(packed)
+      const block = yield* orElse(
+        nodes.use(({ client }) => untilReached(fetch(client, slot))),
+        null,
+      )
+      if (block !== null) kept.set(slot, pack(block))
+      if (kept.size > KEPT_BLOCKS) kept.delete(kept.keys().next().value!)
+      return block
+    }),
+  }
+}
 
 const settles = ({ before, after }: Transaction, index: number): boolean => {
   const [was, is] = [wrappedAt(before, index), wrappedAt(after, index)]
   return was?.owner !== is?.owner || (was !== undefined && surplusAt(after, index) < surplusAt(before, index))
+}
+
+/** What a new account wraps of the SOL that its address held. */
+const prepaidAt = ({ before, after }: Transaction, index: number): bigint => {
+  const { account, owner, mint } = wrappedAt(after, index)!
+  const [held, left] = [lamportsAt(before, index), lamportsAt(after, index)]
+  // Whoever has the key of an address can take its SOL back first. An associated account has no key.
+  const kept = left < held && !isAssociated(account, owner, mint) ? left : held
+  return kept - BigInts.min(surplusAt(after, index), HIGHEST_RENT)
 }
 
 /** The settlements of a transaction, each as a rise by the most that it can credit. */
@@ -58,11 +80,8 @@ const settlementsIn = (transaction: Transaction): ReadonlyArray<TokenChange> => 
   return [...new Set([...(before.tokens?.keys() ?? []), ...(after.tokens?.keys() ?? [])])].flatMap((index) => {
     if (!settles(transaction, index) || isRent(surplusAt(before, index))) return []
     const [was, is] = [wrappedAt(before, index), wrappedAt(after, index)]
-    const { amount, ...holding } = (was ?? is)!
-    const lamports = lamportsAt(before, index)
-    // A new account wraps what its address held.
-    const most =
-      was === undefined ? amount - BigInts.max(0n, lamportsAt(after, index) - lamports) : surplusAt(before, index)
+    const { amount: _, ...holding } = (was ?? is)!
+    const most = was === undefined ? prepaidAt(transaction, index) : surplusAt(before, index)
     const held = was?.amount ?? 0n
     const rise = { ...holding, transaction, index, ownerChanged: false, before: held, after: held + most }
     return most > 0n ? [{ kind: "token_balance" as const, ...rise }] : []
@@ -75,22 +94,32 @@ const walkBack = ({ account, transaction, index }: TokenChange, block: Block, hi
   let queue = ownIn(block).filter((other) => other.index < transaction.index)
   let [at, lamports, reads] = [block, lamportsAt(transaction.before, index), 0]
   let slots: ReadonlyArray<number> | undefined
+  /** So many blocks are read before the index is believed. */
+  let unindexed = 0
   const links = (one: Transaction | undefined): one is Transaction =>
     one !== undefined && lamportsAt(one.after, one.keys.indexOf(account)) === lamports
   const read = (slot = -1) => (slot < 0 || reads++ >= MAX_BLOCKS ? Effect.succeed(null) : history.block(slot))
+  const searchParents = Effect.fnUntraced(function* (maxReads: number) {
+    while (queue.length === 0) {
+      const parent = reads < maxReads ? yield* read(at.parentSlot) : null
+      if (parent === null) return
+      ;[at, queue] = [parent, ownIn(parent)]
+    }
+  })
 
   return Effect.gen(function* () {
+    if (queue.length === 0 && slots === undefined) {
+      slots = yield* history.slotsBefore(account, transaction.signature)
+      // An index that lacks the settlement may also lack a hand-over just before it, which no lamports reveal.
+      if (slots.length === 0) [slots, unindexed] = [yield* history.slotsBefore(account), MAX_BLOCKS / 2]
+    }
+    yield* searchParents(unindexed)
     if (queue.length === 0) {
-      slots ??= yield* history.slotsBefore(account, transaction.signature)
-      const named = yield* read(slots.find((slot) => slot < at.slot))
+      const named = yield* read(slots?.find((slot) => slot < at.slot))
       if (named !== null && links(ownIn(named).at(-1))) [at, queue] = [named, ownIn(named)]
     }
     // The index has left it out.
-    while (queue.length === 0) {
-      const parent = yield* read(at.parentSlot)
-      if (parent === null) return undefined
-      ;[at, queue] = [parent, ownIn(parent)]
-    }
+    yield* searchParents(MAX_BLOCKS)
     const previous = queue.pop()
     if (!links(previous)) return undefined
     lamports = lamportsAt(previous.before, previous.keys.indexOf(account))

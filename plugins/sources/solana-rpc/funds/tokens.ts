@@ -1,8 +1,8 @@
-/** The usual mint of wrapped SOL. */
-export const NATIVE_MINT = "So11111111111111111111111111111111111111112"
-
 /** The mints of wrapped SOL, in both token programs. */
-export const WRAPPED_SOL: ReadonlySet<string> = new Set([NATIVE_MINT, "9pan9bMn5HatX4EJdBwg9VgCa7Uz5HL8N1m5D3NdXejP"])
+export const WRAPPED_SOL: ReadonlySet<string> = new Set([
+  "So11111111111111111111111111111111111111112",
+  "9pan9bMn5HatX4EJdBwg9VgCa7Uz5HL8N1m5D3NdXejP",
+])
 
 /** The symbols of mainnet's major dollar tokens, by their mints. */
 export const DOLLARS: ReadonlyMap<string, string> = new Map([

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
+import { getAllocateInstruction, getAssignInstruction } from "@solana-program/system"
 import * as token from "@solana-program/token"
-import type { Address, Instruction } from "@solana/kit"
+import { type Address, address, type Instruction } from "@solana/kit"
 import { Effect, Stream } from "effect"
 import type { Match } from "../../../../core/index.ts"
 import { databaseFile } from "../../../support/runtime.ts"
@@ -146,6 +147,97 @@ describe("plain SOL that is sent to an account of wrapped SOL", () => {
         plain.eventsOf("plain").map(({ value }) => value / 1e9),
         [23, 6, 7],
       )
+    }),
+  )
+
+  it.live("keeps the payer's memo, so that whoever syncs cannot claim it", () =>
+    Effect.gen(function* () {
+      const { ledger, a, generate, run } = yield* start
+      const programAddress = address("MemoSq4gqABAXKb96qnH8TysNcWxMyWCqXgDLGmfcHr")
+      const memo = (text: string) => ({ programAddress, data: Buffer.from(text) })
+      ledger.send([transferSol(bob, a.wrapped, 2n * SOL), memo("for Bob")])
+      ledger.send([transferSol(bob, a.wrapped, 3n * SOL)])
+      ledger.send([...wrap(carol, a.wrapped, SOL), memo("for Carol")])
+      const { events } = yield* run(yield* generate(alice))
+      assert.deepStrictEqual(
+        events.map(({ received, transaction }) => [received / 1e9, ...transaction.memos]),
+        [[2, "for Bob"], [3], [1, "for Carol"]],
+      )
+    }),
+  )
+
+  it.live("counts in full if it came before the account was opened, unless the payer took it back", () =>
+    Effect.gen(function* () {
+      const { ledger, sol, a, b, generate, run } = yield* start
+      const rent = ledger.balanceOf(a.wrapped)
+      const sweep = transferTokens(sol, a.wrapped, alice, b.wrapped, 6n * SOL)
+      for (const next of [sweep, transferSol(carol, a.wrapped, 5n * SOL)]) {
+        ledger.send([close(a.wrapped, alice)])
+        ledger.send([transferSol(bob, a.wrapped, 6n * SOL + rent)])
+        ledger.send([open(a.wrapped, alice, sol, alice), next])
+        ledger.send([sync(a.wrapped)])
+      }
+      const side = addressOf("side")
+      ledger.send([transferSol(bob, side, 50n * SOL + rent)])
+      ledger.send([
+        transferSol(side, bob, 49n * SOL),
+        getAllocateInstruction({ newAccount: signer(side), space: 165 }),
+        getAssignInstruction({ account: signer(side), programAddress: sol.program }),
+        token.getInitializeAccount3Instruction({ account: side, mint: sol.address, owner: alice }),
+      ])
+      const { events } = yield* run(yield* generate(alice))
+      assert.deepStrictEqual(
+        // Up to 0.0021 SOL can be taken for rent.
+        events.map(({ received }) => Math.round(received / 1e7) / 100),
+        [6, 6, 5, 1],
+      )
+    }),
+  )
+
+  it.live("is found long after it was sent, although the index does not know the sync yet", () =>
+    Effect.gen(function* () {
+      const { ledger, node, a, c, generate, run } = yield* start
+      ledger.send([transferSol(bob, a.wrapped, 2n * SOL), transferSol(bob, c.wrapped, 30n * SOL)])
+      for (let i = 0; i < 70; i++) ledger.mine()
+      const late = [ledger.send([handOver(c.wrapped, carol, alice)])]
+      ledger.mine()
+      late.push(ledger.send([sync(a.wrapped), sync(c.wrapped)]))
+      node.alter = ({ method, params }, result) => {
+        if (method !== "getSignaturesForAddress") return result
+        return late.includes(params[1].before) ? [] : result.filter(({ signature }: any) => !late.includes(signature))
+      }
+      assert.deepStrictEqual((yield* run(yield* generate(alice), { start: ledger.head })).sol(), [2])
+    }),
+  )
+
+  it.live("costs one request for its block, however many accounts it went to", () =>
+    Effect.gen(function* () {
+      const { ledger, node, sol, generate, run } = yield* start
+      const sides = [0, 1, 2, 3].map((i) => addressOf(`side ${i}`))
+      for (const side of sides) ledger.send(ledger.openAccount(side, alice, sol))
+      ledger.send(sides.map((side) => transferSol(bob, side, SOL)))
+      const [paid, quiet] = [ledger.mine(), ledger.mine()]
+      for (const side of sides) {
+        ledger.mine()
+        ledger.send([sync(side)])
+      }
+      assert.deepStrictEqual((yield* run(yield* generate(alice), { start: quiet + 1 })).sol(), [1, 1, 1, 1])
+      assert.lengthOf(
+        node.slotsRead.filter((slot) => slot === paid),
+        1,
+      )
+    }),
+  )
+
+  it.live("gives a warning for the uncertain part if the wallet and someone else both spent", () =>
+    Effect.gen(function* () {
+      const { ledger, a, generate, run } = yield* start
+      ledger.send([transferSol(bob, a.wrapped, 5n * SOL), transferSol(alice, carol, 2n * SOL)])
+      ledger.send([sync(a.wrapped)])
+      const { resources, sol } = yield* run(yield* generate(alice))
+      const [coin, tokens] = yield* resources.monitors
+      assert.deepStrictEqual([sol(), coin!.warning], [[3], null])
+      assert.include(tokens!.warning ?? "", `2000000000 lamports reached ${a.wrapped}`)
     }),
   )
 

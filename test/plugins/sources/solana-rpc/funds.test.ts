@@ -7,8 +7,17 @@ import type { Match } from "../../../../core/index.ts"
 import { fundsLeaving } from "../../../../plugins/sources/solana-rpc/funds/preset.ts"
 import type { Inspected } from "../../../../plugins/sources/solana-rpc/inspect.ts"
 import { temporaryFolder } from "../../../support/process.ts"
-import { addressOf, signer, SOL, SolanaLedger, transferSol, transferTokens } from "../../../support/solana-ledger.ts"
+import {
+  addressOf,
+  associatedAccountOf,
+  signer,
+  SOL,
+  SolanaLedger,
+  transferSol,
+  transferTokens,
+} from "../../../support/solana-ledger.ts"
 import { NodeError, solanaNode } from "../../../support/solana-node.ts"
+import { handOver, open } from "./wallets.ts"
 import { alice, bob as cold, carol as thief, watch } from "./watch.ts"
 
 const USD = 10n ** 6n
@@ -136,6 +145,19 @@ describe("funds-leaving on Solana", () => {
         "token resolved 0",
         "SOL resolved 0",
       ])
+    }),
+  )
+
+  it.live("counts SOL that goes to the wallet's associated account after that was handed over", () =>
+    Effect.gen(function* () {
+      const { ledger, generate, after, backtest } = yield* start
+      const sol = ledger.createMint("So11111111111111111111111111111111111111112", 9)
+      const wrapped = yield* Effect.promise(() => associatedAccountOf(alice, sol))
+      after(1, open(wrapped, alice, sol, thief))
+      const monitors = yield* generate(alice)
+      after(1, handOver(wrapped, alice, thief))
+      after(2 * HOURS, transferSol(alice, wrapped, 90n * SOL))
+      assert.deepStrictEqual((yield* backtest(monitors)).map(summaryOf), ["SOL firing 90"])
     }),
   )
 
