@@ -21,6 +21,7 @@ import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts
 import { compilePipeline, type Launch, runContender, type ServedChain, serveChain } from "./processes.ts"
 import { reportFollowing, reportLive } from "./report-live.ts"
 import { type Round, report, reportActionProcesses, reportActions, reportLetters, reportStatements } from "./report.ts"
+import { runBareLoop, runWebhook } from "./webhook.ts"
 
 /**
  * `npm run bench` compares the pipeline with its baselines. Each contender runs once per round in its own process,
@@ -41,6 +42,9 @@ const WORKLOADS = [
   "delivery-postgres",
   "inserts",
   "inserts-postgres",
+  "webhook",
+  "webhook-durable",
+  "webhook-bare",
   "catch-up-requests",
   "slow-node-parse",
   "slow-node",
@@ -77,6 +81,8 @@ const SHORT = { blocks: 4_000, logsPerBlock: 10 }
 /** Served by a slow node, in ranges of a fixed size. */
 const LATE = { blocks: 20_000, logsPerBlock: 1, latencyMs: 50 }
 const LATE_RANGE = 100
+/** Posted to a webhook twice, first as the warm-up. */
+const POSTED = { blocks: 1_000, logsPerBlock: 10 }
 const WARM_UP = { blocks: 3_000, logsPerBlock: 10 }
 
 const folder = await mkdtemp(join(tmpdir(), "blockwatcher-bench-"))
@@ -87,8 +93,9 @@ const SERVER_MEMORY: Launch = {
   execArgv: ["--no-allocation-site-pretenuring", "--max-semi-space-size=32"],
   env: { MALLOC_ARENA_MAX: "2" },
 }
-const [long, short, late, warmUp] = await Promise.all(
-  [LONG, SHORT, LATE, WARM_UP].map(serveChain) as [
+const [long, short, late, posted, warmUp] = await Promise.all(
+  [LONG, SHORT, LATE, POSTED, WARM_UP].map(serveChain) as [
+    Promise<ServedChain>,
     Promise<ServedChain>,
     Promise<ServedChain>,
     Promise<ServedChain>,
@@ -253,6 +260,11 @@ const allToNats = (database: string) =>
     return missing === 0 ? run : yield* Effect.die(new Error(`the stream lacks ${missing} matches`))
   }).pipe(Effect.scoped, Effect.runPromise)
 
+const webhook = (database: string, policies: Parameters<typeof runWebhook>[1] = {}) => {
+  const task = { ...placeOf(posted), range: RANGE, database, warmUp: placeOf(posted) }
+  return runWebhook(task, policies, { file: compiled, ...SERVER_MEMORY })
+}
+
 const runRound = async (number: number): Promise<Round> => {
   const database = (name: string) => join(folder, `${number}-${name}.db`)
   const round: Round = {}
@@ -269,6 +281,15 @@ const runRound = async (number: number): Promise<Round> => {
   if (isChosen("delivery-nats")) round["delivery-nats"] = await allToNats(database("nats"))
   if (isChosen("inserts")) round.inserts = await inserts("inserts", database("all"), database("inserts"))
   if (isChosen("delivery-postgres", "inserts-postgres")) Object.assign(round, await allOnPostgres())
+  // `webhook-bare` repeats the requests of `webhook`.
+  if (isChosen("webhook", "webhook-bare")) {
+    const run = await webhook(database("webhook"))
+    round.webhook = run.measured
+    if (isChosen("webhook-bare")) round["webhook-bare"] = (await runBareLoop(run, join(folder, "posts.json"))).measured
+  }
+  if (isChosen("webhook-durable")) {
+    round["webhook-durable"] = (await webhook(database("durable"), { buffer: "DURABLE" })).measured
+  }
   if (isChosen("catch-up-requests")) {
     round.quiet = await pipeline(long, database("quiet"), "quiet")
     round.wide = await pipeline(long, database("wide"), "quiet", undefined, WIDE_RANGE)
@@ -328,6 +349,6 @@ try {
     console.log(reportFollowing(await runContender<Following>("following", { folder } satisfies FollowingTask)))
   }
 } finally {
-  for (const chain of [long, short, late, warmUp]) chain.stop()
+  for (const chain of [long, short, late, posted, warmUp]) chain.stop()
   await rm(folder, { recursive: true, force: true })
 }

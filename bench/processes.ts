@@ -5,6 +5,7 @@ import { join } from "node:path"
 import type { ChainStats, ServeTask } from "./chain.ts"
 import type { Pace, Reading } from "./console-server.ts"
 import type { ChainSize } from "./generated-chain.ts"
+import type { Received } from "./receiver.ts"
 
 export interface ServedChain extends ChainSize {
   readonly url: string
@@ -43,6 +44,17 @@ export const serveChain = async (size: ServeTask): Promise<ServedChain> => {
     reset: async () => {
       await (await fetch(url, { method: "DELETE" })).text()
     },
+    stop: () => child.disconnect(),
+  }
+}
+
+/** Receives webhooks in a process of its own. */
+export const serveReceiver = async () => {
+  const child = started("receiver.ts", {})
+  const { url } = await message<{ readonly url: string }>(child, "the receiver")
+  return {
+    url,
+    received: async () => (await (await fetch(url)).json()) as ReadonlyArray<Received>,
     stop: () => child.disconnect(),
   }
 }

@@ -15,7 +15,9 @@ export interface PipelineTask extends ChainSize {
   /** Which logs match. With `quiet` the monitor watches an address that has none. */
   readonly matching: "rarely" | "all" | "quiet"
   /** The definition of a plugin's sink, in place of a function. */
-  readonly sink?: { readonly module: string; readonly config: object; readonly buffer: "MEMORY" }
+  readonly sink?: { readonly module: string; readonly config: object; readonly buffer?: "MEMORY" | "DURABLE" }
+  /** The URL of the sink's receiver. The clock also waits for that, because no checkpoint waits for a durable buffer. */
+  readonly receiver?: string
   /** A chain that is read first, untimed, to warm up the JIT. */
   readonly warmUp?: ChainSize & { readonly url: string }
 }
@@ -45,13 +47,16 @@ const watch = Effect.fnUntraced(function* (task: PipelineTask) {
     Effect.void,
     retention,
   )
-  if (warmUp !== undefined) {
-    yield* runtime.putMonitor(monitorOf(matching, "warm-up"))
-    yield* runtime.reached("warm-up", warmUp.blocks)
-  }
+  let logs = 0
+  const readChain = Effect.fnUntraced(function* (id: string, size: ChainSize) {
+    yield* runtime.putMonitor(monitorOf(matching, id))
+    yield* runtime.reached(id, size.blocks)
+    logs += size.blocks * size.logsPerBlock
+    if (task.receiver !== undefined) yield* Effect.promise(() => fetch(`${task.receiver}/?count=${logs}`))
+  })
+  if (warmUp !== undefined) yield* readChain("warm-up", warmUp)
   const read = startClock()
-  yield* runtime.putMonitor(monitorOf(matching, "made"))
-  yield* runtime.reached("made", blocks)
+  yield* readChain("made", task)
   return { ...read(blocks * logsPerBlock), delivered }
 })
 
