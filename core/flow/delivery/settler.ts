@@ -16,8 +16,10 @@ export interface Settler {
   /**
    * Enqueues the outcomes of one attempt. They commit together, so a restart never finds half a digest. Returns false if
    * the queue is full or has ended.
+   *
+   * @param mayWait whether they may wait up to `HOLD_MS` for outcomes that may not, and share their commit
    */
-  readonly trySettle: (unit: ReadonlyArray<Settlement>) => boolean
+  readonly trySettle: (unit: ReadonlyArray<Settlement>, mayWait: boolean) => boolean
   /** Records the attempt counts of rows that a drain leaves undelivered. They are written after `end`. */
   readonly keepAttempts: (rows: ReadonlyArray<Tried>) => void
   /** Records offered rows that were certainly not sent. They are pending again after `end`. */
@@ -35,6 +37,15 @@ export interface Settler {
 /** The approximate number of outcomes per transaction, which keeps it to a few ms. A large digest takes longer. */
 const GROUP = 512
 
+/** The longest that an outcome waits for later ones. A crash meanwhile repeats its delivery. */
+export const HOLD_MS = 50
+
+/** In real time, so that outcomes are also stored while a program's test clock stands still. */
+const holdEnded = Effect.callback<void>((resume) => {
+  const timer = setTimeout(() => resume(Effect.void), HOLD_MS)
+  return Effect.sync(() => clearTimeout(timer))
+})
+
 /** @param onWritten called after each commit, with the slots that waited for it */
 export const makeSettler = Effect.fnUntraced(function* (
   onWritten: (slots: ReadonlyArray<Slot>) => void,
@@ -43,6 +54,8 @@ export const makeSettler = Effect.fnUntraced(function* (
   const senders = yield* Senders
   const queue = yield* Queue.bounded<ReadonlyArray<Settlement>, Cause.Done>(2 * GROUP)
   const taken = Latch.makeUnsafe(true)
+  /** Closed while all queued outcomes may wait. */
+  const due = Latch.makeUnsafe(false)
   const tried: Array<Tried> = []
   const unsent: Array<number> = []
   const writeLeft = Effect.suspend(() =>
@@ -56,6 +69,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     Effect.suspend(() => {
       if (rows.written >= count) return Effect.void
       progress.closeUnsafe()
+      due.openUnsafe()
       return Effect.andThen(progress.await, untilWritten(count))
     })
   const writeGroup = Effect.fnUntraced(function* (group: ReadonlyArray<Settlement>) {
@@ -73,6 +87,7 @@ export const makeSettler = Effect.fnUntraced(function* (
   /** Outcomes that follow each other without a wait go into one write. */
   const gather = Effect.gen(function* () {
     const group = [...(yield* Queue.take(queue))]
+    if (!due.isOpen()) yield* Effect.raceFirst(due.await, holdEnded)
     while (group.length < GROUP) {
       if (Queue.sizeUnsafe(queue) === 0) {
         yield* Effect.yieldNow
@@ -80,13 +95,15 @@ export const makeSettler = Effect.fnUntraced(function* (
       }
       for (const settlement of yield* Queue.take(queue)) group.push(settlement)
     }
+    if (Queue.sizeUnsafe(queue) === 0) due.closeUnsafe()
     taken.openUnsafe()
     return group
   })
   return {
-    trySettle: (unit) => {
+    trySettle: (unit, mayWait) => {
       if (Queue.offerUnsafe(queue, unit)) {
         rows.enqueued += unit.length
+        if (!mayWait || rows.enqueued - rows.written >= GROUP) due.openUnsafe()
         return true
       }
       taken.closeUnsafe()
@@ -103,6 +120,6 @@ export const makeSettler = Effect.fnUntraced(function* (
       Effect.forever,
       Effect.catchTag("Done", () => writeLeft),
     ),
-    end: Effect.asVoid(Queue.end(queue)),
+    end: Effect.asVoid(Effect.andThen(Queue.end(queue), due.open)),
   }
 })

@@ -34,7 +34,7 @@ import {
 import { type Collector, makeCollector, OfferHistory } from "./collector.ts"
 import type { Draining } from "./draining.ts"
 import { type DeliveryServices, Senders } from "./senders.ts"
-import type { Settlement, Settler } from "./settler.ts"
+import { HOLD_MS, type Settlement, type Settler } from "./settler.ts"
 import { throttleApplies, throttledReason, ThrottleWindow } from "./throttle.ts"
 import {
   halvesOf,
@@ -93,6 +93,9 @@ export interface UnitRunner {
 
 /** An attempt that takes this long is reported as the cause of a wait. */
 const SLOW_MS = 2_000
+
+/** A run of this many units is a backlog, whose outcomes may share commits. */
+const LONG_RUN = 16
 
 /** The units being delivered. Those before `next` have an outcome. */
 interface Run {
@@ -223,10 +226,10 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
    * Enqueues a unit's outcomes and advances in one step. A change of the sink between the two would leave a row without
    * an outcome, or complete its slot twice. If a change interrupts the wait for room, `run.ended` keeps the outcomes.
    */
-  const enqueueOutcomes = (run: Run): Effect.Effect<void> =>
+  const enqueueOutcomes = (run: Run, mayWait = false): Effect.Effect<void> =>
     Effect.suspend(() => {
       if (run.ended === null) return Effect.void
-      if (!settler.trySettle(run.ended)) return Effect.andThen(settler.room, enqueueOutcomes(run))
+      if (!settler.trySettle(run.ended, mayWait)) return Effect.andThen(settler.room, enqueueOutcomes(run))
       run.ended = null
       run.next += run.endedUnits
       lastOutcomeAt = clock.currentTimeMillisUnsafe()
@@ -234,7 +237,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     })
 
   /** Ends the unit at `next`, and those that its last attempt has delivered with it. */
-  const finish = (run: Run, endOf: (row: DeliveryRow) => Death | Delivered, count = 1): Effect.Effect<void> => {
+  const finish = (run: Run, endOf: (row: DeliveryRow) => Death | Delivered, count = 1, mayWait = false) => {
     const ended: Array<Settlement> = []
     for (let i = 0; i < count; i++) {
       const unit = run.units[run.next + i]!
@@ -246,7 +249,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     }
     run.ended = ended
     run.endedUnits = count
-    return enqueueOutcomes(run)
+    return enqueueOutcomes(run, mayWait)
   }
 
   /** Turns units into dead letters without an attempt. */
@@ -345,6 +348,8 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     const { throttle } = admission
     const collector = collectorFor(run, admission, runtime)
     const givesWay = Effect.suspend(() => run.queue?.overtake(run) ?? Effect.succeed(false))
+    // People would see the messages that a crash repeats.
+    const sharesCommits = !runtime.isDestination && collector === undefined && admission.end - run.next >= LONG_RUN
     // A run that keeps growing must drop its finished units now and then.
     for (const first = run.next; run.next < admission.end && run.next < MAX_BACKLOG.rows;) {
       const overtaking = run.next > first && run.queue?.overtake(run)
@@ -356,6 +361,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         continue
       }
       run.units[run.next] = unit
+      const start = clock.currentTimeMillisUnsafe()
       const result = yield* send(unit, runtime, collector, givesWay)
       policy.ended(result)
       if (result._tag === "GivenUp") {
@@ -372,7 +378,8 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
         window.spend(throttle, admission.reservation, clock.currentTimeMillisUnsafe())
       }
       showError(null, unit)
-      yield* finish(run, () => result, result.count)
+      const isNextSoon = run.next + 1 < admission.end && clock.currentTimeMillisUnsafe() - start < HOLD_MS / 2
+      yield* finish(run, () => result, result.count, sharesCommits && isNextSoon && result.receipts === null)
     }
     return "continue"
   })

@@ -98,8 +98,8 @@ export const makeRetractions = Effect.fnUntraced(function* (
     let dead = 0
     const counting: Settler = {
       ...settler,
-      trySettle: (unit) => {
-        const taken = settler.trySettle(unit)
+      trySettle: (unit, mayWait) => {
+        const taken = settler.trySettle(unit, mayWait)
         if (taken) dead += unit.filter(({ outcome }) => outcome.state === "dead").length
         return taken
       },
