@@ -5,15 +5,20 @@ import type { NewMatch } from "../../storage/storage.ts"
 /** About how many matches are committed in one transaction, which keeps it to about 5 ms. */
 export const COMMIT_SIZE = 100
 
+/** The matches of one transaction. `upTo` is null for the last of a batch. */
+export interface Part<M = NewMatch> {
+  readonly matches: ReadonlyArray<M>
+  readonly upTo: Cursor | null
+}
+
 /**
  * Splits matches into transactions, never between those of one cursor. Where it can, a chunk ends with a
  * primary: after a restart inside a block, a node that numbers its logs differently would repeat or skip some.
- * `upTo` is null for the last chunk.
  */
 export function* chunks<M extends { readonly cursor: Cursor }>(
   matches: ReadonlyArray<M>,
   size = COMMIT_SIZE,
-): Iterable<{ readonly matches: ReadonlyArray<M>; readonly upTo: Cursor | null }> {
+): Iterable<Part<M>> {
   for (let start = 0; start < matches.length;) {
     const next = matches[start + size]?.cursor
     if (next === undefined) return yield { matches: matches.slice(start), upTo: null }
@@ -36,13 +41,13 @@ const isCheapToStore = ({ gate, sinks, payload }: NewMatch): boolean =>
   gate === undefined && sinks.length <= 2 && payload.length <= 2_000
 
 /**
- * Matches a batch in steps, and yields its transactions as `chunks` does. The caller commits each before the next step is
- * matched, so a large batch neither holds the event loop nor keeps all its matches in memory.
+ * Matches a batch in steps, and yields its transactions as `chunks` does. A step is matched only when the caller asks for
+ * it, so a large batch neither holds the event loop nor keeps all its matches in memory.
  */
 export function* matchInSteps(
   events: ReadonlyArray<SourceEvent>,
   match: (events: ReadonlyArray<SourceEvent>) => ReadonlyArray<NewMatch>,
-): Iterable<{ readonly matches: ReadonlyArray<NewMatch>; readonly upTo: Cursor | null }> {
+): Generator<Part, undefined> {
   if (events.length < LARGE_BATCH) return yield* chunks(match(events))
   let found: ReadonlyArray<NewMatch> = []
   for (const step of chunks(events, STEP)) {

@@ -21,7 +21,6 @@ import { maybeIdentifier } from "../../plugin/guard/source-shapes.ts"
 import type { DeferredEvents, LateBatch, SourceBatch, SourceEvent } from "../../plugin/contract/source.ts"
 import { activeSpan, inSpan, type SpanOptions, traceparentOf } from "../../plugin/tracing.ts"
 import type { BackfillStep, LateMintInput, NewMatch, Storage } from "../../storage/storage.ts"
-import type { StateChanges } from "../../rules/gates/alert-state.ts"
 import { ActivityCounter } from "./activity.ts"
 import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes } from "./alerts/block-times.ts"
@@ -33,6 +32,7 @@ import { noteDecoding } from "./findings.ts"
 import { judgesOf, limitToEffective, plottedOnChain, skippedWithoutHash, withoutDuplicates } from "./late-events.ts"
 import { type CompiledMonitor, emptyReport, matchEvents, missesOf } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
+import { commitParts } from "./parts.ts"
 import { checkRecords, type Effective, isAmong, type Progress, splitAt } from "./progress.ts"
 import { withSilences } from "../../rules/gates/silences.ts"
 import { makeSkippedReporter } from "./skipped.ts"
@@ -134,16 +134,21 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     attributes: { "blockwatcher.network": network, "blockwatcher.matches": matches.length },
   })
 
-  const commit = (progress: Progress, matches: ReadonlyArray<NewMatch>, states?: StateChanges) => {
+  /** Returns the new deliveries, for `dispatch`. */
+  const store = (progress: Progress, changes: Changes, onInsert?: () => void) => {
+    const { matches } = changes
     const written = (span: Tracer.Span | null) =>
       Effect.suspend(() => {
-        const writing = write(progress, { matches, states }, span)
+        const writing = write(progress, changes, span, onInsert)
         return progress.effective.length === 0 ? writing : interests.recording(writing)
       })
     // No span without matches: the write may cover several batches, and no delivery follows.
-    const items = matches.length === 0 ? written(null) : inSpan("mint", () => committing(matches), written)
-    return Effect.flatMap(items, (items) => (items.length > 0 ? options.dispatch(items) : Effect.void))
+    return matches.length === 0 ? written(null) : inSpan("mint", () => committing(matches), written)
   }
+
+  const dispatch = (items: ReadonlyArray<WorkItem>) => (items.length > 0 ? options.dispatch(items) : Effect.void)
+
+  const commit = (progress: Progress, changes: Changes) => Effect.flatMap(store(progress, changes), dispatch)
 
   /** Deliveries to the outbox commit with the match, so they need no worker. */
   const isSent = (sink: string): boolean => sink !== storage.outbox?.sink
@@ -167,6 +172,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     { upTo, anchors, records, forget, effective: seen }: Progress,
     { matches: found, states }: Changes,
     span: Tracer.Span | null,
+    onInsert?: () => void,
   ) {
     const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), found)
     // The matches of a monitor share one array of sinks.
@@ -191,6 +197,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       durable,
       checkpoint,
       listRevision,
+      onInsert,
       activity: activity.takeForCommit(now),
       traceparent: traceparentOf(span),
       effective: effective.map(({ monitor: { id, matchRevision }, from }) => ({ monitor: id, matchRevision, from })),
@@ -214,20 +221,17 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     return items
   })
 
-  /** Commits the part of what is pending up to a cursor of the batch, with an anchor there for a restart to verify. */
-  const commitPart = (
-    batch: SourceBatch,
-    upTo: Cursor,
-    { matches, states }: Changes,
-    anchors: Progress["anchors"] = [],
-  ) =>
-    Effect.suspend(() => {
-      const [part, rest] = splitAt(pending!, upTo)
-      pending = { ...rest, since: pending!.since }
-      const hash = checked("the result of hashOf", maybeIdentifier, batch.hashOf?.(upTo.primary))
-      const last = hash == null ? [] : [{ primary: upTo.primary, hash }]
-      return commit({ ...part, anchors: [...part.anchors, ...anchors, ...last] }, matches, states)
-    })
+  /** Removes what is pending up to a cursor of the batch, and returns it with an anchor there for a restart to verify. */
+  const takePending = (batch: SourceBatch, upTo: Cursor, anchors: Progress["anchors"] = []): Progress => {
+    const [part, rest] = splitAt(pending!, upTo)
+    pending = { ...rest, since: pending!.since }
+    const hash = checked("the result of hashOf", maybeIdentifier, batch.hashOf?.(upTo.primary))
+    const last = hash == null ? [] : [{ primary: upTo.primary, hash }]
+    return { ...part, anchors: [...part.anchors, ...anchors, ...last] }
+  }
+
+  const commitPart = (batch: SourceBatch, upTo: Cursor, changes: Changes, anchors?: Progress["anchors"]) =>
+    Effect.suspend(() => commit(takePending(batch, upTo, anchors), changes))
 
   const commitLate = Effect.fnUntraced(function* (input: LateMintInput, onFound?: OnFound) {
     const { items, isRefused } = yield* inSpan(
@@ -242,7 +246,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
         return { items: late.rows.map((row): WorkItem => ({ row, slot: null, span })), isRefused: late.isRefused }
       }),
     )
-    yield* options.dispatch(items)
+    yield* dispatch(items)
     return isRefused !== true
   })
 
@@ -253,7 +257,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     if (pending === null) return Effect.void
     const progress = pending
     pending = null
-    return commit(progress, [])
+    return commit(progress, { matches: [] })
   })
 
   const runLateTimers = Effect.fnUntraced(function* (
@@ -376,10 +380,9 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       activity.begin(matched.sightings, misses)
       const match = (events: ReadonlyArray<SourceEvent>) =>
         matchEvents(network, monitors, sinksOf, events, before, matched).matches.splice(0)
-      for (const { matches, upTo } of matchInSteps(batch.events, match)) {
-        if (upTo === null) last = { matches }
-        else yield* commitPart(batch, upTo, { matches })
-      }
+      const storePart = (upTo: Cursor, matches: ReadonlyArray<NewMatch>, onInsert: () => void) =>
+        store(takePending(batch, upTo), { matches }, onInsert)
+      last = { matches: yield* commitParts(matchInSteps(batch.events, match), storePart, dispatch) }
       yield* report(matched)
     }
     activity.countUpTo(batch.upTo, clock.currentTimeMillisUnsafe())
@@ -392,7 +395,7 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
     }
     const rest = pending
     pending = null
-    return commit(rest, last.matches, last.states)
+    return commit(rest, last)
   })
 
   const processLate = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {

@@ -45,7 +45,7 @@ export const commitSql = {
   },
 }
 
-interface Terms extends RowTerms, ActivityTerms {
+interface Terms extends RowTerms, ActivityTerms, Pick<MintInput, "onInsert"> {
   /** Whether matches may be stored already, so that each must be looked up. */
   readonly mayExist: boolean
 }
@@ -103,6 +103,7 @@ function* insert(network: NetworkRow, emissions: ReadonlyArray<Emission>, terms:
     died: yield* bulk("takeNumbers", "died", died),
     shown: () => position++,
   })
+  terms.onInsert?.()
   if (emissions.length > 0) yield* bulk("addMatches", rows, latenessOf(terms), now)
   if (rows.events.length > 0) yield* bulk("addEvents", rows.events, terms, now)
   const left = yield* countActivity(network.id, terms, rows, now)

@@ -32,6 +32,8 @@ export interface MintInput extends Partial<EventTerms> {
   /** Source records to remove, unless they are also in `records`. */
   readonly forget?: ReadonlyArray<RecordId>
   readonly activity?: Tallies
+  /** Is called just before the rows are inserted, which takes longest. The transaction may still fail. */
+  readonly onInsert?: (() => void) | undefined
 }
 
 export interface LateMintInput extends Partial<EventTerms> {
