@@ -1,5 +1,5 @@
-import { getAddress } from "viem/utils"
 import type { AddressFormat } from "../../core/plugin/index.ts"
+import { keccak } from "./keccak.ts"
 
 const HEX_ADDRESS = /^0x[0-9a-fA-F]{40}$/
 
@@ -8,11 +8,21 @@ const REMEMBERED = 16_384
 
 const checksums = new Map<string, string>()
 
+/** EIP-55: a letter is upper case if the digit at its place in the hash is 8 or more. */
+const withChecksum = (address: string): string => {
+  if (!HEX_ADDRESS.test(address)) throw new Error(`Address "${address}" is invalid.`)
+  const digits = address.slice(2).toLowerCase()
+  const hash = keccak(Buffer.from(digits))
+  const cased = (letter: string, i: number) =>
+    hash[i >> 1]! & (i % 2 === 0 ? 0x80 : 0x08) ? letter.toUpperCase() : letter
+  return `0x${digits.replace(/[a-f]/g, cased)}`
+}
+
 /** The checksummed form of a canonical address. */
 const checksum = (canonical: string): string => {
   let shown = checksums.get(canonical)
   if (shown === undefined) {
-    shown = getAddress(canonical)
+    shown = withChecksum(canonical)
     if (checksums.size >= REMEMBERED) checksums.clear()
     checksums.set(canonical, shown)
   }
@@ -27,7 +37,7 @@ export const evmAddress: AddressFormat = {
     const lower = digits.toLowerCase()
     const canonical = `0x${lower}` as const
     const oneCase = digits === lower || digits === digits.toUpperCase()
-    return oneCase || getAddress(canonical) === text ? canonical : null
+    return oneCase || withChecksum(canonical) === text ? canonical : null
   },
   format: checksum,
 }

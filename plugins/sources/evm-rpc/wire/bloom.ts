@@ -1,5 +1,4 @@
-import { getHashes, hash } from "node:crypto"
-import { keccak256 } from "viem/utils"
+import { keccak } from "../../../shared/keccak.ts"
 
 /** The three bits that each value sets in a logs bloom, as byte offsets and masks. */
 export interface BloomBits {
@@ -10,11 +9,6 @@ export interface BloomBits {
 const BITS_EACH = 3
 const BYTES = 256
 const BITS = 8 * BYTES
-
-/** Every watched address is hashed. OpenSSL is several times faster, but has Keccak only since 3.2. */
-const keccak: (bytes: Uint8Array) => Uint8Array = getHashes().includes("keccak-256")
-  ? (bytes) => hash("keccak-256", bytes, "buffer")
-  : (bytes) => keccak256(bytes, "bytes")
 
 /** The numbers of a value's three bits, as the digits of one number in base `BITS`. */
 const positionsOf = (value: string): number => {
