@@ -42,7 +42,9 @@ export const makeCheckpointWriter = Effect.fnUntraced(function* (options: {
     return storage.checkpoint(owner, cursor).pipe(Effect.andThen(stored(cursor)))
   })
   return {
-    wake: moved.notify,
+    wake: () => {
+      if (isAhead(tracker.watermark)) moved.notify()
+    },
     stored,
     flush,
     run: moved.wait().pipe(Effect.andThen(flush), Effect.andThen(Effect.sleep(COALESCE)), Effect.forever),
