@@ -166,9 +166,10 @@ export class Follower {
     return nextOf(this.#cursor)
   }
 
-  /** Waits until the next poll or vote is due. */
+  /** Waits until the next poll or vote is due. A new block waits for each raced fiber to end, so there are few. */
   get wait(): Effect.Effect<void> {
-    return Effect.raceFirst(this.#poller.wait(this.#isCaughtUp), this.agreement.due)
+    const poll = this.#poller.wait(this.#isCaughtUp, this.#watch.dueAt())
+    return this.#chain.nodes.list.length === 1 ? poll : Effect.raceFirst(poll, this.agreement.due)
   }
 
   /** Polls the head once and reads the next confirmed blocks, if there are any. */

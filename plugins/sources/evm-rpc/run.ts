@@ -47,13 +47,13 @@ export const runChain = Effect.fnUntraced(function* (
       const step = yield* retryReporting(follower.step, report)
       code.wake()
       // Test new monitors' contract calls after the step, because it may have made those calls already.
-      yield* background.fork(chain.readCheck.tryDue)
+      if (!chain.readCheck.isEmpty) yield* background.fork(chain.readCheck.tryDue)
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
       yield* report(step.error)
       if (step._tag !== "Idle") continue
       const now = yield* Clock.currentTimeMillis
       for (const { client } of chain.nodes.list) client.rate.idle(now)
-      yield* Effect.raceFirst(follower.wait, watch.due)
+      yield* follower.wait
     }
   }).pipe(Effect.provideService(OnSlowFailover, report))
   return yield* Effect.raceAllFirst([

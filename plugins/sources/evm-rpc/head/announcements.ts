@@ -176,10 +176,12 @@ export class HeadAnnouncements {
    */
   wait(ms: number, holdMs: number): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const repoll = this.awaited === null ? Effect.never : Effect.sleep(REPOLL_MS[Math.max(0, this.#tries - 1)]!)
+      const repollMs = REPOLL_MS[Math.max(0, this.#tries - 1)]!
+      const arrival: Effect.Effect<unknown> =
+        this.awaited === null ? this.#arrived.await : Effect.timeoutOption(this.#arrived.await, repollMs)
       const hold = holdMs === 0 ? Effect.void : Effect.timeoutOption(this.#reorganised.await, holdMs)
       this.#isEarly = false
-      const announced = Effect.map(Effect.andThen(hold, Effect.raceFirst(this.#arrived.await, repoll)), () => {
+      const announced = Effect.map(Effect.andThen(hold, arrival), () => {
         this.#isEarly = true
       })
       return Effect.raceAllFirst([announced, Effect.sleep(ms), this.#lost.await])

@@ -26,8 +26,8 @@ export interface LagWatch {
   readonly polled: (by: RpcNode, latest: Header, isOverdue: boolean) => Effect.Effect<boolean>
   /** Describes a stalled head; null while the head moves. */
   readonly error: Effect.Effect<string | null>
-  /** Completes when a poll must find out whether the chain has halted. The wait between polls can be too long for that. */
-  readonly due: Effect.Effect<void>
+  /** When a poll must find out whether the chain has halted, or Infinity. The wait between polls can be too long for that. */
+  readonly dueAt: () => number
 }
 
 /** The highest head so far. */
@@ -163,12 +163,12 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     return Effect.as(Effect.logWarning(reason), reason)
   })
 
-  const due = Effect.suspend(() => {
-    const ms = newest === null ? 0 : newest.at + HALT_MS - clock.currentTimeMillisUnsafe()
-    return ms > 0 ? Effect.sleep(ms) : Effect.never
-  })
+  const dueAt = () => {
+    const at = newest === null ? Infinity : newest.at + HALT_MS
+    return at > clock.currentTimeMillisUnsafe() ? at : Infinity
+  }
 
-  return { pace, polled, error, due }
+  return { pace, polled, error, dueAt }
 })
 
 /** Registers a gauge for the time since the last new block, computed when it is read. */

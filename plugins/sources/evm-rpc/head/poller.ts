@@ -136,12 +136,14 @@ export class HeadPoller {
    * Waits until the next poll is due.
    *
    * @param isCaughtUp false if something other than a new block may change the answer
+   * @param dueAt the wait ends at this time at the latest
    */
-  readonly wait = Effect.fnUntraced(function* (this: HeadPoller, isCaughtUp: boolean) {
-    yield* this.#learnPace()
+  readonly wait = Effect.fnUntraced(function* (this: HeadPoller, isCaughtUp: boolean, dueAt: number) {
+    yield* this.#learnPace(dueAt)
     const now = yield* Clock.currentTimeMillis
     const pollMs = this.#config.poll_interval_ms
     const ms = Math.min(
+      Math.max(0, dueAt - now),
       this.#schedule.waitMs(now, this.#announcements.isWorking),
       isCaughtUp ? Number.POSITIVE_INFINITY : pollMs,
       this.#confirmations.isUndecided ? Math.min(pollMs, ASK_AGAIN_MS) : Number.POSITIVE_INFINITY,
@@ -156,14 +158,15 @@ export class HeadPoller {
       : Effect.sleep(Math.min(this.#config.poll_interval_ms, ASK_AGAIN_MS)),
   )
 
-  readonly #learnPace = Effect.fnUntraced(function* (this: HeadPoller) {
+  readonly #learnPace = Effect.fnUntraced(function* (this: HeadPoller, dueAt: number) {
     const latest = this.#last?.latest
     if (this.#hasAskedForPace || latest === undefined || latest.number < PACE_BLOCKS) return
     this.#hasAskedForPace = true
-    if (!this.#schedule.canLearnFrom(latest, yield* Clock.currentTimeMillis)) return
+    const now = yield* Clock.currentTimeMillis
+    if (!this.#schedule.canLearnFrom(latest, now)) return
     const headers = this.#chain.headers(latest.number - PACE_BLOCKS + 1, latest.number)
     // Without them the pace is measured over the next blocks.
-    this.#schedule.learnFrom(yield* Effect.orElseSucceed(headers, () => []))
+    this.#schedule.learnFrom(yield* Effect.orElseSucceed(Effect.timeout(headers, dueAt - now), () => []))
   })
 
   #expected(next: number, routing: Routing, now: number): Expected | undefined {

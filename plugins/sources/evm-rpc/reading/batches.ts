@@ -127,7 +127,7 @@ export const nearBatch = (
     const timestamps = new Map(headers.map(({ number, timestamp }) => [number, timestamp]))
     const [first, fetched] = yield* Effect.all(
       [chain.logsOf(headers, routing.logs, known), chain.blocksOf(headers, routing)],
-      { concurrency: 2 },
+      { concurrency: routing.need === "nothing" ? 1 : 2 },
     )
     const { logs, by, records } = yield* followBlocks(chain, routing.logs, headers, first)
     const blocks = yield* followCalls(chain, routing.transactions, fetched)

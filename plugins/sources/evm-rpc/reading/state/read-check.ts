@@ -202,6 +202,11 @@ export class ReadCheck {
     }).pipe(Effect.onInterrupt(() => retry(trials)))
   })
 
+  /** Whether no monitor has calls to try. */
+  get isEmpty(): boolean {
+    return this.#statuses.size === 0
+  }
+
   readonly #run = Effect.fnUntraced(function* (this: ReadCheck, trials: ReadonlyArray<Trial>) {
     const latest = yield* this.#nodes.use(fetchLatestHeader)
     const all = trials.flatMap(({ requests }) => requests)

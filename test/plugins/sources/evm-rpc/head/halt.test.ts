@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect, Fiber } from "effect"
+import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { makeLagWatch } from "../../../../../plugins/sources/evm-rpc/head/lag-watch.ts"
 import type { Chain } from "../../../../../plugins/sources/evm-rpc/reading/chain.ts"
@@ -67,10 +67,10 @@ describe("a chain with regular blocks", () => {
   it.effect("is polled in time for that, however long the wait would be", () =>
     Effect.gen(function* () {
       const { watch, after } = yield* watching(every(20))
-      const due = yield* Effect.forkChild(watch.due)
-      yield* TestClock.adjust("110 seconds")
-      yield* Fiber.join(due)
+      assert.isAtMost(watch.dueAt(), (NOW + 110) * 1000)
+      yield* TestClock.setTime(watch.dueAt())
       assert.isNotNull(yield* after(0))
+      assert.strictEqual(watch.dueAt(), Infinity)
     }),
   )
 })

@@ -8,7 +8,7 @@ import { type SimulatedNode, simulatedNode } from "../../../../../server/devnet/
 import { transfer } from "../../../../../server/devnet/simulated/transfer.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { drive, type Driven, makeSource, positions, quick, secretsFrom } from "../driver.ts"
-import { live } from "../live.ts"
+import { inRealTime, live } from "../live.ts"
 
 const valued = (value: number) => [transfer(1, 2, 3, value)]
 const all = (to: number) => Array.from({ length: to }, (_, i) => `${i + 1}:0`)
@@ -91,6 +91,24 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       chain.reorg(1, { logs: () => valued(100) })
       yield* waitUntil("the fork is found", () => driven.exit !== undefined)
       assert.strictEqual(driven.outcome?._tag, "Invalidated")
+    }),
+  )
+
+  inRealTime(
+    "costs few fibers for a block, since its matches wait while those start and end",
+    Effect.gen(function* () {
+      let fibers = 0
+      const counter = { recordFiberStart: () => void fibers++, recordFiberEnd: () => {} }
+      const { chain, driven } = yield* Effect.provideService(follow(HOUR), Metric.FiberRuntimeMetrics, counter)
+      const counts: Array<number> = []
+      for (let block = 6; block <= 10; block++) {
+        fibers = 0
+        chain.mine(1, valued)
+        yield* waitUntil("the block is seen", () => driven.upTo === block)
+        counts.push(fibers)
+      }
+      // The median, because a block can be seen before the last of its fibers starts.
+      assert.isAtMost(counts.toSorted((a, b) => a - b)[2]!, 4)
     }),
   )
 
