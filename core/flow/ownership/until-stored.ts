@@ -1,11 +1,10 @@
-import { Effect, Exit, Predicate, Random, Record } from "effect"
-import { backoff } from "../../base/backoff.ts"
+import { Effect, Exit, Predicate, Record, Schedule } from "effect"
+import { backoffSchedule } from "../../base/backoff.ts"
 import type { Held, NotOwner, StorageError } from "../../storage/error.ts"
 import type { StorageOperations } from "../../storage/storage.ts"
 import type { NetworkStatus } from "./status.ts"
 
-const waitAfter = (failures: number) =>
-  Effect.flatMap(Random.nextBetween(0.8, 1.2), (jitter) => Effect.sleep(jitter * backoff(20, 1_000, failures)))
+const backoff = backoffSchedule(20, 1_000).pipe(Schedule.jittered)
 
 /**
  * Retries a database operation until it succeeds, so that an outage only delays the network and never loses or repeats
@@ -13,23 +12,16 @@ const waitAfter = (failures: number) =>
  */
 export const untilStored =
   (status: NetworkStatus) =>
-  <A, E extends StorageError | NotOwner | Held, R>(write: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => {
-    // Not `Effect.retry`, which sets up its schedule for every operation, although almost none fails.
-    const attempt = (nth: number): Effect.Effect<A, E, R> =>
-      write.pipe(
-        Effect.catch((error) => {
-          if (error._tag !== "StorageError" || !error.retryable) return Effect.fail(error)
-          const isNew = status.storage === null
-          status.storage = error.message
-          status.failingOperations.add(write)
-          const logged = isNew ? Effect.logWarning(`${error.message}; the network waits and retries`) : Effect.void
-          return logged.pipe(
-            Effect.andThen(waitAfter(nth)),
-            Effect.andThen(() => attempt(nth + 1)),
-          )
-        }),
-      )
-    return attempt(1).pipe(
+  <A, E extends StorageError | NotOwner | Held, R>(write: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+    write.pipe(
+      Effect.tapError((error) => {
+        if (error._tag !== "StorageError" || !error.retryable) return Effect.void
+        const isNew = status.storage === null
+        status.storage = error.message
+        status.failingOperations.add(write)
+        return isNew ? Effect.logWarning(`${error.message}; the network waits and retries`) : Effect.void
+      }),
+      Effect.retry({ schedule: backoff, while: (error) => error._tag === "StorageError" && error.retryable }),
       Effect.onExit((exit) => {
         if (status.storage === null) return Effect.void
         status.failingOperations.delete(write)
@@ -39,7 +31,6 @@ export const untilStored =
         return Effect.logInfo("the database accepts writes again")
       }),
     )
-  }
 
 type Operation = (...args: Array<never>) => Effect.Effect<unknown, StorageError | NotOwner | Held, unknown>
 
