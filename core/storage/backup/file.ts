@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { createHash } from "node:crypto"
 import { createReadStream, existsSync } from "node:fs"
 import { appendFile, chmod, mkdtemp, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises"
-import { dirname, join, resolve } from "node:path"
+import { basename, dirname, join, resolve } from "node:path"
 import { isGone, makeHolder } from "../holder.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
 
@@ -14,6 +14,16 @@ const MARK = "\nblockwatcher backup sha256 "
 const TRAILER_BYTES = MARK.length + 64
 const SMALLEST_PAGE = 512
 const WORK_FOLDER = ".blockwatcher-partial-"
+/** How many characters `mkdtemp` appends. */
+const RANDOM_LENGTH = 6
+
+interface WorkOptions {
+  /**
+   * Whether the caller's lock keeps others from writing this path. An earlier work folder for it is then abandoned, even
+   * if its process cannot be looked up, as after a reboot or the restart of a container.
+   */
+  readonly isLocked?: boolean
+}
 
 const trailerFor = async (path: string, bytes: number): Promise<string> => {
   const hash = createHash("sha256")
@@ -30,23 +40,25 @@ const flush = async (path: string): Promise<void> => {
 }
 
 /** Removes the work folders of commands that were killed. */
-const removeAbandoned = async (parent: string): Promise<void> => {
+const removeAbandoned = async (parent: string, lockedPrefix: string | undefined): Promise<void> => {
   for (const name of await readdir(parent)) {
     if (!name.startsWith(WORK_FOLDER)) continue
     // A folder that is unreadable belongs to another user, or is just being created.
     const holder = await readFile(join(parent, name, "holder"), "utf8").catch(() => "")
-    if (isGone(holder)) await rm(join(parent, name), { recursive: true, force: true })
+    if (name.slice(0, -RANDOM_LENGTH) === lockedPrefix || isGone(holder))
+      await rm(join(parent, name), { recursive: true, force: true })
   }
 }
 
 /** A path for a temporary database next to `path`, in a private folder that is removed with the scope. */
-export const workFile = Effect.fnUntraced(function* (path: string) {
+export const workFile = Effect.fnUntraced(function* (path: string, { isLocked }: WorkOptions = {}) {
   // Absolute, because the driver trims file names.
   const parent = dirname(resolve(path))
   const what = `write to the folder ${parent}`
-  yield* attempt(what, () => removeAbandoned(parent))
+  const lockedPrefix = isLocked ? `${WORK_FOLDER}${basename(path)}-` : undefined
+  yield* attempt(what, () => removeAbandoned(parent, lockedPrefix))
   const folder = yield* Effect.acquireRelease(
-    attempt(what, () => mkdtemp(join(parent, WORK_FOLDER))),
+    attempt(what, () => mkdtemp(join(parent, lockedPrefix ?? WORK_FOLDER))),
     (made) => Effect.promise(() => rm(made, { recursive: true, force: true })),
   )
   yield* attempt(what, () => writeFile(join(folder, "holder"), makeHolder()))
@@ -71,11 +83,12 @@ const isReplaceable = async (path: string): Promise<boolean> => {
 export const writeBackup = Effect.fnUntraced(function* <A, E>(
   path: string,
   copyTo: (work: string) => Effect.Effect<A, E>,
+  options?: WorkOptions,
 ) {
   if (!(yield* attempt(`read ${path}`, () => isReplaceable(path)))) {
     return yield* new MaintenanceFailed({ reason: `${path} exists and is not a backup. Name another file` })
   }
-  const work = yield* workFile(path)
+  const work = yield* workFile(path, options)
   const result = yield* copyTo(work)
   yield* attempt(`write ${path}`, async () => {
     await appendFile(work, await trailerFor(work, (await stat(work)).size))

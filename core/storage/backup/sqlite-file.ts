@@ -53,8 +53,8 @@ export const snapshot = (native: Native, name: string, work: string) =>
 
 export const beforeUpgradeFile = (path: string): string => `${path}.before-upgrade`
 
-/** Backs up a database that is about to be migrated. */
+/** Backs up a database that is about to be migrated. The caller holds its write lock. */
 export const keepBeforeUpgrade = Effect.fnUntraced(function* (path: string) {
   const { native } = yield* useFile(path)
-  yield* writeBackup(beforeUpgradeFile(path), (work) => snapshot(native, path, work))
+  yield* writeBackup(beforeUpgradeFile(path), (work) => snapshot(native, path, work), { isLocked: true })
 }, Effect.scoped)
