@@ -1,10 +1,11 @@
 import { Migrator } from "@mikro-orm/migrations"
 import { MikroORM } from "@mikro-orm/postgresql"
-import { Effect, Redacted, type Scope } from "effect"
+import { type Context, Effect, Redacted, type Scope } from "effect"
 import { keepBeforeUpgrade } from "../backup/postgres-client.ts"
 import { entities } from "../entities/index.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
+import { logUpgrade } from "../migrations/progress.ts"
 import { DatabaseTooNew, type DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { databaseName, shownAddress } from "./address.ts"
 import { closeOrm } from "./orm.ts"
@@ -55,16 +56,20 @@ export const connect = (
   )
 
 /** Migrates the tables. A lock serialises processes that start together. */
-const migrate = async ({ orm, pool, url }: Opened): Promise<void> => {
+const migrate = async ({ orm, pool, url }: Opened, context: Context.Context<never>): Promise<void> => {
+  const database = shownAddress(Redacted.value(url))
   const lockHolder = await pool.connect()
   try {
     await lockHolder.query({ text: "SELECT pg_advisory_lock($1)", values: [MIGRATING] })
     const executed = (await orm.migrator.getExecuted()).map(({ name }) => name)
     const found = unknownMigration(executed)
-    if (found !== undefined) throw tooNew(shownAddress(Redacted.value(url)), found)
-    if (needsUpgrade(executed)) await keepBeforeUpgrade(lockHolder)
+    if (found !== undefined) throw tooNew(database, found)
+    const isUpgrade = needsUpgrade(executed)
+    const logEnd = isUpgrade ? logUpgrade(context, database, orm.migrator, executed) : undefined
+    if (isUpgrade) await keepBeforeUpgrade(lockHolder)
     await orm.migrator.up()
     await lockHolder.query({ text: assignDatabaseId() })
+    logEnd?.()
   } finally {
     // Closing the connection releases the lock.
     lockHolder.release(true)
@@ -77,6 +82,7 @@ const migrate = async ({ orm, pool, url }: Opened): Promise<void> => {
  */
 const migrated = Effect.fnUntraced(function* (endpoint: Endpoint) {
   const { url } = endpoint
+  const context = yield* Effect.context<never>()
   const clients = new Set<NativeClient>()
   let isGivenUp = false
   const takeNote: OnConnect = (client) => {
@@ -86,7 +92,7 @@ const migrated = Effect.fnUntraced(function* (endpoint: Endpoint) {
   yield* connect(endpoint, "migrations", takeNote).pipe(
     Effect.flatMap((opened) =>
       Effect.tryPromise({
-        try: () => migrate(opened),
+        try: () => migrate(opened, context),
         catch: (cause) => (cause instanceof DatabaseTooNew ? cause : unusable(Redacted.value(url), cause)),
       }),
     ),

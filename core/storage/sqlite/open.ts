@@ -5,6 +5,7 @@ import { dirname } from "node:path"
 import { codeOf } from "../error.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
+import { logUpgrade } from "../migrations/progress.ts"
 import { eventTablesExist, SHARED_DATABASE_ADVICE } from "../event-tables.ts"
 import { DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { connectFile, type Opened } from "./connect.ts"
@@ -75,8 +76,7 @@ const configure = (native: Native): void => {
 }
 
 const backUp = (path: string): Effect.Effect<void, DatabaseUnusable> =>
-  Effect.logInfo(`backing up ${path} before its tables are upgraded`).pipe(
-    Effect.andThen(Effect.promise(() => import("../backup/sqlite-file.ts"))),
+  Effect.promise(() => import("../backup/sqlite-file.ts")).pipe(
     Effect.flatMap(({ keepBeforeUpgrade }) => keepBeforeUpgrade(path)),
     Effect.mapError(
       (cause) =>
@@ -106,11 +106,14 @@ const migrate = ({ orm, native }: Opened, path: string) => {
     })
     const found = unknownMigration(executed)
     if (found !== undefined) return yield* tooNew(path, found)
-    if (needsUpgrade(executed)) yield* backUp(path)
+    const isUpgrade = needsUpgrade(executed)
+    const logEnd = isUpgrade ? logUpgrade(yield* Effect.context<never>(), path, orm.migrator, executed) : undefined
+    if (isUpgrade) yield* backUp(path)
     yield* step(async () => {
       await orm.migrator.up()
       native.exec(`${assignDatabaseId()}; COMMIT`)
     })
+    logEnd?.()
   }).pipe(Effect.onError(() => Effect.sync(() => void (native.inTransaction && native.exec("ROLLBACK")))))
 }
 
