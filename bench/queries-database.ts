@@ -23,6 +23,8 @@ export interface Size {
 
 export interface Filled {
   readonly storage: Layer.Layer<Storage, unknown>
+  /** The path or the URL. */
+  readonly address: string
 }
 
 const NETWORKS = 5
@@ -138,7 +140,7 @@ export const fillSqlite: Fill = Effect.fnUntraced(function* (sizes) {
       native.exec("PRAGMA synchronous = OFF; PRAGMA cache_size = -200000")
       for (const statement of statementsOf(dialects.sqlite, size)) native.exec(statement)
       native.exec("PRAGMA wal_checkpoint(TRUNCATE)")
-      return { storage: layerSqlite({ path }) }
+      return { storage: layerSqlite({ path }), address: path }
     }, Effect.scoped),
   )
 })
@@ -154,7 +156,7 @@ export const fillPostgres: Fill = Effect.fnUntraced(function* (sizes) {
       for (const statement of [...statementsOf(dialects.postgres, size), "vacuum analyze"]) {
         yield* Effect.promise(() => server.execute(name, statement))
       }
-      return { storage: layerPostgres({ url }) }
+      return { storage: layerPostgres({ url }), address: url }
     }),
   )
 })
