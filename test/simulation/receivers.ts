@@ -32,7 +32,7 @@ export interface Known {
   readonly areOnOneFork: (hash: string, other: string) => boolean
   /** Whether a match of the log may come late. */
   readonly mayBeLate: (place: LogPlace) => boolean
-  /** Whether the source put off the match's reads. It then keeps its order only within its monitor. */
+  /** Whether the source put off the match's reads, or held its clock. It then keeps its order only within its monitor. */
   readonly wasDeferred: (member: Member) => boolean
   readonly mayBeTakenBack: (member: Member) => boolean
   readonly heard: (place: LogPlace) => void

@@ -380,8 +380,12 @@ export const makeProcessor = Effect.fnUntraced(function* (options: {
       activity.begin(matched.sightings, misses)
       const match = (events: ReadonlyArray<SourceEvent>) =>
         matchEvents(network, monitors, sinksOf, events, before, matched).matches.splice(0)
+      // A small batch dispatches each part at once. A worker that lacks a stored part seems idle and is offered the next too,
+      // which a rollback must then retract.
       const storePart = (upTo: Cursor, matches: ReadonlyArray<NewMatch>, onInsert: () => void) =>
-        store(takePending(batch, upTo), { matches }, onInsert)
+        batch.events.length < LARGE_BATCH
+          ? Effect.as(commitPart(batch, upTo, { matches }), [])
+          : store(takePending(batch, upTo), { matches }, onInsert)
       last = { matches: yield* commitParts(matchInSteps(batch.events, match), storePart, dispatch) }
       yield* report(matched)
     }
