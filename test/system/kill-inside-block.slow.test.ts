@@ -12,8 +12,8 @@ const MATCHES = 3_000
 /** Puts the large block so far behind the head that it is read in a range. */
 const GROWTH = 70
 
-/** Holds the server after it has stored two parts of a block, so that the first is delivered before the kill. */
-const BETWEEN_PARTS: Failpoint = { point: "mint:before", passing: 3, fate: "hang" }
+/** Holds the server after it has stored the first part of a block, so that this part is delivered before the kill. */
+const BETWEEN_PARTS: Failpoint = { point: "mint:before", passing: 2, fate: "hang" }
 
 it.live("a block that is partly stored at a SIGKILL is retracted if it is replaced during the resumed range read", () =>
   Effect.gen(function* () {

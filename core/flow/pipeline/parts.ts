@@ -4,6 +4,9 @@ import type { NewMatch } from "../../storage/storage.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import type { Part } from "./chunks.ts"
 
+/** A stored part waits no longer than this for the next insert, so that a database that stalls does not hold it back. */
+const STALL_MS = 100
+
 /**
  * Commits all parts of a batch but the last, and returns the matches of that one. While PostgreSQL inserts a part, the one
  * before it goes to the sinks and the one after it is matched. A commit begins only when the one before it has succeeded.
@@ -28,7 +31,7 @@ export const commitParts = Effect.fnUntraced(function* <E>(
       Effect.forkChild,
     )
     // Work that began sooner would only delay the short statements before the insert. The yield lets the insert go out.
-    yield* Effect.andThen(inserting.await, Effect.yieldNow)
+    yield* Effect.andThen(Effect.timeoutOption(inserting.await, STALL_MS), Effect.yieldNow)
     yield* dispatch(stored)
     part = parts.next().value
     stored = yield* Fiber.join(storing)

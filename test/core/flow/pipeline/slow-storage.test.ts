@@ -76,7 +76,7 @@ describe("catching up on a database whose writes take time", () => {
     Effect.gen(function* () {
       const values: Array<number> = []
       const answer = yield* Deferred.make<void>()
-      const { runtime, commits } = yield* catchUp(230, recordingIn(values), (commit) =>
+      const { runtime, commits } = yield* catchUp(230, recordingIn(values), (commit: Commit) =>
         Effect.tap(commit, Deferred.await(answer)),
       )
       yield* waitForCheckpoint(runtime, "test", 50)
@@ -94,7 +94,7 @@ describe("catching up on a database whose writes take time", () => {
         const lost = Effect.fail(
           new StorageError({ operation: "mint", reason: "connection lost", retryable: false, cause: null }),
         )
-        const { runtime } = yield* catchUp(230, recordingIn(values), (commit) =>
+        const { runtime } = yield* catchUp(230, recordingIn(values), (commit: Commit) =>
           isStored ? Effect.andThen(commit, lost) : lost,
         )
         yield* waitForCheckpoint(runtime, "test", 230)
