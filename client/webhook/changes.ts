@@ -24,7 +24,7 @@ const retract = async (records: Records, matchId: string, life: number): Promise
   // A retraction that has overtaken its match looks the same, and a revert of that would take away what was never counted.
   if (isInherited === null) {
     console.warn(
-      `blockwatcher: match ${matchId} is retracted, but the store has never seen it. If earlier code counted it, undo it yourself, and give receive the option holds.`,
+      `blockwatcher: match ${matchId} is retracted, but the store has never seen it. That is normal if it was still queued. If earlier code counted it, undo it yourself, and give receive the option holds. If there was no earlier code, holds: () => false ends this warning.`,
     )
   }
   records.set("match", matchId, { life })
