@@ -10,12 +10,12 @@ import { GRACE_SLOTS, type Seen, type Watched } from "./trail.ts"
 import { BATCH_BLOCKS, BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /*
- * Finds the token accounts that wallets had in a range of slots. A node lists only those of now. But a wallet signs when
+ * Finds the token accounts that wallets had in a range of slots. A node lists only the current ones. But a wallet signs when
  * it closes one or gives it away, so its transactions since then show the others.
  */
 
 /** Anyone can give a wallet accounts, and each costs a request per poll. */
-const MAX_ACCOUNTS = 40
+const MAX_OWNED = 40
 /** A node without an index of owners fails slowly. The pause after a failure is so many times as long as that took. */
 const PAUSE_FACTOR = 10
 
@@ -125,6 +125,6 @@ export const makeFindOwned = (nodes: Nodes, wallets: Wallets, fetch: Fetch<Block
     if (known === null) return null
     last = known
     const owned = Array.from(known.accounts, ([address, { owner, seen }]) => ({ address, owner, seen }))
-    return owned.length > MAX_ACCOUNTS ? null : owned
+    return owned.length > MAX_OWNED ? null : owned
   })
 }
