@@ -27,8 +27,8 @@ export const firingOf = Effect.fn("Feed.firingOf")(function* (monitors: Readonly
 
 export const firingMonitors = Effect.fn("Feed.firing")(function* (table: MonitorTable, first?: number) {
   const counts = yield* (yield* Storage).firingMonitors()
-  const rank = (id: string) => Severity.literals.indexOf(severityOf(table.get(id)?.stored.definition))
-  const ids = [...counts.keys()].toSorted((a, b) => rank(b) - rank(a) || (a < b ? -1 : 1))
+  const bySeverity = Map.groupBy(counts.keys(), (id) => severityOf(table.get(id)?.stored.definition))
+  const ids = Severity.literals.toReversed().flatMap((severity) => bySeverity.get(severity)?.toSorted() ?? [])
   const groups: Array<FiringMonitor> = []
   let payload = 0
   for (const id of ids.slice(0, clampPage(first))) {
