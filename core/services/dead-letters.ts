@@ -128,7 +128,7 @@ const placeOf = (after: string | null) => {
 
 const makeDeadLetters = Effect.fnUntraced(function* () {
   const storage = yield* Storage
-  const { catalog, sinks, claimed, endReplays } = yield* Engine
+  const { catalog, sinks, supervisor, claimed, endReplays } = yield* Engine
   const scope = yield* Effect.scope
 
   const ownershipOf = Effect.fnUntraced(function* (network: string) {
@@ -163,9 +163,10 @@ const makeDeadLetters = Effect.fnUntraced(function* () {
     return reason === null ? Effect.void : Effect.fail(new Conflict({ reason }))
   }
 
-  /** Whether this process is replaying a dead letter. */
+  /** Whether this process is replaying a dead letter. Unlike a command, a read neither waits for a network nor restarts it. */
   const isUnderWay = (network: string) =>
-    ownershipOf(network).pipe(
+    supervisor(network).pipe(
+      Effect.flatMap(({ ownership }) => ownership),
       Effect.map(({ replays }) => replays.isUnderWay),
       Effect.orElseSucceed(() => () => false),
     )

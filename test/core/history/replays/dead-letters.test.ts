@@ -8,12 +8,18 @@ import { encodePayload } from "../../../../core/model/sink-event.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { noReplay } from "../../../../core/storage/dead-letter.ts"
+import { listener } from "../../../support/host-sinks.ts"
+import { definitions } from "../../../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { lease } from "../../storage/builders.ts"
 
-/** A runtime without resources of its own, with the database beneath it. */
-const database = () =>
+/** A runtime with the database beneath it. */
+const database = (options: Omit<Parameters<typeof Blockwatcher.layer>[0], "storage"> = {}) =>
   Layer.flatMap(Layer.fresh(layerSqlite({ path: ":memory:" })), (storage) =>
-    Layer.merge(Layer.succeedContext(storage), Blockwatcher.layer({ storage: Layer.succeedContext(storage) })),
+    Layer.merge(
+      Layer.succeedContext(storage),
+      Blockwatcher.layer({ ...options, storage: Layer.succeedContext(storage) }),
+    ),
   )
 
 const payload = (network: string, id: string, monitor: string, size = 0) =>
@@ -67,6 +73,15 @@ const found = (request: Partial<DeadLettersRequest>) =>
   Effect.map(list({ network: "a", ...request }), (page) => [names(page).toSorted(), page.totalCount])
 
 describe("dead letters", () => {
+  it.effect("are listed at once while their network has not started", () => {
+    const resources = definitions([listener("s").sink])
+    const waiting = database({ plugins: [scriptedSource(new ScriptedFeed())], resources, startAfter: Effect.never })
+    return Effect.gen(function* () {
+      yield* die("test", 1)
+      assert.deepStrictEqual(names(yield* list({ network: "test" })), ["t:test1", "s:test1"])
+    }).pipe(Effect.provide(waiting))
+  })
+
   it.effect("are listed in the order of dying, with all that a person needs", () =>
     Effect.gen(function* () {
       const rows = yield* die("a", 2)
