@@ -109,6 +109,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   feedStates: [],
   feedEnds: [],
   matchKeys: [],
+  acknowledgedKeys: [],
   scanMatches: [],
   positionInPeriod: [],
   matchRows: [],

@@ -28,6 +28,7 @@ export class MatchSearch {
   /** The size of the next step of each kind. */
   readonly #limits: { scan: number; lookup: number }
   #scanned = 0
+  #steps = 0
   /** The next keys are probably outside the period. */
   #isOutsidePeriod: boolean
   /** The next one last. */
@@ -73,13 +74,16 @@ export class MatchSearch {
       const monitors = this.#monitorsToAsk()
       const way = monitors === undefined ? "scan" : "lookup"
       const limit = Math.min(this.#limits[way], MAX_KEYS)
-      const keys = yield* storage.matchKeys(range, limit, monitors)
+      const keys = yield* way === "scan" && this.#filter.acknowledged === true
+        ? storage.acknowledgedKeys(range, limit)
+        : storage.matchKeys(range, limit, monitors)
       const last = keys.at(-1)
       this.#found = (yield* this.#select(keys)).toReversed()
       this.#range = last === undefined ? null : startingAt(range, last.position + (range.newestFirst ? -1 : 1))
       if (keys.length < limit) this.#range = null
       this.#isOutsidePeriod = last !== undefined && !this.#isInPeriod(last)
       this.#scanned += keys.length
+      this.#steps++
       this.#limits[way] = limit * 4
     }
   })
@@ -90,7 +94,7 @@ export class MatchSearch {
       const storage = yield* Storage
       const { monitor, since, until } = this.#filter
       const { keys, reached } = yield* storage.scanMatches(range, MAX_PAYLOADS, term.text)
-      const candidates = yield* this.#select(keys.filter((key) => key.monitor === (monitor ?? key.monitor)))
+      const candidates = yield* this.#select(keys)
       const rows = yield* storage.matchRows(candidates.map(({ pk }) => pk))
       const hits = new Set(rows.filter(({ payload }) => term.isIn(payload)).map(({ pk }) => pk))
       this.#found = candidates.filter(({ pk }) => hits.has(pk)).toReversed()
@@ -105,7 +109,9 @@ export class MatchSearch {
 
   /** For a severity, all matches are scanned until that has cost as much as a lookup for each of its monitors. */
   #monitorsToAsk(): ReadonlyArray<string> | undefined {
-    const { monitor, severity } = this.#filter
+    const { monitor, severity, acknowledged } = this.#filter
+    // Either the acknowledged matches or those of the monitors may be the few, so their indexes take turns.
+    if (acknowledged === true && this.#steps % 2 === 0) return undefined
     if (monitor !== undefined) return [monitor]
     if (severity === undefined) return undefined
     const ids = Array.from(new Set(severity), (one) => this.#monitors.idsWith(this.network, one))
@@ -115,18 +121,19 @@ export class MatchSearch {
 
   #select(keys: ReadonlyArray<MatchKey>) {
     return Effect.gen({ self: this }, function* () {
-      const { acknowledged } = this.#filter
       const passed = keys.filter((key) => this.#passes(key))
-      if (acknowledged === undefined) return passed
+      if (this.#filter.acknowledged !== false) return passed
+      // Only the payload tells whether a match is the follow-up of an alert.
       const rows = yield* (yield* Storage).attentionOf(passed.map(({ pk }) => pk))
-      const wanted = rows.filter((row) => (acknowledged ? row.acknowledgement !== null : row.isUnacknowledged))
-      const pks = new Set(wanted.map(({ pk }) => pk))
+      const pks = new Set(rows.filter((row) => row.isUnacknowledged).map(({ pk }) => pk))
       return passed.filter(({ pk }) => pks.has(pk))
     })
   }
 
   #passes(key: MatchKey): boolean {
-    if (key.isRetracted && this.#filter.includeRetracted !== true) return false
+    const { includeRetracted, monitor = key.monitor, acknowledged = key.isAcknowledged } = this.#filter
+    if (key.isRetracted && includeRetracted !== true) return false
+    if (key.monitor !== monitor || key.isAcknowledged !== acknowledged) return false
     return this.#isInPeriod(key) && this.#hasSeverity(key.monitor)
   }
 

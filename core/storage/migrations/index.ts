@@ -21,6 +21,7 @@ import { Repairs } from "./0019-repairs.ts"
 import { FaultAlerts } from "./0020-fault-alerts.ts"
 import { Acknowledgements } from "./0021-acknowledgements.ts"
 import { Values } from "./0022-values.ts"
+import { Acknowledged } from "./0023-acknowledged.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -46,6 +47,7 @@ export const migrations = [
   { name: "0020-fault-alerts", class: FaultAlerts },
   { name: "0021-acknowledgements", class: Acknowledgements },
   { name: "0022-values", class: Values },
+  { name: "0023-acknowledged", class: Acknowledged },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

@@ -24,6 +24,7 @@ export interface MatchKey {
   readonly isRetracted: boolean
   /** It was found late or held by a gate, so earlier matches in the feed may have later times. */
   readonly isDelayed: boolean
+  readonly isAcknowledged: boolean
 }
 
 /** One life of a match. */
@@ -50,6 +51,8 @@ export interface MatchSearchOperations {
     limit: number,
     monitors?: ReadonlyArray<string>,
   ) => Read<ReadonlyArray<MatchKey>>
+  /** The first `limit` matches of a range that are acknowledged or spared. */
+  readonly acknowledgedKeys: (range: PositionRange, limit: number) => Read<ReadonlyArray<MatchKey>>
   /** Up to `limit` matches whose payload contains a text in any case, from as much of a range as takes a few ms. */
   readonly scanMatches: (range: PositionRange, limit: number, text: string) => Read<TextScan>
   /** The position of a range's first match with `since` <= event time < `until`, or null. */
@@ -68,10 +71,13 @@ const m = columnsOf(MatchEntity)
 const COMMON = { pk: m.pk, time: m.eventTime, isRetracted: m.ended.map(Boolean) }
 const PLACE = { position: m.position.narrow<number>(), monitor: m.monitor }
 const POSITION = rowOf(PLACE)
-const IS_DELAYED = computed("CAST(late > 0 OR kept_primary IS NOT NULL AS integer)").map(Boolean)
-const KEY = rowOf({ ...COMMON, ...PLACE, isDelayed: IS_DELAYED })
+const FLAGS = {
+  isDelayed: computed("CAST(late > 0 OR kept_primary IS NOT NULL AS integer)").map(Boolean),
+  isAcknowledged: computed("CAST(acknowledgement IS NOT NULL AS integer)").map(Boolean),
+}
+const KEY = rowOf({ ...COMMON, ...PLACE, ...FLAGS })
 const s = columnsOf(SparedMatchEntity, "s")
-const SPARED_KEY = rowOf({ ...COMMON, position: s.position, monitor: s.monitor, isDelayed: IS_DELAYED })
+const SPARED_KEY = rowOf({ ...COMMON, position: s.position, monitor: s.monitor, ...FLAGS })
 const ROW = rowOf({ ...COMMON, life: m.life, cursor: cursorIn(m), payload: m.payload })
 
 type Order = "ASC" | "DESC"
@@ -80,6 +86,9 @@ const IN_RANGE = "network = $1 AND position > $2 AND position <= $3"
 
 const keys = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedBy("matches_position")}
   WHERE ${IN_RANGE} ORDER BY position ${order} LIMIT $4`
+
+const acknowledged = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedBy("matches_acknowledged")}
+  WHERE ${IN_RANGE} AND acknowledgement IS NOT NULL ORDER BY position ${order} LIMIT $4`
 
 const ofMonitor = (columns: Sql, monitor: string, order: Order) =>
   sql`SELECT ${columns} FROM matches ${indexedBy("matches_monitor_position")}
@@ -151,6 +160,8 @@ export const MAY_MISS_LATER_LIFE = `EXISTS (SELECT 1 FROM feed_trims t WHERE t.n
 export const matchSearchSql = {
   oldestKeys: keys("ASC"),
   newestKeys: keys("DESC"),
+  oldestAcknowledged: acknowledged("ASC"),
+  newestAcknowledged: acknowledged("DESC"),
   oldestKeysOf: ofMonitor(KEY, "$5", "ASC"),
   newestKeysOf: ofMonitor(KEY, "$5", "DESC"),
   oldestPositions: positionsOfEach("ASC"),
@@ -275,6 +286,14 @@ export const matchSearchOperations = ({ read }: Database): MatchSearchOperations
   matchKeys: (range, limit, monitors) =>
     read("matchKeys", function* () {
       return merged(range, limit, yield* keysOf(range, limit, monitors), yield* sparedKeys(range, limit, { monitors }))
+    }),
+
+  acknowledgedKeys: (range, limit) =>
+    read("acknowledgedKeys", function* () {
+      const { network, after, upTo, newestFirst } = range
+      const statement = newestFirst ? matchSearchSql.newestAcknowledged : matchSearchSql.oldestAcknowledged
+      const ofFeed = yield* KEY.all(statement, network, after, upTo, limit)
+      return merged(range, limit, ofFeed, yield* sparedKeys(range, limit))
     }),
 
   scanMatches: (range, limit, text) => read("scanMatches", () => scanWithSpared(range, limit, text)),

@@ -14,11 +14,13 @@ import { statements as repairs } from "../../../core/storage/migrations/0019-rep
 import { statements as faultAlerts } from "../../../core/storage/migrations/0020-fault-alerts.ts"
 import { statements as acknowledgements } from "../../../core/storage/migrations/0021-acknowledgements.ts"
 import { statements as values } from "../../../core/storage/migrations/0022-values.ts"
+import { statements as acknowledged } from "../../../core/storage/migrations/0023-acknowledged.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
 /** The statements that turn a current database into one with the tables of the last release. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+  ...undo(acknowledged),
   ...undo(acknowledgements(dialects[database])),
   ...undo(values(dialects[database])),
   ...undo(faultAlerts(dialects[database])),

@@ -98,6 +98,7 @@ export class FeedTable implements Written {
             pk: this.#matches.indexOf(item),
             isRetracted: ended.has(item.matchId),
             isDelayed: false,
+            isAcknowledged: false,
           }))
       }),
     matchRows: (pks) => this.#read(() => pks.map((pk) => ({ ...this.#matches[pk]!, pk, isRetracted: false }))),

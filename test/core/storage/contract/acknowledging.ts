@@ -62,6 +62,30 @@ const makeWorld = Effect.gen(function* () {
 })
 
 export const acknowledging = (test: Test): void => {
+  test("the filter by acknowledgement combines with the others, from both ends", () =>
+    Effect.gen(function* () {
+      const { feed, mine, listed, setSeverity } = yield* makeWorld
+      setSeverity("noisy", "info")
+      const all = numbers(1, 60)
+      const [thefts, seen] = [all.filter((n) => n % 20 < 4), all.filter((n) => n % 3 === 0)]
+      for (const n of all) yield* mine(thefts.includes(n) ? "theft" : "noisy", [n])
+      for (const n of seen) yield* feed.acknowledge({ match: String(n) })
+      const filters: ReadonlyArray<readonly [MatchesRequest, ReadonlyArray<number>]> = [
+        [{}, all],
+        [{ monitor: "theft" }, thefts],
+        [{ severity: ["critical"] }, thefts],
+        [{ search: "theft" }, thefts],
+        [{ since: 10, until: 41 }, numbers(10, 40)],
+      ]
+      for (const [filter, selected] of filters) {
+        for (const acknowledged of [true, false]) {
+          const expected = selected.filter((n) => seen.includes(n) === acknowledged)
+          assert.deepStrictEqual(yield* listed({ ...filter, acknowledged, first: 2 }), expected)
+          assert.deepStrictEqual(yield* listed({ ...filter, acknowledged, last: 3 }), expected.slice(-3))
+        }
+      }
+    }).pipe(Effect.scoped, Effect.provide(FeedHub.layer)))
+
   test("a flood pushes out no other monitor's critical match, and keeps its own start and end", () =>
     Effect.gen(function* () {
       const { storage, feed, mine, prune, listed, waiting, setSeverity } = yield* makeWorld

@@ -138,6 +138,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["matchDeliveries", "deliveries_journal", "AND (match_pk = matches.pk)"],
     ...["oldest", "newest"].flatMap((end): ReadonlyArray<readonly [string, string, string]> => [
       [`${end}Keys`, "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
+      [`${end}Acknowledged`, "matches_acknowledged", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
       [`${end}Extent`, "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
       [`${end}WithText`, "matches_position", 'network = $1) AND ("position" > $2) AND ("position" <= $3)'],
       [`${end}KeysOf`, "matches_monitor_position", 'network = $1) AND (monitor = $5) AND ("position" > $2)'],

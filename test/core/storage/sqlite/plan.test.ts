@@ -66,6 +66,8 @@ describe("hot statements", () => {
     "lastRetracted",
     "oldestKeys",
     "newestKeys",
+    "oldestAcknowledged",
+    "newestAcknowledged",
     "oldestKeysOf",
     "newestKeysOf",
     "oldestPositions",

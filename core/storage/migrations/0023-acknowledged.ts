@@ -1,0 +1,18 @@
+import { Migration } from "@mikro-orm/migrations"
+import { undo } from "./undo.ts"
+
+/** A new match has no acknowledgement, so a commit writes nothing to this index. */
+export const statements = [
+  "create index matches_acknowledged on matches (network, position) where acknowledgement is not null",
+]
+
+/** Adds the index that finds acknowledged matches. */
+export class Acknowledged extends Migration {
+  override up(): void {
+    for (const statement of statements) this.addSql(statement)
+  }
+
+  override down(): void {
+    for (const statement of undo(statements)) this.addSql(statement)
+  }
+}
