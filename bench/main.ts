@@ -4,24 +4,38 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
 import { startNats } from "../test/support/brokers/nats.ts"
-import { Postgres } from "../test/support/postgres.ts"
+import type { Postgres } from "../test/support/postgres.ts"
 import type { Measured, Reported } from "./contender.ts"
 import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
 import type { ActionSpeeds, ActionsTask } from "./contenders/actions.ts"
 import type { Following, FollowingTask } from "./contenders/following.ts"
 import type { InsertsTask } from "./contenders/inserts.ts"
 import type { LettersTask, LetterTimes } from "./contenders/dead-letters.ts"
-import type { LiveRun, LiveTask } from "./contenders/live.ts"
 import type { PipelineTask } from "./contenders/pipeline.ts"
 import type { SocketTask } from "./contenders/socket.ts"
 import type { Stall, StalledTask } from "./contenders/stalled.ts"
 import type { IdleMonitorsRun, IdleMonitorsTask } from "./contenders/idle-monitors.ts"
 import type { StatementsTask, StatementTimes } from "./contenders/statements.ts"
 import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts"
-import { compilePipeline, type Launch, runContender, type ServedChain, serveChain } from "./processes.ts"
+import { compilePipeline, runContender, type ServedChain, serveChain } from "./processes.ts"
 import { reportFollowing, reportLive } from "./report-live.ts"
 import { type Round, report, reportActionProcesses, reportActions, reportLetters, reportStatements } from "./report.ts"
 import { runBareLoop, runWebhook } from "./webhook.ts"
+import {
+  LATE,
+  LATE_RANGE,
+  LONG,
+  onPostgres,
+  placeOf,
+  POLL_MS,
+  POSTED,
+  RANGE,
+  runLive,
+  SERVER_MEMORY,
+  SHORT,
+  WARM_UP,
+  WIDE_RANGE,
+} from "./workloads.ts"
 
 /**
  * `npm run bench` compares the pipeline with its baselines. Each contender runs once per round in its own process,
@@ -73,26 +87,9 @@ if (!Number.isInteger(ROUNDS) || ROUNDS < 1 || chosen.some((name) => !WORKLOADS.
 }
 const isChosen = (...names: ReadonlyArray<string>) => names.some((name) => chosen.includes(name))
 
-const RANGE = 500
-/** The range size at which the request target is checked. */
-const WIDE_RANGE = 1000
-const LONG = { blocks: 40_000, logsPerBlock: 10 }
-const SHORT = { blocks: 4_000, logsPerBlock: 10 }
-/** Served by a slow node, in ranges of a fixed size. */
-const LATE = { blocks: 20_000, logsPerBlock: 1, latencyMs: 50 }
-const LATE_RANGE = 100
-/** Posted to a webhook twice, first as the warm-up. */
-const POSTED = { blocks: 1_000, logsPerBlock: 10 }
-const WARM_UP = { blocks: 3_000, logsPerBlock: 10 }
-
 const folder = await mkdtemp(join(tmpdir(), "blockwatcher-bench-"))
 // Node's type stripping holds memory that users of the package do not pay for.
 const compiled = compilePipeline(join(folder, "dist"))
-/** As in the `blockwatcher` command, the Dockerfile and the systemd unit. */
-const SERVER_MEMORY: Launch = {
-  execArgv: ["--no-allocation-site-pretenuring", "--max-semi-space-size=32"],
-  env: { MALLOC_ARENA_MAX: "2" },
-}
 const [long, short, late, posted, warmUp] = await Promise.all(
   [LONG, SHORT, LATE, POSTED, WARM_UP].map(serveChain) as [
     Promise<ServedChain>,
@@ -102,8 +99,6 @@ const [long, short, late, posted, warmUp] = await Promise.all(
     Promise<ServedChain>,
   ],
 )
-
-const placeOf = ({ url, blocks, logsPerBlock }: ServedChain) => ({ url, blocks, logsPerBlock })
 
 const socket = (chain: ServedChain, range: number, parse: boolean) =>
   runContender<Reported<Measured>>("socket", { ...placeOf(chain), range, parse } satisfies SocketTask)
@@ -191,48 +186,22 @@ const actionProcesses = async () => {
 
 const actions = () => runContender<ActionSpeeds>("actions", { folder, deliveries: DELIVERIES } satisfies ActionsTask)
 
-/** Blocks for 40 s, slow enough to be read one by one. */
-const GROWTH = { from: 100, everyMs: 650 }
-const LIVE = { blocks: 160, logsPerBlock: 10, live: GROWTH }
-const POLL_MS = 1000
+const live = (announced: boolean) => runLive(join(folder, `live-${announced}.db`), announced)
 
-const live = async (announced: boolean): Promise<LiveRun> => {
-  const chain = await serveChain(LIVE)
-  const task = {
-    url: chain.url,
-    database: join(folder, `live-${announced}.db`),
-    growth: GROWTH,
-    pollMs: POLL_MS,
-    announced,
-  }
-  try {
-    return await runContender<Reported<LiveRun>>("live", task satisfies LiveTask)
-  } finally {
-    chain.stop()
-  }
-}
-
-/** Runs `delivery`, and then its baseline, on a temporary server that syncs its commits. */
-const allOnPostgres = async (): Promise<Round> => {
-  const server = await Postgres.start()
-  try {
-    await server.stop()
-    await server.resume({ durable: true })
-    const run = await pipeline(short, await server.database("bench"), "all", warmUp)
-    const [stored] = await server.execute(
-      "bench",
-      "SELECT pg_total_relation_size('matches') + pg_total_relation_size('deliveries') AS bytes",
-    )
-    const round: Round = { "delivery-postgres": { ...run, bytes: Number(stored!["bytes"]) } }
-    if (!isChosen("inserts-postgres")) return round
-    // Otherwise the baseline would pay for writing out the pages of the run before it.
-    await server.execute("bench", "VACUUM ANALYZE")
-    await server.execute("bench", "CHECKPOINT")
-    const copied = await inserts("inserts-postgres", server.url("bench"), await server.database("inserts"))
-    return { ...round, "inserts-postgres": copied }
-  } finally {
-    await server.close()
-  }
+/** Runs `delivery`, and then its baseline. */
+const allOnPostgres = async (server: Postgres): Promise<Round> => {
+  const run = await pipeline(short, await server.database("bench"), "all", warmUp)
+  const [stored] = await server.execute(
+    "bench",
+    "SELECT pg_total_relation_size('matches') + pg_total_relation_size('deliveries') AS bytes",
+  )
+  const round: Round = { "delivery-postgres": { ...run, bytes: Number(stored!["bytes"]) } }
+  if (!isChosen("inserts-postgres")) return round
+  // Otherwise the baseline would pay for writing out the pages of the run before it.
+  await server.execute("bench", "VACUUM ANALYZE")
+  await server.execute("bench", "CHECKPOINT")
+  const copied = await inserts("inserts-postgres", server.url("bench"), await server.database("inserts"))
+  return { ...round, "inserts-postgres": copied }
 }
 
 const allOnSqlite = async (database: string) => ({
@@ -280,7 +249,7 @@ const runRound = async (number: number): Promise<Round> => {
   if (isChosen("delivery", "inserts", "delivery-nats")) round.delivery = await allOnSqlite(database("all"))
   if (isChosen("delivery-nats")) round["delivery-nats"] = await allToNats(database("nats"))
   if (isChosen("inserts")) round.inserts = await inserts("inserts", database("all"), database("inserts"))
-  if (isChosen("delivery-postgres", "inserts-postgres")) Object.assign(round, await allOnPostgres())
+  if (isChosen("delivery-postgres", "inserts-postgres")) Object.assign(round, await onPostgres(allOnPostgres))
   // `webhook-bare` repeats the requests of `webhook`.
   if (isChosen("webhook", "webhook-bare")) {
     const run = await webhook(database("webhook"))

@@ -52,11 +52,21 @@ const QUERIES: Readonly<Record<string, string>> = {
   "matches: dead letters": `{ deadLetters { ${LETTERS} } }`,
   "matches: dead letters of a group": `{ deadLetters(group: "sink-0:permanent: HTTP 400", first: 10) { ${LETTERS} } }`,
   "matches: groups of dead letters": "{ deadLetterGroups { id count oldestAt newestAt reason } }",
+  "triage: faults": "{ faults { kind text } }",
+  "triage: networks": "{ networks { state lag error warning deadLetterCount } }",
+  "triage: firing": "{ firing(first: 20) { totalCount groups { count } } }",
+  "triage: unacknowledged": "{ unacknowledged(first: 1) { hasMore groups { count } } }",
+  "triage: unacknowledged matches": `{ matches(last: 50, acknowledged: false) { ${MATCHES} } }`,
+  "triage: acknowledged matches": `{ matches(last: 50, acknowledged: true) { ${MATCHES} } }`,
+  "triage: acknowledged, critical": `{ matches(last: 50, acknowledged: true, severity: CRITICAL) { ${MATCHES} } }`,
+  "triage: matchHistory": "{ matchHistory { network since trimmed } }",
+  "triage: matchCountsBySeverity": `{ matchCountsBySeverity(${PLOT}, step: "1h") { time critical warning info } }`,
 }
 
 const WARM_UP = 20
 const ROUNDS = 41
-const LIMIT = 2
+const MAX_RATIO = 2
+const MAX_MS = 100
 
 const fills = { sqlite: fillSqlite, postgres: fillPostgres }
 const words = process.argv.slice(2)
@@ -89,12 +99,13 @@ for (const [database, fill] of databases) {
   await Effect.gen(function* () {
     const urls = yield* Effect.forEach(yield* fill(SIZES), serve)
     console.log(
-      `queries on ${database}: ms with 100 and ${monitors} monitors of 100 matches each, and the ratio (limit: ${LIMIT})`,
+      `queries on ${database}: ms with 100 and ${monitors} monitors of 100 matches each, and the ratio (limits: ${MAX_MS} ms, ${MAX_RATIO})`,
     )
     for (const [name, query] of Object.entries(QUERIES).filter(([each]) => each.includes(only))) {
       const [small, large] = (yield* Effect.promise(() => time(urls, query))) as [number, number]
       const figures = [small, large, large / small].map((figure) => figure.toFixed(2).padStart(9))
-      console.log(`  ${name.padEnd(44)}${figures.join("")}${large / small > LIMIT ? "  TOO SLOW" : ""}`)
+      const verdict = large > MAX_MS ? "  TOO SLOW" : large / small > MAX_RATIO ? "  GROWS" : ""
+      console.log(`  ${name.padEnd(44)}${figures.join("")}${verdict}`)
     }
   }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "Error"), Effect.runPromise)
 }

@@ -80,7 +80,7 @@ const COLUMN = 12
 /** Says whether a target is met. */
 export const atMost = (value: number, most: number): string => `at most ${most}: ${value <= most ? "met" : "missed"}`
 
-const median = (values: ReadonlyArray<number>): number => values.toSorted((a, b) => a - b)[values.length >> 1]!
+export const median = (values: ReadonlyArray<number>): number => values.toSorted((a, b) => a - b)[values.length >> 1]!
 
 const count = (value: number): string => Math.round(value).toLocaleString("en")
 
