@@ -14,7 +14,8 @@ import { network } from "./runtime.ts"
  * Fills databases for queries.ts with bulk SQL. At every size there are the networks `net-0` to `net-4` and the sinks `sink-0`
  * and `sink-1`. Monitor `monitor-N` belongs to network N % 5 and sink N % 2. The monitors match by turns, evenly over the last
  * day, and each match has one delivery. Of a monitor's 100 matches, the newest 20 are undelivered and the 50th is dead.
- * One monitor in a hundred is critical, only `monitor-8` is info, and each has an open alert.
+ * One monitor in a hundred is critical, only `monitor-8` is info, and each has an open alert. The older half of the
+ * critical matches is acknowledged.
  */
 export interface Size {
   readonly monitors: number
@@ -96,6 +97,8 @@ const statementsOf = ({ numbers, hex }: (typeof dialects)["sqlite"], { monitors,
       (pk, id, life, network, monitor, revision, primary_pos, secondary_pos, event_time, position, late, ended, payload)
       select n + 1, ${id}, 1, ${ofNetwork}, ${ofMonitor}, 'r', ${block}, 0, ${time}, ${block}, 0, 0, ${json(payload)}
       from ${numbers(matches)}`,
+    `update matches set acknowledgement = ${json({ by: "operator", at: NOW, comment: null })}
+      where pk % 100 = 8 and pk <= ${matches / 2}`,
     `insert into deliveries (seq, network, sink, match_pk, kind, primary_pos, secondary_pos, state, attempts, slot,
         created_at, settled_at, died, dead_monitor, dead_kind, reason, cause)
       select n + 1, ${ofNetwork}, ${ofSink}, n + 1, 'match', ${block}, 0,
