@@ -16,6 +16,7 @@ import { recipientSql } from "../../core/storage/operations/recipients.ts"
 import { rollbackSql } from "../../core/storage/operations/rollback.ts"
 import { sql } from "../../core/storage/postgres/queries/sql.ts"
 import { type Postgres, postgres } from "../../test/support/postgres.ts"
+import { genericPlanOf } from "../../test/support/postgres-plan.ts"
 import { contend } from "../contender.ts"
 import { letterKinds } from "../../core/storage/dead-letter.ts"
 import type { StatementTimes } from "./statements.ts"
@@ -113,6 +114,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
     all(null),
     state === "dead" ? next(i) : all(null),
     all(state === "offered" ? "digest" : null),
+    all(state === "dead" ? "transient" : null),
   ]
   return {
     network: [networkSql.pipeline.postgres, () => ["net"]],
@@ -152,7 +154,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
       (i) => {
         const times = from(recent(i))
         const keys = times.map((n) => `key-${Math.floor(n / 10)}`)
-        return ["net", all("monitor-0"), all("r"), keys, all(0), times.map((n) => n - 1000), times]
+        return ["net", all("monitor-0"), all("r"), keys, all(0), times.map((n) => n - 1000), times, all(null)]
       },
     ],
     addHits: [
@@ -172,6 +174,7 @@ const statementsOf = (newest: number): Readonly<Record<string, readonly [string,
         next(i),
         all(0),
         all("x"),
+        all(null),
         all(null),
       ],
     ],
@@ -234,8 +237,8 @@ const timeOnce = Effect.fnUntraced(function* (session: Session, text: string, pa
 const median = (values: ReadonlyArray<number>): number => values.toSorted((a, b) => a - b)[values.length >> 1]!
 
 const planOf = Effect.fnUntraced(function* (session: Session, text: string) {
-  const lines = yield* session.say<readonly [string]>(`EXPLAIN (GENERIC_PLAN) ${text}`)
-  return lines.flatMap(([line]) => /(?:using|Seq Scan on) (\w+)/.exec(line)?.[1] ?? []).join(", ")
+  const lines = yield* genericPlanOf(session, text)
+  return lines.flatMap((line) => /(?:using|Seq Scan on) (\w+)/.exec(line)?.[1] ?? []).join(", ")
 })
 
 const measure = Effect.fnUntraced(function* ({ sizes }: PostgresStatementsTask) {

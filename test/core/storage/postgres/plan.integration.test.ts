@@ -5,6 +5,7 @@ import { connection } from "../../../../core/storage/postgres/connection.ts"
 import { open } from "../../../../core/storage/postgres/open.ts"
 import { sql } from "../../../../core/storage/postgres/queries/sql.ts"
 import { sharedStatements } from "../statements.ts"
+import { genericPlanOf } from "../../../support/postgres-plan.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
@@ -44,24 +45,11 @@ const filled = `
     select md5(n::text), n, 'a' || n % 3, 'putMonitor', 'm' || n % 100, '{}', 'SUCCEEDED', n % 2 from generate_series(1, 5000) n;
   analyze`
 
-/**
- * The planner's steps for each statement, prepared as a pipeline prepares it. The session's settings make the plan
- * generic, so it does not depend on the values. `EXPLAIN (GENERIC_PLAN)` needs PostgreSQL 16.
- */
 const plansOf = Effect.fnUntraced(function* (url: string) {
   const plans = new Map<string, string>()
   const session = yield* connection(yield* open(Redacted.make(url))).session
   for (const [name, statement] of Object.entries(statements)) {
-    const [prepared] = yield* session.say<readonly [number]>(
-      `PREPARE planned AS ${statement}`,
-      "SELECT cardinality(parameter_types) FROM pg_prepared_statements WHERE name = 'planned'",
-    )
-    const values = prepared![0] === 0 ? "" : `(${Array(prepared![0]).fill("NULL").join()})`
-    const lines = yield* session.say<readonly [string]>(`EXPLAIN EXECUTE planned${values}`)
-    const [used] = yield* session.say("SELECT generic_plans::int FROM pg_prepared_statements WHERE name = 'planned'")
-    assert.deepStrictEqual(used, [1], `the plan of ${name} is not generic`)
-    yield* session.say("DEALLOCATE planned")
-    plans.set(name, lines.map(([line]) => line).join("\n"))
+    plans.set(name, (yield* genericPlanOf(session, statement)).join("\n"))
   }
   return plans
 }, Effect.scoped)
