@@ -19,5 +19,6 @@ export const cpuOf = (pid: number) => Number.parseInt(readFileSync(`/proc/${pid}
 /** The time for which the host of a virtual machine has withheld its cores, in seconds. */
 export const stolenTime = () => Number(readFileSync("/proc/stat", "utf8").split(/ +/)[8]) / 100
 
-/** The resident set of a process, in KiB. */
-export const memoryOf = (pid: number) => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1])
+/** The resident set of a process or its peak, in KiB. */
+export const memoryOf = (pid: number, field: "VmRSS" | "VmHWM" = "VmRSS") =>
+  Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1])
