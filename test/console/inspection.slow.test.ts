@@ -209,9 +209,15 @@ describe("the dead letters", () => {
 
   it("are linked from an action's fault, in the state that it names", async () => {
     const page = await app.open("/")
-    await page.getByRole("list", { name: "Faults" }).waitFor()
-    for (const more of await page.getByRole("button", { name: /^Show / }).all()) await more.click()
-    await page.getByRole("listitem").filter({ hasText: "2 failed deliveries" }).getByRole("link").click()
+    const link = page.getByRole("listitem").filter({ hasText: "2 failed deliveries" }).getByRole("link")
+    // The button vanishes when a fault of the last test ends, so it is found and pressed in one step.
+    const isShown = Effect.promise(async () => {
+      const more = page.getByRole("button", { name: /^Show \d+ more/ })
+      await more.evaluateAll((buttons: Array<HTMLElement>) => buttons.forEach((button) => button.click()))
+      return link.isVisible()
+    })
+    await app.run(waitFor("the fault is shown", isShown, Boolean))
+    await link.click()
     await sees(page, "the books are closed")
   })
 
