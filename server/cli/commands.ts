@@ -1,65 +1,48 @@
 import { Command } from "effect/cli"
-import { actions } from "./actions.ts"
-import { add } from "./add.ts"
-import { apply } from "./apply.ts"
-import { backfill } from "./backfill.ts"
-import { backtest } from "./backtest.ts"
-import { check } from "./check.ts"
-import { deadLetters } from "./dead-letters.ts"
-import { devnet } from "./devnet.ts"
-import { devnetTheft } from "./devnet-theft.ts"
-import { importCommand } from "./import.ts"
-import { explain } from "./explain.ts"
-import { exportCommand } from "./export.ts"
-import { init } from "./init.ts"
-import { backup, downgrade, restore, vacuum } from "./maintenance.ts"
-import { monitors } from "./monitors.ts"
-import { plugin } from "./plugin.ts"
-import { recheck } from "./recheck.ts"
-import { rewind } from "./rewind.ts"
-import { schema } from "./schema.ts"
-import { serve } from "./serve.ts"
-import { silence } from "./silence.ts"
-import { status } from "./status.ts"
-import { tail } from "./tail.ts"
-import { test } from "./test.ts"
-import { testSink } from "./test-sink.ts"
-import { token } from "./token.ts"
-import { unwatch, watch } from "./watch.ts"
 
-export const blockwatcher = Command.make("blockwatcher").pipe(
-  Command.withDescription("Watches chains and delivers what matches, at least once."),
-  Command.withSubcommands([
-    init,
-    watch,
-    unwatch,
-    add,
-    serve,
-    devnet,
-    devnetTheft,
-    status,
-    tail,
-    monitors,
-    silence,
-    check,
-    schema,
-    test,
-    exportCommand,
-    apply,
-    backtest,
-    importCommand,
-    explain,
-    backfill,
-    plugin,
-    token,
-    deadLetters,
-    actions,
-    testSink,
-    recheck,
-    rewind,
-    backup,
-    restore,
-    downgrade,
-    vacuum,
-  ]),
-)
+/** By name, in the order of --help. */
+const COMMANDS = {
+  init: async () => (await import("./init.ts")).init,
+  watch: async () => (await import("./watch.ts")).watch,
+  unwatch: async () => (await import("./watch.ts")).unwatch,
+  add: async () => (await import("./add.ts")).add,
+  serve: async () => (await import("./serve.ts")).serve,
+  devnet: async () => (await import("./devnet.ts")).devnet,
+  "devnet-theft": async () => (await import("./devnet-theft.ts")).devnetTheft,
+  status: async () => (await import("./status.ts")).status,
+  tail: async () => (await import("./tail.ts")).tail,
+  monitors: async () => (await import("./monitors.ts")).monitors,
+  silence: async () => (await import("./silence.ts")).silence,
+  check: async () => (await import("./check.ts")).check,
+  schema: async () => (await import("./schema.ts")).schema,
+  test: async () => (await import("./test.ts")).test,
+  export: async () => (await import("./export.ts")).exportCommand,
+  apply: async () => (await import("./apply.ts")).apply,
+  backtest: async () => (await import("./backtest.ts")).backtest,
+  import: async () => (await import("./import.ts")).importCommand,
+  explain: async () => (await import("./explain.ts")).explain,
+  backfill: async () => (await import("./backfill.ts")).backfill,
+  plugin: async () => (await import("./plugin.ts")).plugin,
+  token: async () => (await import("./token.ts")).token,
+  "dead-letters": async () => (await import("./dead-letters.ts")).deadLetters,
+  actions: async () => (await import("./actions.ts")).actions,
+  "test-sink": async () => (await import("./test-sink.ts")).testSink,
+  recheck: async () => (await import("./recheck.ts")).recheck,
+  rewind: async () => (await import("./rewind.ts")).rewind,
+  backup: async () => (await import("./maintenance.ts")).backup,
+  restore: async () => (await import("./maintenance.ts")).restore,
+  downgrade: async () => (await import("./maintenance.ts")).downgrade,
+  vacuum: async () => (await import("./maintenance.ts")).vacuum,
+}
+
+/** The command line for these arguments. If they start with a command's name, only that command is loaded. */
+export const loadCommands = async (args: ReadonlyArray<string> = []) => {
+  const all = Object.entries(COMMANDS)
+  // The script of completions covers every command, wherever its flag stands.
+  const named = args.some((arg) => arg.startsWith("--completions")) ? [] : all.filter(([name]) => name === args[0])
+  const commands = await Promise.all((named.length > 0 ? named : all).map(([, load]) => load()))
+  return Command.make("blockwatcher").pipe(
+    Command.withDescription("Watches chains and delivers what matches, at least once."),
+    Command.withSubcommands(commands),
+  )
+}

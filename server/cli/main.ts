@@ -2,7 +2,7 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { ConfigProvider, Console, Effect, Layer } from "effect"
 import { CliOutput, Command } from "effect/cli"
 import { version } from "../package.ts"
-import { blockwatcher } from "./commands.ts"
+import { loadCommands } from "./commands.ts"
 import { followingDotEnv, loadDotEnv } from "./dot-env.ts"
 import { loggingLayer } from "./logging.ts"
 import { runMain } from "./run-main.ts"
@@ -18,6 +18,8 @@ const usageLayer = Layer.succeed(CliOutput.Presenter, {
     return Console.error([...lines, `Run ${event.commandPath.join(" ")} --help for usage.`].join("\n"))
   },
 } satisfies CliOutput.Presenter)
+
+const blockwatcher = await loadCommands(process.argv.slice(2))
 
 blockwatcher.pipe(
   Command.run({ version }),

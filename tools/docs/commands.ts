@@ -1,7 +1,7 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect, Option } from "effect"
 import { CliOutput, Command, type HelpDoc } from "effect/cli"
-import { blockwatcher } from "../../server/cli/commands.ts"
+import { loadCommands } from "../../server/cli/commands.ts"
 import { version } from "../../server/package.ts"
 import { escaped, table } from "./table.ts"
 
@@ -14,7 +14,7 @@ const helpOf = async (path: ReadonlyArray<string>): Promise<HelpDoc.HelpDoc> => 
         if (event._tag === "Help") shown.push(event.helpDoc)
       }),
   }
-  await Command.runWith(blockwatcher, { version })([...path, "--help"]).pipe(
+  await Command.runWith(await loadCommands(), { version })([...path, "--help"]).pipe(
     Effect.provideService(CliOutput.Presenter, presenter),
     Effect.provide(NodeServices.layer),
     Effect.runPromise,
