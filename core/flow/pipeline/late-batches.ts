@@ -1,0 +1,89 @@
+/*
+ * Matches and commits the events that a source finds in blocks that it has already emitted. They count only up to the
+ * committed cursor, and never move it.
+ */
+import { Clock, Effect } from "effect"
+import { compareCursors, type Cursor } from "../../model/cursor.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
+import type { DeferredEvents, LateBatch } from "../../plugin/contract/source.ts"
+import { chunks } from "./chunks.ts"
+import type { OnFound } from "./committer.ts"
+import { reportUndecodable } from "./failures.ts"
+import { judgesOf, limitToEffective, plottedOnChain, skippedWithoutHash, withoutDuplicates } from "./late-events.ts"
+import { type CompiledMonitor, matchEvents } from "./matcher.ts"
+import { NetworkMonitors } from "./monitors.ts"
+import { checkRecords } from "./progress.ts"
+import type { Shared } from "./shared.ts"
+import { makeSkippedReporter } from "./skipped.ts"
+import { missedBreaches } from "./suspended.ts"
+
+export const makeLateBatches = Effect.fnUntraced(function* (shared: Shared) {
+  const { committer, alerts, activity, report, values, checkpoints } = shared
+  const { network, metrics, status, sinkHandle } = yield* OwnedNetwork
+  const { interests, currentOf, sinksOf, isCritical, effectiveFrom } = yield* NetworkMonitors
+  const clock = yield* Clock.Clock
+  const skipped = yield* makeSkippedReporter
+
+  /** Commits the absences and reminders that waited for a monitor's deferred events. */
+  const runLateTimers = Effect.fnUntraced(function* (
+    monitors: ReadonlyMap<string, CompiledMonitor>,
+    deferred: DeferredEvents,
+    late?: LateBatch,
+  ) {
+    if (!alerts.hasLateTimers(monitors, deferred)) return
+    yield* committer.flush
+    const committed = shared.committed()
+    if (committed !== null) yield* alerts.runLateTimers(monitors, deferred, committed, late)
+  })
+
+  const matchAndCommit = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {
+    yield* committer.flush
+    const committed = shared.committed()
+    // Events after the committed cursor will arrive in a normal batch. Events before a monitor took effect do not concern
+    // it.
+    const isCommitted = ({ cursor }: { readonly cursor: Cursor }) =>
+      committed !== null && compareCursors(cursor, committed) <= 0
+    checkRecords(batch.records)
+    if (batch.deferral !== undefined) yield* runLateTimers(interests.peek(batch.interests), batch.deferral, batch)
+    const { monitors, effectiveFrom: judgesFrom } = judgesOf(batch, { interests, effectiveFrom })
+    const seen = limitToEffective(batch.events.filter(isCommitted), monitors, judgesFrom, batch.reasonIfIgnored)
+    yield* skipped.note({ get: currentOf }, seen.skipped)
+    const matched = matchEvents(network, monitors, sinksOf, seen.events, null, isCritical)
+    activity.noteLate(matched.sightings, clock.currentTimeMillisUnsafe())
+    yield* report(matched)
+    const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))
+    const withHash = <A extends { readonly cursor: Cursor }>(found: A) => {
+      const hash = hashes.get(found.cursor.primary)
+      return hash === undefined ? [] : [{ ...found, hash }]
+    }
+    const fresh = yield* withoutDuplicates(matched.matches, batch)
+    yield* skipped.note({ get: currentOf }, skippedWithoutHash([...fresh, ...matched.observations], hashes))
+    const found = fresh.flatMap(withHash)
+    let records = (batch.records ?? []).filter(isCommitted).flatMap(withHash)
+    const pieces = found.length === 0 && records.length > 0 ? [{ matches: [] }] : chunks(found)
+    for (const { matches } of pieces) {
+      const durable = batch.finished && new Set(matches[0]?.sinks.filter((sink) => sinkHandle(sink).isDurable))
+      yield* committer.commitLate({ anchors: batch.resume, matches, records, durable }, onFound)
+      status.waitingEvents.add(records)
+      records = []
+    }
+    for (const sighting of yield* plottedOnChain(matched.sightings, hashes)) values?.note(sighting)
+    if (committed !== null) values?.committed(committed.primary, clock.currentTimeMillisUnsafe())
+    if (!alerts.isUsed(monitors)) return
+    const overtaken = yield* alerts.late(monitors, matched.observations, batch.resume, onFound)
+    yield* skipped.note(monitors, missedBreaches(overtaken, monitors))
+    yield* reportUndecodable(metrics, matched)
+  })
+
+  const finishDeferral = ({ finished }: LateBatch) => {
+    if (finished === undefined) return
+    status.waitingEvents.finish(finished)
+    checkpoints.wake()
+  }
+
+  return {
+    runLateTimers,
+    process: (batch: LateBatch, onFound: OnFound) =>
+      Effect.map(matchAndCommit(batch, onFound), () => finishDeferral(batch)),
+  }
+})
