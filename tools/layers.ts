@@ -9,9 +9,9 @@ const layers = (parent: string, names: string, base: ReadonlyArray<string>) => {
   return Object.fromEntries(paths.map((path, i) => [path, [...base, ...paths.slice(0, i)]]))
 }
 
-/** `blockwatcher/plugin`. Built-in plugins use only what a user's plugin can import. */
-const PLUGIN_API = "core/plugin/index.ts"
-const PLUGIN_BASE = [PLUGIN_API, "plugins/shared"]
+/** Built-in plugins use only `blockwatcher/plugin`, as a user's plugin does, and two helpers that know nothing of the runtime. */
+const FOR_PLUGINS = ["core/plugin/index.ts", "core/base/bisect.ts", "core/base/bounded-map.ts"]
+const PLUGIN_BASE = [...FOR_PLUGINS, "plugins/shared"]
 const EVM_RPC = "plugins/sources/evm-rpc"
 /** It runs in the browser and uses only the public API. */
 const CONSOLE_APP = "server/console/app"
@@ -37,8 +37,8 @@ const ALLOWED: Readonly<Record<string, ReadonlyArray<string>>> = {
   ),
   "plugins/sinks/webhook": [...PLUGIN_BASE, "client/webhook/context.ts"],
   "plugins/sources/evm-mempool": [...PLUGIN_BASE, EVM_RPC],
-  "plugins/shared/json-rpc": [PLUGIN_API, "plugins/shared/http.ts"],
-  "plugins/shared": [PLUGIN_API],
+  "plugins/shared/json-rpc": [...FOR_PLUGINS, "plugins/shared/http.ts"],
+  "plugins/shared": FOR_PLUGINS,
   [CONSOLE_APP]: [
     "core/base/explorer-link.ts",
     "core/base/decode-text.ts",

@@ -1,4 +1,5 @@
 import { Clock, Effect, Semaphore } from "effect"
+import { BoundedMap } from "../base/bounded-map.ts"
 import {
   type FormerRevision,
   formerRevisionOf,
@@ -39,7 +40,7 @@ export class Revisions {
   #changes = 0
   #loadedAt = -Infinity
   /** By their hash, the last used last. */
-  readonly #definitions = new Map<string, MonitorDefinition>()
+  readonly #definitions = new BoundedMap<string, MonitorDefinition>(CACHED_DEFINITIONS)
 
   constructor(stored: (monitor: string) => StoredMonitor | undefined) {
     this.#stored = stored
@@ -131,9 +132,7 @@ export class Revisions {
   ): Effect.Effect<MonitorDefinition | null, StorageError> {
     const cache = this.#definitions
     const keep = (definition: MonitorDefinition | null) => {
-      cache.delete(former.revision)
-      if (definition !== null) cache.set(former.revision, definition)
-      if (cache.size > CACHED_DEFINITIONS) cache.delete(cache.keys().next().value!)
+      if (definition !== null) cache.renew(former.revision, definition)
       return definition
     }
     return Effect.suspend(() => {

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { bisectEffect } from "../base/bisect.ts"
 
 /** A primary with its hash and time. Times never decrease from one primary to the next. */
 export interface BlockTime {
@@ -14,16 +15,13 @@ export const firstBlockAfter = Effect.fnUntraced(function* <E>(
   time: number,
   { from, to }: { readonly from: number; readonly to: number },
 ) {
-  let found: (BlockTime & { readonly time: number }) | null = null
-  for (let [low, high] = [from, to]; low <= high;) {
-    const middle = Math.floor((low + high) / 2)
-    const block = yield* blockAt(middle)
-    if (block.time !== null && block.time > time) {
-      found = { ...block, time: block.time }
-      high = middle - 1
-    } else low = middle + 1
-  }
-  return found
+  const later = new Map<number, BlockTime & { readonly time: number }>()
+  const isLater = Effect.fnUntraced(function* (primary: number) {
+    const block = yield* blockAt(primary)
+    if (block.time !== null && block.time > time) later.set(primary, { ...block, time: block.time })
+    return later.has(primary)
+  })
+  return later.get(yield* bisectEffect(from - 1, to + 1, isLater)) ?? null
 })
 
 /** Finds the first block that can be from `since` or later. It searches from the newest, since nodes may have dropped old ones. */

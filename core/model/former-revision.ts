@@ -1,3 +1,4 @@
+import { bisect } from "../base/bisect.ts"
 import type { Severity } from "./message.ts"
 
 /** What tells which revision of its monitor made a stored match. */
@@ -44,12 +45,7 @@ export const formerRevisionOf = (
   current: Revision | undefined,
   { pk, revision }: Provenance,
 ): FormerRevision | undefined => {
-  let at = 0
-  for (let end = former.length; at < end;) {
-    const middle = (at + end) >> 1
-    if (former[middle]!.untilPk < pk) at = middle + 1
-    else end = middle
-  }
+  const at = bisect(-1, former.length, (i) => former[i]!.untilPk >= pk)
   if ((former[at] ?? current)?.matchRevision === revision) return former[at]
   // The batch that was in flight, and the ends of its alerts, are stored after a revision has ended.
   const isOwn = (one: Revision | undefined) => one?.matchRevision === revision

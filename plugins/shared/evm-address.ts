@@ -1,3 +1,4 @@
+import { BoundedMap } from "../../core/base/bounded-map.ts"
 import type { AddressFormat } from "../../core/plugin/index.ts"
 import { keccak } from "./keccak.ts"
 
@@ -6,7 +7,7 @@ const HEX_ADDRESS = /^0x[0-9a-fA-F]{40}$/
 /** The size of the checksum cache. Hashing each time would cost more than the rest of a match's JSON. */
 const REMEMBERED = 16_384
 
-const checksums = new Map<string, string>()
+const checksums = new BoundedMap<string, string>(REMEMBERED)
 
 /** EIP-55: a letter is upper case if the digit at its place in the hash is 8 or more. */
 const withChecksum = (address: string): string => {
@@ -23,7 +24,6 @@ const checksum = (canonical: string): string => {
   let shown = checksums.get(canonical)
   if (shown === undefined) {
     shown = withChecksum(canonical)
-    if (checksums.size >= REMEMBERED) checksums.clear()
     checksums.set(canonical, shown)
   }
   return shown

@@ -1,3 +1,5 @@
+import { bisect } from "../../base/bisect.ts"
+
 /** One JSON or YAML document. */
 export interface SeedDocument {
   readonly value: unknown
@@ -34,12 +36,7 @@ export const positionsIn = (text: string): ((diagnostic: Diagnostic) => string) 
   let starts: ReadonlyArray<number> | undefined
   return ({ offset, message }) => {
     starts ??= [0, ...text.matchAll(/\r\n?|\n/g).map((end) => end.index + end[0].length)]
-    let [line, after] = [0, starts.length]
-    while (after - line > 1) {
-      const middle = (line + after) >> 1
-      if (starts[middle]! <= offset) line = middle
-      else after = middle
-    }
+    const line = bisect(0, starts.length, (at) => starts![at]! > offset) - 1
     return `${message} (line ${line + 1}, column ${offset - starts[line]! + 1})`
   }
 }

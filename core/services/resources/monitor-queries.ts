@@ -1,4 +1,5 @@
 import { Clock, Effect } from "effect"
+import { bisect } from "../../base/bisect.ts"
 import { keyOfPageCursor, pageCursor } from "../../base/page-cursor.ts"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
 import { InvalidPosition, Refused } from "../../definitions/error.ts"
@@ -64,13 +65,7 @@ const cursorOf = (id: string): string => pageCursor("monitor", id)
 const indexAfter = (monitors: ReadonlyArray<MonitorEntry>, cursor: string): Effect.Effect<number, InvalidPosition> => {
   const id = keyOfPageCursor("monitor", cursor)
   if (id === null) return Effect.fail(new InvalidPosition({ reason: "it is not a cursor of monitors" }))
-  let [low, high] = [0, monitors.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (idOf(monitors[middle]!) <= id) low = middle + 1
-    else high = middle
-  }
-  return Effect.succeed(low)
+  return Effect.succeed(bisect(-1, monitors.length, (at) => idOf(monitors[at]!) > id))
 }
 
 const selectedBy = (

@@ -1,6 +1,7 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { MikroORM as DatabaseOrm, NodeSqliteDialect } from "@mikro-orm/sqlite"
 import { Effect, type Scope, Semaphore } from "effect"
+import { BoundedMap } from "../../base/bounded-map.ts"
 import { isLock, StorageError } from "../error.ts"
 import type { OrmOptions } from "../orm.ts"
 import type { Connection } from "./connection.ts"
@@ -78,7 +79,7 @@ class SharedDialect extends NodeSqliteDialect {
 
 class SharedConnection implements DatabaseConnection {
   readonly #native: Native
-  readonly #prepared = new Map<string, Statement>()
+  readonly #prepared = new BoundedMap<string, Statement>(PREPARED)
 
   constructor(native: Native) {
     this.#native = native
@@ -108,9 +109,7 @@ class SharedConnection implements DatabaseConnection {
     // MikroORM inlines values into its statements, so they are not worth caching.
     if (parameters.length === 0) return this.#native.prepare(sql)
     const statement = this.#prepared.get(sql) ?? this.#native.prepare(sql)
-    this.#prepared.delete(sql)
-    this.#prepared.set(sql, statement)
-    if (this.#prepared.size > PREPARED) this.#prepared.delete(this.#prepared.keys().next().value!)
+    this.#prepared.renew(sql, statement)
     return statement
   }
 }

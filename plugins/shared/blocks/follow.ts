@@ -1,4 +1,5 @@
 import { Clock, Effect } from "effect"
+import { bisectEffect } from "../../../core/base/bisect.ts"
 import type {
   Anchor,
   Cursor,
@@ -125,12 +126,8 @@ class Follower<Selector> {
         : this.#chain.isOrphaned!(anchor, this.#anchors.at(-1)!)
     const anchors = this.#anchors.filter(({ primary }) => primary <= latest || orphanedFrom !== undefined)
     if (anchors.length === 0 || !(yield* isOrphaned(anchors.at(-1)!))) return null
-    let [kept, orphaned] = [-1, anchors.length - 1]
-    while (orphaned - kept > 1) {
-      const middle = Math.floor((kept + orphaned) / 2)
-      if (yield* isOrphaned(anchors[middle]!)) orphaned = middle
-      else kept = middle
-    }
+    const orphaned = yield* bisectEffect(-1, anchors.length - 1, (at) => isOrphaned(anchors[at]!))
+    const kept = orphaned - 1
     const { primary, hash } = anchors[orphaned]!
     const from = anchors[kept]?.primary ?? primary - 1
     const reach =

@@ -1,4 +1,5 @@
 import { Clock, Deferred, Effect, Result } from "effect"
+import { BoundedMap } from "../../../core/base/bounded-map.ts"
 import { backgroundJob, type DeliveryError, Transient } from "../../../core/plugin/index.ts"
 import type { Posted } from "./alert.ts"
 import type { Member } from "./member.ts"
@@ -25,7 +26,11 @@ const failureOfAll = (failures: ReadonlyArray<DeliveryError>): DeliveryError => 
  * alerts, so one that missed an ending would keep notifying: it gets that ending later. A refresh brings what is firing.
  */
 export const makeCluster = Effect.fnUntraced(function* (members: ReadonlyArray<Member>) {
-  const states = members.map((member) => ({ member, missed: new Map<string, Posted>(), isFailing: false }))
+  const states = members.map((member) => ({
+    member,
+    missed: new BoundedMap<string, Posted>(MAX_MISSED),
+    isFailing: false,
+  }))
 
   const catchUp = Effect.fnUntraced(function* ({ member, missed }: (typeof states)[number]) {
     const endings = [...missed]
@@ -76,7 +81,6 @@ export const makeCluster = Effect.fnUntraced(function* (members: ReadonlyArray<M
       for (const alert of isFailing || state.missed.size > 0 ? alerts : []) {
         state.missed.delete(identityOf(alert))
         if (isFailing && alert.endsAt <= now) state.missed.set(identityOf(alert), alert)
-        if (state.missed.size > MAX_MISSED) state.missed.delete(state.missed.keys().next().value!)
       }
       if (isFailing === state.isFailing) continue
       state.isFailing = isFailing

@@ -4,6 +4,7 @@
  */
 import { Effect, Fiber, FiberSet } from "effect"
 import type { SendMailOptions } from "nodemailer"
+import { BoundedMap } from "../../../core/base/bounded-map.ts"
 import type { DeliveryError } from "../../../core/plugin/index.ts"
 import { Unconfirmed } from "../../shared/destination/client.ts"
 import type { Rate } from "../../shared/destination/rate.ts"
@@ -28,7 +29,7 @@ interface Conversation {
 export const makeOutbox = Effect.fnUntraced(function* (server: Server, rate: Rate) {
   const smtp = yield* makeSmtp(server)
   const fibers = yield* FiberSet.make()
-  const conversations = new Map<string, Conversation>()
+  const conversations = new BoundedMap<string, Conversation>(MAX_KEPT)
 
   const silenceOf = (hasText: boolean) => {
     const what = hasText
@@ -48,7 +49,6 @@ export const makeOutbox = Effect.fnUntraced(function* (server: Server, rate: Rat
     const talk = rate.spend(smtp.send(mail, () => void (hasText = true)))
     const conversation: Conversation = { fiber: yield* FiberSet.run(fibers, Effect.raceFirst(talk, deadline)), silence }
     conversations.set(key, conversation)
-    if (conversations.size > MAX_KEPT) conversations.delete(conversations.keys().next().value!)
     return conversation
   })
 

@@ -1,5 +1,6 @@
 import { jetstream, jetstreamManager, type PubAck } from "@nats-io/jetstream"
 import { errors, headers } from "@nats-io/transport-node"
+import { BoundedMap } from "../../../core/base/bounded-map.ts"
 import { Transient } from "../../../core/plugin/index.ts"
 import type { BrokerMessage } from "../../shared/broker/message.ts"
 import type { Client } from "./connect.ts"
@@ -26,7 +27,7 @@ export class Publisher {
   readonly #subject: string
   #warn: ((stream: string) => void) | null
   /** By delivery id: the sequence numbers of the last messages that this sink has stored. */
-  readonly #stored = new Map<string, number>()
+  readonly #stored = new BoundedMap<string, number>(REMEMBERED)
 
   /** @param warn is called for the first message that needs a second id */
   constructor(subject: string, warn: (stream: string) => void) {
@@ -65,16 +66,11 @@ export class Publisher {
     return async (message) => {
       const { id } = message
       const ack = await publish(message, id)
-      if (!ack.duplicate) return this.#remember(id, ack.seq)
+      if (!ack.duplicate) return void this.#stored.set(id, ack.seq)
       if (this.#stored.get(id) === ack.seq || (await isOnSubject(ack))) return
       await publish(message, `${id}@${subject}`)
       this.#warn?.(ack.stream)
       this.#warn = null
     }
-  }
-
-  #remember(id: string, seq: number): void {
-    this.#stored.set(id, seq)
-    if (this.#stored.size > REMEMBERED) this.#stored.delete(this.#stored.keys().next().value!)
   }
 }

@@ -1,7 +1,7 @@
 import { Clock, Effect, Result } from "effect"
+import { BoundedMap } from "../../../core/base/bounded-map.ts"
 import { backoff, type SourceRefused } from "../../../core/plugin/index.ts"
 import { waitAfter } from "../../shared/json-rpc/index.ts"
-import { Recent } from "../evm-rpc/head/announcements.ts"
 import { mayBeUnsupported, type RpcFailure } from "../evm-rpc/rpc/errors.ts"
 import type { Nodes, RpcNode } from "../evm-rpc/rpc/nodes.ts"
 import type { PendingAnnouncements } from "./announcements.ts"
@@ -96,7 +96,7 @@ export class PendingFeed {
   readonly #announcements: PendingAnnouncements | null
   readonly #pollMs: number
   readonly #polls: Polls
-  readonly #seen = new Recent(REMEMBERED)
+  readonly #seen = new BoundedMap<string, true>(REMEMBERED)
   readonly #awaited = new Map<string, Awaited>()
   /** Transactions that were not emitted yet. They are kept here so that a failed request loses none. */
   readonly #fresh = new Map<string, PendingTransaction>()
@@ -128,7 +128,7 @@ export class PendingFeed {
       }
       const found = [...this.#fresh.values()]
       this.#fresh.clear()
-      for (const { hash } of found) this.#seen.add(hash)
+      for (const { hash } of found) this.#seen.renew(hash, true)
       if (found.length > 0) this.silence.sawPending()
       return found
     },

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { bisectEffect } from "../../../core/base/bisect.ts"
 import type { Cursor, SourceError, SourceRefused } from "../../../core/plugin/index.ts"
 import { findEarliest, findStart } from "../../shared/json-rpc/index.ts"
 import type { Config } from "./config.ts"
@@ -18,15 +19,14 @@ const mayMeanAbsent = ({ kind }: RpcFailure): boolean =>
   kind !== "unreachable" && kind !== "quota" && kind !== "malformed"
 
 /** A block whose predecessor by number the node did not return. */
-const bisect = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
-  let absent = 0
+const lowestFrom = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
   let lowest = present
-  while (lowest.number - absent > 1) {
-    const middle = absent === 0 ? 1 : Math.floor((absent + lowest.number) / 2)
-    const header = yield* headerOrNull(node, blockByNumber(middle), mayMeanAbsent)
-    if (header?.number === middle) lowest = header
-    else absent = middle
-  }
+  const isServed = Effect.fnUntraced(function* (number: number) {
+    const header = yield* headerOrNull(node, blockByNumber(number), mayMeanAbsent)
+    if (header?.number === number) lowest = header
+    return header?.number === number
+  })
+  if (present.number > 1 && !(yield* isServed(1))) yield* bisectEffect(1, present.number, isServed)
   return lowest
 })
 
@@ -49,7 +49,7 @@ const oldestAt = Effect.fnUntraced(function* (node: RpcNode): Effect.fn.Return<H
   if (genesis?.number === 0) return genesis
   let present = yield* fetchLatestHeader(node)
   while (true) {
-    const oldest = yield* bisect(node, present)
+    const oldest = yield* lowestFrom(node, present)
     const earlier = yield* earlierThan(node, oldest)
     if (earlier === null) return oldest
     present = earlier

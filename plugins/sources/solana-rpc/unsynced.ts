@@ -1,4 +1,5 @@
 import { BigInt as BigInts, Effect } from "effect"
+import { BoundedMap } from "../../../core/base/bounded-map.ts"
 import type { SourceError, SourceRefused } from "../../../core/plugin/index.ts"
 import { isTransient, type Nodes, type RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
 import { isAssociated } from "./associated.ts"
@@ -39,7 +40,7 @@ const orElse = <A, B>(
   )
 
 export const historyOf = (nodes: Nodes, fetch: Fetch<Block>): History => {
-  const kept = new Map<number, Uint8Array>()
+  const kept = new BoundedMap<number, Uint8Array>(KEPT_BLOCKS)
   return {
     slotsBefore: (account, signature) =>
       orElse(
@@ -54,7 +55,6 @@ export const historyOf = (nodes: Nodes, fetch: Fetch<Block>): History => {
         null,
       )
       if (block !== null) kept.set(slot, pack(block))
-      if (kept.size > KEPT_BLOCKS) kept.delete(kept.keys().next().value!)
       return block
     }),
   }

@@ -1,8 +1,9 @@
 import { keccak256 } from "viem"
-
-const known = new Map<string, ReadonlyArray<number>>()
+import { BoundedMap } from "../../../core/base/bounded-map.ts"
 
 const MAX_KNOWN = 4096
+
+const known = new BoundedMap<string, ReadonlyArray<number>>(MAX_KNOWN)
 
 /** The bits of a value. They are cached, because most simulated chains have few addresses and topics. */
 const bitsOf = (value: string): ReadonlyArray<number> => {
@@ -11,7 +12,6 @@ const bitsOf = (value: string): ReadonlyArray<number> => {
     const hash = keccak256(value as `0x${string}`, "bytes")
     const view = new DataView(hash.buffer, hash.byteOffset)
     bits = [0, 2, 4].map((at) => view.getUint16(at) & 0x7ff)
-    if (known.size === MAX_KNOWN) known.clear()
     known.set(value, bits)
   }
   return bits

@@ -1,3 +1,4 @@
+import { BoundedMap } from "../../../core/base/bounded-map.ts"
 import type { MethodAnswer } from "./methods.ts"
 import type { TransactionPool } from "./pool.ts"
 
@@ -6,7 +7,7 @@ const MAX_FILTERS = 100
 
 /** A node's pending-transaction filters. Each returns the hashes that arrived since it was last polled. */
 export class PendingFilters {
-  readonly #fresh = new Map<string, Array<string>>()
+  readonly #fresh = new BoundedMap<string, Array<string>>(MAX_FILTERS)
   readonly #unwatch: () => void
   #next = 1
 
@@ -39,7 +40,6 @@ export class PendingFilters {
   #add(): string {
     const id = `0x${(this.#next++).toString(16)}`
     this.#fresh.set(id, [])
-    if (this.#fresh.size > MAX_FILTERS) this.#fresh.delete(this.#fresh.keys().next().value!)
     return id
   }
 }

@@ -1,5 +1,6 @@
 import dns from "node:dns/promises"
 import { isIP } from "node:net"
+import { BoundedMap } from "../../../base/bounded-map.ts"
 
 /** Behind a proxy, queries for public names often get no answer at all. */
 const PATIENCE_MS = 2_000
@@ -13,7 +14,7 @@ interface Known {
   readonly waited: Promise<void>
 }
 
-const known = new Map<string, Known>()
+const known = new BoundedMap<string, Known>(MAX_NAMES)
 
 /** Lookups run one at a time, because one that hangs holds a thread of the process, and the proxy's own name needs another. */
 let lastLookup = Promise.resolve()
@@ -33,7 +34,6 @@ const lookUp = (name: string): Known => {
   }
   lastLookup = lastLookup.then(ask)
   known.set(name, entry)
-  if (known.size > MAX_NAMES) known.delete(known.keys().next().value!)
   return entry
 }
 

@@ -1,3 +1,4 @@
+import { BoundedMap } from "../../../base/bounded-map.ts"
 import type { Native, Statement, Value } from "../native.ts"
 
 type Row = ReadonlyArray<Value>
@@ -25,7 +26,7 @@ export const bulkInsert = (native: Native, table: string, columns: string, onCon
   const single = native.prepare(
     `INSERT INTO ${table} (${columns}) VALUES (${marks(names.length).join()}) ${onConflict}`,
   )
-  const statements = new Map<string, Statement>()
+  const statements = new BoundedMap<string, Statement>(KEPT)
 
   const statementFor = (size: number, equal: ReadonlyArray<number>, varying: ReadonlyArray<number>): Statement => {
     const key = `${size} ${varying.join()}`
@@ -36,7 +37,6 @@ export const bulkInsert = (native: Native, table: string, columns: string, onCon
       // Without a WHERE, SQLite reads ON CONFLICT as a join condition.
       statement = native.prepare(`INSERT OR FAIL INTO ${table} (${[...equal, ...varying].map((at) => names[at]).join()})
         SELECT ${[...marks(equal.length), "*"].join()} FROM (VALUES ${values.join()}) WHERE true ${onConflict}`)
-      if (statements.size === KEPT) statements.clear()
       statements.set(key, statement)
     }
     return statement

@@ -1,22 +1,20 @@
+import { BoundedMap } from "../../../../core/base/bounded-map.ts"
 import type { Anchor } from "../../../../core/plugin/index.ts"
 
 /** The hashes of emitted blocks, newest last. The oldest are dropped at the limit. */
 export class HashWindow {
-  readonly #hashes = new Map<number, string>()
-  readonly #limit: number
+  readonly #hashes: BoundedMap<number, string>
   #newest: Anchor | undefined = undefined
 
   constructor(limit: number, anchors: ReadonlyArray<Anchor>) {
-    this.#limit = Math.max(limit, anchors.length)
+    this.#hashes = new BoundedMap(Math.max(limit, anchors.length))
     for (const anchor of anchors.toSorted((a, b) => a.primary - b.primary)) this.put(anchor)
   }
 
   /** Adds the hash of a block after all known ones. */
   put({ primary, hash }: Anchor): void {
     this.#newest = { primary, hash }
-    this.#hashes.delete(primary)
-    this.#hashes.set(primary, hash)
-    if (this.#hashes.size > this.#limit) this.#hashes.delete(this.#hashes.keys().next().value!)
+    this.#hashes.renew(primary, hash)
   }
 
   hashOf(number: number): string | undefined {

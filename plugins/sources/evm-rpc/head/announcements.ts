@@ -1,30 +1,7 @@
 import { Effect, Latch } from "effect"
+import { BoundedMap } from "../../../../core/base/bounded-map.ts"
 import type { SubscriptionListener } from "../rpc/subscription.ts"
 import { isWordHex, readHash, readObject, readQuantity } from "../wire/values.ts"
-
-/** A bounded set of the newest keys. Nodes report a block or transaction more than once. */
-export class Recent {
-  readonly #keys = new Set<string>()
-  readonly #most: number
-
-  constructor(most: number) {
-    this.#most = most
-  }
-
-  has(key: string): boolean {
-    return this.#keys.has(key)
-  }
-
-  add(key: string): void {
-    this.#keys.delete(key)
-    this.#keys.add(key)
-    if (this.#keys.size > this.#most) this.#keys.delete(this.#keys.values().next().value!)
-  }
-
-  clear(): void {
-    this.#keys.clear()
-  }
-}
 
 export interface HeadId {
   readonly number: number
@@ -56,7 +33,8 @@ const replaces = (head: AnnouncedHead, last: HeadId): boolean =>
  * False ones cost a few polls; after that all are ignored until a regular poll confirms one.
  */
 export class HeadAnnouncements {
-  readonly #announced = new Recent(REMEMBERED)
+  /** Nodes announce a block more than once. */
+  readonly #announced = new BoundedMap<string, true>(REMEMBERED)
   readonly #arrived = Latch.makeUnsafe(false)
   readonly #silent = Latch.makeUnsafe(false)
   readonly #proven = Latch.makeUnsafe(false)
@@ -133,7 +111,7 @@ export class HeadAnnouncements {
     const last = this.#lastAnnounced ?? this.#polled
     const isFork = last !== null && !this.#announced.has(head.hash) && replaces(head, last)
     this.#lastAnnounced = head
-    this.#announced.add(head.hash)
+    this.#announced.renew(head.hash, true)
     const polled = this.#polled
     if (polled?.hash === head.hash) this.#prove(head.hash)
     else if (polled === null || isFork || head.number >= polled.number) {

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { BoundedMap } from "../../../../core/base/bounded-map.ts"
 import type { Header } from "../wire/header.ts"
 
 export type TimedHeader = Header & { readonly timestamp: number }
@@ -33,7 +34,7 @@ const interpolate = (a: Point, b: Point, time: number): number =>
  */
 export class BlockSearch {
   /** Timestamps by block number, the most recently seen last. */
-  readonly #points = new Map<number, number>()
+  readonly #points = new BoundedMap<number, number>(KEPT_POINTS)
 
   /**
    * Returns `lacks` if the nodes do not have the block. Returns null if the chain changed during the search.
@@ -75,7 +76,6 @@ export class BlockSearch {
     for (const [other, time] of points)
       if (other === number || (other - number) * (time - timestamp) < 0) points.delete(other)
     points.set(number, timestamp)
-    if (points.size > KEPT_POINTS) points.delete(points.keys().next().value!)
   }
 
   /** Interpolates between the nearest points around the time, or else extrapolates from those after it. */

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { BoundedMap } from "../../../../core/base/bounded-map.ts"
 import type { Cursor, Skipped, SourceBatch, SourceRun } from "../../../../core/plugin/index.ts"
 import { compareCursors, isAfter, nextOf } from "../../../../core/plugin/index.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
@@ -79,7 +80,7 @@ export class Sampler {
   readonly #chain: Chain
   readonly #scan: Scan | null
   readonly #report: SourceRun<unknown>["report"]
-  readonly #headers = new Map<number, Header>()
+  readonly #headers = new BoundedMap<number, Header>(KEPT_HEADERS)
   readonly #progress = new Map<string, Progress>()
   /** Null before the first `track`. */
   #states: ReadonlyArray<StateRoute> | null = null
@@ -124,7 +125,6 @@ export class Sampler {
   forkOf(from: number, headers: ReadonlyArray<Header>): Fork {
     const seen = this.#headers
     for (const header of headers) seen.set(header.number, { ...header, bloom: null })
-    while (seen.size > KEPT_HEADERS) seen.delete(seen.keys().next().value!)
     const known = headers.toReversed()
     for (let number = headers[0]!.number - 1; number >= from - 1; number--) {
       if (seen.get(number)?.hash !== known.at(-1)!.parentHash) break

@@ -1,3 +1,4 @@
+import { BoundedMap } from "../../../../core/base/bounded-map.ts"
 import { keccak } from "../../../shared/keccak.ts"
 
 /** The three bits that each value sets in a logs bloom, as byte offsets and masks. */
@@ -34,10 +35,9 @@ const bitsAt = (positions: ReadonlyArray<number>): BloomBits => {
 
 const KEPT_VALUES = 50_000
 
-const kept = new Map<string, number>()
+const kept = new BoundedMap<string, number>(KEPT_VALUES)
 
 const keptPositionsOf = (value: string): number => {
-  if (kept.size === KEPT_VALUES && !kept.has(value)) kept.clear()
   if (!kept.has(value)) kept.set(value, positionsOf(value))
   return kept.get(value)!
 }

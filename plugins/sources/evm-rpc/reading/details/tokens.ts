@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { BoundedMap } from "../../../../../core/base/bounded-map.ts"
 import type { Fields, SourceRefused } from "../../../../../core/plugin/index.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
@@ -45,8 +46,7 @@ interface TokenAnswers {
 /** The symbols, names and decimals of a chain's tokens. */
 export class Tokens {
   readonly #nodes: Nodes
-  /** Least recently used first. */
-  readonly #cache = new Map<string, Fields>()
+  readonly #cache = new BoundedMap<string, Fields>(MAX_CACHED)
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes
@@ -100,8 +100,6 @@ export class Tokens {
   #remember(address: string, token: Fields): void {
     // Without a symbol, it may be a token that is not deployed or initialised yet.
     if (!token["symbol"]) return
-    this.#cache.delete(address)
-    this.#cache.set(address, token)
-    if (this.#cache.size > MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!)
+    this.#cache.renew(address, token)
   }
 }

@@ -1,4 +1,5 @@
 // A trace is checked against its full block, which the batch needs too. Whichever is read first passes the block on.
+import { BoundedMap } from "../../../../../core/base/bounded-map.ts"
 import { NEAR_BATCH } from "../../config.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
@@ -21,9 +22,8 @@ const keptByNode = new WeakMap<RpcNode, Map<string, unknown>>()
 
 /** Keeps a node's answer until the block is confirmed, but only the newest few: each can take a megabyte. */
 export const keepBlock = (node: RpcNode, hash: string, block: unknown): void => {
-  const kept = keptByNode.get(node) ?? new Map<string, unknown>()
+  const kept = keptByNode.get(node) ?? new BoundedMap<string, unknown>(NEAR_BATCH)
   keptByNode.set(node, kept.set(hash, block))
-  if (kept.size > NEAR_BATCH) kept.delete(kept.keys().next().value!)
 }
 
 /** An answer is used once, so a read that fails on it asks the node next time. */

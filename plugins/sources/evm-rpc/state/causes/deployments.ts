@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { bisectEffect } from "../../../../../core/base/bisect.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { blockOfHeight, isBlock } from "../../reading/gaps.ts"
 import { readState } from "../../reading/state/reader.ts"
@@ -25,16 +26,13 @@ export const hasCodeAt = (chain: Chain, fork: Fork, { request }: Step, height: n
   )
 
 const search = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step) {
-  let [without, first] = [step.before.block.number, step.after.block.number]
-  if ((yield* hasCodeAt(chain, fork, step, without)) !== false) return null
-  if (!(yield* hasCodeAt(chain, fork, step, first))) return null
-  while (first - without > 1) {
-    const middle = Math.floor((without + first) / 2)
-    const hasCode = yield* hasCodeAt(chain, fork, step, middle)
-    if (hasCode === null) return null
-    if (hasCode) first = middle
-    else without = middle
-  }
+  const [before, after] = [step.before.block.number, step.after.block.number]
+  if ((yield* hasCodeAt(chain, fork, step, before)) !== false) return null
+  if (!(yield* hasCodeAt(chain, fork, step, after))) return null
+  const first = yield* bisectEffect(before, after, (height) =>
+    Effect.flatMap(hasCodeAt(chain, fork, step, height), Effect.fromNullishOr),
+  ).pipe(Effect.catchTag("NoSuchElementError", () => Effect.succeed(null)))
+  if (first === null) return null
   const answer = yield* readAt(chain, fork, first, step.request)
   if (answer === undefined) return null
   const { number, hash, timestamp } = (yield* fork.headers([first]))[0]!

@@ -1,0 +1,28 @@
+import { Effect } from "effect"
+
+/**
+ * The first integer above `low` that passes a test, or `high` if none below it does. The test must fail up to some integer
+ * and pass from there on. It is never asked about `low` or `high`.
+ */
+export const bisect = (low: number, high: number, passes: (at: number) => boolean): number => {
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2)
+    if (passes(middle)) high = middle
+    else low = middle
+  }
+  return high
+}
+
+/** Like `bisect`, for a test that is an effect. Unless the result is `high`, it is the last integer that passed. */
+export const bisectEffect = Effect.fnUntraced(function* <E, R>(
+  low: number,
+  high: number,
+  passes: (at: number) => Effect.Effect<boolean, E, R>,
+) {
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2)
+    if (yield* passes(middle)) high = middle
+    else low = middle
+  }
+  return high
+})

@@ -1,0 +1,40 @@
+/** A map that drops its oldest entry when it exceeds a limit. As in any map, `set` leaves a known key in its place. */
+export class BoundedMap<K, V> extends Map<K, V> {
+  readonly #limit: number
+  /** Stands before the oldest key. A new iterator for each eviction would step over all the deleted entries again. */
+  #oldest: MapIterator<K> | null = null
+  #deletions = 0
+
+  constructor(limit: number) {
+    super()
+    this.#limit = limit
+  }
+
+  override set(key: K, value: V): this {
+    super.set(key, value)
+    if (this.size > this.#limit) super.delete((this.#oldest ??= this.keys()).next().value!)
+    return this
+  }
+
+  /** Sets an entry and makes it the newest. Called at each use, it makes the map drop the least recently used. */
+  renew(key: K, value: V): void {
+    this.delete(key)
+    this.set(key, value)
+  }
+
+  override delete(key: K): boolean {
+    if (++this.#deletions > this.#limit) this.#releaseIterator()
+    return super.delete(key)
+  }
+
+  override clear(): void {
+    this.#releaseIterator()
+    super.clear()
+  }
+
+  /** An iterator that stands still keeps every table alive that V8 has built for the map since it last moved. */
+  #releaseIterator(): void {
+    this.#oldest = null
+    this.#deletions = 0
+  }
+}
