@@ -1,7 +1,8 @@
 /** All that a program which embeds the runtime imports. */
 export { Action, type ActionContext, type Calls, type EventOf, type Subscription } from "./actions/action.ts"
 export type { AsyncActionContext, StandingContext } from "./actions/context.ts"
-export { type StartedServices, Stopped } from "./services/promises/started.ts"
+export type { StartedServices } from "./services/promises/started.ts"
+export { Stopped } from "./services/promises/stopped.ts"
 // For the payloads and secrets of programs that do not import Effect.
 export { Redacted, Schema } from "effect"
 export { Actions } from "./actions/actions.ts"
@@ -31,8 +32,7 @@ export {
   ProviderRefused,
   type Repeat,
 } from "./actions/provider.ts"
-export { EventStoreUnusable } from "./actions/store/create-tables.ts"
-export { StoreFailed } from "./actions/store/error.ts"
+export { EventStoreUnusable, StoreFailed } from "./actions/store/error.ts"
 export * from "./actions/views.ts"
 export type { AuditEntry, AuditPage, AuditPageRequest } from "./definitions/audit/entries.ts"
 export { Actor } from "./definitions/audit/request.ts"

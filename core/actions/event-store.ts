@@ -8,10 +8,9 @@ import type { DatabaseUnusable } from "../storage/open-error.ts"
 import type { OrmOptions } from "../storage/orm.ts"
 import { Storage } from "../storage/storage.ts"
 import { DefinitionInvalid, nameProblems } from "./error.ts"
-import { createEventTables, type EventTablesError } from "./store/create-tables.ts"
+import type { EventTablesError } from "./store/error.ts"
 import { hidesStoreTables, hideTables, RUNTIME_TABLES, STORE_TABLES } from "./store/hide-tables.ts"
-import { warnOfRounding } from "./store/rounding.ts"
-import { RUNTIME } from "./store/store.ts"
+import { RUNTIME } from "./store/name.ts"
 import { awaitedEffectWarning } from "./warnings.ts"
 
 export interface EventStoreOptions {
@@ -28,6 +27,13 @@ const checkName = (name: string): Effect.Effect<void, DefinitionInvalid> => {
     ? Effect.void
     : Effect.fail(new DefinitionInvalid({ what: `event store "${name}"`, problems }))
 }
+
+/** MikroORM is slow to load, so this file imports it only when a store is made. */
+const warnOfRounding = (orm: MikroORM): Effect.Effect<void> =>
+  Effect.flatMap(
+    Effect.promise(() => import("./store/rounding.ts")),
+    (loaded) => loaded.warnOfRounding(orm),
+  )
 
 /** The database that a program's actions write to. */
 export class EventStore extends Context.Service<
@@ -57,6 +63,7 @@ export class EventStore extends Context.Service<
       EventStore,
       Effect.gen(function* () {
         yield* checkName(name)
+        const { createEventTables } = yield* Effect.promise(() => import("./store/create-tables.ts"))
         const { database, created } = yield* createEventTables(name, orm)
         if (created && !isProtected) {
           yield* Effect.logWarning(

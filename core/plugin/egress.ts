@@ -2,7 +2,6 @@ import type { Socket } from "node:net"
 import { Context, Effect, Layer, Schema, type Scope } from "effect"
 import { addressFilter, isCidr } from "./egress/address.ts"
 import { HttpFailure, type HttpRequest, type HttpResponse } from "./egress/http.ts"
-import { makePaths } from "./egress/paths.ts"
 import type { OpenSocket, SocketRequest } from "./egress/socket.ts"
 import type { TcpRequest } from "./egress/tcp.ts"
 
@@ -59,6 +58,8 @@ export class Egress extends Context.Service<
       Effect.gen(function* () {
         const entries = policy.allow.filter((entry) => !isCidr(entry))
         if (entries.length > 0) return yield* new EgressPolicyInvalid({ entries })
+        // undici is slow to load.
+        const { makePaths } = yield* Effect.promise(() => import("./egress/paths.ts"))
         const { toUrl, toHost } = yield* makePaths(addressFilter(policy))
         return Egress.of({
           request: (request) =>

@@ -1,17 +1,10 @@
 import { Context, Effect, Layer } from "effect"
 import type { NotFound, Refused } from "../definitions/error.ts"
-import {
-  type CountRange,
-  type MatchCount,
-  type MatchCountsRequest,
-  stepsOf,
-  totalsOf,
-  withTimes,
-} from "../history/feed/match-counts.ts"
+import type { CountRange, MatchCount, MatchCountsRequest } from "../history/feed/match-counts.ts"
 import type { StorageError } from "../storage/error.ts"
-import { IDLE_MONITOR, type MonitorActivity } from "../storage/operations/monitor-activity.ts"
-import { IDLE_SINK, type SinkActivity } from "../storage/operations/sink-activity.ts"
-import { Storage } from "../storage/storage.ts"
+import type { MonitorActivity } from "../storage/operations/monitor-activity.ts"
+import type { SinkActivity } from "../storage/operations/sink-activity.ts"
+import type { Storage } from "../storage/storage.ts"
 
 export type { CountRange, MatchCount, MatchCountsRequest, MonitorActivity, SinkActivity }
 
@@ -35,22 +28,7 @@ export class Activity extends Context.Service<
     ) => Effect.Effect<ReadonlyArray<ReadonlyArray<MatchCount>>, Refused | StorageError>
   }
 >()("blockwatcher/Activity") {
-  static readonly layer: Layer.Layer<Activity, never, Storage> = Layer.effect(
-    Activity,
-    Effect.map(Storage, (storage) => ({
-      sinks: (ids) => Effect.map(storage.sinkActivity(), (found) => ids.map((id) => found.get(id) ?? IDLE_SINK)),
-      monitors: (ids) =>
-        Effect.map(storage.monitorActivity(ids), (found) => ids.map((id) => found.get(id) ?? IDLE_MONITOR)),
-
-      matchCounts: Effect.fnUntraced(function* (request) {
-        return yield* totalsOf(storage, request, yield* stepsOf(request))
-      }),
-
-      matchCountsOf: Effect.fnUntraced(function* (monitors, range) {
-        const steps = yield* stepsOf(range, monitors.length)
-        const found = yield* storage.monitorCounts(null, monitors, steps)
-        return monitors.map((id) => withTimes(steps, found.get(id)))
-      }),
-    })),
+  static readonly layer: Layer.Layer<Activity, never, Storage> = Layer.unwrap(
+    Effect.promise(async () => (await import("./activity/layer.ts")).layerActivity),
   )
 }

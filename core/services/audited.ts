@@ -1,7 +1,7 @@
 import { Context, Effect } from "effect"
 import { Actions } from "../actions/actions.ts"
 import { StoreFailed } from "../actions/store/error.ts"
-import { RUNTIME } from "../actions/store/store.ts"
+import { RUNTIME } from "../actions/store/name.ts"
 import { currentRequester } from "../definitions/audit/changes.ts"
 import { Cluster } from "../runtime/cluster/cluster.ts"
 import { StorageError } from "../storage/error.ts"

@@ -1,51 +1,26 @@
-import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
-import { Cause, Context, Effect, Layer, Metric, type Scope } from "effect"
+import { Context, Effect, Layer, type Scope } from "effect"
 import type { Action, Requirements } from "../actions/action.ts"
-import { Actions } from "../actions/actions.ts"
-import { watchForBlindActions } from "../actions/blind.ts"
+import type { Actions } from "../actions/actions.ts"
 import type { DefinitionInvalid } from "../actions/error.ts"
-import { EventStore } from "../actions/event-store.ts"
-import { RenamedMonitors } from "../actions/former-monitors.ts"
-import { slotsFor } from "../actions/runner/slots.ts"
-import { actionsPlugin, subscriptions, withOutbox } from "../actions/sink.ts"
-import { explainMissingStore } from "../actions/store/no-entities.ts"
-import { closingWithin } from "../base/shutdown.ts"
-import { Placement } from "../runtime/cluster/advice.ts"
-import { Cluster, standalone } from "../runtime/cluster/cluster.ts"
+import type { EventStore } from "../actions/event-store.ts"
 import type { ClusterOptions } from "../runtime/cluster/options.ts"
-import { type Conflict, Refused } from "../definitions/error.ts"
-import { hostPlugin, isHostSink } from "../definitions/host-sink.ts"
+import type { Conflict, Refused } from "../definitions/error.ts"
 import type { ResourceInputs, SinkServices } from "../definitions/inputs.ts"
-import { FeedHub } from "../history/feed/hub.ts"
-import { parsePublicUrl } from "../flow/message/console-links.ts"
-import { Egress, type EgressPolicy, type EgressPolicyInvalid } from "../plugin/egress.ts"
+import type { EgressPolicy, EgressPolicyInvalid } from "../plugin/egress.ts"
 import type { HookValue } from "../plugin/contract/hook.ts"
-import { effectOf, memberOf } from "../plugin/guard/call.ts"
-import { Plugins } from "../plugin/registry.ts"
-import { Secrets } from "../plugin/secrets.ts"
-import { type AnyPlugin, ServerCount } from "../plugin/contract/sink.ts"
-import { currentTroubles, type Trouble } from "../plugin/trouble.ts"
+import type { AnyPlugin } from "../plugin/contract/sink.ts"
+import type { Trouble } from "../plugin/trouble.ts"
 import type { StorageError } from "../storage/error.ts"
-import { Storage } from "../storage/storage.ts"
-import { Activity } from "./activity.ts"
-import { layerAuditLog } from "./audit-log.ts"
-import { auditedServices } from "./audited.ts"
-import { acceptingBigints } from "./bigint-arguments.ts"
-import { type AllConditions, allOwnConditions, ownConditions } from "./health/conditions.ts"
-import { DeadLetters } from "./dead-letters.ts"
-import { Engine } from "../runtime/engine/engine.ts"
-import { sendFaults } from "./health/fault-alerts/fault-alerts.ts"
-import { Feed } from "./feed.ts"
-import { type Health, healthOf } from "./health/health.ts"
-import { runHeartbeat } from "./health/heartbeat-schedule.ts"
-import { type StartedWith, startLayer } from "./promises/started.ts"
-import { applyProgram } from "./resources/program-resources.ts"
-import { resendRefusedLetters } from "./dead-letters/refused-letters.ts"
-import { Resources } from "./resources.ts"
-import { type SeedFile, Seeds } from "./seeds.ts"
-import { deriveWatches } from "./watches/deriver.ts"
-import { layerCurrentVariables } from "../base/variables.ts"
-import { defaultSettings, type EngineSettings } from "../runtime/engine/settings.ts"
+import type { Storage } from "../storage/storage.ts"
+import type { Activity } from "./activity.ts"
+import type { AllConditions } from "./health/conditions.ts"
+import type { DeadLetters } from "./dead-letters.ts"
+import type { Feed } from "./feed.ts"
+import type { Health } from "./health/health.ts"
+import type { StartedWith } from "./promises/started.ts"
+import type { Resources } from "./resources.ts"
+import type { SeedFile, Seeds } from "./seeds.ts"
+import type { EngineSettings } from "../runtime/engine/settings.ts"
 
 export type { Health }
 
@@ -91,34 +66,6 @@ export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = ne
   readonly heartbeat?: HookValue<unknown, unknown> | undefined
 }
 
-/** Provides `Cluster`, `Placement` and `ServerCount`. Without options nothing more is loaded, or inherited from another runtime. */
-const layerCluster = (options: ClusterOptions | undefined): Layer.Layer<never, Refused, Storage | Secrets> =>
-  options === undefined
-    ? Layer.mergeAll(
-        Layer.succeed(Cluster, standalone),
-        Layer.succeed(Placement, null),
-        Layer.succeed(ServerCount, () => 1),
-      )
-    : Layer.effectContext(
-        Effect.flatMap(
-          Effect.promise(() => import("../runtime/cluster/join.ts")),
-          ({ join }) => join(options),
-        ),
-      )
-
-const checkPublicUrl = (text: string | undefined): Effect.Effect<string | undefined, Refused> =>
-  text === undefined
-    ? Effect.undefined
-    : Effect.mapError(
-        Effect.fromResult(parsePublicUrl(text)),
-        (message) => new Refused({ resource: "the runtime's options", problems: [{ path: "publicUrl", message }] }),
-      )
-
-/** Waits for the option `startAfter`, which runs only once. */
-const MayStart = Context.Reference<Effect.Effect<unknown, unknown>>("blockwatcher/MayStart", {
-  defaultValue: () => Effect.void,
-})
-
 /** The running engine. */
 export class Blockwatcher extends Context.Service<
   Blockwatcher,
@@ -141,155 +88,10 @@ export class Blockwatcher extends Context.Service<
     Blockwatcher | Resources | Seeds | Feed | DeadLetters | Activity | Actions | EventStore,
     E | E2 | EgressPolicyInvalid | DefinitionInvalid | Refused | Conflict | StorageError,
     Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
-  > => {
-    const startAfter = memberOf(options, "startAfter")
-    const settings = { ...defaultSettings, ...options.settings }
-    const sinks: ReadonlyArray<object> = options.resources?.sinks ?? []
-    const hosts = sinks.filter(isHostSink)
-    const subscribed = subscriptions(options.actions ?? [])
-    const foundation = Layer.mergeAll(
-      subscribed === undefined ? options.storage : Layer.provide(withOutbox(subscribed), options.storage),
-      Plugins.layer({
-        plugins: [
-          ...(subscribed === undefined ? [] : [actionsPlugin]),
-          ...(options.plugins ?? []),
-          ...hosts.map(hostPlugin),
-        ],
-        directories: options.pluginDirectories ?? [],
-        reload: options.reloadPlugins ?? false,
-      }),
-      Egress.layer(options.egress ?? { loopback: true, allow: [] }),
-      Layer.provide(Secrets.layer, NodeFileSystem.layer),
-    )
-    const cluster = layerCluster(options.cluster)
-    const engine = Effect.map(checkPublicUrl(options.publicUrl), (publicUrl) => Engine.layer(settings, publicUrl)).pipe(
-      Layer.unwrap,
-      Layer.provideMerge(FeedHub.layer),
-      Layer.provideMerge(cluster),
-      Layer.provideMerge(foundation),
-    )
-    const services = Layer.mergeAll(
-      Resources.layer,
-      Seeds.layer,
-      Feed.layer,
-      DeadLetters.layer,
-      Activity.layer,
-      layerAuditLog,
-    )
-    const started = Layer.effectContext(start(options, startAfter)).pipe(
-      Layer.provideMerge(services),
-      Layer.provide(engine),
-    )
-    const actions = Actions.layer<A>({
-      actions: options.actions ?? [],
-      settings: {
-        concurrency:
-          options.settings?.actionConcurrency ??
-          Math.max(defaultSettings.actionConcurrency, slotsFor(options.actions?.length ?? 0)),
-        drainTimeoutMs: settings.drainTimeoutMs,
-        retentionMs: settings.actionRetentionMs,
-        unknownTimeoutMs: settings.unknownActionTimeoutMs,
-      },
-    })
-    const eventStore: Layer.Layer<EventStore, E2 | StorageError, R2 | Storage> = options.eventStore ?? noEntities
-    const faultAlerts = Layer.effectDiscard(
-      Blockwatcher.use(({ conditions }) =>
-        Effect.forkScoped(Effect.andThen(Effect.flatten(MayStart), sendFaults(conditions))),
-      ),
-    )
-    // The program may pay next, and a network without a start would begin after the payment.
-    const startsFixed = Layer.effectDiscard(Engine.use(({ untilStartsFixed }) => untilStartsFixed))
-    const runtime = Layer.merge(faultAlerts, startsFixed).pipe(
-      Layer.provideMerge(exposed),
-      Layer.provide(engine),
-      Layer.provideMerge(actions),
-      // Exposed, so that the program can query its entities in the runtime's database.
-      Layer.provideMerge(eventStore),
-      // Actions start after the networks and stop before them.
-      Layer.provideMerge(started),
-      Layer.provideMerge(cluster),
-      Layer.provide(foundation),
-      Layer.provide(layerCurrentVariables),
-    )
-    // Fresh, so that two runtimes in one program share nothing. The cast is needed because TypeScript cannot tell that
-    // Storage is the only runtime service in the generic R2.
-    return Layer.fresh(closingWithin(Layer.fresh(runtime), settings.drainTimeoutMs)) as Layer.Layer<
-      Layer.Success<typeof runtime>,
-      Layer.Error<typeof runtime>,
-      Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
-    >
-  }
+  > => Layer.unwrap(Effect.promise(async () => (await import("./runtime-layer.ts")).layerRuntime(options)))
 
   /** Starts a runtime in a program without Effect. Rejects if it cannot start. */
-  static readonly start = (
+  static readonly start = async (
     options: RuntimeOptions<unknown, Action<unknown, Scope.Scope>, unknown, Storage>,
-  ): Promise<Started> => startLayer(Blockwatcher.layer(options), Blockwatcher)
+  ): Promise<Started> => (await import("./promises/started.ts")).startLayer(Blockwatcher.layer(options), Blockwatcher)
 }
-
-/** Without entities there are no tables to prepare, so `PrepareFailed` cannot happen. */
-const noEntities = EventStore.layerRuntime({
-  entities: [],
-  discovery: { warnWhenNoEntities: false },
-  prepare: async (orm) => explainMissingStore(orm),
-}).pipe(Layer.catchTag("PrepareFailed", (failed) => Layer.effect(EventStore, Effect.die(failed))))
-
-/** Replaces the services with ones that take bigints, record their operations, and answer for other servers' networks too. */
-const exposed = Layer.effectContext(
-  Effect.gen(function* () {
-    const local = yield* auditedServices
-    if ((yield* Cluster).address === null) return yield* acceptingBigints(local)
-    const { forwardServices } = yield* Effect.promise(() => import("./forwarding/forwarding.ts"))
-    const forwarded = yield* Effect.provideContext(forwardServices((yield* Blockwatcher).conditions), local)
-    // The server that is asked records a call. Its owner does so only if that server is of an earlier release.
-    const services = yield* Effect.provideContext(auditedServices, forwarded.services)
-    return yield* acceptingBigints(
-      Context.add(Context.merge(forwarded.services, services), Blockwatcher, forwarded.status),
-    )
-  }),
-)
-
-const start = Effect.fnUntraced(function* <S>(
-  options: Pick<
-    RuntimeOptions<unknown, Action, never, never, S>,
-    "resources" | "prune" | "seeds" | "startAfter" | "actions" | "heartbeat"
-  >,
-  startAfter: () => unknown,
-) {
-  const mayStart =
-    options.startAfter === undefined
-      ? Effect.void
-      : yield* Effect.cached(effectOf("startAfter", startAfter, { isEndless: true }))
-  const engine = yield* Engine
-  const storage = yield* Storage
-  const renamed = yield* applyProgram(options)
-  yield* watchForBlindActions(options.actions ?? [], (id) => {
-    const monitor = engine.catalog.monitors.get(id)?.stored.definition
-    return monitor && engine.catalog.effectiveSinks(monitor)
-  })
-  yield* options.startAfter === undefined
-    ? engine.exclusively(engine.start)
-    : Effect.forkScoped(
-        Effect.andThen(mayStart, engine.exclusively(engine.start)).pipe(
-          Effect.tapCause((cause) =>
-            Cause.hasInterruptsOnly(cause)
-              ? Effect.void
-              : Effect.logFatal("the networks were not started; restart the program", cause),
-          ),
-        ),
-      )
-  yield* Effect.forkScoped(resendRefusedLetters)
-  yield* Effect.forkScoped(Effect.andThen(mayStart, deriveWatches))
-  if (options.heartbeat !== undefined) {
-    const send = effectOf("heartbeat", memberOf(options, "heartbeat"))
-    yield* Effect.forkScoped(Effect.andThen(mayStart, runHeartbeat(send)))
-  }
-  const own = Context.make(Engine, engine).pipe(
-    Context.add(Storage, storage),
-    Context.add(Metric.MetricRegistry, yield* Metric.MetricRegistry),
-  )
-  return Context.make(Blockwatcher, {
-    health: Effect.provideContext(Effect.flatMap(ownConditions, healthOf), own),
-    troubles: Effect.provideContext(currentTroubles, own),
-    conditions: Effect.provideContext(allOwnConditions, own),
-  }).pipe(Context.add(RenamedMonitors, renamed), Context.add(MayStart, mayStart))
-})

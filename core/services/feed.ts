@@ -1,6 +1,6 @@
 import { Context, Effect, Layer, type Stream } from "effect"
 import type { StorageError } from "../storage/error.ts"
-import { type MatchDelivery, type MatchReference, Storage } from "../storage/storage.ts"
+import type { MatchDelivery, MatchReference, Storage } from "../storage/storage.ts"
 import type { InvalidPosition, NotFound, Refused, StalePosition } from "../definitions/error.ts"
 import type { AskedMatch } from "../history/feed/acknowledge.ts"
 import type { FeedHub } from "../history/feed/hub.ts"
@@ -16,13 +16,11 @@ import type {
   MatchRetracted,
   Unacknowledged,
 } from "../history/feed/item.ts"
-import { defaultLimits, makeFeed } from "../history/feed/make.ts"
 import type { MatchCountsRequest, SeverityCount } from "../history/feed/match-counts.ts"
 import type { AlertMatch } from "../history/feed/resolutions.ts"
 import { type JsonReads, type TypedReads, withTypedReads } from "../history/feed/typed.ts"
-import { Engine } from "../runtime/engine/engine.ts"
+import type { Engine } from "../runtime/engine/engine.ts"
 import type { CheckpointView, MatchView } from "./resources.ts"
-import { subjectsIn } from "./contracts/subjects.ts"
 
 export type * from "../history/feed/item.ts"
 
@@ -78,11 +76,8 @@ interface FeedLookups {
 
 /** The durable, ordered, bounded log of matches and retractions. */
 export class Feed extends Context.Service<Feed, JsonReads & FeedLookups>()("blockwatcher/Feed") {
-  static readonly layer: Layer.Layer<Feed, StorageError, Storage | FeedHub | Engine> = Layer.effect(
-    Feed,
-    Effect.flatMap(Effect.all([Engine, Storage]), ([{ catalog, sync, plugins }, storage]) =>
-      makeFeed(defaultLimits, { catalog, sync, subjects: subjectsIn(catalog, plugins, storage) }),
-    ),
+  static readonly layer: Layer.Layer<Feed, StorageError, Storage | FeedHub | Engine> = Layer.unwrap(
+    Effect.promise(async () => (await import("./feed/layer.ts")).layerFeed),
   )
 
   /** The feed, whose `open`, `matches` and `alerts` also take a typed monitor in place of an id. */

@@ -1,24 +1,12 @@
-import { Clock, Context, Effect, Layer } from "effect"
-import { checkConflicts } from "../definitions/check-conflicts.ts"
-import { Conflict, type Refused } from "../definitions/error.ts"
-import { checkSeeds, idOf } from "../definitions/seeds/check.ts"
-import { baseOf, hasBase, withKeptEdits } from "../definitions/seeds/kept-edits.ts"
-import { reportLeftovers } from "../definitions/seeds/leftovers.ts"
-import { fileOf, isFile, recordsOf } from "../definitions/seeds/origins.ts"
-import { mayHoldSeeds, NOTHING_DELETED } from "../definitions/seeds/prune.ts"
-import { readSeedFiles, type Seed, type SeedFile } from "../definitions/seeds/read.ts"
-import { changedKeys, DEFINED_KINDS, type DefinedKind, storedOf } from "../definitions/stored-definitions.ts"
-import { handOver, isWithinSeed } from "../definitions/watches/left.ts"
-import { pluralOf } from "../model/resource.ts"
-import { endOf } from "../model/routing.ts"
+import { Context, Effect, Layer } from "effect"
+import type { Conflict, Refused } from "../definitions/error.ts"
+import type { SeedFile } from "../definitions/seeds/read.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { StorageError } from "../storage/error.ts"
-import { Storage } from "../storage/storage.ts"
-import type { SeedRecord } from "../storage/stored.ts"
-import { Engine } from "../runtime/engine/engine.ts"
-import { isAdoptable, mayBeDerivedBy } from "./watches/adoption.ts"
+import type { Storage } from "../storage/storage.ts"
+import type { Engine } from "../runtime/engine/engine.ts"
 
 export type { SeedFile } from "../definitions/seeds/read.ts"
 
@@ -46,121 +34,7 @@ export class Seeds extends Context.Service<
     readonly check: (files: ReadonlyArray<SeedFile>) => Effect.Effect<number, Refused | Conflict | StorageError>
   }
 >()("blockwatcher/Seeds") {
-  static readonly layer: Layer.Layer<Seeds, never, Engine | Storage | Plugins | Egress | Secrets> = Layer.effect(
-    Seeds,
-    Effect.suspend(() => makeSeeds()),
+  static readonly layer: Layer.Layer<Seeds, never, Engine | Storage | Plugins | Egress | Secrets> = Layer.unwrap(
+    Effect.promise(async () => (await import("./seeds/layer.ts")).layerSeeds),
   )
 }
-
-const recordOf = (seed: Seed): SeedRecord => ({ kind: seed.kind, id: idOf(seed), path: seed.path, hash: seed.hash })
-
-/** Also `watches` itself, if it is a link to nothing, and misspellings of it. */
-const mayHoldWatches = (path: string): boolean => /^watch(es|s)?([/.]|$)/i.test(path) && mayHoldSeeds(path)
-
-const makeSeeds = Effect.fnUntraced(function* () {
-  const engine = yield* Engine
-  const storage = yield* Storage
-  const context = yield* Effect.context<Storage | Plugins | Egress | Secrets>()
-  const { catalog, plugins } = engine
-  const origins = catalog.seeds
-  /** The seed of each watch that this process has loaded, and that has not left since. */
-  const loaded = new Map<string, Seed>()
-
-  const isFromFile = (id: string) => origins.fileOf("watch", id) !== null && origins.recordOf("watch", id)!.hash !== ""
-
-  /** The stored watches that came from a file, and that these seeds lack. */
-  const watchesLeftBy = (seeds: ReadonlyArray<Seed>): ReadonlySet<string> => {
-    const defined = new Set(seeds.filter(({ kind }) => kind === "watch").map(idOf))
-    return new Set(catalog.watches.all.keys().filter((id) => !defined.has(id) && isFromFile(id)))
-  }
-
-  /** Logs which fields a file changes. Values are omitted because they may be secret. */
-  const logDifference = (kind: DefinedKind, seed: Seed, definition: object) => {
-    const id = idOf(seed)
-    const before = storedOf(engine, kind, id)
-    if (before === undefined) return Effect.logInfo(`${seed.path}: puts the new ${seed.kind} ${id}`)
-    const fields = changedKeys(before.definition, definition)
-    return fields.length === 0
-      ? Effect.void
-      : Effect.logInfo(`${seed.path}: changes ${fields.join(", ")} of the ${seed.kind} ${id}`)
-  }
-
-  let warned = new Set<string>()
-
-  const apply = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>, store: boolean, options?: SeedsOptions) {
-    const { seeds, warnings, problems, ignored } = yield* readSeedFiles(files)
-    for (const warning of warnings) if (!warned.has(warning)) yield* Effect.logWarning(warning)
-    warned = new Set(warnings)
-    const applied = recordsOf(yield* storage.seeds)
-    const changed = seeds.filter((seed) => applied(seed.kind, idOf(seed))?.hash !== seed.hash)
-    const left = options?.isPartial || seeds.length === 0 ? new Set<string>() : watchesLeftBy(seeds)
-    const merged = changed.map((seed) => {
-      const before = seed.kind === "list" ? undefined : storedOf(engine, seed.kind, idOf(seed))
-      return withKeptEdits(seed, applied(seed.kind, idOf(seed)), before?.definition)
-    })
-    const checking = checkSeeds(engine, merged, problems, { deletedWatches: left })
-    const { set, ofKind } = yield* Effect.provideContext(checking, context)
-    yield* Effect.provideContext(checkConflicts(engine, set), context)
-    if (!store) return changed.length
-    const stored = { ...set, monitors: set.monitors.map((monitor) => monitor.stored) }
-    const now = yield* Clock.currentTimeMillis
-    for (const kind of DEFINED_KINDS) {
-      for (const [i, seed] of ofKind(kind).entries()) {
-        const { definition } = stored[pluralOf(kind)][i]!
-        yield* "until" in definition && endOf(definition) <= now
-          ? Effect.logWarning(`${seed.path}: the silence ${definition.id} expired at ${definition.until}; remove it`)
-          : logDifference(kind, seed, definition)
-      }
-    }
-    for (const [i, { id, add, remove }] of set.lists.entries()) {
-      yield* Effect.logInfo(
-        `${ofKind("list")[i]!.path}: adds ${add.length} and removes ${remove.length} values of the list ${id}`,
-      )
-    }
-    const hasMoved = (seed: Seed) =>
-      !["", fileOf(seed.path)].includes(fileOf(origins.recordOf(seed.kind, idOf(seed))?.path ?? ""))
-    const isCertain = ![...ignored, ...(options?.ignored ?? [])].some(mayHoldWatches)
-    const leaving = new Set(
-      left.values().filter((id) => isCertain && loaded.has(id) && isWithinSeed(catalog, plugins, id, loaded.get(id)!)),
-    )
-    const { reduced, emptied } = handOver(catalog, set.watches, left.difference(leaving))
-    const gone = leaving.union(emptied)
-    for (const seed of merged.filter((one, i) => one !== changed[i]))
-      yield* Effect.logInfo(`${seed.path}: the ${seed.kind} ${idOf(seed)} keeps any edits made through the API`)
-    const recorded = new Set([...changed, ...seeds.filter(hasMoved)])
-    const records: ReadonlyArray<SeedRecord> = [
-      ...seeds.flatMap((seed) => {
-        const record = recorded.has(seed) ? recordOf(seed) : applied(seed.kind, idOf(seed))!
-        // Earlier releases recorded none.
-        const base = hasBase(record) ? undefined : baseOf(seed)
-        return base === undefined ? (recorded.has(seed) ? [record] : []) : [{ ...record, base }]
-      }),
-      // Without its hash, a file that comes back is applied again.
-      ...Array.from(gone, (id) => ({ kind: "watch" as const, id, path: "", hash: "" })),
-    ]
-    yield* engine
-      .putAndDelete({ ...set, watches: [...set.watches, ...reduced] }, records, { ...NOTHING_DELETED, watch: gone })
-      .pipe(Effect.catchTag("NotOwner", (cause) => new Conflict({ reason: cause.message, cause })))
-    for (const id of gone) {
-      loaded.delete(id)
-      yield* Effect.logInfo(`watch ${id} has left the seeds and is deleted`)
-    }
-    for (const seed of seeds) if (seed.kind === "watch") loaded.set(idOf(seed), seed)
-    origins.followed = recordsOf(seeds.map(recordOf))
-    if (options?.isPartial) return changed.length
-    // A server without seeds says nothing about those of another. A record without a hash comes from `applySeeds`.
-    const once = seeds.length === 0 ? [] : origins.records.filter(({ path, hash }) => isFile(path) && hash !== "")
-    const mayBeDerived = mayBeDerivedBy(catalog, plugins, seeds)
-    yield* reportLeftovers(
-      engine,
-      once.filter(({ kind, id }) => !origins.followed(kind, id)),
-      ({ kind, id }) => kind === "monitor" && isAdoptable(catalog, id) && mayBeDerived(id),
-    )
-    return changed.length
-  })
-
-  return Seeds.of({
-    apply: (files, options) => Effect.tap(engine.exclusively(apply(files, true, options)), engine.untilStartsFixed),
-    check: (files) => engine.exclusively(apply(files, false)),
-  })
-})

@@ -1,39 +1,37 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { Context, type Effect, type Scope } from "effect"
-import { type AcknowledgementOperations, acknowledgementOperations } from "./operations/acknowledgements.ts"
-import { alertOperations, type AlertOperations } from "./operations/alerts.ts"
+import type { AcknowledgementOperations } from "./operations/acknowledgements.ts"
+import type { AlertOperations } from "./operations/alerts.ts"
 import type { StorageError } from "./error.ts"
 import type { Failover, Identity } from "./generation.ts"
-import { type AnswerOperations, answerOperations } from "./operations/answers.ts"
-import { type AuditOperations, auditOperations } from "./operations/audit.ts"
-import { commitOperations } from "./operations/commit.ts"
-import { type FaultAlertOperations, faultAlertOperations } from "./operations/fault-alerts.ts"
-import { type IncidentOperations, incidentOperations } from "./operations/incidents.ts"
+import type { AnswerOperations } from "./operations/answers.ts"
+import type { AuditOperations } from "./operations/audit.ts"
+import type { FaultAlertOperations } from "./operations/fault-alerts.ts"
+import type { IncidentOperations } from "./operations/incidents.ts"
 import type { ClusterStorage } from "./operations/cluster.ts"
-import { type DeadLetterOperations, deadLetterOperations } from "./operations/dead-letters.ts"
-import { type DeliveryOperations, deliveryOperations } from "./operations/deliveries.ts"
-import { type FeedOperations, feedOperations } from "./operations/feed.ts"
-import { type FormerRevisionOperations, formerRevisionOperations } from "./operations/former-revisions.ts"
-import { type LetterGroupOperations, letterGroupOperations } from "./operations/letter-groups.ts"
-import { type ListOperations, listOperations } from "./operations/lists.ts"
-import { type LookupOperations, lookupOperations } from "./operations/lookups.ts"
-import { type MatchCountOperations, matchCountOperations } from "./operations/match-counts.ts"
-import { type MatchSearchOperations, matchSearchOperations } from "./operations/match-search.ts"
-import { type CommitOperations, payloadOperations } from "./operations/committing.ts"
-import { type MonitorActivityOperations, monitorActivityOperations } from "./operations/monitor-activity.ts"
-import { type MonitorValuesOperations, monitorValuesOperations } from "./operations/monitor-values.ts"
-import { type NetworkOperations, networkOperations } from "./operations/networks.ts"
-import { type OpenAlertOperations, openAlertOperations } from "./operations/open-alerts.ts"
-import { type OutboxOperations, outboxOperations } from "./operations/outbox.ts"
-import { type PruneOperations, pruneOperations } from "./operations/pruning.ts"
-import { type ReceiptOperations, receiptOperations } from "./operations/receipts.ts"
-import { type RereadOperations, rereadOperations } from "./operations/rereads.ts"
-import { type ResourceOperations, resourceOperations } from "./operations/resources.ts"
-import { type RewindPreviewOperations, rewindPreviewOperations } from "./operations/rewind-preview.ts"
-import { type RollbackOperations, rollbackOperations } from "./operations/rollback.ts"
-import { type SinkActivityOperations, sinkActivityOperations } from "./operations/sink-activity.ts"
+import type { DeadLetterOperations } from "./operations/dead-letters.ts"
+import type { DeliveryOperations } from "./operations/deliveries.ts"
+import type { FeedOperations } from "./operations/feed.ts"
+import type { FormerRevisionOperations } from "./operations/former-revisions.ts"
+import type { LetterGroupOperations } from "./operations/letter-groups.ts"
+import type { ListOperations } from "./operations/lists.ts"
+import type { LookupOperations } from "./operations/lookups.ts"
+import type { MatchCountOperations } from "./operations/match-counts.ts"
+import type { MatchSearchOperations } from "./operations/match-search.ts"
+import type { CommitOperations } from "./operations/committing.ts"
+import type { MonitorActivityOperations } from "./operations/monitor-activity.ts"
+import type { MonitorValuesOperations } from "./operations/monitor-values.ts"
+import type { NetworkOperations } from "./operations/networks.ts"
+import type { OpenAlertOperations } from "./operations/open-alerts.ts"
+import type { OutboxOperations } from "./operations/outbox.ts"
+import type { PruneOperations } from "./operations/pruning.ts"
+import type { ReceiptOperations } from "./operations/receipts.ts"
+import type { RereadOperations } from "./operations/rereads.ts"
+import type { ResourceOperations } from "./operations/resources.ts"
+import type { RewindPreviewOperations } from "./operations/rewind-preview.ts"
+import type { RollbackOperations } from "./operations/rollback.ts"
+import type { SinkActivityOperations } from "./operations/sink-activity.ts"
 import type { OrmOptions } from "./orm.ts"
-import type { Database } from "./queries.ts"
 
 export type { NewMatch } from "../rules/gates/emission.ts"
 export type { History, Lease, NetworkProgress, Owner, RolledBack } from "./network-row.ts"
@@ -102,36 +100,3 @@ export interface StorageOperations
  * write does not fail the others in its group.
  */
 export class Storage extends Context.Service<Storage, StorageOperations>()("blockwatcher/Storage") {}
-
-/** The operations that are written once, for both databases. */
-export const sharedOperations = (database: Database) => ({
-  ...networkOperations(database),
-  ...payloadOperations(database),
-  ...commitOperations(database),
-  ...alertOperations(database),
-  ...answerOperations(database),
-  ...auditOperations(database),
-  ...faultAlertOperations(database),
-  ...incidentOperations(database),
-  ...rereadOperations(database),
-  ...deliveryOperations(database),
-  ...receiptOperations(database),
-  ...rewindPreviewOperations(database),
-  ...rollbackOperations(database),
-  ...pruneOperations(database),
-  ...sinkActivityOperations(database),
-  ...monitorActivityOperations(database),
-  ...monitorValuesOperations(database),
-  ...matchCountOperations(database),
-  ...deadLetterOperations(database),
-  ...letterGroupOperations(database),
-  ...outboxOperations(database),
-  ...feedOperations(database),
-  ...formerRevisionOperations(database),
-  ...acknowledgementOperations(database),
-  ...lookupOperations(database),
-  ...matchSearchOperations(database),
-  ...openAlertOperations(database),
-  ...listOperations(database),
-  ...resourceOperations(database),
-})

@@ -1,5 +1,5 @@
 import { Clock, Effect, Fiber, Metric } from "effect"
-import { PrometheusMetrics } from "effect/observability"
+import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import { Actions } from "../../core/actions/actions.ts"
 import { Blockwatcher } from "../../core/services/blockwatcher.ts"
 import { ThisProcessOnly } from "../../core/services/health/health.ts"

@@ -3,7 +3,8 @@ import { isGone } from "../../storage/holder.ts"
 import type { Registry } from "../registry.ts"
 import { forgetAwaitedKeys, releaseExpired, releaseHeldBy, holders } from "../store/claim.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { RUNTIME, type Store } from "../store/store.ts"
+import { RUNTIME } from "../store/name.ts"
+import type { Store } from "../store/store.ts"
 import { readUnreadable, tryAgain } from "../store/unreadable.ts"
 
 /** Releases deliveries whose lease has expired or whose holder has exited. */

@@ -1,25 +1,12 @@
 import type { MikroORM } from "@mikro-orm/core"
-import { Effect, Schedule, Schema } from "effect"
+import { Effect, Schedule } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { eventTables, eventTablesExist, SHARED_DATABASE_ADVICE } from "../../storage/event-tables.ts"
 import { actionStatements } from "../../storage/migrations/0007-rules/index.ts"
 import { type Dialect, dialects } from "../../storage/migrations/dialect.ts"
-import { storeFailed, type StoreFailed } from "./error.ts"
+import { EventStoreUnusable, type EventTablesError } from "./error.ts"
+import { storeFailed } from "./failure.ts"
 import { type Database, type Session, sessionsOf } from "./session.ts"
-
-/** The database cannot hold events. `reason` says what happened, `advice` what to do. */
-export class EventStoreUnusable extends Schema.TaggedError<EventStoreUnusable>()("EventStoreUnusable", {
-  store: Schema.String,
-  reason: Schema.String,
-  advice: Schema.String,
-  cause: Schema.optionalKey(Schema.Defect()),
-}) {
-  override get message() {
-    return `event store ${this.store} cannot be used: ${this.reason}. ${this.advice}`
-  }
-}
-
-export type EventTablesError = EventStoreUnusable | StoreFailed
 
 /** In order. Never change a released entry. */
 const migrations: ReadonlyArray<{

@@ -1,7 +1,4 @@
-import { OptimisticLockError } from "@mikro-orm/core"
 import { Schema } from "effect"
-import { errorText } from "../../base/error-text.ts"
-import { codeOf, hasCode, isLock, SQLITE_TRANSIENT } from "../../storage/error.ts"
 
 /**
  * Why a transaction failed.
@@ -24,34 +21,16 @@ export class StoreFailed extends Schema.TaggedError<StoreFailed>()("StoreFailed"
   }
 }
 
-// Serialization failures, deadlocks, lock timeouts and unique violations.
-const conflicts = new Set([
-  "40001",
-  "40P01",
-  "55P03",
-  "23505",
-  "SQLITE_CONSTRAINT_UNIQUE",
-  "SQLITE_CONSTRAINT_PRIMARYKEY",
-])
-// The numbers are those of a PostgreSQL server that is unavailable, shutting down or out of connections.
-const transient = [...SQLITE_TRANSIENT, "53", "57", "58"]
-const lost = ["08", "25P03", "25P04", "ECONN", "EPIPE", "ETIMEDOUT", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_"]
-// The driver has no codes for these.
-const lostMessage = /^(Connection terminated|Client (has encountered|was closed)|timeout expired|Cannot use a pool)/
-
-const failureOf = (cause: unknown): Failure => {
-  if (cause instanceof OptimisticLockError) return "conflict"
-  if (conflicts.has(codeOf(cause))) return "conflict"
-  if (isLock(cause)) return "locked"
-  if (hasCode(cause, transient) || hasCode(cause, lost)) return "away"
-  return cause instanceof Error && lostMessage.test(cause.message) ? "away" : "refused"
+/** The database cannot hold events. `reason` says what happened, `advice` what to do. */
+export class EventStoreUnusable extends Schema.TaggedError<EventStoreUnusable>()("EventStoreUnusable", {
+  store: Schema.String,
+  reason: Schema.String,
+  advice: Schema.String,
+  cause: Schema.optionalKey(Schema.Defect()),
+}) {
+  override get message() {
+    return `event store ${this.store} cannot be used: ${this.reason}. ${this.advice}`
+  }
 }
 
-/** Wraps a thrown error, with a one-line reason. */
-export const storeFailed = (store: string, operation: string, cause: unknown): StoreFailed => {
-  if (cause instanceof StoreFailed) return cause
-  const text = errorText(cause)
-  // MikroORM prefixes the database's message with the statement and its values.
-  const reason = cause instanceof Error && "query" in cause ? text.slice(text.lastIndexOf(" - ") + 1) : text
-  return new StoreFailed({ store, operation, failure: failureOf(cause), reason: reason.trim(), cause })
-}
+export type EventTablesError = EventStoreUnusable | StoreFailed

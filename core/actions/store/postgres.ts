@@ -14,7 +14,8 @@ import { openEndpoint } from "../../storage/postgres/endpoint.ts"
 import { inSchema } from "../../storage/postgres/schema.ts"
 import { clientOptions } from "../../storage/postgres/session.ts"
 import { describeError } from "../provider/reason.ts"
-import { createEventTables, EventStoreUnusable, MIGRATING } from "./create-tables.ts"
+import { createEventTables, MIGRATING } from "./create-tables.ts"
+import { EventStoreUnusable } from "./error.ts"
 import { hideTables, STORE_TABLES } from "./hide-tables.ts"
 
 const tableAdditions = (table: TableDifference): TableDifference => {

@@ -4,9 +4,6 @@ import type { StorageError } from "../../storage/error.ts"
 import { sessionsOf } from "./session.ts"
 import { makeTransactions, type Transactions } from "./transactions.ts"
 
-/** The name of the runtime's own database among the stores. */
-export const RUNTIME = "runtime"
-
 /** A database that holds events, deliveries and their outcomes. */
 export interface Store extends Transactions {
   readonly name: string

@@ -21,7 +21,7 @@ import type { InterestSet, Source, SourceBatch } from "../../plugin/contract/sou
 import { SinkHandle } from "../../flow/sinks/sink-handle.ts"
 import type { MatchItem } from "../../storage/feed-item.ts"
 import { makeHolder } from "../../storage/holder.ts"
-import { layerSqlite } from "../../storage/sqlite/layer.ts"
+import { layer as layerSqlite } from "../../storage/sqlite/service.ts"
 import { Storage } from "../../storage/storage.ts"
 import { reorganised } from "./scan.ts"
 
@@ -88,7 +88,7 @@ export const openScratch = Effect.fnUntraced(function* (options: {
   readonly onFailure: NetworkMonitors["Service"]["onPredicateFailure"]
 }): Effect.fn.Return<Scratch, unknown, Scope.Scope> {
   const network = options.network.id
-  const storage = Context.get(yield* Layer.build(layerSqlite({ path: ":memory:" })), Storage)
+  const storage = Context.get(yield* Layer.build(layerSqlite(":memory:")), Storage)
   // Gates keep state only for monitors that are stored and enabled.
   yield* storage.change({
     putNetworks: [{ definition: options.network, revision: revisionOf(options.network) }],

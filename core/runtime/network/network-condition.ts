@@ -12,7 +12,7 @@ import type { SinkBacklog } from "./backlog.ts"
 import type { Lateness } from "./lag/judge.ts"
 import type { SourceReports } from "./lag/reports.ts"
 import { type LagActivity, lagActivity } from "./lag/view.ts"
-import type { NetworkGap } from "./network-gaps.ts"
+import type { NetworkGap } from "../../model/network-gap.ts"
 import type { Orphans } from "./orphans.ts"
 import type { Readiness } from "./readiness.ts"
 

@@ -2,20 +2,8 @@ import type { Catalog } from "../../definitions/catalog.ts"
 import { trackedOf } from "../../definitions/monitor-table.ts"
 import { isCurrent } from "../../flow/pipeline/gaps.ts"
 import { skippedText } from "../../flow/pipeline/skipped.ts"
+import type { NetworkGap } from "../../model/network-gap.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
-
-/** Gaps that share a fault. */
-export interface NetworkGap {
-  /** Stays the same while a recheck narrows them. Null for those that are too old to be a fault. */
-  readonly id: string | null
-  readonly from: number
-  readonly to: number
-  readonly text: string
-  /** In ms since 1970. */
-  readonly since: number
-  /** How many of them are only minutes old. */
-  readonly recent: number
-}
 
 /** Gaps that end in the same hour of the chain share a fault, so that a network that keeps skipping floods no chat. */
 const SHARED_MS = 3_600_000
@@ -50,6 +38,3 @@ export const gapsOf = (catalog: Catalog, network: string, now: number): Readonly
     return { id, from, to, text: shown.map(skippedText).join("; "), since: all[0]!.at!, recent }
   })
 }
-
-export const countRecent = (gaps: ReadonlyArray<NetworkGap>): number =>
-  gaps.reduce((sum, { recent }) => sum + recent, 0)

@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events"
 import type { MikroORM } from "@mikro-orm/core"
-import { Context, Effect, type Layer, ManagedRuntime, Schema, Scope } from "effect"
+import { Context, Effect, type Layer, ManagedRuntime, Scope } from "effect"
 import type { EmitOptions } from "../../actions/emit.ts"
 import { EventStore } from "../../actions/event-store.ts"
 import type { EventType } from "../../actions/event-type.ts"
@@ -17,13 +17,7 @@ import type { Health } from "../health/health.ts"
 import { type PublicService, SERVICE_KEYS, SERVICE_NAMES } from "../keys.ts"
 import type { Offered, Services } from "../operation-table.ts"
 import { type Caller, type Promised, promisedService, promiseOf } from "./promised.ts"
-
-/** A call came after `stop`, or was cut short by it. */
-export class Stopped extends Schema.TaggedError<Stopped>()("Stopped", {}) {
-  override get message() {
-    return "the runtime was stopped, so this call did not finish; repeat it after the next start"
-  }
-}
+import { Stopped } from "./stopped.ts"
 
 type Provided = PublicService | EventStore
 

@@ -1,8 +1,7 @@
 import { hash } from "node:crypto"
 import { Option, Schema } from "effect"
-import { seedYaml } from "../../../core/definitions/seeds/write.ts"
-import type { ExistingMonitor, PlacedMonitor } from "../../../core/services/setup/offers/existing.ts"
-import { EDITOR_LINE, editorLine } from "../schema/editor-line.ts"
+import type { ExistingMonitor } from "../../../core/services/setup/offers/existing.ts"
+import { EDITOR_LINE } from "../schema/editor-line.ts"
 
 /* A generated file ends with comments that say what it was made from, and show whether it was edited. */
 
@@ -21,19 +20,12 @@ const ORIGIN = /^# origin: (.*)$/m
 const CHECKSUM = /^# checksum: (\w+)/m
 
 /** Git and editors change line ends, trailing spaces and blank lines by themselves. Another schema is no edit either. */
-const checksumOf = (text: string): string => {
+export const checksumOf = (text: string): string => {
   const lines = text
     .replace(EDITOR_LINE, "")
     .split(/[\r\n]/)
     .map((line) => line.trimEnd())
   return hash("sha256", lines.filter(Boolean).join("\n")).slice(0, 16)
-}
-
-/** @param old the text that it replaces, whose choice of a schema stays */
-export const stampedYaml = ({ definition, comments, origin }: PlacedMonitor, old = ""): string => {
-  const json = JSON.stringify(origin).replace(/[^ -~]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`)
-  const text = `${seedYaml(definition, comments)}# blockwatcher add updates this file until you edit it.\n# origin: ${json}\n`
-  return `${EDITOR_LINE.exec(old)?.[0] ?? editorLine("monitor")}\n${text}# checksum: ${checksumOf(text)}\n`
 }
 
 export const originOf = (text: string): Pick<ExistingMonitor, "origin"> =>

@@ -10,7 +10,7 @@ import type { ReadSeeds } from "../offline.ts"
 import { refreshSchemas } from "../schema/write.ts"
 import { nameLines, withNames } from "./names.ts"
 import { section } from "./report.ts"
-import { stampedYaml } from "./stamp.ts"
+import { stampedYaml } from "./stamped-yaml.ts"
 
 interface Update extends Replacement {
   readonly why: string

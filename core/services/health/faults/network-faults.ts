@@ -1,7 +1,7 @@
 import { counted } from "../../../base/format.ts"
 import { type Condition, textOf } from "../../../model/condition.ts"
 import type { Trouble } from "../../../plugin/trouble.ts"
-import { countRecent } from "../../../runtime/network/network-gaps.ts"
+import { countRecent } from "../../../model/network-gap.ts"
 import type { NetworkConditions } from "../conditions.ts"
 import { type Fault, faultOf, textOfCause, troubleFault } from "./fault.ts"
 

@@ -1,0 +1,134 @@
+import { Effect, Layer, Option, PubSub, type Scope, Stream } from "effect"
+import { StorageError } from "../storage/error.ts"
+import { makeHolder } from "../storage/holder.ts"
+import { generationsOf } from "../storage/generation.ts"
+import { Storage } from "../storage/storage.ts"
+import type { Action, Requirements } from "./action.ts"
+import { makeCommands } from "./commands.ts"
+import { MatchStateUnavailable } from "./context.ts"
+import { makeEmit } from "./emit.ts"
+import type { DefinitionInvalid } from "./error.ts"
+import { EventStore } from "./event-store.ts"
+import { findFormerMonitors } from "./former-monitors.ts"
+import { trustsAction } from "./provider/rules.ts"
+import { makeRegistry } from "./registry.ts"
+import { shownId } from "./runner/job.ts"
+import { ActionMetrics } from "./runner/metrics.ts"
+import { startRunner } from "./runner/runner.ts"
+import { announceActions } from "./runner/unknown.ts"
+import { RUNTIME } from "./store/name.ts"
+import { makeStore } from "./store/store.ts"
+import { warnOfMissingActions } from "./stuck.ts"
+import type { DeliveryChange, DeliveryState } from "./views.ts"
+import { Actions, type ActionsOptions } from "./actions.ts"
+
+const UNKNOWN_TIMEOUT_MS = 600_000
+
+const NO_ENTITIES = { entities: [], discovery: { warnWhenNoEntities: false } }
+
+/** How many changes are buffered for a slow reader of `changes`. */
+const CHANGES = 1_024
+
+const warnOfMissingRefusals = Effect.fnUntraced(function* ({ name, calls }: Action) {
+  for (const operation of Object.values(calls).filter(trustsAction)) {
+    yield* Effect.logWarning(
+      `action ${name}: the keyed operation ${operation.name} has no "refusal", so a fallback after one of its errors can pay twice; ` +
+        'set "refusal" to the schema of the errors with which the provider declines a call',
+    )
+  }
+})
+
+const make = Effect.fnUntraced(function* ({
+  actions,
+  settings,
+}: ActionsOptions<Action>): Effect.fn.Return<
+  Actions["Service"],
+  StorageError | DefinitionInvalid,
+  Storage | Scope.Scope
+> {
+  const storage = yield* Storage
+  const services = yield* Effect.context<never>()
+  yield* Effect.forEach(actions, warnOfMissingRefusals)
+  const own = yield* Effect.serviceOption(EventStore)
+  const runtime = Option.match(own, {
+    onSome: (store) => (store.name === RUNTIME ? Effect.succeed(store.orm) : storage.orm(NO_ENTITIES)),
+    onNone: () => storage.orm(NO_ENTITIES),
+  })
+  const tenantProperty = Option.match(own, { onSome: (store) => store.tenantProperty, onNone: () => "tenant" })
+  const ofRuntime = yield* makeStore({
+    name: RUNTIME,
+    orm: yield* runtime,
+    database: storage.database,
+    tenantProperty,
+    stamp: storage.failover?.stamp,
+  })
+  const ofProgram = Option.isSome(own) && own.value.name !== RUNTIME ? [yield* makeStore(own.value)] : []
+  const stores = [ofRuntime, ...ofProgram]
+  const written = stores.at(-1)!
+  const former = yield* Effect.mapError(
+    findFormerMonitors(ofRuntime, actions),
+    (cause) =>
+      new StorageError({
+        operation: "start the actions",
+        reason: cause.message,
+        retryable: cause.failure !== "refused",
+        cause,
+      }),
+  )
+  const registry = yield* makeRegistry(actions, former)
+  yield* warnOfMissingActions(written, registry)
+  // The event that names the actions of a match may be pruned before the match is retracted.
+  for (const { action, monitor } of former) storage.outbox?.alsoRetractTo(action.name, monitor)
+
+  const { unknownTimeoutMs = UNKNOWN_TIMEOUT_MS } = settings
+  for (const store of actions.length === 0 ? [] : stores) {
+    yield* Effect.forkScoped(announceActions(store, registry, unknownTimeoutMs))
+  }
+
+  const hub = yield* Effect.acquireRelease(PubSub.sliding<DeliveryChange>(CHANGES), PubSub.shutdown)
+  const runner =
+    actions.length === 0 || settings.concurrency === 0
+      ? { wake: Effect.void }
+      : yield* startRunner({
+          stores,
+          written,
+          registry,
+          services,
+          generation: () => generationsOf(storage).generation,
+          holder: makeHolder(),
+          ...settings,
+          unknownTimeoutMs,
+          metrics: new ActionMetrics(services),
+          subscribers: registry.subscribers,
+          matches: {
+            state: (matchId) =>
+              Effect.mapError(
+                storage.matchState(matchId),
+                (error) => new MatchStateUnavailable({ reason: error.message, cause: error }),
+              ),
+          },
+          changed: ({ store, claimed }, state, code) =>
+            Effect.asVoid(
+              PubSub.publish(hub, {
+                id: shownId(store.name, claimed.pk),
+                store: store.name,
+                action: claimed.action,
+                event: claimed.event,
+                state: state as DeliveryState,
+                code,
+              }),
+            ),
+        })
+  yield* Effect.forkScoped(Stream.runForEach(storage.newEvents, () => runner.wake))
+  return Actions.of({
+    ...makeCommands(stores, written, registry, hub, runner.wake),
+    emit: makeEmit(written, registry, runner.wake),
+    changes: Stream.fromPubSub(hub),
+  })
+})
+
+export const layerActions = <A extends Action>(
+  options: ActionsOptions<A>,
+): Layer.Layer<Actions, StorageError | DefinitionInvalid, Storage | Requirements<A>> =>
+  // `make` captures the whole context, which includes the actions' requirements.
+  Layer.effect(Actions, make(options) as Effect.Effect<Actions["Service"], StorageError | DefinitionInvalid, any>)

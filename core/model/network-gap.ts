@@ -1,0 +1,15 @@
+/** Gaps that share a fault. */
+export interface NetworkGap {
+  /** Stays the same while a recheck narrows them. Null for those that are too old to be a fault. */
+  readonly id: string | null
+  readonly from: number
+  readonly to: number
+  readonly text: string
+  /** In ms since 1970. */
+  readonly since: number
+  /** How many of them are only minutes old. */
+  readonly recent: number
+}
+
+export const countRecent = (gaps: ReadonlyArray<NetworkGap>): number =>
+  gaps.reduce((sum, { recent }) => sum + recent, 0)

@@ -1,0 +1,8 @@
+import { Schema } from "effect"
+
+/** A call came after `stop`, or was cut short by it. */
+export class Stopped extends Schema.TaggedError<Stopped>()("Stopped", {}) {
+  override get message() {
+    return "the runtime was stopped, so this call did not finish; repeat it after the next start"
+  }
+}
