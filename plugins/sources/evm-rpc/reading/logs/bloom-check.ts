@@ -1,6 +1,6 @@
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
 import type { WantedLogs } from "../../routing/log-routing.ts"
-import type { LogTraits } from "../../rpc/nodes.ts"
+import type { LogTraits } from "../../rpc/log-traits.ts"
 import { Bloom, bloomBits, type BloomBits } from "../../wire/bloom.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"

@@ -39,20 +39,15 @@ const UNFILTERED = [NO_FILTER]
 /** How often a block that may lack logs is read again. */
 const RETRIES = 2
 
-/** If more than about one read in ten may lack logs, blocks are read whole from the start, which saves requests. */
-const UNPROVEN = { decay: 0.1, readWhole: 1, max: 8 } as const
-
 /** The waits for announced logs, in ms, where no receipts show whether they exist. */
 const WAITS = { long: [50, 100, 200, 400, 800, 1600], short: [50, 150, 300] } as const
 
 /** Logs that are missing this far below a node's head are not late but pruned. */
 const LATE_BLOCKS = 16
 
-const readsWhole = ({ logs }: RpcNode): boolean => logs.unprovenScore > UNPROVEN.readWhole && !logs.needsFilter
-
 /** The filters with which to ask this node for new blocks. */
 export const filtersAtHead = (node: RpcNode, { filters }: WantedLogs): ReadonlyArray<LogFilter> => {
-  const asked = filters.length > 0 && readsWhole(node) ? UNFILTERED : filters
+  const asked = filters.length > 0 && node.logs.readsWhole ? UNFILTERED : filters
   // Receipts take a request of their own anyway, and fail for a block that has not come yet.
   return refusesAny(node, asked) ? [] : asked
 }
@@ -77,7 +72,7 @@ const readWhole = Effect.fnUntraced(function* (
   if (Result.isSuccess(whole)) return [...byBlock(whole.success).values()].flatMap(numberedByBlock)
   if (!isRefusal(whole.failure)) return yield* whole.failure
   const logs = yield* readFiltered(node, blocks, routing)
-  node.logs.needsFilter = true
+  node.logs.learn("refusedUnfiltered")
   return logs
 })
 
@@ -95,7 +90,7 @@ const readFirst = (by: RpcNode, blocks: ReadonlyArray<Header>, routing: WantedLo
   // Receipts hold all logs anyway.
   const isWhole =
     routing.filters.some((filter) => refusalOf(by, filter)?.hasReceipts) ||
-    (readsWhole(by) && (routing.filters.length > 1 || unprovenBlocks(blocks, { logs: [], by }, routing).length > 0))
+    (by.logs.readsWhole && (routing.filters.length > 1 || unprovenBlocks(blocks, { logs: [], by }, routing).length > 0))
   return Effect.map((isWhole ? readWhole : readFiltered)(by, blocks, routing, isTrusted), (logs) => ({ logs, by }))
 }
 
@@ -129,14 +124,14 @@ const explainEmpty = Effect.fnUntraced(function* (
   if (receipts === "unusable" && traits.needsFilter) receipts = yield* readWithKnownLog(node, block, routing)
   const isAnnounced = block.bloom !== null
   if (typeof receipts !== "string") {
-    traits.hasFalseBlooms ||= isAnnounced && receipts.length === 0
+    if (isAnnounced && receipts.length === 0) traits.learn("bloomWithoutLogs")
     return receipts
   }
   const isOld = block.number < node.head - LATE_BLOCKS
   // Without a bloom, missing receipts may also mean that no transaction ran, so the wait is limited.
   const lacksReceipts = receipts === "none" && hasTransactions(block)
   if (lacksReceipts && isAnnounced) {
-    traits.wasLate = true
+    traits.learn("lateLogs")
     if (isOld) return yield* failPruned(node, block.number)
     return yield* node.client.failure(
       "missing",
@@ -152,7 +147,7 @@ const explainEmpty = Effect.fnUntraced(function* (
     if (logs.length > 0) return logs
   }
   if ((expectsLogs || lacksReceipts) && (yield* looksPruned(node, block))) return yield* failPruned(node, block.number)
-  traits.hasFalseBlooms ||= isAnnounced && hasNoTransactions
+  if (isAnnounced && hasNoTransactions) traits.learn("bloomWithoutLogs")
   return []
 })
 
@@ -187,16 +182,16 @@ const readAgain = Effect.fnUntraced(function* (
     if (again.by.logs.needsFilter)
       for (const { number } of unprovenBlocks(open, again, routing)) answered.delete(number)
     for (const block of open)
-      if (answered.has(block.number) && empty.delete(block) && i > 0) first.by.logs.wasLate = true
+      if (answered.has(block.number) && empty.delete(block) && i > 0) first.by.logs.learn("lateLogs")
     const hasOthers = asked.size < nodes.list.length
     open = open.filter((block) => (empty.has(block) ? hasOthers || lacksLogs(block) : hasOthers && lacksLogs(block)))
   }
   for (const block of empty) {
     const found = yield* nodes.use((node) => explainEmpty(node, block, routing), { from: block.number })
-    if (found.length > 0 && !first.by.logs.needsFilter) first.by.logs.wasLate = true
+    if (found.length > 0 && !first.by.logs.needsFilter) first.by.logs.learn("lateLogs")
     logs = joinLogs(logs, wanted(found, routing))
   }
-  if (logs.length > count) first.by.logs.wasLate = true
+  if (logs.length > count) first.by.logs.learn("lateLogs")
   return logs
 })
 
@@ -217,14 +212,10 @@ export const logsOfHeaders = Effect.fnUntraced(function* (
         Effect.catch(() => read),
       )
   const { by } = first
-  const traits = by.logs
-  traits.hasBlooms ||= blocks.some(({ bloom }) => bloom !== null)
+  if (blocks.some(({ bloom }) => bloom !== null)) by.logs.learn("bloom")
   const own = wanted(first.logs, routing)
   const unproven = unprovenBlocks(blocks, { logs: own, by }, routing)
-  traits.unprovenScore =
-    unproven.length > 0
-      ? Math.min(UNPROVEN.max, traits.unprovenScore + 1)
-      : Math.max(0, traits.unprovenScore - UNPROVEN.decay)
+  by.logs.learn(unproven.length > 0 ? "unprovenRead" : "provenRead")
   const suspects = unprovenBlocks(unproven, first, routing)
   if (suspects.length === 0) return { logs: own, by }
   const logs = yield* readAgain(nodes, suspects, first, routing)

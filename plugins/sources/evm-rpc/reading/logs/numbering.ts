@@ -1,6 +1,7 @@
 import { Array as Arr, Effect } from "effect"
 import type { RpcFailure } from "../../rpc/errors.ts"
-import type { LogTraits, RpcNode } from "../../rpc/nodes.ts"
+import type { LogTraits } from "../../rpc/log-traits.ts"
+import type { RpcNode } from "../../rpc/nodes.ts"
 import { identityOf, joinLogs, pairLogs } from "../../wire/log-identity.ts"
 import { compareLogs, type Log, numberedByBlock, transactionIndexOf } from "../../wire/logs.ts"
 import { logsInReceipts, unfilteredLogs } from "./whole-blocks.ts"

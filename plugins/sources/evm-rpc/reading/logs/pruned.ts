@@ -73,7 +73,7 @@ const headersAt = Effect.fnUntraced(function* (node: RpcNode, numbers: ReadonlyA
     ),
   )
   const found = headers.filter((header) => header !== null)
-  node.logs.hasBlooms ||= found.some(hasBloom)
+  if (found.some(hasBloom)) node.logs.learn("bloom")
   return found
 })
 
@@ -162,7 +162,7 @@ export const looksPruned = Effect.fnUntraced(function* (
   const lacking = yield* Effect.forEach(samples, (sample, i) => seemsToLack(node, sample, unfiltered[i] ?? null))
   const boundary = lacking.indexOf(false)
   const isPruned = boundary >= EVIDENCE && boundary > before.length && !lacking.includes(true, boundary)
-  traits.hasFalseBlooms = boundary === -1 || lacking.includes(true, boundary)
+  traits.learn(boundary === -1 || lacking.includes(true, boundary) ? "scatteredGaps" : "oldGapsOnly")
   return isPruned
 })
 
@@ -245,7 +245,7 @@ const outlivesReceipts = Effect.fnUntraced(function* (node: RpcNode, log: Log | 
 const searchProbeLog = Effect.fnUntraced(function* (node: RpcNode, { from, to, first, headers }: AnsweredRange) {
   const traits = node.logs
   const last = first === undefined ? to : first.block - 1
-  traits.hasBlooms ||= headers.some(hasBloom)
+  if (headers.some(hasBloom)) traits.learn("bloom")
   // The header of a block with logs shows whether the node fills blooms.
   if (!traits.hasBlooms && first !== undefined) yield* headersAt(node, [first.block])
   const isCandidate = (header: Header) =>

@@ -4,57 +4,33 @@ import { NEAR_BLOCKS } from "../../config.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { type BlockTrace, merged } from "../../traces/block-trace.ts"
-import { TRACE_METHODS, type TraceMethod } from "../../traces/methods.ts"
+import type { TraceMethod } from "../../traces/methods.ts"
 import { isBusy, isTooHeavy, type Refusal, refusalOf } from "../../traces/refusals.ts"
 import type { Header } from "../../wire/header.ts"
 import { blockByNumber, blockNumbers, fetchLatestHeader, headerAt, headerOrNull } from "../block-reads.ts"
 import { traceBlock, type TraceRequest, traceSingly } from "./one-node.ts"
 import { requestTrace } from "./requests.ts"
+import { TraceTraits } from "./trace-traits.ts"
 
 /** Why no node will trace a block. */
 export type Lost = Exclude<Refusal, "outage">
 
-/** What was learned about the traces of a node. */
-interface Learned {
-  /** The one that last worked is first. */
-  methods: ReadonlyArray<TraceMethod>
-  /** The newest block that it traced; -1 if none. */
-  newest: number
-  /** When it last traced that block, in ms since 1970. */
-  newestAt: number
-  /** Whether it never traced, and supported no method when it last answered. Nothing waits for such a node. */
-  supportsNone: boolean
-  /** By block hash: since when it has answered the block's traces with errors, in ms since 1970. */
-  readonly failingSince: Map<string, number>
-}
-
 /** How far before a node's head to look for a block that it can trace. */
 const PROBED = [0, 1, 4, 16]
 
-/** How long a trace proves that its node can trace. Shorter than the retries before a block is skipped. */
-const EVIDENCE_MS = 500
-
 /** How long the traces of a block must have failed before it is given up. */
 const FAILING_MS = 10_000
-
-/** Failing blocks that are remembered for each node. */
-const REMEMBERED = 1024
 
 /** Gets the trace of a block from any node, and tells a trace that is not there yet from one that is lost. */
 export class Tracer {
   /** The kinds of read whose last block was lost. Further losses of these are not checked by asking again. */
   readonly losing = new Set<"early" | "emitted">()
   readonly #nodes: Nodes
-  readonly #learned: ReadonlyMap<RpcNode, Learned>
+  readonly #traits: ReadonlyMap<RpcNode, TraceTraits>
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes
-    this.#learned = new Map(
-      nodes.list.map((node) => [
-        node,
-        { methods: TRACE_METHODS, newest: -1, newestAt: 0, supportsNone: false, failingSince: new Map() },
-      ]),
-    )
+    this.#traits = new Map(nodes.list.map((node) => [node, new TraceTraits()]))
   }
 
   /** Takes each transaction from the first node that traces it. Fails if none traces any, but some may later. */
@@ -62,17 +38,15 @@ export class Tracer {
     this: Tracer,
     request: Omit<TraceRequest, "isFinal">,
   ): Effect.fn.Return<BlockTrace | Lost, RpcFailure> {
-    const supportsNone = (node: RpcNode) => this.#learned.get(node)!.supportsNone
-    const order = inOrderOfHealth(this.#nodes.list).toSorted(
-      (a, b) => Number(supportsNone(a)) - Number(supportsNone(b)),
-    )
+    const lacksTraces = (node: RpcNode) => this.#traits.get(node)!.support === "lacks"
+    const order = inOrderOfHealth(this.#nodes.list).toSorted((a, b) => Number(lacksTraces(a)) - Number(lacksTraces(b)))
     const losses: Array<Lost> = []
     const failures: Array<RpcFailure> = []
     const ignored: Array<RpcFailure> = []
     let trace: BlockTrace | null = null
     for (const node of order) {
       const result = yield* Effect.result(this.#ask(node, { ...request, isFinal: false }))
-      if (Result.isFailure(result)) (supportsNone(node) ? ignored : failures).push(result.failure)
+      if (Result.isFailure(result)) (lacksTraces(node) ? ignored : failures).push(result.failure)
       else if (typeof result.success === "string") losses.push(result.success)
       else trace = merged(trace, result.success)
       if (trace !== null && request.isEnough(trace)) break
@@ -83,15 +57,15 @@ export class Tracer {
   })
 
   readonly #ask = Effect.fnUntraced(function* (this: Tracer, node: RpcNode, request: TraceRequest) {
-    const learned = this.#learned.get(node)!
+    const traits = this.#traits.get(node)!
     // Refusals are returned and not thrown, because a node that cannot trace is not unhealthy.
-    const answer = yield* this.#nodes.consult(node, () => tryMethods(node, learned, request))
+    const answer = yield* this.#nodes.consult(node, () => tryMethods(node, traits, request))
     if (Result.isSuccess(answer)) return answer.success
     const failures = answer.failure
-    const lost = yield* this.#nodes.consult(node, () => judge(node, learned, request, failures))
+    const lost = yield* this.#nodes.consult(node, () => judge(node, traits, request, failures))
     if (lost !== "unclear") return lost ?? (yield* failures.find((one) => refusalOf(one) !== "unsupported")!)
     // What is still omitted will not come, and must not cost the block's other transactions.
-    const rest = yield* this.#nodes.consult(node, () => tryMethods(node, learned, { ...request, isFinal: true }))
+    const rest = yield* this.#nodes.consult(node, () => tryMethods(node, traits, { ...request, isFinal: true }))
     return Result.getOrElse(rest, () => lost)
   })
 }
@@ -105,7 +79,7 @@ const mayTraceSingly = (failure: RpcFailure): boolean => {
 /** Tries the methods for blocks, and then those for transactions, until the trace is enough. */
 const tryMethods = Effect.fnUntraced(function* (
   node: RpcNode,
-  learned: Learned,
+  traits: TraceTraits,
   request: TraceRequest,
 ): Effect.fn.Return<Result.Result<BlockTrace, ReadonlyArray<RpcFailure>>, RpcFailure> {
   const { number } = request.header
@@ -114,9 +88,9 @@ const tryMethods = Effect.fnUntraced(function* (
   const singly = (method: TraceMethod, ofBlock: RpcFailure) =>
     Effect.mapError(traceSingly(node, method, request), (failure) => {
       const refusal = refusalOf(failure)
-      return refusal === "unsupported" || (refusal === "unclear" && learned.newest < 0) ? ofBlock : failure
+      return refusal === "unsupported" || (refusal === "unclear" && traits.support !== "traces") ? ofBlock : failure
     })
-  const attempts = learned.methods.map((method) => ({ method, ofBlock: null as RpcFailure | null }))
+  const attempts = traits.methods.map((method) => ({ method, ofBlock: null as RpcFailure | null }))
   let trace: BlockTrace | null = null
   for (const { method, ofBlock } of attempts) {
     if (trace !== null && (request.isEnough(trace) || ofBlock !== null)) break
@@ -126,7 +100,7 @@ const tryMethods = Effect.fnUntraced(function* (
         : singly(method, ofBlock),
     )
     if (Result.isSuccess(result)) {
-      if (trace === null) learned.methods = [method, ...TRACE_METHODS.filter((other) => other !== method)]
+      if (trace === null) traits.noteMethod(method)
       trace = merged(trace, result.success)
       continue
     }
@@ -141,48 +115,47 @@ const tryMethods = Effect.fnUntraced(function* (
       attempts.push({ method, ofBlock: failure })
   }
   if (trace === null) return Result.fail(failures)
-  learned.newest = Math.max(learned.newest, number)
-  if (learned.newest === number) learned.newestAt = yield* Clock.currentTimeMillis
-  learned.supportsNone = false
+  traits.noteTrace(number, yield* Clock.currentTimeMillis)
   return Result.succeed(trace)
 })
 
 /** Whether a node that refused a block with every method will never trace it; null if it may. */
 const judge = Effect.fnUntraced(function* (
   node: RpcNode,
-  learned: Learned,
+  traits: TraceTraits,
   request: TraceRequest,
   failures: ReadonlyArray<RpcFailure>,
 ): Effect.fn.Return<Lost | null, RpcFailure> {
   const { number } = request.header
   const refusals = new Set(failures.map((failure) => refusalOf(failure)))
   refusals.delete("unsupported")
-  if (refusals.size === 0 && learned.supportsNone) return "unsupported"
+  if (refusals.size === 0 && traits.support === "lacks") return "unsupported"
   // This also proves that the node does not refuse everything, as it would with a revoked key.
   const head = (yield* fetchLatestHeader(node)).number
-  learned.supportsNone = refusals.size === 0 && learned.newest < 0
+  traits.noteRefusal(refusals.size === 0 ? "unsupported" : "refused")
   if (refusals.size === 0) return "unsupported"
   if (head <= number) return null
   if (!refusals.has("outage")) {
     if (refusals.has("pruned")) return "pruned"
-    if (head - number >= NEAR_BLOCKS && (yield* tracesLater(node, learned, request, head))) return "unclear"
+    if (head - number >= NEAR_BLOCKS && (yield* tracesLater(node, traits, request, head))) return "unclear"
   }
   // A trace that is only missing may still come.
   const hasErrors = failures.some((one) => one.kind !== "missing" && refusalOf(one) !== "unsupported")
-  return hasErrors && (yield* failsAlone(node, learned, request, head)) ? "unclear" : null
+  return hasErrors && (yield* failsAlone(node, traits, request, head)) ? "unclear" : null
 })
 
 /**
  * Whether the block has failed for a while, although the node traces those that follow it. The head would prove less:
  * a URL may lead to another machine for old blocks, and that may be down.
  */
-const failsAlone = Effect.fnUntraced(function* (node: RpcNode, learned: Learned, request: TraceRequest, head: number) {
+const failsAlone = Effect.fnUntraced(function* (
+  node: RpcNode,
+  traits: TraceTraits,
+  request: TraceRequest,
+  head: number,
+) {
   const { number, hash } = request.header
-  const { failingSince } = learned
-  const now = yield* Clock.currentTimeMillis
-  if (failingSince.size > REMEMBERED) failingSince.clear()
-  if (!failingSince.has(hash)) failingSince.set(hash, now)
-  if (now - failingSince.get(hash)! < FAILING_MS) return false
+  if (traits.noteErrors(hash, yield* Clock.currentTimeMillis) < FAILING_MS) return false
   const numbers = blockNumbers(number + 1, Math.min(head, number + NEAR_BLOCKS))
   const answers = yield* node.client.batch(numbers.map(blockByNumber))
   const headers = yield* Effect.forEach(numbers, (at, i) =>
@@ -190,26 +163,31 @@ const failsAlone = Effect.fnUntraced(function* (node: RpcNode, learned: Learned,
   )
   const later = headers.filter((header) => header !== null).filter(({ transactions }) => transactions !== 0)
   for (const header of new Set([...later.slice(0, 1), ...later.slice(-1)]))
-    if (yield* canTrace(node, learned, { ...request, header })) return true
+    if (yield* canTrace(node, traits, { ...request, header })) return true
   if (later.length > 0) return false
   // On a quiet chain, the answer for an empty block has to do.
   const [empty] = headers
-  for (const method of learned.methods)
+  for (const method of traits.methods)
     if (empty && (yield* Effect.isSuccess(requestTrace(node, method.ofBlock(empty))))) return true
-  return yield* tracesLater(node, learned, request, head)
+  return yield* tracesLater(node, traits, request, head)
 })
 
-const canTrace = (node: RpcNode, learned: Learned, request: TraceRequest) =>
-  Effect.map(tryMethods(node, learned, { ...request, isEnough: () => true }), Result.isSuccess)
+const canTrace = (node: RpcNode, traits: TraceTraits, request: TraceRequest) =>
+  Effect.map(tryMethods(node, traits, { ...request, isEnough: () => true }), Result.isSuccess)
 
 /** Whether the node traces a later block now, which shows that its traces are not just late or down. */
-const tracesLater = Effect.fnUntraced(function* (node: RpcNode, learned: Learned, request: TraceRequest, head: number) {
+const tracesLater = Effect.fnUntraced(function* (
+  node: RpcNode,
+  traits: TraceTraits,
+  request: TraceRequest,
+  head: number,
+) {
   const block = request.header.number
-  if (learned.newest > block && (yield* Clock.currentTimeMillis) - learned.newestAt < EVIDENCE_MS) return true
-  for (const number of [learned.newest, ...PROBED.map((back) => head - back)].filter((one) => one > block)) {
+  if (traits.hasJustTracedAfter(block, yield* Clock.currentTimeMillis)) return true
+  for (const number of [traits.newest, ...PROBED.map((back) => head - back)].filter((one) => one > block)) {
     const header = yield* headerOrNull(node, blockByNumber(number), ({ kind }) => kind === "missing")
     if (header === null || header.transactions === 0) continue
-    if (yield* canTrace(node, learned, { ...request, header })) return true
+    if (yield* canTrace(node, traits, { ...request, header })) return true
   }
   return false
 })

@@ -1,0 +1,96 @@
+/*
+ * What has been learned about how a node answers `eth_getLogs`. It is kept in memory for as long as the source is, and only
+ * a reorganisation makes it forget some of it sooner.
+ */
+import { Semaphore } from "effect"
+import type { Log } from "../wire/logs.ts"
+import type { RpcFailure } from "./errors.ts"
+
+/** Whether a node refuses filters of one shape. Times are in ms since 1970. */
+export interface FilterTest {
+  readonly refusal: { readonly hasReceipts: boolean; readonly failure: RpcFailure } | undefined
+  /** When the refusal began. */
+  readonly since: number
+  /** When the test was made. */
+  readonly at: number
+}
+
+/** If more than about one read in ten may lack logs, blocks are read whole from the start, which saves requests. */
+const UNPROVEN = { decay: 0.1, readWhole: 1, max: 8 } as const
+
+/** The traits that say what a node's empty answer is worth. */
+type Trust = Pick<LogTraits, "needsFilter" | "wasLate" | "unprovenScore" | "hasBlooms" | "hasFalseBlooms">
+
+/** Every change of those traits, by its cause. */
+const TRANSITIONS = {
+  /** It refused a query without a filter, and then answered one with filters. */
+  refusedUnfiltered: () => ({ needsFilter: true }),
+  /** It answered without logs that another answer had, or had a block's header and bloom but not its receipts. */
+  lateLogs: () => ({ wasLate: true }),
+  /** A filtered answer near the head left open whether logs are missing, or would have. */
+  unprovenRead: ({ unprovenScore }) => ({ unprovenScore: Math.min(UNPROVEN.max, unprovenScore + 1) }),
+  /** The headers ruled that out. */
+  provenRead: ({ unprovenScore }) => ({ unprovenScore: Math.max(0, unprovenScore - UNPROVEN.decay) }),
+  /** A header had a bloom that is not all zeros. */
+  bloom: () => ({ hasBlooms: true }),
+  /** A block with a bloom had no logs in its receipts, or no transaction that ran. */
+  bloomWithoutLogs: () => ({ hasFalseBlooms: true }),
+  /** Of sampled blocks that should have logs, all lacked them, or one lacked them after another had them. */
+  scatteredGaps: () => ({ hasFalseBlooms: true }),
+  /** At most the oldest of them lacked logs, as after pruning. */
+  oldGapsOnly: () => ({ hasFalseBlooms: false }),
+  /** The chain reorganised. An orphaned block has a bloom and, at some nodes, no logs. */
+  reorganised: () => ({ hasFalseBlooms: false }),
+} satisfies Record<string, (before: Trust) => Partial<Trust>>
+
+export class LogTraits {
+  /** Where `logIndex` starts at 0. */
+  numbering: "unknown" | "block" | "transaction" = "unknown"
+  /** Blocks that were read whole to check the numbering, and that needed no correction. */
+  numberingChecks = 0
+
+  /** By the shape of a filter. */
+  readonly filterTests = new Map<string, FilterTest>()
+  /** Requests that fail at the same time share one test. */
+  readonly testingFilter = Semaphore.makeUnsafe(1)
+
+  /** Whether it refuses a query without a filter. */
+  readonly needsFilter: boolean = false
+  /** Whether logs turned up after it had answered that there were none. */
+  readonly wasLate: boolean = false
+  /** Rises with each read near the head whose filtered answer may lack logs, and falls with the others. */
+  readonly unprovenScore: number = 0
+  /** Whether any header had a bloom that is not all zeros. */
+  readonly hasBlooms: boolean = false
+  /** Whether a bloom announced logs in a block that has none. */
+  readonly hasFalseBlooms: boolean = false
+
+  /** The oldest log that it is known to have. Nodes prune oldest first, so while it has this one it has all later ones. */
+  probeLog: Log | null = null
+  /** Whether the last range needed the probe log, so that the next one asks for it in the same request. */
+  needsProbeLog = false
+  /** It was found to have no logs before this block. */
+  prunedBefore = 0
+  /** Ranges that fail at the same time share one search for `prunedBefore`. */
+  readonly boundarySearch = Semaphore.makeUnsafe(1)
+  /** Headers that were read in search of a probe log since the last one was found. */
+  searchedHeaders = 0
+  /** Blocks that were read whole in that search. */
+  searchedBlocks = 0
+
+  /** Whether its new blocks are read without a filter from the start. */
+  get readsWhole(): boolean {
+    return this.unprovenScore > UNPROVEN.readWhole && !this.needsFilter
+  }
+
+  learn(cause: keyof typeof TRANSITIONS): void {
+    Object.assign(this, TRANSITIONS[cause](this))
+  }
+
+  /** Forgets what a reorganisation after `block` may have made untrue. */
+  forgetFork(block: number): void {
+    this.learn("reorganised")
+    if (this.prunedBefore > block) this.prunedBefore = 0
+    if (this.probeLog !== null && this.probeLog.block > block) this.probeLog = null
+  }
+}
