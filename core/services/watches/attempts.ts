@@ -11,7 +11,7 @@ const PAUSE = { firstMs: 100, longestMs: 10_000 }
 
 export type Attempt<R> = Effect.Effect<unknown, { readonly message: string }, R>
 
-interface Failure {
+export interface Failure {
   readonly count: number
   readonly retryAt: number
   readonly reason: string
