@@ -87,6 +87,12 @@ export interface SourceRun<Selector> {
    * @internal
    */
   readonly mayKeepLedger?: () => boolean
+  /**
+   * The anchors that are stored now, newest first. Late matches, gates and backfills add some that the run did not emit.
+   *
+   * @internal
+   */
+  readonly storedAnchors?: Effect.Effect<ReadonlyArray<Anchor>>
   /** Stores what cannot be read again later, so that a restart or a replay emits the same events. */
   readonly answers?: Answers
   /** Emits the next batch. Waits while the pipeline is full. */

@@ -271,6 +271,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   })
   const run: SourceRun<unknown> = {
     resume,
+    storedAnchors: Effect.orDie(Effect.map(running.recorded, ({ anchors }) => anchors)),
     interests: Effect.sync(() => interests.current),
     awaited: Effect.sync(() => condition.awaited.filter((id) => catalog.monitors.get(id)?.effectiveFrom === null)),
     mayKeepLedger: () =>

@@ -157,6 +157,7 @@ export class Follower {
     this.#forks = new ForkDetector({
       chain,
       known: this.#known,
+      stored: run.storedAnchors ?? Effect.succeed([]),
       agreement: this.agreement,
       pause: this.#poller.pause,
       begin: run.resume.cursor,

@@ -1,12 +1,12 @@
 import { Effect } from "effect"
-import type { Cursor, SourceOutcome, SourceRefused } from "../../../../core/plugin/index.ts"
+import type { Anchor, Cursor, SourceOutcome, SourceRefused } from "../../../../core/plugin/index.ts"
 import { compareCursors, endOf, nextOf } from "../../../../core/plugin/index.ts"
 import { changed, lacks } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import { isUsable, type RpcNode } from "../rpc/nodes.ts"
 import type { Agreement } from "./agreement.ts"
-import { compareHistory, type Comparison, type Divergence, type HashWindow } from "./hash-window.ts"
+import { compareHistory, type Comparison, type Divergence, HashWindow } from "./hash-window.ts"
 
 type Invalidated = Extract<SourceOutcome, { readonly _tag: "Invalidated" }>
 
@@ -56,6 +56,7 @@ type Check = Effect.Effect<Invalidated | null, RpcFailure | SourceRefused>
 interface ForkDetectorParts {
   readonly chain: Chain
   readonly known: HashWindow
+  readonly stored: Effect.Effect<ReadonlyArray<Anchor>>
   readonly agreement: Agreement
   /** The wait before a node is asked to confirm a reorganisation that no other node has seen. */
   readonly pause: Effect.Effect<void>
@@ -145,7 +146,23 @@ export class ForkDetector {
       this.#hasAskedAnother = yield* this.#preferAnother(by, "every block since the last reorganisation is gone again")
       if (this.#hasAskedAnother) return null
     }
-    return outcome
+    const orphaned = Math.min(...[found, ...earlier].map(({ lowestOther }) => lowestOther!.primary))
+    return (yield* this.#narrowed(by, outcome.from.primary, orphaned)) ?? outcome
+  })
+
+  /**
+   * A range leaves few hashes, so the fork may begin anywhere between two of them. The runtime may have stored matches in
+   * between, with their anchors. Those that are still canonical must not be retracted.
+   */
+  readonly #narrowed = Effect.fnUntraced(function* (this: ForkDetector, by: RpcNode, kept: number, orphaned: number) {
+    if (orphaned - kept <= 1) return null
+    const { chain, stored } = this.#parts
+    // With the orphaned block, which shows whether the node still answers from the new fork.
+    const anchors = (yield* stored).filter(({ primary }) => primary > kept && primary <= orphaned)
+    if (anchors.length <= 1) return null
+    const between = new HashWindow(anchors.length, anchors)
+    const found = yield* chain.nodes.on(by, () => compareOn(chain, by, between))
+    return found.intact || found.common === undefined ? null : invalidation([found], between)
   })
 
   readonly #notConfirmed = Effect.fnUntraced(function* (this: ForkDetector, by: RpcNode) {

@@ -111,10 +111,29 @@ describe("an absence that is due inside a range", () => {
   )
 
   live(
-    "is sent again if the rollback of later blocks retracts it",
+    "is not retracted if only later blocks of the range are orphaned",
     Effect.gen(function* () {
       const { chain, node } = yield* setUp
       const { events, reach, retracted } = yield* watch({ url: node.url }, [silent])
+      yield* reach(150)
+      yield* waitUntil("it fires", () => events("silent").length > 0)
+      chain.reorg(130, { length: 131 })
+      yield* reach(151)
+      assert.deepStrictEqual(retracted, [])
+      yield* firesOnlyIn(chain.at(DUE)!.hash, events)
+    }),
+  )
+
+  live(
+    "is sent again if a source that knows only its own anchors rolls back too far",
+    Effect.gen(function* () {
+      const { chain, node } = yield* setUp
+      const make: typeof evmRpc.make = (config) =>
+        Effect.map(evmRpc.make(config), (source) => ({
+          ...source,
+          run: (run) => source.run({ ...run, storedAnchors: Effect.succeed([]) }),
+        }))
+      const { events, reach, retracted } = yield* watch({ url: node.url }, [silent], { plugin: { ...evmRpc, make } })
       yield* reach(150)
       yield* waitUntil("it fires", () => events("silent").length > 0)
       chain.reorg(130, { length: 131 })
