@@ -109,7 +109,7 @@ const SUITES: Readonly<Record<string, TestUserConfig>> = {
   guarantees: { ...WITH_PROGRAMS, projects: [long(...GUARANTEES)] },
   // They start dozens of programs at once, which would time out next to other tests.
   installs: { include: [INSTALLS], maxWorkers: "50%" },
-  tarball: { include: ["test/installs/installs.test.ts"], env: { BLOCKWATCHER_TEST_TARBALL_ONLY: "1" } },
+  tarball: { include: ["test/installs/{installs,client}.test.ts"], env: { BLOCKWATCHER_TEST_TARBALL_ONLY: "1" } },
   mutants: { include: [MUTANTS] },
   soak: {
     globalSetup: [REQUIRE_PROGRAMS, BUNDLED_PACKAGES, SHARED_POSTGRES],

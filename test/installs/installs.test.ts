@@ -34,7 +34,8 @@ const LINKED = ["examples/actions.ts", "examples/small-exchange-async.ts"].map((
 /** The documented programs. A comment in the first line names a file that others import. */
 const PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => ({
   place,
-  code,
+  // These projects have the client as a part of the whole package.
+  code: code.replace('"blockwatcher-client"', '"blockwatcher/client"'),
   file: /^\/\/ ([\w.-]+\.[jt]s)\n/.exec(code)?.[1] ?? `${place.replaceAll(/\W/g, "-")}.${language}`,
 }))
 

@@ -10,11 +10,12 @@ export const LEDGER_SECRET = `whsec_${Buffer.alloc(32, 7).toString("base64")}`
 
 const CLIENT = new URL("../../client/index.ts", import.meta.url).href
 
+/** The program of the manual whose first line names this file. */
+export const documented = (file: string): string =>
+  codeBlocks("js", "ts").find(({ code }) => code.startsWith(`// ${file}\n`))!.code
+
 /** A program of the manual, made to run outside the checkout. */
-export const printed = (file: string): string =>
-  codeBlocks("js", "ts")
-    .find(({ code }) => code.startsWith(`// ${file}\n`))!
-    .code.replace("blockwatcher/client", CLIENT)
+export const printed = (file: string): string => documented(file).replace(/blockwatcher[/-]client/, CLIENT)
 
 /** A request as the webhook sink would sign it now. */
 export const signed = (id: string, body: string, context: string | null = null) => {

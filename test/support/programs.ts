@@ -79,6 +79,12 @@ export const PROGRAMS = {
     apt: "chromium-headless-shell",
     playwright: "chromium-headless-shell",
   },
+  // The oldest that the client's package supports.
+  "node-20": {
+    commands: ["node"],
+    choose: (paths) => paths.find((path) => majorVersion(path) === 20),
+    conda: "nodejs=20",
+  },
   promtool: { commands: ["promtool"], apt: "prometheus" },
   alertmanager: { commands: ["prometheus-alertmanager", "alertmanager"], apt: "prometheus-alertmanager" },
   actionlint: { commands: ["actionlint"], conda: "actionlint" },
