@@ -52,8 +52,8 @@ export type { PutOptions } from "./resources/put-commands.ts"
 type Change<A> = Effect.Effect<A, Conflict | NotFound | NotOwner | StorageError>
 
 /**
- * Reads and changes resources of every kind. Inputs are untyped JSON in camelCase, and their problems are
- * reported at once. A call returns once its change is stored and queued; watch `state` to see it take effect.
+ * Reads and changes resources of every kind. Inputs are JSON in camelCase. They are checked when the call runs, and all
+ * their problems are reported at once. A call returns once its change is stored and queued; watch `state` to see it take effect.
  */
 export class Resources extends Context.Service<
   Resources,

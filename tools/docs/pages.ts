@@ -7,6 +7,7 @@ import { configKeys } from "./config-keys.ts"
 import { faultTables } from "./faults.ts"
 import { metricsTable } from "./metrics.ts"
 import { presetSections } from "./presets.ts"
+import { PUT_INPUTS, putInputs } from "./put-inputs.ts"
 import { resourceTables } from "./resource-keys.ts"
 
 const MARKED = /<!-- npm run docs: (\S+) -->.*?<!-- end -->/gs
@@ -15,7 +16,7 @@ const marked = (name: string, body = "\n") => `<!-- npm run docs: ${name} -->${b
 const root = join(import.meta.dirname, "../..")
 const files = (pattern: string) => globSync(pattern, { cwd: root }).map((file) => join(root, file))
 
-/** The pages that differ from the definitions, each with the text that it should have. */
+/** The pages and generated types that differ from the definitions, each with the text that it should have. */
 export const stalePages = async (): Promise<Map<string, string>> => {
   const parts = new Map([
     ["commands", await commandSections()],
@@ -38,6 +39,8 @@ export const stalePages = async (): Promise<Map<string, string>> => {
     })
     if (text !== old) stale.set(page, text)
   }
+  const [inputs, types] = [join(root, PUT_INPUTS), putInputs()]
+  if (readFileSync(inputs, "utf8") !== types) stale.set(inputs, types)
   const [missing] = unused
   if (missing)
     throw new Error(`Add these lines to the page about ${missing}, and run npm run docs:\n${marked(missing)}`)

@@ -38,12 +38,19 @@ export const mapShape = (shape: Shape, change: (part: Shape) => Shape): Shape =>
 /** Such a key is declared only to be refused with advice. */
 const isAccepted = (key: Shape): boolean => !("not" in key)
 
-/** The JSON Schema of a definition with the keys of seed files. It leaves `config` and `selector` open. */
-export const seedShape = (kind: ResourceKind): Shape =>
+/** The JSON Schema of a definition as a program writes it. It leaves `config` and `selector` open. */
+export const definitionShape = (kind: ResourceKind): Shape =>
   mapShape(jsonSchemaOf(DEFINITIONS[kind]) as Shape, ({ default: value, ...part }) => ({
     ...part,
-    ...(part.properties && { properties: Record.mapKeys(Record.filter(part.properties, isAccepted), seedKey) }),
-    ...(part.required && { required: part.required.map(seedKey) }),
+    ...(part.properties && { properties: Record.filter(part.properties, isAccepted) }),
     // Null stands for no value, and the keys of an object have their own defaults.
     ...(value != null && !Predicate.isObject(value) && { default: value }),
+  }))
+
+/** The same with the keys of seed files. */
+export const seedShape = (kind: ResourceKind): Shape =>
+  mapShape(definitionShape(kind), (part) => ({
+    ...part,
+    ...(part.properties && { properties: Record.mapKeys(part.properties, seedKey) }),
+    ...(part.required && { required: part.required.map(seedKey) }),
   }))

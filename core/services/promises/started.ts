@@ -5,6 +5,7 @@ import type { EmitOptions } from "../../actions/emit.ts"
 import { EventStore } from "../../actions/event-store.ts"
 import type { EventType } from "../../actions/event-type.ts"
 import { Actor } from "../../definitions/audit/request.ts"
+import type { PutInputs } from "../../definitions/put-inputs.ts"
 import type { AlertPage, AlertsRequest, MatchesRequest, MatchPage } from "../../history/feed/item.ts"
 import { type TypedRequest, withTypedReads } from "../../history/feed/typed.ts"
 import type { Argument } from "../bigint-arguments.ts"
@@ -50,8 +51,21 @@ interface TypedFeed {
   readonly alerts: <A>(request: TypedRequest<Argument<AlertsRequest>, A>) => Promise<AlertPage<A>>
 }
 
+/** Restores the overload that an editor completes, because a mapped type keeps only the last one. */
+type WithTypedPuts<Service> = {
+  readonly [Name in keyof Service]: Name extends `put${infer Kind}`
+    ? Service[Name] extends (input: unknown, ...options: infer Options) => infer Result
+      ? {
+          (input: PutInputs[Lowercase<Kind> & keyof PutInputs], ...options: Options): Result
+          (input: unknown, ...options: Options): Result
+        }
+      : never
+    : Service[Name]
+}
+
 /** The services of a runtime, with promises and async iterables. A call rejects with the service's own error. */
-export interface StartedServices extends Omit<Derived, "actions" | "feed">, Emitting {
+export interface StartedServices extends Omit<Derived, "actions" | "feed" | "resources">, Emitting {
+  readonly resources: WithTypedPuts<Derived["resources"]>
   readonly feed: TypedFeed & Omit<Derived["feed"], "open"> & Opening
   readonly actions: Omit<Derived["actions"], "emit"> & Emitting
   /** A quick status summary for health checks. */

@@ -3,6 +3,7 @@ import { firstFew } from "../../base/text.ts"
 import { addressFormatsOf, checkList, usersAmong } from "../../definitions/check-lists.ts"
 import { Conflict, NotFound, Refused, revisionConflict } from "../../definitions/error.ts"
 import type { NetworkView } from "../../definitions/views.ts"
+import type { PutInputs } from "../../definitions/put-inputs.ts"
 import { checkValues, readValue } from "../../flow/lists/changes.ts"
 import type { List } from "../../flow/lists/list.ts"
 import { firstProblems, MAX_PROBLEMS, type Problem, refusalsOf } from "../../model/problem.ts"
@@ -39,13 +40,15 @@ const ListEdit = Schema.Struct({
 })
 export type ListEdit = typeof ListEdit.Encoded
 
+type PutList = Effect.Effect<ListSummary, Refused | Conflict | StorageError>
+
 export interface ListCommands {
   readonly lists: Effect.Effect<ReadonlyArray<ListSummary>, StorageError>
   /** Creates a list from `{ id, values }`, or replaces its members. */
-  readonly putList: (
-    input: unknown,
-    options?: { readonly ifRevision?: string },
-  ) => Effect.Effect<ListSummary, Refused | Conflict | StorageError>
+  readonly putList: {
+    (input: PutInputs["list"], options?: { readonly ifRevision?: string }): PutList
+    (input: unknown, options?: { readonly ifRevision?: string }): PutList
+  }
   /** Adds and removes values in one transaction. It is safe to repeat. */
   readonly changeList: (
     id: string,

@@ -4,6 +4,7 @@ import { droppedEvents } from "../../definitions/waiting-events.ts"
 import { checkConflicts } from "../../definitions/check-conflicts.ts"
 import { checkDefinitions, type CheckedSet } from "../../definitions/check-definitions.ts"
 import { type Conflict, Refused, revisionConflict } from "../../definitions/error.ts"
+import type { PutInputs } from "../../definitions/put-inputs.ts"
 import { withSubscribedSinks } from "../../definitions/subscribers.ts"
 import type { MonitorView, NetworkView, RouteView, SilenceView, SinkView, WatchView } from "../../definitions/views.ts"
 import { requireUnderived } from "../../definitions/watches/guard.ts"
@@ -25,17 +26,23 @@ export interface PutOptions {
   readonly validateOnly?: boolean
 }
 
-type Put<A> = Effect.Effect<A, Refused | Conflict | StorageError>
+type Outcome<View> = Effect.Effect<View, Refused | Conflict | StorageError>
+
+/** The first overload lets an editor complete keys. The one for `unknown` must be last, because inference takes that. */
+type Put<Input, View> = {
+  (input: Input, options?: PutOptions): Outcome<View>
+  (input: unknown, options?: PutOptions): Outcome<View>
+}
 
 /** Creates or replaces one resource. */
 export interface PutCommands {
-  readonly putNetwork: (input: unknown, options?: PutOptions) => Put<NetworkView>
-  readonly putMonitor: (input: unknown, options?: PutOptions) => Put<MonitorView>
-  readonly putSink: (input: unknown, options?: PutOptions) => Put<SinkView>
-  readonly putRoute: (input: unknown, options?: PutOptions) => Put<RouteView>
-  readonly putSilence: (input: unknown, options?: PutOptions) => Put<SilenceView>
+  readonly putNetwork: Put<PutInputs["network"], NetworkView>
+  readonly putMonitor: Put<PutInputs["monitor"], MonitorView>
+  readonly putSink: Put<PutInputs["sink"], SinkView>
+  readonly putRoute: Put<PutInputs["route"], RouteView>
+  readonly putSilence: Put<PutInputs["silence"], SilenceView>
   /** The monitors of new addresses are derived later, and those of removed ones are deleted at once. */
-  readonly putWatch: (input: unknown, options?: PutOptions) => Put<WatchView>
+  readonly putWatch: Put<PutInputs["watch"], WatchView>
 }
 
 const labelOf = (kind: ResourceKind, input: unknown): string =>
