@@ -24,7 +24,11 @@ const cut = (text: string, length: number): string =>
 const visible = (text: string, hidden: RegExp, inItsPlace: string): string =>
   text.replace(SPACES, " ").replace(hidden, inItsPlace).replace(PILED_MARKS, "$1").trim()
 
-/** One line of at most `length` visible characters. For what an operator wrote, which may hold links and mentions. */
+/**
+ * One line of at most `length` visible characters. For what an operator wrote, which may hold links and mentions.
+ *
+ * @internal
+ */
 export const oneLine = (text: string, length = Infinity): string => cut(visible(text, HIDDEN_OR_EMOJI, "$1"), length)
 
 /**

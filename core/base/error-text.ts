@@ -1,6 +1,6 @@
 const TELLING_KEYS = ["message", "reason", "error", "code", "status", "_tag"]
 
-/** The message of whatever was thrown. It never throws itself. */
+/** @internal The message of whatever was thrown. It never throws itself. */
 export const errorText = (error: unknown): string => {
   try {
     if (error instanceof Error) return String(error.message)

@@ -10,10 +10,10 @@ export const formatAmount = (value: bigint, decimals = 0): string => {
   return `${value < 0n ? "-" : ""}${whole}${end > point ? `.${digits.slice(point, end)}` : ""}`
 }
 
-/** `1,234`. */
+/** @internal `1,234`. */
 export const formatCount = (count: number): string => count.toLocaleString("en-US")
 
-/** `1 match`, `1,234 matches`. */
+/** @internal `1 match`, `1,234 matches`. */
 export const counted = (count: number, one: string, many = `${one}s`): string =>
   `${formatCount(count)} ${count === 1 ? one : many}`
 
@@ -26,7 +26,7 @@ const UNITS = [
   ["ms", 1],
 ] as const
 
-/** `42 min`, `25 h` or `2 d 12 h`, with at most `parts` units. Days begin at two. */
+/** @internal `42 min`, `25 h` or `2 d 12 h`, with at most `parts` units. Days begin at two. */
 export const formatDuration = (ms: number, parts: number = UNITS.length): string => {
   const shown: Array<string> = []
   let rest = ms
@@ -44,7 +44,7 @@ export const formatLag = (blocks: string | null, seconds: number | null): string
   return blocks !== null && time !== null ? `${blocks} (${time})` : (blocks ?? time)
 }
 
-/** A time in ms since 1970 as `2023-11-14 22:13:20 UTC`. */
+/** @internal A time in ms since 1970 as `2023-11-14 22:13:20 UTC`. */
 export const formatTime = (ms: number): string => {
   const date = new Date(ms)
   return Number.isNaN(date.getTime()) ? `${ms} ms` : `${date.toISOString().slice(0, -5).replace("T", " ")} UTC`

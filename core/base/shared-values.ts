@@ -1,6 +1,10 @@
 import { hash } from "node:crypto"
 
-/** Makes one value for equal keys, and forgets it once nothing else holds it. Nobody may change such a value. */
+/**
+ * Makes one value for equal keys, and forgets it once nothing else holds it. Nobody may change such a value.
+ *
+ * @internal
+ */
 export class SharedValues<A extends object> {
   readonly #byKey = new Map<string, WeakRef<A>>()
   readonly #byUser = new WeakMap<object, A>()
@@ -26,7 +30,7 @@ export class SharedValues<A extends object> {
   }
 }
 
-/** Calls `derive` once for each object, and keeps the result as long as that object lives. */
+/** @internal Calls `derive` once for each object, and keeps the result as long as that object lives. */
 export const oncePerObject = <K extends object, A>(derive: (object: K) => A): ((object: K) => A) => {
   const derived = new WeakMap<K, A>()
   return (object) => {

@@ -9,7 +9,11 @@ export interface BlockTime {
   readonly time: number | null
 }
 
-/** Finds the first block from `from` to `to` whose time is greater than `time`, by binary search. Null if there is none. */
+/**
+ * Finds the first block from `from` to `to` whose time is greater than `time`, by binary search. Null if there is none.
+ *
+ * @internal
+ */
 export const firstBlockAfter = Effect.fnUntraced(function* <E>(
   blockAt: (primary: number) => Effect.Effect<BlockTime, E>,
   time: number,

@@ -521,7 +521,7 @@ export const CAUSES = { ...TROUBLES, ...SKIPS, ...OF_ADDRESSES, ...FINDINGS }
 
 export type FaultCode = keyof typeof CAUSES
 
-/** The values of the label `cause`. */
+/** @internal The values of the label `cause`. */
 export type TroubleCause = keyof typeof TROUBLES
 
 export type AddressCode = keyof typeof OF_ADDRESSES

@@ -24,6 +24,7 @@ export const compareCursors = (a: Cursor, b: Cursor): number => a.primary - b.pr
 
 export const isAfter = (a: Cursor, b: Cursor): boolean => compareCursors(a, b) > 0
 
+/** @internal */
 export const minCursor = (a: Cursor, b: Cursor): Cursor => (compareCursors(a, b) <= 0 ? a : b)
 
 export const maxCursor = (a: Cursor, b: Cursor): Cursor => (compareCursors(a, b) >= 0 ? a : b)
@@ -37,5 +38,6 @@ export const startOf = (primary: number): Cursor => endOf(primary - 1)
 /** The first primary that can have events after the cursor. */
 export const nextOf = ({ primary, secondary }: Cursor): number => (secondary === MAX_SECONDARY ? primary + 1 : primary)
 
+/** @internal */
 export const formatCursor = (cursor: Cursor): string =>
   cursor.secondary === MAX_SECONDARY ? `${cursor.primary}` : `${cursor.primary}:${cursor.secondary}`

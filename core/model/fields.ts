@@ -75,6 +75,7 @@ export type Fields = { readonly [name: string]: FieldValue }
  */
 export const UNREAD: unique symbol = Symbol.for("blockwatcher/unread")
 
+/** @internal */
 export const unreadOf = (fields: Fields): string | undefined => (fields as { readonly [UNREAD]?: string })[UNREAD]
 
 /**

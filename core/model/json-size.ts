@@ -6,6 +6,8 @@ const sizeOfText = (text: string): number =>
 /**
  * The bytes that a value takes as JSON, without writing it. It stops counting once it is above `limit`, because a value
  * whose parts are shared can be far larger than the memory that it takes.
+ *
+ * @internal
  */
 export const jsonSize = (value: unknown, limit: number): number => {
   const pending: Array<object> = []

@@ -57,7 +57,7 @@ export interface Message {
   readonly labels: Labels
 }
 
-/** A message as templates read it. Its `time` is in seconds, as the filter `date` expects. */
+/** @internal A message as templates read it. Its `time` is in seconds, as the filter `date` expects. */
 export const messageVariable = (message: Message) => ({
   ...message,
   lapsed: message.lapsed === true,

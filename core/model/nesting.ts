@@ -4,12 +4,12 @@
  */
 export const MAX_NESTING = 256
 
-/** What to say about an input that fails the check, after its name. */
+/** @internal What to say about an input that fails the check, after its name. */
 export const tooDeep = (limit = MAX_NESTING): string => `is nested more than ${limit} levels deep, which is the limit`
 
 const isContainer = (value: unknown): value is object => typeof value === "object" && value !== null
 
-/** Whether arrays and objects nest deeper than the limit. A value that contains itself does. */
+/** @internal Whether arrays and objects nest deeper than the limit. A value that contains itself does. */
 export const isTooDeep = (value: unknown, limit = MAX_NESTING): boolean => {
   // A set, because aliases in YAML and constants in a program can reach one object by very many paths.
   let level = new Set(isContainer(value) ? [value] : [])
@@ -46,7 +46,7 @@ const endOfString = (text: string, start: number): number => {
   return text.length
 }
 
-/** The same for JSON that is not parsed yet. Parsing megabytes of brackets takes fifty times their size. */
+/** @internal The same for JSON that is not parsed yet. Parsing megabytes of brackets takes fifty times their size. */
 export const isTextTooDeep = (text: string, limit = MAX_NESTING): boolean => {
   if (!hasManyBrackets(text, limit)) return false
   for (let at = 0, depth = 0; at < text.length; at++) {

@@ -27,7 +27,7 @@ export const problemText = ({ path, message }: Problem): string => (path === "" 
 /** All problems in one line. */
 export const problemsText = (problems: ReadonlyArray<Problem>): string => problems.map(problemText).join("; ")
 
-/** Prefixes the path of each problem. */
+/** @internal Prefixes the path of each problem. */
 export const under = (prefix: string, problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> =>
   problems.map((problem) => ({ ...problem, path: problem.path === "" ? prefix : `${prefix}.${problem.path}` }))
 
@@ -35,7 +35,7 @@ export const under = (prefix: string, problems: ReadonlyArray<Problem>): Readonl
 export const refusalsOf = (problems: ReadonlyArray<Problem>, isStrict: boolean): ReadonlyArray<Problem> =>
   problems.flatMap(({ tolerated, ...problem }) => (isStrict || tolerated !== true ? [problem] : []))
 
-/** How many problems of one input are shown. A wrong file can have a million. */
+/** @internal How many problems of one input are shown. A wrong file can have a million. */
 export const MAX_PROBLEMS = 20
 
 /** Stands for problems that are not shown. */
@@ -45,7 +45,7 @@ export const moreProblems = (count: number): Problem => ({
   omitted: count,
 })
 
-/** The first problems and a count of the rest. The parts of an input may have been shortened already. */
+/** @internal The first problems and a count of the rest. The parts of an input may have been shortened already. */
 export const firstProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> => {
   if (problems.length <= MAX_PROBLEMS) return problems
   if (problems.length === MAX_PROBLEMS + 1 && problems.at(-1)!.omitted !== undefined) return problems

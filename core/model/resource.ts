@@ -30,7 +30,7 @@ export const MAX_DEFINITION_BYTES = 64 * 2 ** 20
 /** The same for lists. A million addresses take 43 MB. */
 export const MAX_LIST_BYTES = 256 * 2 ** 20
 
-/** What to say about an input above such a limit, after its name. */
+/** @internal What to say about an input above such a limit, after its name. */
 export const tooLarge = (limit: number): string => `is larger than ${limit / 2 ** 20} MiB, which is the limit`
 
 /** JSON that core stores unchanged and the plugin's Schema decodes. */

@@ -13,7 +13,11 @@ const frozenCopy = (value: object): object => {
   return copy
 }
 
-/** For a large array or object of JSON, such as an ABI, one frozen copy that all equal values share. Otherwise the value itself. */
+/**
+ * For a large array or object of JSON, such as an ABI, one frozen copy that all equal values share. Otherwise the value itself.
+ *
+ * @internal
+ */
 export const sharedJson = <A>(value: A): A =>
   typeof value === "object" && value !== null && jsonSize(value, LARGE_BYTES) > LARGE_BYTES
     ? (copies.get(value, () => frozenCopy(value)) as A)

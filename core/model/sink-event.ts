@@ -61,7 +61,7 @@ export const isEscalation = ({ id, alert }: { readonly id: string; readonly aler
 const inStoredOrder = (alert: Alert | undefined) =>
   alert?.severity === undefined ? alert : { ...Struct.omit(alert, ["severity"]), severity: alert.severity }
 
-/** The stored form of a match: its JSON, byte for byte what every attempt sends. */
+/** @internal The stored form of a match: its JSON, byte for byte what every attempt sends. */
 export const encodePayload = ({ id, monitor, network, event, alert, sum, count, incident }: Match): string =>
   JSON.stringify({ id, monitor, network, event, alert: inStoredOrder(alert), sum, count, incident })
 
@@ -81,7 +81,7 @@ export const matchBody = (payload: string): string => `{"type":"match",${payload
 /** The wire body of a retraction. */
 export const retractedBody = (matchId: string): string => JSON.stringify({ type: "retracted", match_id: matchId })
 
-/** The wire body of a digest, from the stored payloads of its members. */
+/** @internal The wire body of a digest, from the stored payloads of its members. */
 export const digestBody = (payloads: ReadonlyArray<string>): string =>
   `{"type":"digest","matches":[${payloads.join(",")}]}`
 

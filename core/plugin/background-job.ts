@@ -11,7 +11,7 @@ import { Cause, Clock, Context, type Duration, Effect, Metric, Scope } from "eff
 import { isOfDatabase } from "../model/causes.ts"
 import { currentTroubles, makeTrouble, type SetTrouble } from "./trouble.ts"
 
-/** The waits of a job. They are kept out of its work, so that a success ends the trouble at once. */
+/** @internal The waits of a job. They are kept out of its work, so that a success ends the trouble at once. */
 export interface JobWaits<A, R> {
   /** Before every run, also the first. */
   readonly before?: Duration.Input | (() => Effect.Effect<unknown, never, R>)
@@ -67,6 +67,7 @@ const waitFor = <A, R>(wait: JobWaits<A, R>["after"], result: A): Effect.Effect<
  * @param what completes "could not …". It must be a constant, because it becomes the label `task`: Prometheus keeps
  * the label `job` for itself.
  * @param work if it lasts as long as a connection, a function: it runs `working` to count as a success meanwhile
+ * @internal
  */
 export const backgroundJob = <A, E, R, R2 = never>(
   what: string,

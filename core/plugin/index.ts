@@ -1,24 +1,11 @@
-/** The plugin API. Import it as `blockwatcher/plugin`. */
+/* `blockwatcher/plugin`: what a sink or a source imports. docs/guides/plugins.md shows how to write one. */
 
-export { type Answers, noAnswers, type StoredAnswer } from "./contract/answers.ts"
-export { backgroundJob, type JobWaits } from "./background-job.ts"
-export { type ConformanceCheck, type ConformanceEnvironment, ConformanceFailure } from "./conformance/check.ts"
-export type { Growth } from "./conformance/chain.ts"
-export { type SinkConformance, sinkConformance } from "./conformance/sink.ts"
-export { type SourceConformance, sourceConformance } from "./conformance/source.ts"
-export { decodeConfig } from "./config/decode-config.ts"
-export {
-  Egress,
-  HttpFailure,
-  type EgressPolicy,
-  type HttpRequest,
-  type HttpResponse,
-  type OpenSocket,
-  type SocketRequest,
-  type TcpRequest,
-} from "./egress.ts"
-export { headersSchema, isHeaderValue, retryAfterMs } from "./egress/headers.ts"
-export { parseHttpUrl } from "./egress/http.ts"
+// Define a plugin, and fail in a way that the runtime acts on.
+export { SinkPlugin } from "./contract/sink.ts"
+export { SourcePlugin } from "./contract/source.ts"
+export { pluginTools, type PluginTools } from "./contract/tools.ts"
+export { hookSignal, runEffect } from "./guard/hook-call.ts"
+export type { HookResult, HookValue } from "./contract/hook.ts"
 export {
   type DeliveryError,
   Permanent,
@@ -30,49 +17,30 @@ export {
   TooLarge,
   Transient,
 } from "./contract/error.ts"
-export {
-  ExtensionFailed,
-  ExtensionPlugin,
-  extensionsOf,
-  type ExtensionTools,
-  type ExtensionUse,
-  type FindExtension,
-  type SecretReferences,
-} from "./contract/extension.ts"
-export { callExtension, type ExtensionLimits, type ExtensionResult } from "./guard/extension.ts"
-export type {
-  Clue,
-  Forecast,
-  InspectedProxy,
-  Inspection,
-  MonitorDraft,
-  Preset,
-  PresetAdvice,
-  PresetParameter,
-  PresetValues,
-  Refresh,
-  Upkeep,
-} from "./contract/preset.ts"
-export { excerpt } from "./secrets/excerpt.ts"
-export { fieldProblems, resolveField, type ResolvedField } from "./secrets/field.ts"
-export type { NetworkPurpose, RecognisedNode } from "./contract/recognised-node.ts"
-export { secretsOf, type Sent } from "./secrets/sent.ts"
-export { isBrokenReference, isSecretReference, SecretReference, Secrets, SecretUnavailable } from "./secrets.ts"
+export { Problem } from "../model/problem.ts"
+
+// Sinks.
 export {
   type AnyPlugin,
   type AwaitableDelivery,
   type Delivery,
   type DeliveryItem,
   MAX_RECEIPT_BYTES,
+  /** @deprecated Use `AnyPlugin`, which also covers extensions. */
   type Plugin,
   type Receipts,
   ServerCount,
   type Sink,
   type SinkCheck,
-  SinkPlugin,
   type Waiting,
   type WrittenSink,
 } from "./contract/sink.ts"
+export type { Alert, Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
+export { type Labels, type Message, type MessageField, type MessageLink, Severity } from "../model/message.ts"
+export { compileTemplate, type Template } from "./template.ts"
+export { presentTraceparent } from "./tracing.ts"
+
+// Sources.
 export {
   type Anchor,
   type AwaitableRun,
@@ -95,7 +63,6 @@ export {
   type SourceEvent,
   type SourceHead,
   type SourceOutcome,
-  SourcePlugin,
   type SourcePoll,
   type SourceRecord,
   type SourceRun,
@@ -103,25 +70,76 @@ export {
   UsePeer,
   type WrittenSource,
 } from "./contract/source.ts"
+export { compareCursors, Cursor, endOf, isAfter, MAX_SECONDARY, nextOf, startOf } from "../model/cursor.ts"
+export {
+  type AddressFormat,
+  type EventShape,
+  type FieldHints,
+  type Fields,
+  type FieldType,
+  type FieldValue,
+  type Json,
+  type JsonObject,
+  type RecordType,
+  type ScalarKind,
+  DEPARTED,
+  FORM,
+  SHOWN,
+  UNREAD,
+} from "../model/fields.ts"
+
+// Secrets and connections.
+export { excerpt } from "./secrets/excerpt.ts"
+export { fieldProblems, resolveField, type ResolvedField } from "./secrets/field.ts"
+export { secretsOf, type Sent } from "./secrets/sent.ts"
+export { isBrokenReference, isSecretReference, SecretReference, Secrets, SecretUnavailable } from "./secrets.ts"
+export {
+  Egress,
+  HttpFailure,
+  type EgressPolicy,
+  type HttpRequest,
+  type HttpResponse,
+  type OpenSocket,
+  type SocketRequest,
+  type TcpRequest,
+} from "./egress.ts"
+export { headersSchema, isHeaderValue, retryAfterMs } from "./egress/headers.ts"
+export { parseHttpUrl } from "./egress/http.ts"
+
+// Test a plugin.
+export { type ConformanceCheck, type ConformanceEnvironment, ConformanceFailure } from "./conformance/check.ts"
+export type { Growth } from "./conformance/chain.ts"
+export { type SinkConformance, sinkConformance } from "./conformance/sink.ts"
+export { type SourceConformance, sourceConformance } from "./conformance/source.ts"
+
+// Optional features of a source.
+export type { Answers, StoredAnswer } from "./contract/answers.ts"
+export {
+  ExtensionFailed,
+  ExtensionPlugin,
+  extensionsOf,
+  type ExtensionTools,
+  type ExtensionUse,
+  type FindExtension,
+  type SecretReferences,
+} from "./contract/extension.ts"
+export type {
+  Clue,
+  Forecast,
+  InspectedProxy,
+  Inspection,
+  MonitorDraft,
+  Preset,
+  PresetAdvice,
+  PresetParameter,
+  PresetValues,
+  Refresh,
+  Upkeep,
+} from "./contract/preset.ts"
+export type { NetworkPurpose, RecognisedNode } from "./contract/recognised-node.ts"
 export type { Located, Malformed, Subject } from "./contract/locate.ts"
 export type { Asset, DecodedCall, Movement, TransactionContext, TransactionFacts } from "./contract/transaction.ts"
-export type { HookResult, HookValue } from "./contract/hook.ts"
-export { type PluginTools, pluginTools } from "./contract/tools.ts"
-export { effectOf } from "./guard/call.ts"
-export { hookSignal, runEffect } from "./guard/hook-call.ts"
-export { immediate } from "./guard/shape.ts"
 export type { TestDefaults, TestEvent, TestEvents } from "./contract/test-events.ts"
-export { compileTemplate, type Template } from "./template.ts"
-export { inSpan, presentTraceparent, within } from "./tracing.ts"
-export { makeTrouble, type SetTrouble, type TroubleCause } from "./trouble.ts"
-export {
-  type MonitorOf,
-  type MonitorOptions,
-  type MonitorTyping,
-  type PayloadOf,
-  type TypedMonitor,
-  typedMonitor,
-} from "./typed-monitor.ts"
 export type {
   WordedAmount,
   WordedEvent,
@@ -130,55 +148,45 @@ export type {
   Wording,
   WordingContext,
 } from "./contract/wording.ts"
-
-export { backoff, backoffSchedule } from "../base/backoff.ts"
-export { errorText } from "../base/error-text.ts"
-export { counted, formatAmount, formatCount, formatDuration, formatTime, shortHex } from "../base/format.ts"
-export { defang as harmless, oneLine } from "../base/defang.ts"
-export { oncePerObject, SharedValues } from "../base/shared-values.ts"
-export { firstFew, inWords, shortened } from "../base/text.ts"
-export {
-  compareCursors,
-  Cursor,
-  endOf,
-  formatCursor,
-  isAfter,
-  MAX_SECONDARY,
-  minCursor,
-  nextOf,
-  startOf,
-} from "../model/cursor.ts"
-export { durationMs } from "../model/duration.ts"
-export type {
-  AddressFormat,
-  EventShape,
-  FieldHints,
-  Fields,
-  FieldType,
-  FieldValue,
-  Json,
-  JsonObject,
-  RecordType,
-  ScalarKind,
-} from "../model/fields.ts"
-export { DEPARTED, FORM, SHOWN, UNREAD, unreadOf } from "../model/fields.ts"
+export { isListReference, ListReference, type ListUse, type ListView, type ListViews } from "./contract/lists.ts"
+export { addressListFormat } from "../model/address-list.ts"
+export type { BlockTime } from "../model/block-time.ts"
 export type { Absence, Variant, Variants } from "../model/event-schema.ts"
 export type { Exactly, Input } from "../model/input.ts"
-export { jsonSize } from "../model/json-size.ts"
-export { addressListFormat } from "../model/address-list.ts"
 export {
-  type Labels,
-  type Message,
-  type MessageField,
-  type MessageLink,
-  messageVariable,
-  Severity,
-} from "../model/message.ts"
+  type MonitorOf,
+  type MonitorOptions,
+  type MonitorTyping,
+  type PayloadOf,
+  type TypedMonitor,
+  typedMonitor,
+} from "./typed-monitor.ts"
+export { callExtension, type ExtensionLimits, type ExtensionResult } from "./guard/extension.ts"
+export { formatAmount, shortHex } from "../base/format.ts"
+export { defang as harmless } from "../base/defang.ts"
+
+// Exported only because the built-in plugins may import nothing else of core. Each declaration is tagged as internal.
+export { noAnswers } from "./contract/answers.ts"
+export { backgroundJob, type JobWaits } from "./background-job.ts"
+export { decodeConfig } from "./config/decode-config.ts"
+export { effectOf } from "./guard/call.ts"
+export { immediate } from "./guard/shape.ts"
+export { inSpan, within } from "./tracing.ts"
+export { makeTrouble, type SetTrouble, type TroubleCause } from "./trouble.ts"
+export { backoff, backoffSchedule } from "../base/backoff.ts"
+export { errorText } from "../base/error-text.ts"
+export { counted, formatCount, formatDuration, formatTime } from "../base/format.ts"
+export { oneLine } from "../base/defang.ts"
+export { oncePerObject, SharedValues } from "../base/shared-values.ts"
+export { firstFew, inWords, shortened } from "../base/text.ts"
+export { formatCursor, minCursor } from "../model/cursor.ts"
+export { durationMs } from "../model/duration.ts"
+export { unreadOf } from "../model/fields.ts"
+export { jsonSize } from "../model/json-size.ts"
+export { messageVariable } from "../model/message.ts"
 export { isTextTooDeep, isTooDeep, tooDeep } from "../model/nesting.ts"
-export { firstProblems, MAX_PROBLEMS, Problem, under } from "../model/problem.ts"
+export { firstProblems, MAX_PROBLEMS, under } from "../model/problem.ts"
 export { tooLarge } from "../model/resource.ts"
 export { sharedJson } from "../model/shared-json.ts"
 export { digestBody, encodePayload } from "../model/sink-event.ts"
-export type { Alert, Match, ResetEvent, SinkEvent } from "../model/sink-event.ts"
-export { type BlockTime, firstBlockAfter } from "../model/block-time.ts"
-export { isListReference, ListReference, type ListUse, type ListView, type ListViews } from "./contract/lists.ts"
+export { firstBlockAfter } from "../model/block-time.ts"

@@ -28,6 +28,8 @@ const spanOptions = ({ parents, kind, attributes }: SpanOptions): Tracer.SpanOpt
 /**
  * Runs an effect in a new span. If tracing is off, `options` is not called and `run` receives null. A source's spans
  * and metrics are labelled with its network, and a batch that it emits inside a span is processed in that trace.
+ *
+ * @internal
  */
 export const inSpan = <A, E, R>(
   name: string,
@@ -42,7 +44,7 @@ export const inSpan = <A, E, R>(
       : run(null),
   ) as Effect.Effect<A, E, R>
 
-/** Runs an effect under a span that started elsewhere and may have ended. Null changes nothing. */
+/** @internal Runs an effect under a span that started elsewhere and may have ended. Null changes nothing. */
 export const within = <A, E, R>(span: Tracer.AnySpan | null, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   span === null ? effect : (Effect.provideService(effect, Tracer.ParentSpan, span) as Effect.Effect<A, E, R>)
 

@@ -6,6 +6,8 @@ export type { TroubleCause }
 /**
  * Reports what is wrong with one node, sink or other part, or null if nothing is. Repeating a cause costs nothing.
  * `detail` is shown to operators, so it must hold no secret.
+ *
+ * @internal
  */
 export type SetTrouble = (cause: TroubleCause | null, detail?: string) => void
 
@@ -33,7 +35,7 @@ export const currentTroubles: Effect.Effect<ReadonlyArray<Trouble>> = Effect.map
   ...troublesIn(context),
 ])
 
-/** Exposes a part's trouble as a series that exists only while the trouble lasts and the scope is open. */
+/** @internal Exposes a part's trouble as a series that exists only while the trouble lasts and the scope is open. */
 export const makeTrouble = Effect.fnUntraced(function* (
   labels: Readonly<Record<string, string>> = {},
 ): Effect.fn.Return<SetTrouble, never, Scope.Scope> {

@@ -74,7 +74,7 @@ export class Blockwatcher extends Context.Service<
     readonly health: Effect.Effect<Health>
     /** What is wrong with nodes, sinks, the database and other parts now. `faults` adds the remedies. */
     readonly troubles: Effect.Effect<ReadonlyArray<Trouble>>
-    /** What `faults` is made from. Its shape may change between releases. */
+    /** @internal What `faults` is made from. Its shape may change between releases. */
     readonly conditions: Effect.Effect<AllConditions>
   }
 >()("blockwatcher/Blockwatcher") {

@@ -52,6 +52,7 @@ export type * from "./operations/rereads.ts"
 export type * from "./operations/rollback.ts"
 export type { SinkNote } from "./operations/sink-activity.ts"
 
+/** @internal Tag each new member too, because an editor does not show this tag on members. */
 export interface StorageOperations
   extends
     NetworkOperations,
@@ -98,5 +99,7 @@ export interface StorageOperations
 /**
  * All durable state. A write is on disk when its call succeeds. Frequent writes are committed in groups, but a faulty
  * write does not fail the others in its group.
+ *
+ * A program needs it only as a type, as in `Layer<Storage>`. Its members are internal: read and write through the services.
  */
 export class Storage extends Context.Service<Storage, StorageOperations>()("blockwatcher/Storage") {}

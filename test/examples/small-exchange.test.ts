@@ -21,7 +21,12 @@ const topics = [toEventSelector("Transfer(address,address,uint256)"), pad(ACCOUN
 /** More than a 64-bit column holds. */
 const UNIT = 10n ** 30n + 1n
 
-const FOLDERS = { today: join(import.meta.dirname, "../../examples"), b9a265b: recorded("b9a265b", "examples") }
+/** c8cbbf5 has the same programs as b9a265b. */
+const FOLDERS = {
+  today: join(import.meta.dirname, "../../examples"),
+  b9a265b: recorded("b9a265b", "examples"),
+  c7e196f: recorded("c7e196f", "examples"),
+}
 
 const programs = {
   "small-exchange": Effect.fnUntraced(function* (path: string) {
@@ -58,7 +63,7 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
     assert.strictEqual(/effect/i.test(source), name === "small-exchange")
   })
 
-  it.live.each(["today", "b9a265b"] as const)(
+  it.live.each(["today", "b9a265b", "c7e196f"] as const)(
     "credits deposits, reverts an orphaned one, pays withdrawals once and refunds a refused one (%s)",
     (version) =>
       Effect.gen(function* () {

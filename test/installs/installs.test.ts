@@ -3,8 +3,10 @@ import { rm } from "node:fs/promises"
 import { delimiter, join } from "node:path"
 import { it } from "@effect/vitest"
 import { Effect } from "effect"
+import { API } from "typescript/unstable/async"
 import { type Address, pad, toEventSelector, toHex } from "viem"
 import { assert, beforeAll, describe, vi } from "vitest"
+import { RELEASES } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
 import { assertServesConsole } from "../support/console-files.ts"
@@ -15,6 +17,7 @@ import { PATH, Project, root } from "./project.ts"
 
 const COMMAND = "node_modules/.bin/blockwatcher"
 const AMOUNT = 312_345_678_901
+const TSC = join(root, "node_modules/.bin/tsc")
 const GRAPHQL_URL = /http:\S+\/graphql/
 
 const tarball = new Project("tarball")
@@ -42,6 +45,22 @@ const PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, 
 /** Makes documented code use a free port and the local chain, without waiting for confirmations. */
 const forTestChain = (code: string) =>
   code.replaceAll(/(?<=\b(port|confirmations)"?: )\d+/g, "0").replace(/(?<=chain_id"?: )1,/, "31337,")
+
+/** As a user might write it. */
+const tsconfigOf = (include: ReadonlyArray<string>, moduleResolution = "nodenext") => {
+  const compilerOptions = {
+    module: moduleResolution === "bundler" ? "preserve" : "nodenext",
+    moduleResolution,
+    target: "esnext",
+    strict: true,
+    noEmit: true,
+    skipLibCheck: true,
+    allowImportingTsExtensions: true,
+    types: ["node"],
+    typeRoots: [join(root, "node_modules/@types")],
+  }
+  return JSON.stringify({ compilerOptions, include })
+}
 
 let repository: Project
 let anvil: Anvil
@@ -152,6 +171,41 @@ describe("the package", () => {
   })
 })
 
+describe("the package's declarations", () => {
+  afterInstalling(tarball)
+
+  it("compile the examples of every release, and have every name that it exported", async () => {
+    for (const release of RELEASES)
+      for (const folder of ["examples", "exports"])
+        tarball.copy(`test/released/recorded/${release}/${folder}`, `released/${release}/${folder}`)
+    tarball.write("released.json", tsconfigOf(["released"]))
+    assert.strictEqual(await tarball.run([TSC, "-p", "released.json"]), "")
+  })
+
+  it("show an editor what is deprecated, and the manual and the examples use none of it", async ({
+    onTestFinished,
+  }) => {
+    tarball.write(
+      "editor/old.ts",
+      `import { type HostSink, Permanent, SinkPlugin as Repeated } from "blockwatcher"
+      import { SinkPlugin, Transient } from "blockwatcher/plugin"
+      export const used: [HostSink?, ...Array<unknown>] = [undefined, Permanent, Repeated, SinkPlugin, Transient]`,
+    )
+    tarball.copy("examples", "editor/examples")
+    tarball.write("editor.json", tsconfigOf(["*.ts", "editor"]))
+    const api = new API({ cwd: tarball.folder })
+    onTestFinished(() => api.close())
+    const { program } = (await api.updateSnapshot({ openProject: tarball.path("editor.json") })).getProjects()[0]!
+    const struck = new Set<string>()
+    for (const file of globSync(["*.ts", "editor/**/*.ts"], { cwd: tarball.folder })) {
+      const code = readFileSync(tarball.path(file), "utf8")
+      for (const { reportsDeprecated, pos, end } of await program.getSuggestionDiagnostics(tarball.path(file)))
+        if (reportsDeprecated) struck.add(`${file}: ${/\w+$/.exec(code.slice(pos, end))}`)
+    }
+    assert.sameMembers([...struck], ["editor/old.ts: HostSink", "editor/old.ts: Repeated"])
+  })
+})
+
 describe("the manual's first monitor", () => {
   afterInstalling(tarball)
 
@@ -251,22 +305,8 @@ describe.each(WAYS.filter(([, project]) => project === tarball || !IS_TARBALL_ON
     it.concurrent.for(["nodenext", "bundler"])(
       "type-checks the examples and the docs under %s",
       async (moduleResolution) => {
-        const compilerOptions = {
-          module: moduleResolution === "bundler" ? "preserve" : "nodenext",
-          moduleResolution,
-          target: "esnext",
-          strict: true,
-          noEmit: true,
-          skipLibCheck: true,
-          allowImportingTsExtensions: true,
-          types: ["node"],
-          typeRoots: [join(root, "node_modules/@types")],
-        }
-        project.write(`${moduleResolution}.json`, JSON.stringify({ compilerOptions, include: ["*.ts"] }))
-        assert.strictEqual(
-          await project.run([join(root, "node_modules/.bin/tsc"), "-p", `${moduleResolution}.json`]),
-          "",
-        )
+        project.write(`${moduleResolution}.json`, tsconfigOf(["*.ts"], moduleResolution))
+        assert.strictEqual(await project.run([TSC, "-p", `${moduleResolution}.json`]), "")
       },
     )
 

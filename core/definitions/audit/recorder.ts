@@ -16,9 +16,13 @@ export interface Call {
 }
 
 export interface Recorder {
-  /** Carries out a call, and records it with its outcome. The work does not start if its row cannot be written. */
+  /**
+   * Carries out a call, and records it with its outcome. The work does not start if its row cannot be written.
+   *
+   * @internal
+   */
   readonly record: <A, E, R>(call: Call, work: Effect.Effect<A, E, R>) => Effect.Effect<A, E | StorageError, R>
-  /** Records a call that was refused before any work. */
+  /** @internal Records a call that was refused before any work. */
   readonly recordRefusal: (call: Call, error: unknown) => Effect.Effect<void>
 }
 

@@ -10,6 +10,8 @@ import { SecretReference } from "../secrets.ts"
 /**
  * Decodes user-written JSON: a plugin's config or selector, or a resource definition. Refuses unknown keys and reports
  * its first 20 problems and a count of the rest, in plain words. Values at `sensitive` paths never appear in a message.
+ *
+ * @internal
  */
 export const decodeConfig = <A>(
   schema: Schema.Codec<A, any>,

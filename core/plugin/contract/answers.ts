@@ -22,7 +22,7 @@ export interface Answers {
   readonly put: (answers: ReadonlyArray<StoredAnswer>) => Effect.Effect<void>
 }
 
-/** Has no answers and stores none. */
+/** @internal Has no answers and stores none. */
 export const noAnswers: Answers = {
   get: () => Effect.succeed([]),
   before: () => Effect.succeed([]),

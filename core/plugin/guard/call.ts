@@ -35,6 +35,7 @@ const resultOf = (hook: string, result: any, call: HookCall): Effect.Effect<any,
  * a `return`.
  *
  * @param hook names the function in errors
+ * @internal
  */
 export const effectOf = (hook: string, body: () => unknown, options?: CallOptions): Effect.Effect<any, unknown> =>
   Effect.withFiber((fiber) => {

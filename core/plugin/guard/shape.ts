@@ -123,7 +123,7 @@ export const checked = <A>(subject: string, expected: Shape, value: A): A => {
   throw new WrongResult(`${part} must be ${mismatch.expected}, but is ${kindOf(mismatch.found)}; correct the plugin`)
 }
 
-/** Checks the result of a function that cannot be `async`. */
+/** @internal Checks the result of a function that cannot be `async`. */
 export const immediate = <A>(hook: string, result: A): A => {
   if (typeof result !== "object" || !(Effect.isEffect(result) || isThenable(result))) return result
   ignoreRejection(result)

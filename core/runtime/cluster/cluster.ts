@@ -35,9 +35,11 @@ export interface ClusterOperations {
   /**
    * Sends JSON to the target's handler of `topic`, once, and returns its JSON answer. The target may be this server.
    * Waits for as long as the connection is alive. An interruption also interrupts the handler.
+   *
+   * @internal
    */
   readonly request: (target: Target, topic: string, body: unknown) => Effect.Effect<unknown, Unreachable>
-  /** Answers the requests of a topic until the scope closes. */
+  /** @internal Answers the requests of a topic until the scope closes. */
   readonly handle: (
     topic: string,
     handler: (body: unknown) => Effect.Effect<unknown>,

@@ -58,9 +58,13 @@ export interface Coverage {
 }
 
 export interface ContractQueries {
-  /** The addresses that watches and selectors name. No node is asked. */
+  /** @internal The addresses that watches and selectors name. No node is asked. */
   readonly contracts: (search: ContractSearch) => Effect.Effect<ContractPage, NotFound | InvalidPosition | StorageError>
-  /** Compares a recent inspection of an address with the monitors as they are now. Null if its source has no presets. */
+  /**
+   * Compares a recent inspection of an address with the monitors as they are now. Null if its source has no presets.
+   *
+   * @internal
+   */
   readonly coverage: (
     network: string,
     address: string,

@@ -24,7 +24,7 @@ export interface AcknowledgementOperations {
   readonly attentionOf: (pks: ReadonlyArray<number>) => Read<ReadonlyArray<Attention>>
   /** For all stored lives of each match, the newest first. */
   readonly attentionOfLives: (matches: ReadonlyArray<MatchReference>) => Read<ReadonlyArray<ReadonlyArray<Attention>>>
-  /** For the stored matches of a primary that have this `alert.incident`. */
+  /** @internal For the stored matches of a primary that have this `alert.incident`. */
   readonly attentionOfIncident: (network: string, primary: number, key: string) => Read<ReadonlyArray<Attention>>
   /** Changes only the rows without an acknowledgement, and returns their number. Any server may call it. */
   readonly acknowledge: (network: string, pks: ReadonlyArray<number>, acknowledgement: Acknowledgement) => Read<number>

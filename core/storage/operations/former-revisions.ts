@@ -16,11 +16,11 @@ import { all, type Database, type Queries, type Read, run } from "../queries.ts"
 import { anyOf, FENCE, hasText, indexedBy, sql } from "../sql.ts"
 
 export interface FormerRevisionOperations {
-  /** Those of each monitor are in order. */
+  /** @internal Those of each monitor are in order. */
   readonly formerRevisions: () => Read<ReadonlyArray<FormerRevision>>
-  /** The monitors of a network that have a text in a former definition, in any case. */
+  /** @internal The monitors of a network that have a text in a former definition, in any case. */
   readonly formerMonitorsWith: (network: string, text: string) => Read<ReadonlyArray<string>>
-  /** Null if it is pruned, or is no valid definition. */
+  /** @internal Null if it is pruned, or is no valid definition. */
   readonly formerDefinition: (revision: FormerRevision) => Read<MonitorDefinition | null>
 }
 

@@ -37,7 +37,11 @@ export interface MatchCountOperations {
     monitors: ReadonlyArray<string>,
     steps: Steps,
   ) => Read<ReadonlyMap<string, ReadonlyArray<number>>>
-  /** What to add to the count of a severity, for the matches that do not have the one that their monitor has now. */
+  /**
+   * What to add to the count of a severity, for the matches that do not have the one that their monitor has now.
+   *
+   * @internal
+   */
   readonly countCorrections: (
     of: { readonly network?: string | undefined; readonly monitor?: string | undefined },
     severity: Severity,

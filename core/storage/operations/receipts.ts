@@ -41,7 +41,11 @@ export interface ReceiptOperations {
     sink: string,
     page: { readonly after: string; readonly limit: number },
   ) => Read<ReadonlyArray<Receipt & { readonly monitor: string }>>
-  /** Deletes the receipt of a gate's `incident`, which is no longer open at these receivers. It needs no owner. */
+  /**
+   * Deletes the receipt of a gate's `incident`, which is no longer open at these receivers. It needs no owner.
+   *
+   * @internal
+   */
   readonly forgetIncident: (network: string, sink: string, key: string, receivers: ReadonlyArray<string>) => Read<void>
   /** A page of the receipts that last beyond `now`, ordered by key. */
   readonly lastingReceipts: (

@@ -8,7 +8,7 @@ export const TOO_DEEP = Symbol("too deep")
 
 const LONG_BODY = 64 * 1024
 
-/** Like `JSON.parse`, but returns undefined for what is not JSON, and `TOO_DEEP`. */
+/** @internal Like `JSON.parse`, but returns undefined for what is not JSON, and `TOO_DEEP`. */
 export const parseJson = (text: string): unknown => {
   if (isTextTooDeep(text, MAX_ANSWER_NESTING)) return TOO_DEEP
   try {
