@@ -26,6 +26,8 @@ export class NetworkStatus {
   /** Whether the source's current run has reported a head or a batch. */
   reading = false
   source: string | null = null
+  /** That the head stands still, as the source's polls show. */
+  standstill: string | null = null
   storage: string | null = null
   /** The database operations that have failed and are being retried. */
   readonly failingOperations = new Set<object>()
@@ -60,11 +62,12 @@ export class NetworkStatus {
     const longWaits = [...this.waits].flatMap(([sink, { since, reason }]) =>
       now - since() < LONG_MS ? [] : [[sink, reason(now) + stale] as const],
     )
+    const errors = [this.source, this.standstill].filter((text) => text !== null)
     return [
       ...because("storage_error", this.storage),
       ...[...this.sinks, ...longWaits].map(([sink, detail]): Condition => ({ code: "network_held", sink, detail })),
       ...Array.from(this.refusedResets, ([sink, detail]): Condition => ({ code: "reset_refused", sink, detail })),
-      ...because("network_error", this.source),
+      ...because("network_error", errors.length === 0 ? null : errors.join("; ")),
     ]
   }
 }

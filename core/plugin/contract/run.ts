@@ -113,6 +113,8 @@ export interface SourceRun<Selector> {
    * Without it, lag is inferred from heads and batches, which can take an hour, so emit batches also without events.
    */
   readonly polled?: (poll: SourcePoll) => Effect.Effect<void>
+  /** @internal When a poll must find out whether the chain has halted, or Infinity. The usual wait can be too long for that. */
+  readonly pollDueAt?: () => number
   /** Reports why the source is not advancing (shown as the network's `error`), or null once it recovers. */
   readonly trouble: (reason: string | null) => Effect.Effect<void>
   /** Reports a normal wait, such as for confirmations (shown as the network's `waitingFor`), or null when there is none. */
@@ -153,4 +155,30 @@ export interface SourcePoll extends SourceHead {
    * enables the fault `finality_stalled`.
    */
   readonly finality?: { readonly time: number; readonly usualMs?: number | undefined } | undefined
+  /** @internal The chain has halted if its head stands still for this long. It enables the fault `chain_silent`. */
+  readonly standstillMs?: number | undefined
+  /** @internal Set it if that holds only for regular blocks, and the chain may have others. */
+  readonly rhythm?: Rhythm | undefined
+}
+
+/** @internal How a chain makes its blocks. The effects ask the polled node, and are run only while the head stands still. */
+export interface Rhythm {
+  /** The label of the polled node. */
+  readonly node: string
+  /** The block time that the polls have measured. */
+  readonly blockMs: number | null
+  /** Whether the chain is known to make blocks without transactions, or never to lack any. */
+  readonly isNeverIdle: boolean
+  /** Whether the node says that it mines only for transactions. */
+  readonly isOnDemand: Effect.Effect<boolean>
+  /** Null if the blocks cannot be read now. */
+  readonly past: Effect.Effect<PastBlocks | null>
+}
+
+/** @internal What the blocks before a head show. */
+export interface PastBlocks {
+  /** The block time, if they came so regularly that `standstillMs` without one means a halt. */
+  readonly regularMs: number | null
+  /** Otherwise, the longest pause that is normal. Infinity if the chain may make blocks only on demand. */
+  readonly pauseMs: number
 }

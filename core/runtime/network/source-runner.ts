@@ -31,6 +31,7 @@ import type { ConfiguredStart, Resume, Source, SourceRecord, SourceRun } from ".
 import { withinNone } from "../../plugin/tracing.ts"
 import { type StartChange, Storage } from "../../storage/storage.ts"
 import { SourceReports } from "./lag/reports.ts"
+import { watchStandstill } from "./lag/standstill.ts"
 import { isDueRecord, noteDue, readDue, startWhenDue } from "./late-start.ts"
 import { withLists } from "./lists/follow.ts"
 import type { Mailbox } from "./mailbox.ts"
@@ -263,6 +264,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   if (isResetDue) yield* sendResets(resume.cursor)
   const running = yield* publish(pipeline, source)
   const { reports } = running
+  const standstill = yield* watchStandstill(source, (error) => (status.standstill = error))
   /** The first head or batch clears the previous run's error. After that, the source reports its own errors. */
   const showsReading = Effect.sync(() => {
     if (!status.reading) status.source = null
@@ -293,7 +295,9 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
           status.headAt = now
         }),
       ),
-    polled: (poll) => withTime((now) => reports.onPoll(poll, now)),
+    polled: (poll) =>
+      withTime((now) => reports.onPoll(poll, now)).pipe(Effect.andThen(standstill.polled(poll, running.waitingFor))),
+    pollDueAt: standstill.dueAt,
     waiting: (reason) =>
       Effect.sync(() => {
         running.waitingFor = reason

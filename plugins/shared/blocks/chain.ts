@@ -24,6 +24,7 @@ export interface ReadBlock extends BlockTime {
 }
 
 export interface ChainHead extends Omit<SourcePoll, "intervalMs"> {
+  readonly standstillMs: number
   /** The hash of `latest`, if emitted blocks can be replaced. They are checked whenever it changes. */
   readonly hash?: string
   /** Why the head may be behind the chain's. The blocks up to it are still read. */
@@ -35,8 +36,6 @@ export interface ChainHead extends Omit<SourcePoll, "intervalMs"> {
 /** A chain that is read block by block. Primaries without a block, such as skipped slots, may lie between blocks. */
 export interface BlockChain<Selector> {
   readonly head: Effect.Effect<ChainHead, SourceError>
-  /** A head that does not move for this long is the network's error. */
-  readonly standstillMs: number
   /**
    * Reads consecutive blocks, beginning with the first at or after `from`: as many as suit one batch. The last may be
    * after `to`, if only that proves that the range has no more. Empty if no block at or after `from` is known yet.

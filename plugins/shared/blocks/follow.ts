@@ -1,16 +1,7 @@
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import { bisectEffect } from "../../../core/base/bisect.ts"
-import type {
-  Anchor,
-  Cursor,
-  InterestSet,
-  SetTrouble,
-  SourceError,
-  SourceOutcome,
-  SourceRefused,
-  SourceRun,
-} from "../../../core/plugin/index.ts"
-import { endOf, formatTime, makeTrouble, nextOf } from "../../../core/plugin/index.ts"
+import type { Anchor, Cursor, InterestSet, SourceError, SourceOutcome } from "../../../core/plugin/index.ts"
+import { endOf, nextOf, type SourceRefused, type SourceRun } from "../../../core/plugin/index.ts"
 import { isUsable, type Nodes, orUnavailable, pollNodes, type Step } from "../json-rpc/index.ts"
 import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks, failureOf, lateBatchOf } from "./chain.ts"
 
@@ -20,28 +11,18 @@ class Follower<Selector> {
   readonly #nodes: FollowedNodes
   readonly #chain: BlockChain<Selector>
   readonly #run: SourceRun<Selector>
-  readonly #setTrouble: SetTrouble
   readonly #intervalMs: number
   #cursor: Cursor
   /** The emitted blocks that can still be rolled back, oldest first. */
   #anchors: ReadonlyArray<Anchor>
   /** The hash of the head with which the anchors were last compared. */
   #checkedHead: string | undefined
-  /** The head, and the time at which it was first seen. */
-  #newest = { latest: -1, since: 0 }
   /** Why the last poll that succeeded does not show the whole chain. */
   trouble: string | null = null
 
-  constructor(
-    nodes: FollowedNodes,
-    chain: BlockChain<Selector>,
-    run: SourceRun<Selector>,
-    intervalMs: number,
-    setTrouble: SetTrouble,
-  ) {
+  constructor(nodes: FollowedNodes, chain: BlockChain<Selector>, run: SourceRun<Selector>, intervalMs: number) {
     this.#nodes = nodes
     this.#intervalMs = intervalMs
-    this.#setTrouble = setTrouble
     this.#chain = chain
     this.#run = run
     this.#cursor = run.resume.cursor
@@ -59,8 +40,7 @@ class Follower<Selector> {
       this.#checkedHead = head.hash
     }
     const next = nextOf(this.#cursor)
-    const standstill = this.#standstill(head, yield* Clock.currentTimeMillis)
-    this.trouble = head.trouble ?? (head.latest < next - 1 ? yield* this.#lowerHead(head, next) : standstill)
+    this.trouble = head.trouble ?? (head.latest < next - 1 ? yield* this.#lowerHead(head, next) : null)
     yield* this.#run.waiting?.(unconfirmed(head, next)) ?? Effect.void
     const interests = yield* this.#run.interests
     const last = this.#anchors.at(-1)
@@ -107,15 +87,6 @@ class Follower<Selector> {
     return orUnavailable(Effect.forEach(used, confirmChain, { discard: true }))
   }
 
-  #standstill({ latest }: ChainHead, now: number): string | null {
-    if (latest !== this.#newest.latest) this.#newest = { latest, since: now }
-    const { since } = this.#newest
-    const isSilent = now - since >= this.#chain.standstillMs
-    this.#setTrouble(isSilent ? "chain_silent" : null)
-    if (!isSilent) return null
-    return `no node has had a block after ${latest} since ${formatTime(since)}; check that the nodes have peers, or add one to urls`
-  }
-
   /** An emitted block must be replaced or outvoted. A lower head alone is no reorganisation. */
   readonly #findFork = Effect.fnUntraced(function* (this: Follower<Selector>, head: ChainHead) {
     if (this.#chain.isOrphaned === undefined) return null
@@ -160,7 +131,7 @@ export const followBlocks = <Selector>(
   pollIntervalMs: number,
   run: SourceRun<Selector>,
 ): Effect.Effect<SourceOutcome, SourceRefused> =>
-  Effect.flatMap(makeTrouble(), (setTrouble) => {
-    const follower = new Follower(nodes, chain, run, pollIntervalMs, setTrouble)
+  Effect.suspend(() => {
+    const follower = new Follower(nodes, chain, run, pollIntervalMs)
     return pollNodes(nodes, run, pollIntervalMs, Effect.mapError(follower.step, failureOf), () => follower.trouble)
-  }).pipe(Effect.scoped)
+  })

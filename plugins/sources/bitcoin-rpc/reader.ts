@@ -1,6 +1,6 @@
 import { Effect, Result, Schema } from "effect"
 import type { Anchor, BlockTime, InterestSet, SourceError } from "../../../core/plugin/index.ts"
-import type { BlockChain, ChainHead, ReadBlock } from "../../shared/blocks/chain.ts"
+import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
 import { askOthers } from "../../shared/blocks/heads.ts"
 import {
   isUsable,
@@ -74,7 +74,6 @@ export class ChainReader implements BlockChain<Selector> {
   readonly nodes: Nodes
   readonly chain: Chain
   readonly tips: Tips
-  readonly standstillMs: number
   readonly #confirmations: number
   readonly #matchers = new WeakMap<InterestSet<Selector>, Matcher>()
   #batchBlocks = CONCURRENCY
@@ -86,7 +85,6 @@ export class ChainReader implements BlockChain<Selector> {
     this.chain = chain
     this.tips = new Tips(nodes, chain)
     this.#confirmations = confirmations
-    this.standstillMs = standstillMs(chain)
   }
 
   readonly head = Effect.gen({ self: this }, function* () {
@@ -95,10 +93,11 @@ export class ChainReader implements BlockChain<Selector> {
     const confirmed = Math.max(-1, tip.blocks - this.#confirmations)
     const time = tip.mediantime === undefined ? null : tip.mediantime * 1000
     // A block's time is the median of the last eleven, so it is old from the start.
-    const clock = this.chain.network === "main" ? { maxAgeMs: 2 * this.standstillMs } : undefined
-    const head: ChainHead = { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble, time, clock }
+    const clock = this.chain.network === "main" ? { maxAgeMs: 2 * standstillMs(this.chain) } : undefined
+    const head = { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble, time, clock }
     // A node that is syncing knows of blocks that it does not have yet.
-    return { ...head, orphanedFrom: tip.orphanedFrom, mined: Math.max(tip.blocks, tip.headers ?? 0) }
+    const mined = Math.max(tip.blocks, tip.headers ?? 0)
+    return { ...head, standstillMs: standstillMs(this.chain), orphanedFrom: tip.orphanedFrom, mined }
   })
 
   readonly noteEmitted = (newest: Anchor | undefined): void => {

@@ -97,11 +97,12 @@ export const resolveEndpoints = Effect.fnUntraced(function* (
   return { nodes, socket: sockets[0] ?? null }
 })
 
-/** The default chain ids of anvil, Hardhat, Ganache and `geth --dev`. */
+/** The default chain ids of anvil, Hardhat, Ganache and `geth --dev`. Public services know nothing of them, and should learn nothing. */
 export const LOCAL_CHAINS: ReadonlySet<number> = new Set([1337, 31_337])
 
-/** These mine on demand, also as a fork that has a public chain's id. */
-export const LOCAL_CLIENTS = /^(anvil|hardhat|ganache)/i
+/** Whether a chain is one for development. These clients can also run a fork that has a public chain's id. */
+export const isLocalChain = (chainId: number, client: unknown): boolean =>
+  LOCAL_CHAINS.has(chainId) || (typeof client === "string" && /^(anvil|hardhat|ganache)/i.test(client))
 
 /** Blocks this close to the head are read with their headers, which link them and reveal missing logs. */
 export const NEAR_BLOCKS = 64

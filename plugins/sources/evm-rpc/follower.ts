@@ -5,7 +5,7 @@
  *   verifying  the run has just begun                   first compares the stored hashes with the chain
  *   deep       the next block is far below the head     emits ranges that `RangesAhead` reads in parallel
  *   near       the next block is near it and confirmed  reads the new blocks, each with its header unless `trust_logs`
- *   waiting    every confirmed block is emitted         reports a stall, if there is one
+ *   waiting    every confirmed block is emitted         says what it waits for
  *   skipping   `head_first` gives up catching up        emits a gap up to the head, with a sample of its last block
  *
  * While the earlier children of a factory are unknown, a step also scans a piece of the past for them.
@@ -44,8 +44,8 @@ import type { LagWatch } from "./head/lag-watch.ts"
 import { HeadPoller, type Poll } from "./head/poller.ts"
 import { proveHead } from "./head/proven-head.ts"
 import { RecentHeaders } from "./head/recent-headers.ts"
-import { Standstill } from "./head/standstill.ts"
 import { strideOf } from "./head/stride.ts"
+import { Waiting } from "./head/waiting.ts"
 import { FactoryPast } from "./past/factory-past.ts"
 import type { BackgroundReads } from "./reading/background-reads.ts"
 import type { BatchDeferrals } from "./reading/batch-deferrals.ts"
@@ -109,7 +109,7 @@ export class Follower {
   readonly #firstSeen: FirstSeen
   readonly #watch: LagWatch
   readonly #forks: ForkDetector
-  readonly #standstill: Standstill
+  readonly #waiting: Waiting
   readonly #ahead: RangesAhead
   readonly #code: CodeCheck
   readonly #headFirst: HeadFirst
@@ -162,7 +162,7 @@ export class Follower {
       pause: this.#poller.pause,
       begin: run.resume.cursor,
     })
-    this.#standstill = new Standstill(config, run, this.#known)
+    this.#waiting = new Waiting(config, run, this.#known)
     this.#watch = watch
     this.#ahead = ahead
     this.#code = code
@@ -180,7 +180,7 @@ export class Follower {
 
   /** Waits until the next poll or vote is due. A new block waits for each raced fiber to end, so there are few. */
   get wait(): Effect.Effect<void> {
-    const poll = this.#poller.wait(this.#isCaughtUp, this.#watch.dueAt())
+    const poll = this.#poller.wait(this.#isCaughtUp, this.#run.pollDueAt?.() ?? Infinity)
     return this.#chain.nodes.list.length === 1 ? poll : Effect.raceFirst(poll, this.agreement.due)
   }
 
@@ -198,7 +198,7 @@ export class Follower {
     const prove = this.#prove(by, latest)
     this.agreement.polled(by, latest)
     yield* this.#reportHead(latest)
-    yield* this.#run.polled?.(this.#poller.factsOf(poll)) ?? Effect.void
+    yield* this.#run.polled?.(this.#poller.factsOf(poll, this.#watch.rhythmOf(by, latest))) ?? Effect.void
     if (yield* this.#watch.polled(by, latest, this.#announcements.isOverdue)) return advanced // poll another node
     if (this.#isSuspect(latest)) {
       const invalidated = yield* this.#forks.check
@@ -222,8 +222,9 @@ export class Follower {
       readsEarly: this.#firstSeen.wants(routing),
       hasCaughtUp: this.#isDeep && this.#ahead.isEmpty,
     })
+    const rest = Effect.sync(() => ({ ...idle, error: this.#confirmations.error }))
     const read: Reading<Step> =
-      deepEnd !== null ? this.#readDeep(deepEnd) : this.#next > to ? this.#waiting : this.#readNear(poll, to, prove)
+      deepEnd !== null ? this.#readDeep(deepEnd) : this.#next > to ? rest : this.#readNear(poll, to, prove)
     const blocks = { latest, next: this.#next, target, isPrompt }
     const taken = yield* this.#firstSeen.around(blocks, routing, read).pipe(
       Effect.tapError((failure) => (failure._tag === "RpcFailure" && failure.kind === "missing" ? prove : Effect.void)),
@@ -234,8 +235,8 @@ export class Follower {
     )
     if (taken._tag === "Idle") this.#headFirst.rest()
     this.#isCaughtUp = this.#next > target && this.#next <= latest.number + 1 && this.#past.isKnown
-    const standstill = yield* this.#standstill.check(by, latest, this.#next, target)
-    const step = taken._tag === "Idle" ? { ...taken, error: standstill ?? taken.error } : taken
+    const lowerHead = yield* this.#waiting.check(by, latest, this.#next, target)
+    const step = taken._tag === "Idle" ? { ...taken, error: lowerHead ?? taken.error } : taken
     return this.#past.isKnown || step._tag === "Invalidated" ? step : yield* this.#readPast(latest, step)
   })
 
@@ -268,10 +269,6 @@ export class Follower {
     if (step === null) return { _tag: hasRead ? "Advanced" : "Idle", error: this.#past.error } satisfies Step
     return hasRead && step._tag === "Idle" ? { ...step, _tag: "Advanced" as const } : step
   })
-
-  get #waiting(): Effect.Effect<Step> {
-    return Effect.map(this.#watch.error, (stall) => ({ _tag: "Idle", error: this.#confirmations.error ?? stall }))
-  }
 
   /** Stores a fact about the chain. Its cursor is the network's start, so that no reorganisation removes it. */
   #record(id: RecordId): Effect.Effect<void> {

@@ -10,7 +10,7 @@ import {
 } from "../../../core/plugin/index.ts"
 import { makeTransport } from "../../shared/json-rpc/index.ts"
 import { ANSWER_SECONDS, readNodeUrl, unusableNode } from "../../shared/json-rpc/recognise.ts"
-import { LOCAL_CHAINS, LOCAL_CLIENTS } from "./config.ts"
+import { isLocalChain, LOCAL_CHAINS } from "./config.ts"
 import { findLimits } from "./node-limits.ts"
 import { evmDialect } from "./rpc/client.ts"
 
@@ -140,7 +140,7 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
     },
     { concurrency: "unbounded" },
   )
-  const isLocal = LOCAL_CHAINS.has(chainId) || LOCAL_CLIENTS.test(client)
+  const isLocal = isLocalChain(chainId, client)
   const blockMs = Option.isSome(earlier)
     ? ((Number(head.timestamp) - Number(earlier.value.timestamp)) * 1000) / span
     : 0

@@ -169,7 +169,6 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
     const readerOf = oncePerObject((interests: Interests) => readerFor(new Routing(interests), keeps))
     return {
       head,
-      standstillMs: 60_000,
       blockAt: (primary, end) => blockAt(nodes, primary, end),
       read: (from, to, { interests }, last) =>
         Effect.suspend(() => read({ from, to, last }, readerOf(interests), interests)),

@@ -16,6 +16,9 @@ const attempt = <A, E>(ask: Effect.Effect<A, E>): Effect.Effect<A | null> =>
     Effect.catchCause((cause) => Effect.as(Effect.logDebug("could not ask the source for its lag", cause), null)),
   )
 
+export const askIsLocal = ({ isLocal }: Pick<Source<unknown>, "isLocal">): Effect.Effect<boolean | null> =>
+  attempt(isLocal ?? Effect.succeed(false))
+
 const timeOf = (source: Source<unknown>, primary: number): Effect.Effect<number | null> =>
   source.blockAt === undefined
     ? Effect.succeed(null)
@@ -50,8 +53,7 @@ export const lookUp = Effect.fnUntraced(function* (
     const time = reports.timeUpTo(checkpoint) === undefined ? yield* timeOf(source, checkpoint) : null
     if (time !== null) reports.onTime({ primary: checkpoint, time })
   }
-  if (finality.isSuspect || headAge.isSuspect)
-    reports.isLocal ??= yield* attempt(source.isLocal ?? Effect.succeed(false))
+  if (finality.isSuspect || headAge.isSuspect) reports.isLocal ??= yield* askIsLocal(source)
   const { poll } = reports
   if (finality.isSuspect && poll?.finality != null && reports.firstUnconfirmed?.primary !== poll.confirmed + 1) {
     const primary = poll.confirmed + 1

@@ -32,10 +32,9 @@ export const chainReader = ({ nodes, reads, select, confirmations, standstillMs 
     )
 
   const chain: BlockChain<Selector> = {
-    standstillMs,
     // A fork counts only once it is longer, so the number of the head can stand for its hash.
     head: orUnavailable(
-      Effect.map(latest, (head) => ({ latest: head, confirmed: head - confirmations, hash: `${head}` })),
+      Effect.map(latest, (head) => ({ latest: head, confirmed: head - confirmations, hash: `${head}`, standstillMs })),
     ),
     read: (from, to, interests, last) =>
       at(

@@ -68,8 +68,8 @@ export class SpendFinder {
   chain(onRead: (blocks: ReadonlyArray<SpendingBlock>) => void): Required<Omit<BlockChain<Selector>, "findsMissed">> {
     const read: BlockChain<Selector>["read"] = (from, to, interests) =>
       Effect.tap(this.read(from, to, interests), (blocks) => Effect.sync(() => onRead(blocks)))
-    const { head, standstillMs, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned } = this.#lookups.reader
-    return { head, standstillMs, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned, read }
+    const { head, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned } = this.#lookups.reader
+    return { head, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned, read }
   }
 
   read(

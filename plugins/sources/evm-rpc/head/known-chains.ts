@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { LOCAL_CHAINS, LOCAL_CLIENTS } from "../config.ts"
+import { isLocalChain, LOCAL_CHAINS } from "../config.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 
 const MINUTE = 60_000
@@ -23,11 +23,17 @@ export const usualFinalityMs = (chainId: number): number | undefined =>
 /** The chains that make blocks without transactions, or never lack any. */
 export const NEVER_IDLE: ReadonlySet<number> = new Set([1, 10, 56, 100, 137, 8453, 42_161, 43_114, 560_048, 11_155_111])
 
-/** Whether a node is one for development, which may have forked a public chain. Many providers hide their client. */
-export const isLocalNode = (chainId: number, { client }: RpcNode): Effect.Effect<boolean> =>
+const answerOf = ({ client }: RpcNode, method: string): Effect.Effect<unknown> =>
+  Effect.orElseSucceed(client.call({ method, params: [] }), () => null)
+
+/** Many providers hide their client. */
+export const isLocalNode = (chainId: number, node: RpcNode): Effect.Effect<boolean> =>
   LOCAL_CHAINS.has(chainId)
     ? Effect.succeed(true)
-    : client.call({ method: "web3_clientVersion", params: [] }).pipe(
-        Effect.map((version) => typeof version === "string" && LOCAL_CLIENTS.test(version)),
-        Effect.orElseSucceed(() => false),
-      )
+    : Effect.map(answerOf(node, "web3_clientVersion"), (client) => isLocalChain(chainId, client))
+
+/** Not asked under a public chain's id, where that would cost a call for each block. anvil answers Hardhat's method too. */
+export const minesOnDemand = (chainId: number, node: RpcNode): Effect.Effect<boolean> =>
+  LOCAL_CHAINS.has(chainId)
+    ? Effect.map(answerOf(node, "hardhat_getAutomine"), (answer) => answer === true)
+    : Effect.succeed(false)

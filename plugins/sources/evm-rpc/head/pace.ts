@@ -5,14 +5,6 @@ const FEWEST_POLLS = 3
 /** Block times without a new block before other nodes are asked. */
 const STILL_BLOCKS = 2.5
 
-/**
- * When a stalled head becomes an error: the minimum, the time if the block time is unknown, and the number of block
- * times.
- */
-const ERROR_MS = 60_000
-const ERROR_UNKNOWN_PACE_MS = 300_000
-const ERROR_BLOCKS = 10
-
 /** The weight of each new block in the moving average of the block time. */
 const WEIGHT = 0.2
 
@@ -69,13 +61,6 @@ export class HeadPace {
     return this.#msPerBlock === null
       ? STILL_POLLS * this.#pollMs
       : Math.max(FEWEST_POLLS * this.#pollMs, STILL_BLOCKS * this.#msPerBlock)
-  }
-
-  /** Whether the time without a new block is too long for a chain that is never idle. */
-  isStalled(now: number): boolean {
-    const after =
-      this.#msPerBlock === null ? ERROR_UNKNOWN_PACE_MS : Math.max(ERROR_MS, ERROR_BLOCKS * this.#msPerBlock)
-    return this.stillFor(now) >= after
   }
 
   /** Whether a head lags the highest one by more than is normal. */

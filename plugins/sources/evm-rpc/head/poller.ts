@@ -13,6 +13,7 @@ import type { Confirmations } from "./confirmations.ts"
 import { usualFinalityMs } from "./known-chains.ts"
 import { LONGEST, PollSchedule } from "./poll-schedule.ts"
 import { RECENT_BLOCKS, type RecentHeaders } from "./recent-headers.ts"
+import { HALT_MS } from "./regular-blocks.ts"
 import { lastInRanges, type Poll } from "./stride.ts"
 
 export type { Poll }
@@ -87,7 +88,7 @@ export class HeadPoller {
   })
 
   /** What the runtime is told about a poll. Blocks that wait for the next one are no backlog. */
-  factsOf({ latest, last }: Poll): SourcePoll {
+  factsOf({ latest, last }: Poll, rhythm: SourcePoll["rhythm"]): SourcePoll {
     const time = this.#confirmations.taggedTime
     return {
       latest: latest.number,
@@ -96,6 +97,8 @@ export class HeadPoller {
       intervalMs: LONGEST * this.#config.poll_interval_ms,
       clock: "exact",
       finality: time === null ? undefined : { time, usualMs: usualFinalityMs(this.#config.chain_id) },
+      standstillMs: HALT_MS,
+      rhythm,
     }
   }
 

@@ -32,12 +32,13 @@ const MAX_STRIDE = 100
 const FEWEST_INTERVALS = 4
 const SHORTEST_SPAN_MS = 60_000
 
-type ReadHeaders = (numbers: ReadonlyArray<number>) => Effect.Effect<ReadonlyArray<Header | null>, RpcFailure>
+type ReadHeaders = (numbers: ReadonlyArray<number>) => Effect.Effect<Headers, RpcFailure>
+type Headers = { readonly headers: ReadonlyArray<Header | null> }
 
 /** The head and every `stride`-th block before it. Block 0 is left out, because its time is arbitrary. */
 const headersBefore = Effect.fnUntraced(function* (read: ReadHeaders, head: Header, stride: number) {
   const length = Math.max(0, Math.min(INTERVALS, Math.floor((head.number - 1) / stride)))
-  return [head, ...(yield* read(Array.from({ length }, (_, i) => head.number - (i + 1) * stride)))]
+  return [head, ...(yield* read(Array.from({ length }, (_, i) => head.number - (i + 1) * stride))).headers]
 })
 
 const intervalsBetween = (headers: ReadonlyArray<Header | null>): ReadonlyArray<number> => {
@@ -45,18 +46,13 @@ const intervalsBetween = (headers: ReadonlyArray<Header | null>): ReadonlyArray<
   return times.slice(1).map((time, i) => times[i]! - time)
 }
 
-const intervalsOf = (read: ReadHeaders, head: Header, stride: number) =>
-  Effect.map(headersBefore(read, head, stride), intervalsBetween)
-
 const sumOf = (intervals: ReadonlyArray<number>): number => intervals.reduce((sum, ms) => sum + ms, 0)
 
 /** The block time in ms, if the blocks before the head came so regularly that `HALT_MS` without one means a halt. */
-export const regularBlockMs = Effect.fnUntraced(function* (read: ReadHeaders, head: Header) {
-  const newest = yield* intervalsOf(read, head, 1)
-  if (newest.length < FEWEST_INTERVALS) return null
+const regularBlockMs = Effect.fnUntraced(function* (read: ReadHeaders, head: Header, newest: ReadonlyArray<number>) {
   const wanted = Math.ceil((INTERVAL_MS * newest.length) / Math.max(1, sumOf(newest)))
   const stride = Math.min(MAX_STRIDE, wanted)
-  const intervals = stride === 1 ? newest : yield* intervalsOf(read, head, stride)
+  const intervals = stride === 1 ? newest : intervalsBetween(yield* headersBefore(read, head, stride))
   if (intervals.length < FEWEST_INTERVALS || sumOf(intervals) < SHORTEST_SPAN_MS) return null
   const regular = regularIntervals(intervals, (ms) => ms)
   if (regular === null || Math.max(...intervals) >= HALT_MS) return null
@@ -67,15 +63,16 @@ export const regularBlockMs = Effect.fnUntraced(function* (read: ReadHeaders, he
 /** How many times its longest recent interval a chain with irregular blocks may pause. */
 const LONGEST_INTERVALS = 5
 
-/**
- * The longest normal pause of a chain that is not both fast and regular. It has no limit if the chain may make blocks only
- * on demand: they are irregular, and none is empty.
- */
-export const longestPauseMs = Effect.fnUntraced(function* (read: ReadHeaders, head: Header) {
+/** What the blocks before a head show. */
+export const readPastBlocks = Effect.fnUntraced(function* (read: ReadHeaders, head: Header) {
   const headers = yield* headersBefore(read, head, 1)
   const intervals = intervalsBetween(headers)
-  if (intervals.length < FEWEST_INTERVALS) return Infinity
-  const isRegular = (regularIntervals(intervals, (ms) => ms)?.median ?? 0) > SLOWEST_MS
+  if (intervals.length < FEWEST_INTERVALS) return { regularMs: null, pauseMs: Infinity }
+  const isSlowAndRegular = (regularIntervals(intervals, (ms) => ms)?.median ?? 0) > SLOWEST_MS
+  // Blocks on demand are irregular, and none is empty.
   const hasEmpty = headers.some((header) => header?.transactions === 0)
-  return isRegular || hasEmpty ? LONGEST_INTERVALS * Math.max(...intervals) : Infinity
+  return {
+    regularMs: yield* regularBlockMs(read, head, intervals),
+    pauseMs: isSlowAndRegular || hasEmpty ? LONGEST_INTERVALS * Math.max(...intervals) : Infinity,
+  }
 })

@@ -13,16 +13,13 @@ import {
 } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { separateCredentials } from "../../../shared/json-rpc/index.ts"
-import type { Config } from "../config.ts"
+import { type Config, LOCAL_CHAINS } from "../config.ts"
 import { type AbiEntry, mergeAbis, readAbi, readErrors } from "./abi.ts"
 
 /* Looks ABIs up at Sourcify and Etherscan. Whatever goes wrong there becomes a note. */
 
 const SOURCIFY = "https://sourcify.dev/server"
 const ETHERSCAN = "https://api.etherscan.io/v2/api"
-
-/** Anvil, Hardhat and Ganache. Public services know nothing of them, and should learn nothing. */
-const LOCAL_CHAINS = new Set([1337, 31337])
 
 const REQUEST_MS = 8_000
 /** For all requests to one service, of which a diamond needs many. */

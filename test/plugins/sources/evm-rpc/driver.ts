@@ -18,6 +18,7 @@ import { startOf } from "../../../../core/model/cursor.ts"
 import { eventRenderer } from "../../../../core/model/event-json.ts"
 import { type EventShape, type Json, ofForm, type RecordType } from "../../../../core/model/fields.ts"
 import { matchIdDeriver } from "../../../../core/model/match-id.ts"
+import { watchStandstill } from "../../../../core/runtime/network/lag/standstill.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import type { Selector } from "../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
@@ -103,6 +104,11 @@ export const drive = Effect.fnUntraced(function* (
   } = {},
 ) {
   const driven = new Driven(options.interests ?? transferInterests())
+  let waitingFor: string | null = null
+  let stands: string | null = null
+  const standstill = yield* watchStandstill(source, (error) => {
+    if (error !== stands) driven.troubles.push((stands = error))
+  })
   const fiber = yield* source
     .run({
       resume: {
@@ -129,6 +135,9 @@ export const drive = Effect.fnUntraced(function* (
         Effect.sync(() => {
           driven.head = cursor
         }),
+      polled: (poll) => standstill.polled(poll, waitingFor),
+      pollDueAt: standstill.dueAt,
+      waiting: (reason) => Effect.sync(() => void (waitingFor = reason)),
       trouble: (reason) =>
         Effect.sync(() => {
           driven.troubles.push(reason)

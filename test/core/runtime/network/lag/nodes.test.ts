@@ -56,7 +56,10 @@ const watching = Effect.fnUntraced(function* (
   }
 })
 
-const ethereum = Effect.fnUntraced(function* (config: object, { blockSeconds = 12, late = 0, client = "Geth" } = {}) {
+const ethereum = Effect.fnUntraced(function* (
+  config: object,
+  { blockSeconds = 12, late = 0, client = "Geth", frozenFrom = Infinity } = {},
+) {
   const timestampOf = (block: number) => NOW - late + Math.floor((block - TOP) * blockSeconds)
   const chain = new SimulatedChain({ timestampOf }).mine(TOP)
   chain.finalized = TOP - 1800
@@ -66,7 +69,10 @@ const ethereum = Effect.fnUntraced(function* (config: object, { blockSeconds = 1
     "evm-rpc",
     { chain_id: 1, url: node.url, confirmations: 0, start: "latest", ...config },
     { kind: "event", address: [addressOf(1)], event: TRANSFER },
-    (second) => chain.mine(TOP + Math.floor(second / blockSeconds) - chain.head.number, [transfer(1, 2, 3, 4)]),
+    (second) => {
+      if (second < frozenFrom)
+        chain.mine(TOP + Math.floor(second / blockSeconds) - chain.head.number, [transfer(1, 2, 3, 4)])
+    },
   )
   return { chain, node, ...watched }
 })
@@ -170,5 +176,31 @@ it.effect("nor are 45 minutes without a Bitcoin block", () =>
     const { after, heartbeats } = yield* watching("bitcoin-rpc", config, { kind: "block" }, () => {})
     for (let minute = 0; minute < 45; minute++) assert.strictEqual(yield* after(60), "")
     assert.isAbove(heartbeats.count, 40)
+  }).pipe(ownMetrics),
+)
+
+it.effect("a frozen node is the network's error and a fault within two minutes, until a block comes or a pause", () =>
+  Effect.gen(function* () {
+    const { chain, after, network, resources } = yield* ethereum({}, { frozenFrom: 25 })
+    assert.strictEqual(yield* after(120), "")
+    assert.match(yield* after(15), /^critical chain_silent: no node has had a new block .* the newest is 2002, at 127/)
+    assert.strictEqual((yield* network).errorCode, "network_error")
+    chain.mine(1)
+    assert.strictEqual(yield* after(10), "")
+    assert.include(yield* after(110), "chain_silent")
+    yield* resources.pauseNetwork("net")
+    assert.match(yield* after(10), /^\w+ network_paused: it is paused$/)
+    assert.isNull((yield* network).error)
+  }).pipe(ownMetrics),
+)
+
+it.effect("a frozen Solana node is a fault after a minute", () =>
+  Effect.gen(function* () {
+    const ledger = new SolanaLedger()
+    payAlice(ledger, 1)
+    const { config } = yield* solanaNode(ledger)
+    const { after } = yield* watching("solana-rpc", { ...config, poll_interval_ms: 1000 }, toAlice, () => {})
+    assert.strictEqual(yield* after(45), "")
+    assert.match(yield* after(25), /^critical chain_silent: no node has had a new block since /)
   }).pipe(ownMetrics),
 )

@@ -1,8 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { watchStandstill } from "../../../../../core/runtime/network/lag/standstill.ts"
+import { isLocalNode } from "../../../../../plugins/sources/evm-rpc/head/known-chains.ts"
 import { makeLagWatch } from "../../../../../plugins/sources/evm-rpc/head/lag-watch.ts"
+import { HALT_MS } from "../../../../../plugins/sources/evm-rpc/head/regular-blocks.ts"
 import type { Chain } from "../../../../../plugins/sources/evm-rpc/reading/chain.ts"
+import { RpcFailure } from "../../../../../plugins/sources/evm-rpc/rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
 import type { Header } from "../../../../../plugins/sources/evm-rpc/wire/header.ts"
 
@@ -12,7 +16,7 @@ const NOW = 1_800_000_000
 const watching = Effect.fnUntraced(function* (
   intervals: ReadonlyArray<number>,
   age = 0,
-  { chainId = 777, version = "Geth", transactions = 1 } = {},
+  { chainId = 777, version = "Geth", transactions = 1, first = 0, waitingFor = "", hasPast = true } = {},
 ) {
   const client = { label: "node", call: () => Effect.succeed(version) }
   const node = { client, trouble: { lags: () => {} } } as unknown as RpcNode
@@ -20,15 +24,26 @@ const watching = Effect.fnUntraced(function* (
   yield* TestClock.setTime(NOW * 1000)
   const times = [NOW - age]
   for (const interval of intervals.toReversed()) times.unshift(times[0]! - interval)
-  const at = (number: number) => ({ number, transactions, timestamp: Math.floor(times[number]!) }) as Header
-  const latest = () => at(times.length - 1)
-  const headersOn: Chain["headersOn"] = (_, numbers) => Effect.succeed({ latest: latest(), headers: numbers.map(at) })
+  const at = (number: number) => ({ number, transactions, timestamp: Math.floor(times[number - first]!) }) as Header
+  const latest = () => at(first + times.length - 1)
+  const headersOn: Chain["headersOn"] = (_, numbers) =>
+    hasPast
+      ? Effect.succeed({ latest: latest(), headers: numbers.map(at) })
+      : Effect.fail(new RpcFailure({ kind: "missing", reason: "no such block" }))
   const watch = yield* makeLagWatch({ nodes, headersOn } as Chain, chainId, 1000)
-  const poll = Effect.suspend(() => Effect.andThen(watch.polled(node, latest(), false), watch.error))
+  let error: string | null = null
+  const judge = yield* watchStandstill({ isLocal: isLocalNode(chainId, node) }, (text) => (error = text))
+  const poll = Effect.gen(function* () {
+    const head = latest()
+    const facts = { latest: head.number, confirmed: head.number, time: head.timestamp! * 1000, standstillMs: HALT_MS }
+    yield* judge.polled({ ...facts, rhythm: watch.rhythmOf(node, head) }, waitingFor || null)
+    yield* watch.polled(node, head, false)
+    return error
+  })
   const after = (seconds: number) => Effect.andThen(TestClock.adjust(seconds * 1000), poll)
   yield* poll
   return {
-    watch,
+    judge,
     after,
     /** Checks that there is no error until the next block, which comes after these seconds. */
     mine: Effect.fnUntraced(function* (seconds: number) {
@@ -66,11 +81,11 @@ describe("a chain with regular blocks", () => {
 
   it.effect("is polled in time for that, however long the wait would be", () =>
     Effect.gen(function* () {
-      const { watch, after } = yield* watching(every(20))
-      assert.isAtMost(watch.dueAt(), (NOW + 110) * 1000)
-      yield* TestClock.setTime(watch.dueAt())
+      const { judge, after } = yield* watching(every(20))
+      assert.isAtMost(judge.dueAt(), (NOW + 110) * 1000)
+      yield* TestClock.setTime(judge.dueAt())
       assert.isNotNull(yield* after(0))
-      assert.strictEqual(watch.dueAt(), Infinity)
+      assert.strictEqual(judge.dueAt(), Infinity)
     }),
   )
 })
@@ -114,3 +129,42 @@ it.effect("a day without a block is no error on anvil with regular, made-up time
     assert.isNull(yield* after(86_400))
   }),
 )
+
+it.effect("a frozen node is reported after five minutes if it does not serve the blocks before its head", () =>
+  Effect.gen(function* () {
+    const { after } = yield* watching(every(12), 0, { hasPast: false })
+    assert.isNull(yield* after(299))
+    assert.include(yield* after(1), "no node has had a new block")
+  }),
+)
+
+describe("blocks that wait for confirmations", () => {
+  const waitingFor = "block 1 has 4 of 12 confirmations"
+
+  it.effect("are no error in the gaps of a young 12 s chain, with missed slots, but when that chain stops", () =>
+    Effect.gen(function* () {
+      const { after, mine } = yield* watching([12], 0, { chainId: 1, waitingFor })
+      for (const seconds of [36, 12, 12, 48]) yield* mine(seconds)
+      assert.isNull(yield* after(12))
+      const error = yield* after(240)
+      assert.include(error, "stands still at block 5: block 1 has 4 of 12 confirmations")
+      assert.notInclude(error, "set confirmations to 0")
+    }),
+  )
+
+  it.effect("are an error on an idle fork of Ethereum, as on any local chain", () =>
+    Effect.gen(function* () {
+      const fork = { chainId: 1, version: "anvil/v1.3.0", first: 20_000_000, waitingFor }
+      const { after } = yield* watching(IRREGULAR, 0, fork)
+      assert.isNull(yield* after(39))
+      assert.match((yield* after(1))!, /stands still at block 20000100: .* set confirmations to 0$/)
+    }),
+  )
+
+  it.effect("are no error on a long chain that makes blocks on demand", () =>
+    Effect.gen(function* () {
+      const { after } = yield* watching(IRREGULAR, 0, { first: 20_000_000, waitingFor })
+      assert.isNull(yield* after(86_400))
+    }),
+  )
+})

@@ -1,0 +1,129 @@
+/*
+ * The one judge of a head that stands still. A source times nothing for it, and says only what is usual on its chain.
+ *
+ * It judges at each poll, because without polls the head also stands still. It looks up facts only for an overdue block,
+ * so a chain that moves costs no requests.
+ */
+import { Clock, Effect } from "effect"
+import type { PastBlocks, Rhythm, SourcePoll } from "../../../plugin/contract/run.ts"
+import type { Source } from "../../../plugin/contract/source.ts"
+import { makeTrouble } from "../../../plugin/trouble.ts"
+import { askIsLocal } from "./look-up.ts"
+
+/** A block is overdue after so many block times and `leastMs`, or after `unknownMs` until the block time is measured. */
+const OVERDUE = { blocks: 10, leastMs: 60_000, unknownMs: 300_000 }
+
+/** The same for confirmations, by the longest of the recent gaps. `unknownMs` is more than two missed slots of 12 s. */
+const UNCONFIRMED = { gaps: 5, leastMs: 15_000, unknownMs: 40_000, onDemandMs: 5000 }
+
+/** A chain with fewer blocks may have too little past to show its rhythm. */
+const YOUNG_BLOCKS = 10_000
+
+/** The first head of a run is as old as its time says, up to this. Test chains have arbitrary times. */
+const CREDIBLE_AGE_MS = 600_000
+
+/** A block whose time is further from its arrival has a made-up one. */
+const CLOCK_TOLERANCE_MS = 30_000
+
+const KEPT = { heads: 64, gaps: 7 }
+
+const ADD_NODE = "check that the nodes have peers, or add one to urls"
+const MINE = "on a local chain, mine more blocks or set confirmations to 0"
+
+/** The poll that found the newest head, and what was looked up since. Times are in ms. */
+interface Arrival {
+  readonly poll: SourcePoll
+  readonly seenAt: number
+  readonly madeAt: number
+  isLocal?: boolean | null
+  isOnDemand?: boolean
+  past?: PastBlocks | null
+}
+
+const madeAtOf = ({ time, rhythm }: SourcePoll, now: number): number =>
+  rhythm !== undefined && time != null && time < now && now - time <= CREDIBLE_AGE_MS ? time : now
+
+const seconds = (ms: number): string => (ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms / 1000)} s`)
+
+const silenceText = ({ poll: { latest, rhythm }, madeAt, past }: Arrival, measuredMs?: number | null): string => {
+  const blockMs = past?.regularMs ?? measuredMs
+  const usual = blockMs == null ? "" : `, while one usually comes every ${seconds(blockMs)}`
+  const newest = `the newest is ${latest}${rhythm === undefined ? "" : `, at ${rhythm.node}`}`
+  return `no node has had a new block since ${new Date(madeAt).toISOString()}${usual}; ${newest}; ${ADD_NODE}`
+}
+
+/** Judges one run until the scope closes. It sets the trouble `chain_silent`, and gives `show` the network's error. */
+export const watchStandstill = Effect.fnUntraced(function* (
+  source: Pick<Source<unknown>, "isLocal">,
+  show: (error: string | null) => void,
+) {
+  const clock = yield* Clock.Clock
+  const setTrouble = yield* makeTrouble()
+  yield* Effect.addFinalizer(() => Effect.sync(() => show(null)))
+  let newest: Arrival | null = null
+  let heads: ReadonlyArray<number> = []
+  let gaps: ReadonlyArray<number> = []
+  let lastHead = -1
+  let shown: string | null = null
+
+  /** Nodes that are stuck at different heights bring no news by taking turns. A false head hides none below it. */
+  const note = (poll: SourcePoll, now: number): Arrival => {
+    const isNews = poll.latest > lastHead && !heads.includes(poll.latest)
+    lastHead = poll.latest
+    // The first head was not seen to arrive, so it begins no gap.
+    if (isNews && heads.length > 1) gaps = [...gaps, now - newest!.seenAt].slice(-KEPT.gaps)
+    if (!heads.includes(lastHead)) heads = [...heads, lastHead].slice(-KEPT.heads)
+    if (newest === null || isNews) newest = { poll, seenAt: now, madeAt: newest === null ? madeAtOf(poll, now) : now }
+    return newest
+  }
+
+  const hasHalted = Effect.fnUntraced(function* (head: Arrival, rhythm: Rhythm | undefined, now: number) {
+    const ageMs = now - head.madeAt
+    const isLate = ageMs >= head.poll.standstillMs!
+    if (rhythm === undefined) return isLate
+    const { blockMs } = rhythm
+    const overdueMs = blockMs === null ? OVERDUE.unknownMs : Math.max(OVERDUE.leastMs, OVERDUE.blocks * blockMs)
+    const isOverdue = now - head.seenAt >= overdueMs
+    if (!isLate && !isOverdue) return false
+    // A local chain may be idle for any time, unless its blocks have come on a timer.
+    const mayIdle = (head.isLocal ??= yield* askIsLocal(source))
+    if (mayIdle && Math.abs(head.madeAt - (head.poll.time ?? 0)) > CLOCK_TOLERANCE_MS) return false
+    if (!mayIdle && isOverdue && rhythm.isNeverIdle) return true
+    const past = (head.past ??= yield* rhythm.past)
+    return past?.regularMs != null || (!mayIdle && isOverdue && ageMs >= (past?.pauseMs ?? OVERDUE.unknownMs))
+  })
+
+  /** Returns what to do if a chain that may be idle owes confirmations. Others halt, after a longer time. */
+  const adviceIfStuck = Effect.fnUntraced(function* (head: Arrival, rhythm: Rhythm, now: number) {
+    const stillMs = now - head.seenAt
+    if (stillMs < UNCONFIRMED.onDemandMs) return null
+    if ((head.isOnDemand ??= yield* rhythm.isOnDemand)) return MINE
+    const usualMs = gaps.length === 0 ? UNCONFIRMED.unknownMs : UNCONFIRMED.gaps * Math.max(...gaps)
+    if (stillMs < Math.max(UNCONFIRMED.leastMs, usualMs)) return null
+    if ((head.isLocal ??= yield* askIsLocal(source))) return MINE
+    return head.poll.latest < YOUNG_BLOCKS ? ADD_NODE : null
+  })
+
+  return {
+    /** @param waitingFor why the source does not read blocks that exist */
+    polled: Effect.fnUntraced(function* (poll: SourcePoll, waitingFor: string | null) {
+      const { standstillMs, rhythm } = poll
+      if (standstillMs === undefined) return
+      const now = clock.currentTimeMillisUnsafe()
+      const head = note(poll, now)
+      const isHalted = yield* hasHalted(head, rhythm, now)
+      const advice = rhythm === undefined || waitingFor === null ? null : yield* adviceIfStuck(head, rhythm, now)
+      const stuck = advice && `the chain stands still at block ${head.poll.latest}: ${waitingFor}; ${advice}`
+      const error = stuck ?? (isHalted ? silenceText(head, rhythm?.blockMs) : null)
+      setTrouble(isHalted ? "chain_silent" : null)
+      if (error === shown) return
+      show((shown = error))
+      if (error !== null) yield* Effect.logWarning(error)
+      else if (head.seenAt === now) yield* Effect.logInfo(`new blocks are arriving again; the newest is ${poll.latest}`)
+    }),
+    dueAt: (): number => {
+      const at = newest === null ? Infinity : newest.madeAt + newest.poll.standstillMs!
+      return at > clock.currentTimeMillisUnsafe() ? at : Infinity
+    },
+  }
+})
