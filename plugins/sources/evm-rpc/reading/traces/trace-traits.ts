@@ -2,6 +2,7 @@
  * What has been learned about the traces of a node. It is kept in memory for as long as the source is, also across
  * reorganisations. Times are in ms since 1970.
  */
+import { BoundedMap } from "../../../../../core/base/bounded-map.ts"
 import { TRACE_METHODS, type TraceMethod } from "../../traces/methods.ts"
 
 /** Whether a node can trace. Nothing waits for one that `lacks` traces, and it is asked last. */
@@ -33,7 +34,7 @@ export class TraceTraits {
   /** When it last traced the newest block. */
   #newestAt = 0
   /** By block hash: since when it has answered the block's traces with errors. */
-  readonly #failingSince = new Map<string, number>()
+  readonly #failingSince = new BoundedMap<string, number>(REMEMBERED)
 
   get support(): Support {
     return this.#support
@@ -71,7 +72,6 @@ export class TraceTraits {
 
   /** It answered the traces of a block with errors. Returns for how long it has, in ms. */
   noteErrors(hash: string, now: number): number {
-    if (this.#failingSince.size > REMEMBERED) this.#failingSince.clear()
     if (!this.#failingSince.has(hash)) this.#failingSince.set(hash, now)
     return now - this.#failingSince.get(hash)!
   }
