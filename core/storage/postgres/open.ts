@@ -2,7 +2,7 @@ import { Migrator } from "@mikro-orm/migrations"
 import { MikroORM } from "@mikro-orm/postgresql"
 import { type Context, Effect, Redacted, type Scope } from "effect"
 import { keepBeforeUpgrade } from "../backup/postgres-client.ts"
-import { entities } from "../entities/index.ts"
+import { managedEntities } from "../entities/index.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
 import { logUpgrade } from "../migrations/progress.ts"
@@ -35,7 +35,7 @@ export const connect = (
       try: async () => {
         const orm = await MikroORM.init({
           // Migrations are plain SQL, so they skip the discovery of entities.
-          entities: use === "migrations" ? [] : entities,
+          entities: use === "migrations" ? [] : managedEntities,
           discovery: { warnWhenNoEntities: false },
           dbName: databaseName(Redacted.value(url)),
           driverOptions: { ...clientOptions(use, onConnect), Client },

@@ -1,6 +1,6 @@
 import { Migrator } from "@mikro-orm/migrations"
 import { MikroORM } from "@mikro-orm/sqlite"
-import { entities } from "../entities/index.ts"
+import { managedEntities } from "../entities/index.ts"
 import { migrations } from "../migrations/index.ts"
 import type { Driver } from "./native.ts"
 
@@ -18,8 +18,9 @@ export interface DriverOptions {
 
 /** Connects to a file without reading or migrating it. */
 export const connectFile = async (path: string, driverOptions: DriverOptions): Promise<Opened> => {
-  const orm = await MikroORM.init({
-    entities,
+  // `MikroORM.init` would search for optional packages each time.
+  const orm = new MikroORM({
+    entities: managedEntities,
     dbName: path,
     driverOptions,
     extensions: [Migrator],

@@ -4,7 +4,7 @@ import { mkdir } from "node:fs/promises"
 import { dirname } from "node:path"
 import { codeOf } from "../error.ts"
 import { assignDatabaseId } from "../generation.ts"
-import { needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
+import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
 import { logUpgrade } from "../migrations/progress.ts"
 import { eventTablesExist, SHARED_DATABASE_ADVICE } from "../event-tables.ts"
 import { DatabaseUnusable, type OpenError } from "../open-error.ts"
@@ -12,6 +12,7 @@ import { connectFile, type Opened } from "./connect.ts"
 import { classify, Locked, reasonOf, whileLocked } from "./error.ts"
 import { forgettingMigratorEntities } from "./migrator-entities.ts"
 import { type Native, rows } from "./native.ts"
+import { createTables, isEmpty } from "./template.ts"
 
 /** A long read, such as a backup, makes the write-ahead log grow. It shrinks to this size afterwards. */
 const WAL_BYTES = 8 * 2 ** 20
@@ -103,6 +104,7 @@ const migrate = ({ orm, native }: Opened, path: string) => {
     const executed = yield* step(async () => {
       configure(native)
       native.exec("BEGIN IMMEDIATE")
+      if (isEmpty(native)) await createTables(native, () => orm.migrator.up())
       return (await orm.migrator.getExecuted()).map(({ name }) => name)
     })
     const found = unknownMigration(executed)
@@ -111,7 +113,7 @@ const migrate = ({ orm, native }: Opened, path: string) => {
     const logEnd = isUpgrade ? logUpgrade(yield* Effect.context<never>(), path, orm.migrator, executed) : undefined
     if (isUpgrade) yield* backUp(path)
     yield* step(async () => {
-      await orm.migrator.up()
+      if (executed.length < migrations.length) await orm.migrator.up()
       native.exec(`${assignDatabaseId()}; COMMIT`)
     })
     logEnd?.()

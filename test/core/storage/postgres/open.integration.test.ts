@@ -8,6 +8,7 @@ import { Storage } from "../../../../core/storage/storage.ts"
 import { nameIn, POSTGRES_PASSWORD } from "../../../support/postgres.ts"
 import { at, batch, lease, match } from "../builders.ts"
 import { downgrade } from "../downgrade.ts"
+import { describedTables } from "../entities.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 
 const postgres = postgresServer()
@@ -158,7 +159,7 @@ describe("opening a database", () => {
           `select table_name, column_name, is_nullable, data_type from information_schema.columns`,
         ),
       )
-      for (const meta of orm.getMetadata().getAll().values()) {
+      for (const meta of describedTables(orm)) {
         const declared = meta.props.map((prop) => ({
           name: prop.fieldNames[0],
           nullable: prop.nullable === true ? "YES" : "NO",

@@ -3,19 +3,34 @@ import { Effect } from "effect"
 import { chmodSync, existsSync, mkdirSync, statSync, writeFileSync } from "node:fs"
 import { dirname } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { DATABASE_ID } from "../../../../core/storage/generation.ts"
 import { migrations } from "../../../../core/storage/migrations/index.ts"
 import { DatabaseTooNew, DatabaseUnusable } from "../../../../core/storage/open-error.ts"
 import { HOUR, startOfPeriod } from "../../../../core/storage/operations/match-counts.ts"
+import { connectFile, type Opened } from "../../../../core/storage/sqlite/connect.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import { open } from "../../../../core/storage/sqlite/open.ts"
 import { Storage } from "../../../../core/storage/storage.ts"
 import { at, batch, lease, match, monitor, network } from "../builders.ts"
 import { downgrade } from "../downgrade.ts"
+import { describedTables } from "../entities.ts"
 import { databaseFiles } from "./files.ts"
 
 const file = databaseFiles()
 const use = <A, E>(path: string, body: (storage: Storage["Service"]) => Effect.Effect<A, E>) =>
   Storage.use(body).pipe(Effect.provide(layerSqlite({ path }), { local: true }))
+
+/** All tables, indexes and triggers, and all rows without their times. */
+const contentOf = ({ native }: Opened) =>
+  native
+    .prepare<{ type: string; name: string }>("SELECT type, name, sql FROM sqlite_schema ORDER BY name")
+    .all()
+    .map((object) => ({
+      ...object,
+      rows: (object.type === "table" ? native.prepare<object>(`SELECT * FROM ${object.name}`).all() : []).map((row) =>
+        "executed_at" in row ? { ...row, executed_at: typeof row.executed_at } : row,
+      ),
+    }))
 
 describe("opening a database", () => {
   it.effect("makes the folder and the file, and finds them again", () =>
@@ -243,24 +258,37 @@ describe("opening a database", () => {
     }),
   )
 
+  it.effect("gives every new database what the migrations make, and an id of its own", () =>
+    Effect.gen(function* () {
+      const migrated = yield* Effect.acquireRelease(
+        Effect.promise(() => connectFile(":memory:", {})),
+        ({ orm }) => Effect.promise(() => orm.close(true)),
+      )
+      yield* Effect.promise(() => migrated.orm.migrator.up())
+      const opened = [yield* open(":memory:"), yield* open(":memory:"), yield* open(file("copied.db"))]
+      const ids = opened.map(({ native }) =>
+        native.prepare<{ value: number }>("DELETE FROM counters WHERE name = ? RETURNING value").get(DATABASE_ID),
+      )
+      assert.strictEqual(new Set(ids.map((id) => id!.value)).size, opened.length)
+      for (const one of opened) assert.deepStrictEqual(contentOf(one), contentOf(migrated))
+    }),
+  )
+
   it.effect("has in its migrations what its entities say", () =>
     Effect.gen(function* () {
       const { orm, native } = yield* open(":memory:")
       const columns = native.prepare<{ readonly name: string; readonly notnull: number }>(
         'SELECT name, "notnull" FROM pragma_table_info(?)',
       )
-      for (const meta of orm.getMetadata().getAll().values()) {
+      const described = describedTables(orm)
+      for (const meta of described) {
         const declared = meta.props.map((prop) => ({ name: prop.fieldNames[0]!, notnull: prop.nullable ? 0 : 1 }))
         assert.sameDeepMembers(columns.all(meta.tableName), declared, meta.tableName)
       }
       const tables = native.prepare<{ readonly name: string }>("SELECT name FROM sqlite_master WHERE type = 'table'")
       assert.sameMembers(
         tables.all().map(({ name }) => name),
-        [
-          "sqlite_sequence",
-          "mikro_orm_migrations",
-          ...Array.from(orm.getMetadata().getAll().values(), ({ tableName }) => tableName),
-        ],
+        ["sqlite_sequence", "mikro_orm_migrations", ...described.map(({ tableName }) => tableName)],
       )
     }),
   )
