@@ -26,8 +26,11 @@ if (Number(process.versions.node.split(".")[0]) < NEEDED) {
   // Halves the start-up time from the second run on.
   module.enableCompileCache()
   // A checkout runs the sources; the published package contains only the compiled files.
-  import(pathToFileURL(existsSync(source) ? source : root + "dist/server/cli/main.js").href).catch((error) => {
-    console.error(error)
-    process.exit(1)
-  })
+  const main = pathToFileURL(existsSync(source) ? source : root + "dist/server/cli/main.js").href
+  import("./resolve-cache.js")
+    .then(() => import(main))
+    .catch((error) => {
+      console.error(error)
+      process.exit(1)
+    })
 }
