@@ -6,6 +6,7 @@ import type { Measured } from "./contender.ts"
 import type { PipelineTask } from "./contenders/pipeline.ts"
 import { type Launch, runContender, serveChain } from "./processes.ts"
 import { median, row } from "./report.ts"
+import { startWorkloads } from "./start.ts"
 import { runWebhook } from "./webhook.ts"
 import { onPostgres, placeOf, POSTED, RANGE, runLive, SERVER_MEMORY, SHORT, WARM_UP } from "./workloads.ts"
 
@@ -45,6 +46,7 @@ const WORKLOADS = [
   { name: "delivery-postgres", unit: "logs/s", run: deliveryOnPostgres },
   { name: "webhook", unit: "logs/s", run: webhook },
   { name: "latency", unit: "ms after the node's notification", run: latency },
+  ...Object.entries(startWorkloads).map(([name, run]) => ({ name, unit: "ms of CPU time", run })),
 ]
 
 const [other, pairs = "5", ...names] = process.argv.slice(2)

@@ -1,0 +1,82 @@
+/* The CPU time that a new process takes to import the runtime, or until `serve` is up without networks. */
+import { execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import { cpSync, mkdtempSync, symlinkSync } from "node:fs"
+import { dirname, join, resolve } from "node:path"
+import { createInterface } from "node:readline"
+import { pathToFileURL } from "node:url"
+
+/** Makes a process answer each message with the CPU time of all its threads. */
+const REPORTER = "data:text/javascript,process.on('message', () => process.send(process.cpuUsage()))"
+
+const cpuMsUntilUp = async (args: ReadonlyArray<string>, cwd: string, env: Record<string, string> = {}) => {
+  const child = spawn(process.execPath, ["--import", REPORTER, ...args], {
+    cwd,
+    env,
+    stdio: ["ignore", "pipe", "inherit", "ipc"],
+  })
+  const exited = once(child, "exit")
+  for await (const line of createInterface(child.stdout!)) {
+    if (!line.includes("is up")) continue
+    child.send("report")
+    const [{ user, system }] = (await once(child, "message")) as [NodeJS.CpuUsage]
+    child.disconnect()
+    child.kill()
+    await exited
+    return (user + system) / 1000
+  }
+  throw new Error(`node ${args.join(" ")} ended before it was up`)
+}
+
+const importing = (file: string, folder: string): Promise<number> => {
+  const program = `await import(${JSON.stringify(pathToFileURL(file))}); console.log("it is up")`
+  return cpuMsUntilUp(["--input-type=module", "--eval", program], folder)
+}
+
+const serving = (root: string, database: string): Promise<number> =>
+  cpuMsUntilUp([resolve(root, "bin/blockwatcher.js"), "serve"], dirname(database), {
+    BLOCKWATCHER_PORT: "0",
+    BLOCKWATCHER_DATABASE_URL: `sqlite:${database}`,
+    NODE_COMPILE_CACHE: join(dirname(database), "compile-cache"),
+  })
+
+const oncePerRoot = <A>(prepare: (root: string, folder: string) => A) => {
+  const prepared = new Map<string, A>()
+  return (root: string, database: string): A => {
+    if (!prepared.has(root)) prepared.set(root, prepare(root, dirname(database)))
+    return prepared.get(root)!
+  }
+}
+
+/** The root of a copy that is compiled like the published package. */
+const compiled = oncePerRoot((checkout, folder) => {
+  const root = mkdtempSync(join(folder, "package-"))
+  const options = ["--noCheck", "--declaration", "false", "--outDir", join(root, "dist")]
+  execFileSync(process.execPath, ["node_modules/typescript/bin/tsc", "-p", "tsconfig.build.json", ...options], {
+    cwd: checkout,
+  })
+  for (const name of ["bin", "package.json"]) cpSync(join(checkout, name), join(root, name), { recursive: true })
+  symlinkSync(resolve(checkout, "node_modules"), join(root, "node_modules"))
+  return root
+})
+
+/** An untimed start, which fills Node's compile cache. Returns its database. */
+const startedOnce = oncePerRoot(async (root, folder) => {
+  const database = `${mkdtempSync(join(folder, "existing-"))}.db`
+  await serving(root, database)
+  return database
+})
+
+const restarting = async (root: string, database: string) => serving(root, await startedOnce(root, database))
+
+export const startWorkloads: Record<string, (checkout: string, database: string) => Promise<number>> = {
+  import: (checkout, database) => importing(resolve(checkout, "core/index.ts"), dirname(database)),
+  "import-compiled": (checkout, database) =>
+    importing(join(compiled(checkout, database), "dist/core/index.js"), dirname(database)),
+  start: restarting,
+  "start-new": async (checkout, database) => {
+    await startedOnce(checkout, database)
+    return serving(checkout, database)
+  },
+  "start-compiled": (checkout, database) => restarting(compiled(checkout, database), database),
+}
