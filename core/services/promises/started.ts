@@ -56,6 +56,7 @@ type WithTypedPuts<Service> = {
   readonly [Name in keyof Service]: Name extends `put${infer Kind}`
     ? Service[Name] extends (input: unknown, ...options: infer Options) => infer Result
       ? {
+          /** Creates or replaces the resource. The input is checked when the call runs. */
           (input: PutInputs[Lowercase<Kind> & keyof PutInputs], ...options: Options): Result
           (input: unknown, ...options: Options): Result
         }

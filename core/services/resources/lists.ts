@@ -46,6 +46,7 @@ export interface ListCommands {
   readonly lists: Effect.Effect<ReadonlyArray<ListSummary>, StorageError>
   /** Creates a list from `{ id, values }`, or replaces its members. */
   readonly putList: {
+    /** Creates or replaces the list. The input is checked when the call runs. */
     (input: PutInputs["list"], options?: { readonly ifRevision?: string }): PutList
     (input: unknown, options?: { readonly ifRevision?: string }): PutList
   }

@@ -30,6 +30,7 @@ type Outcome<View> = Effect.Effect<View, Refused | Conflict | StorageError>
 
 /** The first overload lets an editor complete keys. The one for `unknown` must be last, because inference takes that. */
 type Put<Input, View> = {
+  /** Creates or replaces the resource. The input is checked when the call runs. */
   (input: Input, options?: PutOptions): Outcome<View>
   (input: unknown, options?: PutOptions): Outcome<View>
 }
