@@ -11,6 +11,7 @@ import { type Finding, reasonText, sentences } from "./explanation.ts"
 import { explainHit, explainObservation } from "./gates.ts"
 import { type Explained, type History } from "./history.ts"
 import { explainMissing, explainStored } from "./matched.ts"
+import { whyUnlisted } from "./unlisted.ts"
 
 /** A selected event, and what the matcher makes of it. */
 export interface Evaluated {
@@ -91,6 +92,9 @@ export const explainEvent = Effect.fnUntraced(function* (
   }
   if (past !== undefined && !stored!.isRetracted) return past
 
+  const unseen =
+    history.unseenAt(source.cursor) ?? (yield* whyUnlisted(monitor, evaluated.fields, source.cursor.primary))
+  const ofEvent: History = { ...history, unseenAt: () => unseen }
   const now = yield* Effect.suspend((): Effect.Effect<Finding, StorageError, Storage> => {
     if (hasDeparted(evaluated.fields)) return Effect.succeed({ verdict: "NOT_SELECTED", text: DEPARTED })
     if (isMiss(evaluated)) {
@@ -101,9 +105,9 @@ export const explainEvent = Effect.fnUntraced(function* (
       )
       return Effect.succeed({ verdict: "PREDICATE_FALSE", text })
     }
-    if (observation !== undefined) return explainObservation(monitor, history, observation, id)
-    if (isGated(match!)) return explainHit(monitor, history, match)
-    return Effect.succeed(explainMissing(monitor, history, source.cursor))
+    if (observation !== undefined) return explainObservation(monitor, ofEvent, observation, id)
+    if (isGated(match!)) return explainHit(monitor, ofEvent, match)
+    return Effect.succeed(explainMissing(monitor, ofEvent, source.cursor))
   })
   return past === undefined ? now : { ...past, verdict: now.verdict, text: `${past.text} As it is now: ${now.text}` }
 })

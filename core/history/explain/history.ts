@@ -39,6 +39,9 @@ export interface History {
 export const recheckCommand = (network: string, primary: number): string =>
   `\`blockwatcher recheck --network ${network} --from ${primary} --to ${primary}\``
 
+export const backfillCommand = (monitor: string, primary: number, sinks: ReadonlyArray<string> = []): string =>
+  `\`blockwatcher backfill ${monitor} --from ${primary}${sinks.map((sink) => ` --sink ${sink}`).join("")}\``
+
 /** The progress is read before the matches, so that a primary never counts as read while its matches are missing. */
 export const readHistory = Effect.fnUntraced(function* (
   { definition: { id, network, enabled }, compiled, journalDepth }: Explained,
@@ -65,7 +68,7 @@ export const readHistory = Effect.fnUntraced(function* (
     advice: `Once a node serves it, run ${recheckCommand(network, primary)}.`,
   }
 
-  const backfill = `\`blockwatcher backfill ${id} --from ${primary}\` matches past blocks; add --sink to deliver them.`
+  const backfill = `${backfillCommand(id, primary)} matches past blocks; add --sink to deliver them.`
   const unread = (minted: Cursor | null): Unseen => {
     if (progress?.paused === true) return { reason: `network "${network}" is paused`, advice: "Call resumeNetwork." }
     if (head !== null && primary > head.confirmed) {

@@ -4,7 +4,8 @@ import type { Match } from "../../model/sink-event.ts"
 import { type MatchDelivery, Storage, type StoredMatch } from "../../storage/storage.ts"
 import { codeOfReason, type LetterCode } from "../../storage/letter-reason.ts"
 import { type Finding, reasonText, sentences } from "./explanation.ts"
-import { type Explained, type History, recheckCommand } from "./history.ts"
+import { backfillCommand, type Explained, type History, recheckCommand } from "./history.ts"
+import { lateMemberAdvice } from "./unlisted.ts"
 
 const NO_SINK = "The monitor reaches no sink; give it sinks or a route."
 
@@ -58,10 +59,9 @@ export const explainStored = Effect.fnUntraced(function* (
     if (others.length > 0 && mayBePruned)
       return `What became of it at ${names} is no longer known: finished deliveries of this block are pruned.`
     if (others.length > 0) {
-      const range = `--from ${cursor.primary} ${others.map((sink) => `--sink ${sink}`).join(" ")}`
       return sentences(
         `It has no delivery to ${names}, which it was not addressed to at the time.`,
-        !isRetracted && `\`blockwatcher backfill ${definition.id} ${range}\` sends what is missing.`,
+        !isRetracted && `${backfillCommand(definition.id, cursor.primary, others)} sends what is missing.`,
       )
     }
     return (
@@ -85,11 +85,8 @@ export const explainStored = Effect.fnUntraced(function* (
 })
 
 /** Why an event that matches has no stored match. */
-export const explainMissing = (
-  { definition, compiled, sinks }: Explained,
-  { unseenAt, mayLack }: History,
-  cursor: Cursor,
-): Finding => {
+export const explainMissing = (monitor: Explained, { unseenAt, mayLack }: History, cursor: Cursor): Finding => {
+  const { definition, compiled, sinks } = monitor
   const unseen = unseenAt(cursor)
   const why = (): string => {
     if (unseen !== null) {
@@ -98,11 +95,17 @@ export const explainMissing = (
     }
     if (mayLack.matches)
       return `It matches, but the rows of block ${cursor.primary} are pruned, so its deliveries are no longer known.`
+    // Only the source applies such a list, as that of a factory, so `whyUnlisted` knows nothing of it.
+    const hasOpaqueList = compiled.lists?.uses.some(
+      ({ path, field, anyField }) => path.startsWith("selector") && (field ?? anyField) === undefined,
+    )
     return sentences(
       `It would match, but no match is stored, although the network has read block ${cursor.primary}.`,
-      compiled.lists !== undefined && "Lists count here as they are now, so a value may have been added later.",
       "A node may have left the event out, its reads may be deferred, or the block may have just been replaced.",
       `${recheckCommand(definition.network, cursor.primary)} delivers what was missed.`,
+      hasOpaqueList &&
+        !compiled.samples &&
+        `It does not if a value joined the monitor's list after this block. In that case, ${lateMemberAdvice(monitor, cursor.primary)}.`,
     )
   }
   return { verdict: "MATCHED", text: sentences(why(), sinks.length === 0 && NO_SINK) }
