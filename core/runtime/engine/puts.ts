@@ -5,6 +5,7 @@ import { owedNotices } from "../../definitions/notices.ts"
 import type { Deleted } from "../../definitions/seeds/prune.ts"
 import { logWarnings } from "../../definitions/warnings.ts"
 import { consequencesOf } from "../../definitions/watches/consequences.ts"
+import { silencesEndedBy } from "../../definitions/watches/ended-silences.ts"
 import { unwatchedNotice } from "../../definitions/watches/unwatched.ts"
 import type { StaleResources, StorageError } from "../../storage/error.ts"
 import { deletionsOf, type SeedRecord } from "../../storage/stored.ts"
@@ -13,7 +14,7 @@ import type { Writer } from "./writer.ts"
 
 /**
  * Stores checked definitions in one transaction, and applies them to what runs in this process. The derived monitors
- * of the addresses that leave their watches go in the same transaction.
+ * of the addresses that leave their watches go in the same transaction, with the silences that selected only them.
  * @param guard runs the change, and tells it whose pipelines are closed already
  */
 export const put = Effect.fnUntraced(function* <E>(
@@ -39,7 +40,10 @@ export const put = Effect.fnUntraced(function* <E>(
     derivations,
     monitors: given.monitors.filter(({ stored }) => !orphans.has(stored.definition.id)),
   }
-  const deleted = { ...named, monitor: named.monitor.union(orphans) }
+  const ended = silencesEndedBy(catalog, unwatched.length > 0 ? orphans : new Set()).difference(
+    new Set(set.silences.map(({ definition }) => definition.id)),
+  )
+  const deleted = { ...named, monitor: named.monitor.union(orphans), silence: named.silence.union(ended) }
   const deletes = Object.values(deleted).some(({ size }) => size > 0)
   if (!deletes && [...Object.values(set), seeds].every(({ length }) => length === 0)) return
   const toReopen = yield* reopenedBy(parts, set.sinks)
@@ -68,6 +72,7 @@ export const put = Effect.fnUntraced(function* <E>(
       notices: owedNotices(catalog, notices, yield* Clock.currentTimeMillis),
     })
     for (const { text } of notices) yield* Effect.logInfo(text)
+    for (const id of ended) yield* Effect.logInfo(`silence ${id} has ended, because its monitors are deleted`)
     const lost = lostSinks(catalog, set, deleted)
     const routesBefore = catalog.routes.changes
     const reopened = toReopen.map((networks) => networks.filter((network) => !closed.includes(network)))

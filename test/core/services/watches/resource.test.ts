@@ -127,6 +127,30 @@ describe("a watch", () => {
     }),
   )
 
+  it.live("takes along the silences that are left without a monitor, and no others", () =>
+    Effect.gen(function* () {
+      const server = yield* (yield* makeWorld).start()
+      const { putWatch, putSilence, deleteWatch } = server.resources
+      yield* putWatch(watchOf("w", A, B))
+      yield* derive(server, ["w", A], ["a"])
+      yield* derive(server, ["w", B], ["b"])
+      const until = new Date(Date.now() + 3_600_000).toISOString()
+      const matches = {
+        address: { addresses: [A] },
+        monitor: { monitors: ["a"] },
+        mistyped: { monitors: ["z"] },
+        network: { networks: ["test"] },
+        watch: { watches: ["w"] },
+      }
+      for (const [id, match] of Object.entries(matches)) yield* putSilence({ id, match, until })
+      const left = Effect.map(server.resources.silences, (all) => all.map(({ id }) => id))
+      yield* putWatch(watchOf("w", B))
+      assert.sameMembers(yield* left, ["mistyped", "network", "watch"])
+      yield* deleteWatch("w")
+      assert.sameMembers(yield* left, ["mistyped", "network"])
+    }),
+  )
+
   it.live("goes although its monitors have a backlog, which is delivered, and their alerts end", () =>
     Effect.gen(function* () {
       const { start, feed, down, messages } = yield* makeWorld
