@@ -12,7 +12,7 @@ import { originOf } from "../http/origin.ts"
 import { printText } from "../logging/layer.ts"
 import { packageRoot } from "../package.ts"
 import { CommandFailed } from "./client/command-failed.ts"
-import { isFromDotEnv, unloadDotEnv } from "./dot-env.ts"
+import { seedsOfDotEnv, unloadSettings } from "./dot-env.ts"
 import { serveCommand } from "./hints.ts"
 import type { Demo } from "./run-server.ts"
 import { untilSignal } from "./run-main.ts"
@@ -31,21 +31,21 @@ const withLinks = (environment: Environment): Environment => {
 }
 
 /**
- * A `.env` whose seeds read other nodes, as that of `init`, is for `serve`. With it, the demo would send real alerts,
- * take the server's port and write to its database.
+ * A `.env` whose seeds read other nodes, as that of `init`, is for `serve`. With its settings, the demo would take
+ * the server's port, send its heartbeat, and run what its database holds, even if it is given seeds of its own.
  */
 const withoutServersDotEnv = ConfigProvider.layer(
   Effect.gen(function* () {
     const current = yield* ConfigProvider.ConfigProvider
-    const directory = process.env["BLOCKWATCHER_SEEDS_DIR"]
-    if (!directory || !isFromDotEnv("BLOCKWATCHER_SEEDS_DIR")) return current
+    const directory = seedsOfDotEnv(".")
+    if (!directory) return current
     const { readSeeds } = yield* Effect.promise(() => import("./offline.ts"))
     const networks = (yield* readSeeds(directory)).all("network").map(({ input }) => input)
     if (networks.length === 0 || JSON.stringify(networks).includes(`env:${DEVNET_URLS[0]}`)) return current
     yield* Effect.logInfo(
-      `the demo ignores .env, because no network in ${directory} reads env:${DEVNET_URLS[0]}; to run those seeds, use ${serveCommand(directory, directory)}`,
+      `the demo ignores the settings in .env, because no network in ${directory} reads env:${DEVNET_URLS[0]}; to run those seeds, use ${serveCommand(directory, directory)}`,
     )
-    unloadDotEnv()
+    unloadSettings()
     return ConfigProvider.fromEnv({ preserveEmptyStrings: true })
   }),
 )

@@ -77,12 +77,16 @@ export const followingDotEnv = (): ConfigProvider.ConfigProvider => {
 /** The warnings that `loadDotEnv` gives. */
 export const dotEnvWarnings = (): ReadonlyArray<string> => readDotEnvIn(".").warnings
 
-export const isFromDotEnv = (name: string): boolean => loaded.has(name)
+/** The seeds directory that a folder's `.env` names, even if the environment names another. */
+export const seedsOfDotEnv = (folder: string): string | undefined =>
+  readDotEnvIn(folder).variables.get("BLOCKWATCHER_SEEDS_DIR")
 
-/** Takes back what `loadDotEnv` added. */
-export const unloadDotEnv = (): void => {
-  for (const name of loaded) delete process.env[name]
-  loaded.clear()
+/** Takes back the settings that `loadDotEnv` added. Secrets stay, because they do nothing unless a seed names them. */
+export const unloadSettings = (): void => {
+  for (const name of [...loaded].filter(isSetting)) {
+    delete process.env[name]
+    loaded.delete(name)
+  }
 }
 
 /**
@@ -92,7 +96,7 @@ export const unloadDotEnv = (): void => {
  */
 export const secretsOfSeeds = (directory: string) => {
   const parent = join(directory, "..")
-  const named = readDotEnvIn(parent).variables.get("BLOCKWATCHER_SEEDS_DIR")
+  const named = seedsOfDotEnv(parent)
   const isNamed = named !== undefined && resolve(parent, named) === resolve(directory)
   const files = (isNamed ? [parent, directory] : [directory])
     .filter((folder) => resolve(folder) !== resolve("."))

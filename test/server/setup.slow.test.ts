@@ -306,15 +306,17 @@ describe("the demo", () => {
     }),
   )
 
-  const startWith = Effect.fnUntraced(function* (node: string) {
+  const startWith = Effect.fnUntraced(function* (node: string, variables = {}) {
     const cwd = yield* temporaryFolder
     yield* writeFiles(cwd, {
       ".env": "BLOCKWATCHER_SEEDS_DIR=mine\nBLOCKWATCHER_DATABASE_URL=sqlite:mine.db\nNODE_URL=http://127.0.0.1:1",
       "mine/networks/local.json": networkAt(node),
+      "demo/networks/local.json": networkAt("env:BLOCKWATCHER_DEVNET_URL"),
+      "demo/sinks/hook.json": { id: "hook", module: "webhook", config: { url: "env:NODE_URL" } },
     })
     const { output, waitUntil } = yield* launchNode([BIN, "devnet", "--simulated", "--faults", "none"], {
       cwd,
-      env: ENV,
+      env: { ...ENV, ...variables },
     })
     yield* waitUntil("it is up", () => output.stdout.includes("to stop"))
     return { text: output.stdout, databases: globSync("*.db", { cwd }) }
@@ -323,8 +325,16 @@ describe("the demo", () => {
   it.live("leaves the seeds and the database of a real server's .env alone", () =>
     Effect.gen(function* () {
       const { text, databases } = yield* startWith("env:NODE_URL")
-      assert.match(text, /the demo ignores \.env[^]*puts the new network devnet/)
+      assert.match(text, /the demo ignores the settings in \.env[^]*puts the new network devnet/)
       assert.isEmpty(databases)
+    }),
+  )
+
+  it.live("leaves that database alone with seeds of its own too, which get the secrets that they name", () =>
+    Effect.gen(function* () {
+      const { text, databases } = yield* startWith("env:NODE_URL", { BLOCKWATCHER_SEEDS_DIR: "demo" })
+      assert.isEmpty(databases)
+      assert.match(text, /the demo ignores the settings in \.env[^]*puts the new sink hook/)
     }),
   )
 
