@@ -94,6 +94,12 @@ describe("in the docs,", () => {
     assert.doesNotThrow(() => execFileSync("sh", ["-n"], { input: code })),
   )
 
+  it("MikroORM is installed in the version that blockwatcher depends on", () =>
+    assert.deepStrictEqual(
+      inShell("sh", /@mikro-orm\/core@(\S+)/g).map(({ code }) => code),
+      [manifest.dependencies["@mikro-orm/core"]],
+    ))
+
   it.live("every command, flag and npm script exists", () =>
     Effect.gen(function* () {
       const known = yield* SURFACE["commands and flags"](root)

@@ -2,7 +2,9 @@ import { readFileSync } from "node:fs"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { toDefinition } from "../../../../core/definitions/seeds/keys.ts"
+import { assertMonitor } from "../../../../core/index.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
+import { documentedResource } from "../../../support/code-blocks.ts"
 import { makeStepper } from "./stepper.ts"
 
 const page = readFileSync(new URL("../../../../docs/reference/gates.md", import.meta.url), "utf8")
@@ -38,3 +40,12 @@ it.live("the cases of sum, edge and absence in docs/reference/gates.md give the 
     }
   }).pipe(Effect.provide(layerSqlite({ path: ":memory:" }))),
 )
+
+it("the monitor of a quiet contract fires after ten minutes, and resolves at any event", async () => {
+  const events = [
+    { at: "10m", expect: "none" },
+    { at: "11m", expect: "firing" },
+    { at: "12m", event: {}, expect: "resolved" },
+  ] as const
+  await assertMonitor({ monitor: documentedResource("contract-quiet"), events })
+})
