@@ -4,7 +4,7 @@ import { parsePublicUrl } from "../core/flow/message/console-links.ts"
 import { readProxySettings, unusableProxy } from "../core/plugin/egress/proxy/settings.ts"
 import { SkipsSecrets } from "../core/plugin/secrets.ts"
 import { readTokens } from "./access/tokens-file.ts"
-import { CLUSTER_VARIABLES, readCluster } from "./environment/cluster.ts"
+import { readCluster } from "./environment/cluster.ts"
 import { readVariable, type Variable } from "./environment/reader.ts"
 import { isServiceLink } from "./environment/service-links.ts"
 import { parseTokenSetting } from "./environment/token-file.ts"
@@ -21,8 +21,9 @@ import {
   parseSecretUrl,
   parseTokensPath,
 } from "./environment/values.ts"
+import { defaultOf, type Name, PREFIX, VARIABLES, type WithDefault } from "./environment/variables.ts"
 import { parseOrigins } from "./http/origins.ts"
-import { LOG_VARIABLES, readLogSettings } from "./logging/settings.ts"
+import { readLogSettings } from "./logging/settings.ts"
 import { readTracing, type TracingEnvironment } from "./tracing/environment.ts"
 
 /** The server's configuration. */
@@ -73,12 +74,7 @@ export interface EnvironmentDefaults {
   readonly seedsDir: string | null
 }
 
-const serveDefaults: EnvironmentDefaults = {
-  database: { kind: "sqlite", path: "data/blockwatcher.db" },
-  seedsDir: null,
-}
-
-const PREFIX = "BLOCKWATCHER_"
+const serveDefaults: EnvironmentDefaults = { database: defaultOf("DATABASE_URL", parseDatabase), seedsDir: null }
 
 /**
  * Reads the BLOCKWATCHER_ and OTEL_ variables from the ConfigProvider and reports all invalid values at once. Warns
@@ -91,16 +87,12 @@ export const readEnvironment = Effect.fnUntraced(function* (
   seedsDir?: string,
 ) {
   const problems: Array<string> = []
-  // The devnet's variables are read elsewhere.
-  const names: Array<string> = [...DEVNET_URLS, ...LOG_VARIABLES, ...CLUSTER_VARIABLES]
-  if (seedsDir !== undefined) names.push(`${PREFIX}SEEDS_DIR`)
   const invalid = new Set<string>()
   const skipsSecrets = yield* SkipsSecrets
   yield* readLogSettings(problems)
 
-  const read = <A>(name: string, parse: Variable<A>["parse"], byDefault: A) => {
-    names.push(PREFIX + name)
-    return readVariable(problems, {
+  const read = <A>(name: Name, parse: Variable<A>["parse"], byDefault: A) =>
+    readVariable(problems, {
       name: PREFIX + name,
       parse,
       byDefault,
@@ -109,9 +101,10 @@ export const readEnvironment = Effect.fnUntraced(function* (
       mayNotBeEmpty: !skipsSecrets && (name === "API_TOKEN" || name === "TOKENS_FILE"),
       onInvalid: () => invalid.add(name),
     })
-  }
 
-  const directory = (name: string, byDefault: string | null) =>
+  const withDefault = <A>(name: WithDefault, parse: Variable<A>["parse"]) => read(name, parse, defaultOf(name, parse))
+
+  const directory = (name: Name, byDefault: string | null) =>
     Effect.gen(function* () {
       const path = yield* read<string | null>(name, parseDirectoryName, byDefault)
       if (path === null) return null
@@ -125,14 +118,14 @@ export const readEnvironment = Effect.fnUntraced(function* (
 
   const environment: Environment = {
     database: yield* read("DATABASE_URL", parseDatabase, defaults.database),
-    host: yield* read("HOST", parseHost, "127.0.0.1"),
-    port: yield* read("PORT", parseInteger(0, 65_535), 4000),
+    host: yield* withDefault("HOST", parseHost),
+    port: yield* withDefault("PORT", parseInteger(0, 65_535)),
     pluginsDir: yield* directory("PLUGINS_DIR", null),
-    pluginsReload: yield* read("PLUGINS_RELOAD", parseBoolean, true),
+    pluginsReload: yield* withDefault("PLUGINS_RELOAD", parseBoolean),
     seedsDir: seedsDir ?? (yield* directory("SEEDS_DIR", defaults.seedsDir)),
-    journalDepth: yield* read("JOURNAL_DEPTH", parseInteger(1, 1_000_000_000), 1024),
-    feedRetention: yield* read("FEED_RETENTION", parseInteger(1, 1_000_000_000), 100_000),
-    auditRetentionDays: yield* read("AUDIT_RETENTION_DAYS", parseInteger(1, 36_500), 365),
+    journalDepth: yield* withDefault("JOURNAL_DEPTH", parseInteger(1, 1_000_000_000)),
+    feedRetention: yield* withDefault("FEED_RETENTION", parseInteger(1, 1_000_000_000)),
+    auditRetentionDays: yield* withDefault("AUDIT_RETENTION_DAYS", parseInteger(1, 36_500)),
     apiToken: yield* read<Redacted.Redacted | null>(
       "API_TOKEN",
       skipsSecrets ? () => Result.succeed(null) : parseTokenSetting,
@@ -143,7 +136,7 @@ export const readEnvironment = Effect.fnUntraced(function* (
     publicUrl: yield* read<string | null>("PUBLIC_URL", parsePublicUrl, null),
     scriptsDir: yield* directory("SCRIPTS_DIR", null),
     egressAllow: yield* read<ReadonlyArray<string>>("EGRESS_ALLOW", parseCidrs, []),
-    drainTimeoutMs: yield* read("DRAIN_TIMEOUT_MS", parseInteger(0, 3_600_000), 20_000),
+    drainTimeoutMs: yield* withDefault("DRAIN_TIMEOUT_MS", parseInteger(0, 3_600_000)),
     heartbeatUrl: yield* read<Redacted.Redacted<URL> | null>("HEARTBEAT_URL", parseSecretUrl, null),
     tracing: yield* readTracing,
   }
@@ -162,7 +155,7 @@ export const readEnvironment = Effect.fnUntraced(function* (
   for (const proxy of [http, https]) if (isOn && proxy?.url === null) problems.push(unusableProxy(proxy))
 
   const cluster = yield* readCluster(problems, invalid.has("DATABASE_URL") ? null : environment.database)
-  yield* warnOfUnknown(names)
+  yield* warnOfUnknown([...Object.keys(VARIABLES).map((name) => PREFIX + name), ...DEVNET_URLS])
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
   const complete: Environment = cluster === undefined ? environment : { ...environment, cluster }
   return complete

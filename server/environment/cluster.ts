@@ -9,8 +9,6 @@ const ADDRESS = "BLOCKWATCHER_CLUSTER_ADDRESS"
 const LISTEN = "BLOCKWATCHER_CLUSTER_LISTEN"
 const SECRET = "BLOCKWATCHER_CLUSTER_SECRET"
 
-export const CLUSTER_VARIABLES = [ADDRESS, LISTEN, SECRET]
-
 const parseSecret = (text: string) => Result.flatMap(currentToken(Redacted.make(text)), checkSecret)
 
 /**

@@ -1,11 +1,10 @@
 import { Effect, type LogLevel, Result } from "effect"
 import { type Parsed, readVariable } from "../environment/reader.ts"
+import { defaultOf } from "../environment/variables.ts"
 import type { LogFormat } from "./formats.ts"
 
 const LEVEL = "BLOCKWATCHER_LOG_LEVEL"
 const FORMAT = "BLOCKWATCHER_LOG_FORMAT"
-
-export const LOG_VARIABLES = [LEVEL, FORMAT]
 
 export interface LogSettings {
   readonly level: LogLevel.Severity
@@ -21,13 +20,15 @@ const oneOf =
       : Result.succeed(found)
   }
 
+const parseLevel = oneOf("Debug", "Info", "Warn", "Error")
+
 /** Adds invalid values to `problems`, and uses the defaults in their place. */
 export const readLogSettings = (problems: Array<string>) =>
   Effect.all({
     level: readVariable<LogLevel.Severity>(problems, {
       name: LEVEL,
-      parse: oneOf("Debug", "Info", "Warn", "Error"),
-      byDefault: "Info",
+      parse: parseLevel,
+      byDefault: defaultOf("LOG_LEVEL", parseLevel),
     }),
     format: readVariable<LogFormat>(problems, {
       name: FORMAT,

@@ -1,4 +1,4 @@
-/** Fills what stands between `<!-- npm run docs: NAME -->` and `<!-- end -->`. NAME is `commands`, `metrics`, a plugin's folder, or a table of keys, faults or presets. */
+/** Fills what stands between `<!-- npm run docs: NAME -->` and `<!-- end -->`. NAME is `commands`, `variables`, `metrics`, a plugin's folder, or a table of keys, faults or presets. */
 import { globSync, readFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { pathToFileURL } from "node:url"
@@ -9,6 +9,7 @@ import { metricsTable } from "./metrics.ts"
 import { presetSections } from "./presets.ts"
 import { PUT_INPUTS, putInputs } from "./put-inputs.ts"
 import { resourceTables } from "./resource-keys.ts"
+import { variablesTable } from "./variables.ts"
 
 const MARKED = /<!-- npm run docs: (\S+) -->.*?<!-- end -->/gs
 const marked = (name: string, body = "\n") => `<!-- npm run docs: ${name} -->${body}<!-- end -->`
@@ -20,6 +21,7 @@ const files = (pattern: string) => globSync(pattern, { cwd: root }).map((file) =
 export const stalePages = async (): Promise<Map<string, string>> => {
   const parts = new Map([
     ["commands", await commandSections()],
+    ["variables", variablesTable()],
     ["metrics", metricsTable(files("{core,plugins,server}/**/*.ts"))],
     ...resourceTables(),
     ...faultTables(),

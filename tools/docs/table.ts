@@ -5,5 +5,15 @@ export const escaped = (text: string): string =>
     .replaceAll("|", "\\|")
     .replaceAll(/\s+/g, " ")
 
-export const table = (head: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<string>>): string =>
-  [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.map(escaped).join(" | ")} |`).join("\n")
+type Cells = ReadonlyArray<string>
+
+/** The cells are Markdown. */
+export const markdownTable = (head: Cells, rows: ReadonlyArray<Cells>): string =>
+  [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n")
+
+/** The cells are plain text. */
+export const table = (head: Cells, rows: ReadonlyArray<Cells>): string =>
+  markdownTable(
+    head.map(escaped),
+    rows.map((cells) => cells.map(escaped)),
+  )
