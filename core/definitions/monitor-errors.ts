@@ -95,6 +95,10 @@ export const errorsWithoutWaits = ({ active, suspended, error }: MonitorEntry): 
 export const errorOf = (entry: MonitorEntry): string | null =>
   joined([entry.waitsFor, ...errorsWithoutWaits(entry), Result.getOrUndefined(entry.active)?.compiled.lists?.searching])
 
+/** Whether its `error` tells only of a normal wait. */
+export const onlyWaits = (entry: MonitorEntry): boolean =>
+  errorOf(entry) !== null && errorsWithoutWaits(entry).length === 0
+
 export interface MonitorError {
   readonly monitor: string
   readonly error: string

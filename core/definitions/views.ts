@@ -50,6 +50,8 @@ export interface MonitorView extends MonitorDefinition {
   readonly revision: string
   readonly effectiveFrom: Cursor | null
   readonly error: string | null
+  /** Set if `error` tells only of a normal wait, such as for the first sample. */
+  readonly isWaiting?: true
   /** Why it may not do what was meant. */
   readonly warning: string | null
   /** Without its silences, which somebody wanted. */

@@ -90,6 +90,7 @@ export const NetworkReport = Schema.Struct({
       revision: Schema.String,
       effectiveFrom: Schema.NullOr(Cursor),
       error: Text,
+      isWaiting: optional(Schema.Literal(true)),
       warning: optional(Text),
       warningWithoutSilences: optional(Text),
     }),

@@ -1,4 +1,4 @@
-import { Clock, Context, Effect, Order } from "effect"
+import { Clock, Context, Effect, Order, Struct } from "effect"
 import type { Server } from "../../runtime/cluster/cluster.ts"
 import { errorsByNetwork } from "../../definitions/monitor-errors.ts"
 import { byId } from "../../definitions/monitor-table.ts"
@@ -209,7 +209,7 @@ export const makeStatus = Effect.gen(function* () {
       )).monitors()
       return local.map((view): MonitorView => {
         const one = reported.get(view.id)
-        return one?.revision === view.revision ? { ...view, ...one } : view
+        return one?.revision === view.revision ? { ...Struct.omit(view, ["isWaiting"]), ...one } : view
       })
     }),
 

@@ -6,7 +6,7 @@ import { shownConfig } from "../../plugin/secrets/mask.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { Stored } from "../../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
-import { errorOf, joined } from "../../definitions/monitor-errors.ts"
+import { errorOf, joined, onlyWaits } from "../../definitions/monitor-errors.ts"
 import type { Rule } from "../../definitions/routing.ts"
 import { ruleWarnings } from "../../definitions/rule-warnings.ts"
 import { type Surroundings, warningsOf } from "../../definitions/warnings.ts"
@@ -71,6 +71,7 @@ export const monitorView = (around: Surroundings, entry: MonitorEntry, now: numb
   revision: entry.stored.revision,
   effectiveFrom: entry.effectiveFrom,
   error: errorOf(entry),
+  ...(onlyWaits(entry) && { isWaiting: true }),
   ...warningsOf(around, entry, now),
   ...watchOf(around.catalog, entry.stored.definition.id),
 })

@@ -83,6 +83,10 @@ MonitorType.implement({
         "Why it misses events: it does not compile, its events do not decode, a read has no value, blocks were " +
         "skipped, or its predicate or gate failed on an event. Also what it waits for before it takes effect.",
     }),
+    isWaiting: t.boolean({
+      description: "Whether `error` tells only of a normal wait, such as for the first sample.",
+      resolve: ({ isWaiting }) => isWaiting === true,
+    }),
     watch: t.exposeID("watch", {
       nullable: true,
       description: "The id of the watch that derives it, through which alone it changes.",

@@ -24,7 +24,7 @@ import { useMonitorStates } from "./state.ts"
 import { Values } from "./values.tsx"
 import "./monitors.css"
 
-const Problems = ({ monitor: { enabled, error, warning, network, silences } }: OfMonitor) => (
+const Problems = ({ monitor: { enabled, error, isWaiting, warning, network, silences } }: OfMonitor) => (
   <>
     {!enabled && (
       <Notice tone="neutral" title="This monitor is disabled">
@@ -50,7 +50,7 @@ const Problems = ({ monitor: { enabled, error, warning, network, silences } }: O
       </Notice>
     )}
     {error !== null && (
-      <Notice tone="bad" title="It may miss events">
+      <Notice tone={isWaiting ? "warning" : "bad"} title={isWaiting ? "It is waiting" : "It may miss events"}>
         {sentence(error)}
       </Notice>
     )}

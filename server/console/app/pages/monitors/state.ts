@@ -14,6 +14,7 @@ export const MonitorState = graphql(`
       since
     }
     error
+    isWaiting
     warning(silences: false)
     network {
       id
@@ -39,7 +40,7 @@ export const notableStates = (
   incidents: ReturnType<typeof useKnownIncidents>,
   now: number,
 ): States => {
-  const { id, severity, enabled, firing, error, warning, network, silences } = monitor
+  const { id, severity, enabled, firing, error, isWaiting, warning, network, silences } = monitor
   const unseen = incidents?.unacknowledged.groups.find((group) => group.monitor === id)
   const states: Array<readonly [Tone, string]> = []
   const open = incidents?.firing.groups.find((group) => group.monitor === id)?.alerts ?? []
@@ -47,7 +48,7 @@ export const notableStates = (
   if (firing !== null) states.push([isCritical ? "bad" : "warning", `Firing for ${formatAge(firing.since, now)}`])
   if (unseen !== undefined) states.push(["bad", `${unseen.count}${unseen.hasMore ? "+" : ""} unacknowledged`])
   if (!enabled) return [...states, ["neutral", "Disabled"]]
-  if (error !== null) states.push(["bad", "Error"])
+  if (error !== null) states.push(isWaiting ? ["warning", "Waiting"] : ["bad", "Error"])
   const { tone, children: name } = networkState(network)
   if (tone !== "good") states.push([tone, `Network ${name.toLowerCase()}`])
   if (warning !== null) states.push(["warning", "Warning"])
