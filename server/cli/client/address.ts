@@ -4,6 +4,7 @@ import { displayed, parseHost, parseInteger } from "../../environment/values.ts"
 import { EnvironmentRefused } from "../../environment.ts"
 import { currentToken, parseTokenSetting } from "../../environment/token-file.ts"
 import { ignoredServiceLink, isServiceLink } from "../../environment/service-links.ts"
+import { VARIABLES } from "../../environment/variables.ts"
 import type { Address } from "./ask.ts"
 import { endpointOf, parseUrl } from "./endpoint-url.ts"
 import { operation } from "./operation.ts"
@@ -26,7 +27,7 @@ const answers = (address: Address): Effect.Effect<boolean> =>
   )
 
 /** The server that `--url` names, or else the one that the BLOCKWATCHER_ variables describe. */
-export const readAddress = Effect.fnUntraced(function* (url: Option.Option<string>) {
+export const readAddress = Effect.fnUntraced(function* (url: Option.Option<string>, { withToken = true } = {}) {
   const problems: Array<string> = []
   const take = <A>(what: string, shown: string, parsed: Result.Result<A, string>): A | null => {
     if (Result.isSuccess(parsed)) return parsed.success
@@ -41,15 +42,17 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
     if (isServiceLink(variable, text)) return yield* Effect.as(Console.error(ignoredServiceLink(variable, text)), null)
     return take(variable, displayed(name, text), parse(text))
   })
-  const token = yield* read("API_TOKEN", (text) => Result.flatMap(parseTokenSetting(text), currentToken))
+  const token = withToken
+    ? yield* read("API_TOKEN", (text) => Result.flatMap(parseTokenSetting(text), currentToken))
+    : null
   if (Option.isSome(url)) {
     const named = take("--url", JSON.stringify(url.value), parseUrl(url.value))
     if (named !== null && problems.length === 0)
       return { url: yield* endpointOf(named, (one) => answers({ url: one, token })), token } satisfies Address
     return yield* new EnvironmentRefused({ problems })
   }
-  const host = (yield* read("HOST", parseHost)) ?? "127.0.0.1"
-  const port = (yield* read("PORT", parseInteger(0, 65_535))) ?? 4000
+  const host = (yield* read("HOST", parseHost)) ?? VARIABLES.HOST.byDefault
+  const port = (yield* read("PORT", parseInteger(0, 65_535))) ?? Number(VARIABLES.PORT.byDefault)
   if (port === 0) problems.push("BLOCKWATCHER_PORT is 0, so only the server knows its port: pass --url")
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
   return { url: `http://${reachable(host)}:${port}/graphql`, token } satisfies Address

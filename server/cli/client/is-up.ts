@@ -3,7 +3,7 @@ import { Effect, Option } from "effect"
 import { readAddress } from "./address.ts"
 
 /** Whether something listens where the environment says that the server is. */
-export const isServerUp = readAddress(Option.none()).pipe(
+export const isServerUp = readAddress(Option.none(), { withToken: false }).pipe(
   Effect.flatMap(({ url }) =>
     Effect.callback<boolean>((resume, signal) => {
       const { hostname, port } = new URL(url)

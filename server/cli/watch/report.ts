@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import { counted, formatCount, shortHex } from "../../../core/base/format.ts"
-import { firstFew, inWords } from "../../../core/base/text.ts"
+import { inWords } from "../../../core/base/text.ts"
 import type { WatchedAddress } from "../../../core/model/watch.ts"
 import type { Resources } from "../../../core/services/resources.ts"
 import type { PlacedMonitor } from "../../../core/services/setup/offers/existing.ts"
@@ -8,6 +8,7 @@ import { distinct } from "../../../core/services/setup/offers/offers.ts"
 import { about, outlookOf } from "../../../core/services/setup/offers/outlook.ts"
 import type { InspectionView } from "../../../core/services/setup/presets.ts"
 import { section } from "../add/report.ts"
+import { saidOnce } from "../client/said-once.ts"
 import { oneLine, table } from "../client/table.ts"
 
 /* What `watch` says, as paragraphs that stay short for any number of addresses. */
@@ -32,19 +33,14 @@ export const labelOf = ({ name, address }: WatchedAddress): string => name ?? sh
 export const firstLines = (lines: ReadonlyArray<string>, rest = ""): ReadonlyArray<string> =>
   lines.length > MAX_LINES + 1 ? [...lines.slice(0, MAX_LINES), `and ${lines.length - MAX_LINES} more${rest}`] : lines
 
-/** Each text once, after the addresses that it is about. */
+/** Each text once, after the addresses that it is about unless those are all. */
 const byText = (all: ReadonlyArray<Surveyed>, textsOf: (one: Surveyed) => ReadonlyArray<string>) => {
-  const pairs = all.flatMap((one) => textsOf(one).map((text) => ({ text, label: labelOf(one.entry) })))
-  return Array.from(
-    Map.groupBy(pairs, ({ text }) => text),
-    ([text, group]) =>
-      all.length === 1
-        ? text
-        : `${firstFew(
-            group.map(({ label }) => label),
-            3,
-          )}: ${text}`,
+  const texts = all.map(textsOf)
+  const common = new Set(texts[0]!.filter((text) => texts.every((own) => own.includes(text))))
+  const others = all.flatMap(({ entry }, i) =>
+    texts[i]!.filter((text) => !common.has(text)).map((text) => [labelOf(entry), text] as const),
   )
+  return [...common, ...saidOnce(others, 3)]
 }
 
 const previewOf = ({ result }: Surveyed): Preview | undefined => Result.getOrUndefined(result)
@@ -77,7 +73,7 @@ export const report = Effect.fnUntraced(function* (resources: Resources["Service
     monitors: sum("monitors"),
     calls: sum("calls") || null,
   }
-  const rows = [...networks, total].map(({ network, addresses, monitors, calls }) => [
+  const rows = [...networks, ...(networks.length > 1 ? [total] : [])].map(({ network, addresses, monitors, calls }) => [
     network,
     formatCount(addresses),
     formatCount(monitors),
@@ -101,7 +97,7 @@ export const report = Effect.fnUntraced(function* (resources: Resources["Service
       firstLines(byText(all, ({ result }) => (Result.isFailure(result) ? [result.failure] : []))),
     ),
     ...section("Check", firstLines(doubts)),
+    ...new Set(networks.flatMap(({ warnings }) => warnings.map((warning) => `Warning: ${oneLine(warning)}`))),
     ...section("Not watched", firstLines(blindSpots, "; the console's page Contracts shows each address's")),
-    ...networks.flatMap(({ warnings }) => warnings.map((warning) => `Warning: ${oneLine(warning)}`)),
   ]
 })

@@ -7,6 +7,7 @@ import { previewMonitors } from "../../../core/services/watches/candidates.ts"
 import { existingIn } from "../add/existing.ts"
 import { section, unrouted } from "../add/report.ts"
 import { refused } from "../backtest/monitor-file.ts"
+import { saidOnce } from "../client/said-once.ts"
 import { oneLine } from "../client/table.ts"
 import { configuredSeeds, serveCommand } from "../hints.ts"
 import { offlinePlugins } from "../offline-plugins.ts"
@@ -39,10 +40,7 @@ const takeOverText = (plans: ReadonlyArray<TakeOver>, isTaken: boolean): Readonl
   const offer = `The watch leaves ${count} of add alone, and does not keep them current. To let it take them over, repeat this with --yes.`
   return [
     ...(plans.some(({ taken }) => taken.length > 0) ? [isTaken ? done.join("\n") : offer] : []),
-    ...section(
-      "These monitors keep their files",
-      firstLines(plans.flatMap(({ kept }) => Array.from(kept, ([id, why]) => `${id}: ${why}`))),
-    ),
+    ...section("These monitors keep their files", saidOnce(new Map(plans.flatMap(({ kept }) => [...kept])))),
   ]
 }
 
@@ -62,7 +60,7 @@ export const runWatch = Effect.fnUntraced(
         watch.addresses.map((entry, index) => [keyOf(entry), { watch, entry, index }] as const),
       ),
     )
-    const stored = yield* storedWatches(seeds)
+    const { stored, warning } = yield* storedWatches(seeds)
     const onServer = new Map(stored?.flatMap(({ id, addresses }) => addresses.map((one) => [keyOf(one), id] as const)))
     // An address is in at most one watch.
     const isElsewhere = (entry: WatchedAddress) =>
@@ -87,7 +85,7 @@ export const runWatch = Effect.fnUntraced(
         return { inspection, plan, presets, ...(yield* previewMonitors(subject, watch ?? {}, { presets })) }
       }),
     )
-    yield* Console.log((yield* report(resources, surveyed)).join("\n\n"))
+    const findings = yield* report(resources, surveyed)
 
     const plans = surveyed.flatMap(({ result }) => (Result.isSuccess(result) ? [result.success.plan] : []))
     const ids = new Set(plans.flatMap(({ taken }) => taken))
@@ -102,7 +100,8 @@ export const runWatch = Effect.fnUntraced(
     const written = yield* write(seeds, final, isTaken ? ids : new Set())
 
     const elsewhere = entries.filter(isElsewhere)
-    const unasked = stored === null && final.some(({ index }) => index !== undefined)
+    const isDown = stored === null && warning === null
+    const unasked = isDown && final.some(({ index }) => index !== undefined)
     const lines = [
       ...written,
       ...restored,
@@ -110,14 +109,13 @@ export const runWatch = Effect.fnUntraced(
         elsewhere.map((one) => oneLine(`The server's watch ${onServer.get(keyOf(one))} already has ${labelOf(one)}.`)),
       ),
       ...(unasked ? ["If you removed one of them in the console, repeat this while the server runs."] : []),
+      ...(warning === null ? [] : [warning]),
     ]
-    const next =
-      stored === null
-        ? `Run the server with: ${serveCommand(seeds.directory, yield* configuredSeeds)}\nOne that already runs on these seeds loads them by itself.`
-        : "A server that runs on these seeds loads them by itself."
-    yield* Console.log(
-      ["", lines.join("\n"), ...takeOverText(plans, isTaken), ...unrouted(seeds), next].join("\n\n").slice(1),
-    )
+    const next = isDown
+      ? `Unless a server already runs on these seeds, start one: ${serveCommand(seeds.directory, yield* configuredSeeds)}`
+      : "A server that runs on these seeds loads them by itself."
+    const paragraphs = [lines.join("\n"), ...findings, ...takeOverText(plans, isTaken), ...unrouted(seeds), next]
+    yield* Console.log(paragraphs.join("\n\n"))
     if (stray !== null) return yield* stray
   },
   Effect.scoped,

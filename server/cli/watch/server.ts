@@ -1,8 +1,10 @@
 import { Effect, Option, Predicate, Record } from "effect"
 import type { WatchDefinition, WatchedAddress } from "../../../core/model/watch.ts"
+import { failed } from "../client/command-failed.ts"
 import { send } from "../client/command.ts"
 import { isServerUp } from "../client/is-up.ts"
 import { operation } from "../client/operation.ts"
+import { oneLine } from "../client/table.ts"
 import { configuredSeeds, isSameDirectory } from "../hints.ts"
 import { idOf, type ReadSeeds } from "../offline.ts"
 
@@ -17,21 +19,41 @@ export interface StoredWatch extends WatchDefinition {
   readonly revision: string
 }
 
-/** Null if no server answers, or if it is not the one of these seeds, such as the demo. */
+interface OnServer {
+  /** Null if they are not known. */
+  readonly stored: ReadonlyArray<StoredWatch> | null
+  /** Null unless a server runs, and did not tell. */
+  readonly warning: string | null
+}
+
+const NO_SERVER: OnServer = { stored: null, warning: null }
+
+const WAIT = "10 seconds"
+
+/** A server of other seeds, such as the demo, counts as none. */
 export const storedWatches = Effect.fnUntraced(
   function* (seeds: ReadSeeds) {
-    if (!isSameDirectory(seeds.directory, yield* configuredSeeds) || !(yield* isServerUp)) return null
-    const { networks, watches } = yield* Effect.timeout(send(Option.none(), WATCHES, {}), "10 seconds")
-    if (!seeds.all("network").some((seed) => networks.some(({ id }) => id === idOf(seed)))) return null
-    return watches.map(
+    if (!isSameDirectory(seeds.directory, yield* configuredSeeds) || !(yield* isServerUp)) return NO_SERVER
+    const { networks, watches } = yield* Effect.timeoutOrElse(send(Option.none(), WATCHES, {}), {
+      duration: WAIT,
+      orElse: () => Effect.fail(failed(`the server did not answer within ${WAIT}`)),
+    })
+    if (!seeds.all("network").some((seed) => networks.some(({ id }) => id === idOf(seed)))) return NO_SERVER
+    const stored = watches.map(
       (watch) =>
         ({
           ...watch,
           addresses: watch.addresses.map((one) => Record.filter(one, Predicate.isNotNull)),
         }) as unknown as StoredWatch,
     )
+    return { stored, warning: null }
   },
-  Effect.orElseSucceed(() => null),
+  Effect.catch(({ message }) =>
+    Effect.succeed<OnServer>({
+      stored: null,
+      warning: `Warning: edits in the console could not be read, because ${oneLine(message)}. Correct that, and repeat this.`,
+    }),
+  ),
 )
 
 export const putAddresses = ({ id, revision, presets }: StoredWatch, addresses: ReadonlyArray<WatchedAddress>) =>

@@ -16,7 +16,7 @@ const makeCounter = Effect.fnUntraced(function* (total: number) {
   const show = () => {
     const text = `Inspected ${done} of ${counted(total, "address", "addresses")}`
     if (stderr.isTTY) stderr.write(`\r\u001B[K${text}`)
-    else if (done === total || (done > 0 && done % LINE_EVERY === 0)) stderr.write(`${text}\n`)
+    else if (done > 0 && done % LINE_EVERY === 0) stderr.write(`${text}\n`)
   }
   if (total > 0) show()
   yield* Effect.addFinalizer(() => Effect.sync(() => stderr.isTTY && stderr.write("\r\u001B[K")))

@@ -1,5 +1,5 @@
 import { join } from "node:path"
-import { Effect, FileSystem, Record } from "effect"
+import { Effect, FileSystem, Record, Result } from "effect"
 import { TESTS_FOLDER } from "../../../core/model/monitor-test.ts"
 import { DEPOSITS, type PresetChoices, type WatchDefinition, type WatchedAddress } from "../../../core/model/watch.ts"
 import type { PresetValues } from "../../../core/plugin/contract/preset.ts"
@@ -27,14 +27,17 @@ export interface TakeOver {
   readonly kept: ReadonlyMap<string, string>
 }
 
-/** The words in the tests of monitors. `blockwatcher test` finds a monitor only in its file. */
+/** The words in the tests of monitors, or why they cannot be read. `blockwatcher test` finds a monitor only in its file. */
 export const wordsInTests = Effect.fnUntraced(
   function* ({ directory }: ReadSeeds) {
-    const { readFileString } = yield* FileSystem.FileSystem
-    const texts = yield* Effect.forEach(yield* filesAt(join(directory, TESTS_FOLDER)), (path) => readFileString(path))
+    const { exists, readFileString } = yield* FileSystem.FileSystem
+    const folder = join(directory, TESTS_FOLDER)
+    const paths = (yield* exists(folder)) ? yield* filesAt(folder) : []
+    const texts = yield* Effect.forEach(paths, (path) => readFileString(path))
     return new Set(texts.join("\n").match(/[\w.-]+/g))
   },
-  Effect.orElseSucceed(() => new Set<string>()),
+  Effect.mapError(({ message }) => message),
+  Effect.result,
 )
 
 const warnsIn = (monitors: ReadonlyArray<{ readonly definition: { readonly severity?: unknown } }>): boolean =>
@@ -82,12 +85,12 @@ const asChoice = (values: PresetValues, preset: PresetView): PresetChoices[strin
         return String(Number(value)) === value ? Number(value) : value
       })
 
-/** @param tested the ids that tests may name */
+/** @param tested the result of `wordsInTests` */
 export const planTakeOver = Effect.fnUntraced(function* (
   subject: Subject,
   watch: Pick<WatchDefinition, "presets">,
   entry: WatchedAddress,
-  tested: ReadonlySet<string>,
+  tested: Result.Result<ReadonlySet<string>, string>,
 ) {
   const { existing, inspection } = subject
   const files = [...existing].flatMap(([id, { origin, definition }]): ReadonlyArray<Generated> =>
@@ -123,7 +126,8 @@ export const planTakeOver = Effect.fnUntraced(function* (
     const { preset, isEdited } = file.origin
     if (preset === DEPOSITS) return "a watch leaves out deposits"
     if (isEdited) return "it was edited"
-    if (tested.has(file.id)) return "a test names it"
+    if (Result.isFailure(tested)) return `a test may name it, but cannot be read: ${tested.failure}`
+    if (tested.success.has(file.id)) return "a test names it"
     const candidate = candidates.find((one) => one.preset.name === preset)
     const derived = candidate?.monitors.find(({ definition }) => definition.id === file.id)
     if (candidate === undefined || derived === undefined) return "the watch does not derive it"

@@ -44,7 +44,7 @@ export const runUnwatch = Effect.fnUntraced(
         watch.addresses.flatMap((entry, index) => (isMeant(entry) ? [{ watch, entry, index }] : [])),
       )
 
-    const stored = yield* storedWatches(seeds)
+    const { stored, warning } = yield* storedWatches(seeds)
     const [inFiles, onServer] = [findIn(yield* watchesIn(seeds)), findIn(stored ?? [])]
     const [found] = [...inFiles, ...onServer]
     const ids = [...new Set([...inFiles, ...onServer].map(({ entry }) => entry.network))]
@@ -54,10 +54,12 @@ export const runUnwatch = Effect.fnUntraced(
       .filter(({ input }) => stringsOf(input["selector"]).some((text) => text.toLowerCase() === bare.toLowerCase()))
       .map(seeds.locationOf)
     const remaining = section("These files have monitors of their own for it", firstLines([...new Set(others)]))
+    const warnings = warning === null ? [] : [warning]
     if (found === undefined) {
-      const where = stored === null ? `in ${seeds.directory}, and no server was asked` : "in the seeds or on the server"
+      const inSeeds = `in ${seeds.directory}${warning === null ? ", and no server was asked" : ""}`
+      const where = stored === null ? inSeeds : "in the seeds or on the server"
       const what = oneLine(options.address + (flag === undefined ? "" : ` on ${flag}`))
-      return yield* failed([`no watch has ${what} ${where}; nothing was changed`, ...remaining].join("\n"))
+      return yield* failed([`no watch has ${what} ${where}; nothing was changed`, ...warnings, ...remaining].join("\n"))
     }
     if (ids.length > 1) return yield* failed(`it is watched on ${ids.join(", ")}; give --network with one of them`)
 
@@ -76,10 +78,10 @@ export const runUnwatch = Effect.fnUntraced(
       ...unfiled.map(({ watch }) => `the server's watch ${watch.id}`),
     ]
     const said = [
-      `${what} is no longer watched: it was removed from ${places.join(" and ")}.`,
-      `${stored === null ? "When a server loads these seeds, it" : "The server"} deletes its monitors, except those that another watched address shares.`,
+      `${what} ${warning === null ? "is no longer watched: it " : ""}was removed from ${places.join(" and ")}.`,
+      `Its monitors are deleted${stored === null ? " when a server loads these seeds" : ""}, except those that another watched address shares.`,
     ]
-    yield* Console.log([said.join("\n"), ...remaining].join("\n\n"))
+    yield* Console.log([said.join("\n"), ...warnings, ...remaining].join("\n\n"))
   },
   Effect.provide(offlinePlugins([builtInSources])),
   Effect.provideService(References.MinimumLogLevel, "None"),

@@ -1,4 +1,4 @@
-import { appendFileSync, globSync, readFileSync, rmSync } from "node:fs"
+import { appendFileSync, globSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { basename, join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -128,6 +128,38 @@ describe("watch", () => {
         { network: "local", address: ACCOUNT, presets: { "funds-leaving": { percent: 20 } } },
         { network: "local", address: FRIEND },
       ])
+    }),
+  )
+
+  it.live("says that it cannot see the console's edits without the server's token", () =>
+    Effect.gen(function* () {
+      const { cwd, run, read } = yield* startChains({ local: 31_337 })
+      const server = yield* startServe({ API_TOKEN: "secret" }, { cwd })
+      const text = yield* run(`watch ${ACCOUNT}`, { server })
+      assert.match(text, /^Warning: edits in the console could not be read.*the server requires a token/m)
+      assert.notInclude(text, "blockwatcher serve")
+      assert.include(read(), ACCOUNT)
+
+      appendFileSync(join(cwd, ".env"), "\nBLOCKWATCHER_API_TOKEN=wrong")
+      const missing = yield* run(`unwatch ${FRIEND} --yes`, { server, code: 1 })
+      assert.match(missing, /edits in the console could not be read.*the server rejected this token/)
+      appendFileSync(join(cwd, ".env"), "\nBLOCKWATCHER_API_TOKEN=file:nowhere")
+      const removed = yield* run(`unwatch ${ACCOUNT} --yes`, { server })
+      assert.match(removed, /edits in the console could not be read.*the file nowhere cannot be read/)
+      assert.notInclude(removed, "no longer watched")
+      assert.notInclude(read(), ACCOUNT)
+    }),
+  )
+
+  it.live("leaves the files of add alone while a test that may name them cannot be read", () =>
+    Effect.gen(function* () {
+      const { cwd, run, monitorFiles } = yield* startChains({ local: 31_337 })
+      yield* run(`add ${ACCOUNT} --preset funds-leaving`)
+      const files = monitorFiles()
+      yield* writeFiles(cwd, { "seeds/tests/other.yaml": "monitor: other" })
+      symlinkSync("moved.yaml", join(cwd, "seeds/tests/theft.yaml"))
+      assert.match(yield* run("watch --yes"), /a test may name it.*theft\.yaml/)
+      assert.deepStrictEqual(monitorFiles(), files)
     }),
   )
 
