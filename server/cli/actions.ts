@@ -4,6 +4,7 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { common, each, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
 import { table } from "./client/table.ts"
+import { withHelp } from "./help.ts"
 
 const STATES = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
 
@@ -81,7 +82,6 @@ const lineOf = ({ id, createdAt, action, state, event, attempts, code, reason }:
 const list = Command.make(
   "list",
   {
-    ...common,
     ...filter,
     state: state(STATES, "Only deliveries in this state."),
     first: Flag.Int("first").pipe(
@@ -89,6 +89,7 @@ const list = Command.make(
       Flag.withDefault(50),
     ),
     after,
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, state, first, ...rest }) {
     const { actionDeliveries } = yield* send(url, LIST, {
@@ -106,10 +107,16 @@ const list = Command.make(
       deliveries.length === 0 ? footer : `${table(HEADING, deliveries.map(lineOf))}\n\n${footer}`,
     )
   }),
-).pipe(Command.withDescription("Lists action deliveries, oldest first. --json includes their provider calls."))
+).pipe(
+  withHelp({
+    summary: "Lists deliveries to actions, oldest first.",
+    details: "--json includes their provider calls.",
+    examples: ["actions list --state parked"],
+  }),
+)
 
 const ids = (without: string) =>
-  Argument.String("id").pipe(
+  Argument.String("ID").pipe(
     Argument.withDescription(`Delivery ids, as shown by list; ${without}`),
     Argument.variadic(),
   )
@@ -149,7 +156,6 @@ const printMany = (
 const retry = Command.make(
   "retry",
   {
-    ...common,
     ...filter,
     ids: ids("or use --state to select all in one state."),
     state: state(
@@ -158,6 +164,7 @@ const retry = Command.make(
     ),
     first: limit,
     after,
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, ids: named, state, ...rest }) {
     if (yield* isFilter(named, { state }, rest)) {
@@ -168,13 +175,18 @@ const retry = Command.make(
       Effect.as(send(url, RETRY, { id: Option.some(id) }), { done: true, said: "waits for a run" }),
     )
   }),
-).pipe(Command.withDescription("Retries failed, parked or cancelled deliveries, and resets their attempts."))
+).pipe(
+  withHelp({
+    summary: "Retries failed, parked or cancelled deliveries.",
+    details: "It resets their attempts.",
+    examples: ["actions retry ID", "actions retry --state failed"],
+  }),
+)
 
 const resolve = Command.make(
   "resolve",
   {
-    ...common,
-    id: Argument.String("id").pipe(
+    id: Argument.String("ID").pipe(
       Argument.withDescription("The id of a delivery with code outcome_unknown. Check with its provider first."),
     ),
     done: Flag.Boolean("done").pipe(
@@ -187,6 +199,7 @@ const resolve = Command.make(
       ),
       Flag.optional,
     ),
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, id, done, result }) {
     if (Option.isNone(done)) {
@@ -212,17 +225,22 @@ const resolve = Command.make(
       }),
     )
   }),
-).pipe(Command.withDescription("Resolves a call whose outcome is unknown, so that its delivery can continue."))
+).pipe(
+  withHelp({
+    summary: "Resolves a call whose outcome is unknown, so that its delivery goes on.",
+    examples: ["actions resolve ID --done", "actions resolve ID --no-done"],
+  }),
+)
 
 const cancel = Command.make(
   "cancel",
   {
-    ...common,
     ...filter,
     ids: ids("or use --action and --state to select many."),
     state: state(["waiting", "failed", "parked"], "With --action: selects its deliveries in this state."),
     first: limit,
     after,
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, ids: named, action, state, ...rest }) {
     if (yield* isFilter(named, { action, state }, rest)) {
@@ -234,9 +252,9 @@ const cancel = Command.make(
       Effect.as(send(url, CANCEL, { id: Option.some(id) }), { done: true, said: "cancelled" }),
     )
   }),
-).pipe(Command.withDescription("Cancels waiting, failed or parked deliveries."))
+).pipe(withHelp({ summary: "Cancels waiting, failed or parked deliveries.", examples: ["actions cancel ID"] }))
 
 export const actions = Command.make("actions").pipe(
-  Command.withDescription("Lists, retries, resolves and cancels deliveries to the actions of a running program."),
+  Command.withDescription("Lists and repairs the deliveries to a program's actions."),
   Command.withSubcommands([list, retry, resolve, cancel]),
 )

@@ -7,6 +7,7 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
 import { oneLine, table } from "./client/table.ts"
+import { withHelp } from "./help.ts"
 
 const FIELDS = `network { state }
   backfill { state sinks from to next matches waitingFor error skipped { from to reason } problems
@@ -76,20 +77,20 @@ const follow = Effect.fnUntraced(function* (url: Option.Option<string>, id: stri
 export const backfill = Command.make(
   "backfill",
   {
-    ...common,
-    id: Argument.String("ID").pipe(Argument.withDescription("The monitor.")),
+    id: Argument.String("MONITOR").pipe(Argument.withDescription("The monitor's id.")),
     from: blockFlag("from").pipe(
       Flag.withDescription("The first block. Without it, the command shows the monitor's last backfill."),
       Flag.optional,
     ),
     to: blockFlag("to").pipe(
-      Flag.withDescription("The last block. Defaults to the last that the network has read."),
+      Flag.withDescription("The last block. By default the last that the network has read."),
       Flag.optional,
     ),
     sinks: Flag.String("sink").pipe(
-      Flag.withDescription("A sink that gets the matches; repeat it for more. Without any, only the feed does."),
+      Flag.withDescription("A sink that gets the matches. Repeat it for more. Without any, only the feed does."),
       Flag.atLeast(0),
     ),
+    cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running backfill."), Flag.withDefault(false)),
     sendUnknown: Flag.Boolean("send-unknown").pipe(
       Flag.withDescription(
         "Also sends the matches that a sink may have under the same id. Only for receivers that key on a match's id.",
@@ -97,10 +98,10 @@ export const backfill = Command.make(
       Flag.withDefault(false),
     ),
     sendMatches: Flag.String("send-match").pipe(
-      Flag.withDescription("The id of an unknown match that the receiver's records lack; repeat it for more."),
+      Flag.withDescription("The id of an unknown match that the receiver's records lack. Repeat it for more."),
       Flag.atLeast(0),
     ),
-    cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running backfill."), Flag.withDefault(false)),
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, id, from, to, sinks, sendUnknown, sendMatches, cancel }) {
     if (cancel && Option.isSome(from)) return yield* new CommandFailed({ reason: "give either --from or --cancel" })
@@ -129,7 +130,9 @@ export const backfill = Command.make(
     if (reason !== null && !cancel) return yield* new CommandFailed({ reason })
   }),
 ).pipe(
-  Command.withDescription(
-    "Makes a running server send sinks the past matches that they lack. It goes on if this command is interrupted.",
-  ),
+  withHelp({
+    summary: "Sends sinks the past matches of a monitor that they lack.",
+    details: "The server goes on if this command is interrupted.",
+    examples: ["backfill deposits --from 19000000 --sink ledger"],
+  }),
 )

@@ -3,6 +3,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { readBound } from "./backtest/bound.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common } from "./client/command.ts"
+import { withHelp } from "./help.ts"
 
 const optional = <A>(flag: Flag.Flag<A>, description: string) =>
   flag.pipe(Flag.withDescription(description), Flag.optional)
@@ -13,7 +14,7 @@ export const backtest = Command.make(
     monitor: Argument.String("FILE|ID").pipe(Argument.withDescription("A monitor's seed file, or its id.")),
     last: optional(Flag.String("last"), "The newest confirmed blocks: a time (1w, 3d, 12h, 30m) or a number (5000)."),
     from: optional(Flag.String("from"), "Instead of --last: the first block, day (2026-01-31) or time, in UTC."),
-    to: optional(Flag.String("to"), "With --from: the last block, day or time; by default the newest confirmed block."),
+    to: optional(Flag.String("to"), "With --from: the last block, day or time. By default the newest confirmed block."),
     seeds: optional(Flag.String("seeds"), "Needs no server: takes the networks and lists from this seeds directory."),
     saveTest: optional(
       Flag.String("save-test"),
@@ -48,4 +49,10 @@ export const backtest = Command.make(
       testFile: Option.getOrNull(saveTest),
     })
   }),
-).pipe(Command.withDescription("Shows what a monitor would have matched in past blocks. Stores and sends nothing."))
+).pipe(
+  withHelp({
+    summary: "Shows what a monitor would have matched in past blocks.",
+    details: "It stores and sends nothing.",
+    examples: ["backtest large-usdc --last 7d", "backtest my-seeds/monitors/large-usdc.yaml --from 2026-01-31"],
+  }),
+)

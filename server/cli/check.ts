@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { withHelp } from "./help.ts"
 
 const flag = (name: string, description: string) =>
   Flag.Boolean(name).pipe(Flag.withDefault(false), Flag.withDescription(description))
@@ -8,7 +9,7 @@ export const check = Command.make(
   "check",
   {
     directory: Argument.String("DIR").pipe(
-      Argument.withDescription("The seeds directory; BLOCKWATCHER_SEEDS_DIR by default."),
+      Argument.withDescription("The seeds directory. By default BLOCKWATCHER_SEEDS_DIR."),
       Argument.optional,
     ),
     noSecrets: flag("no-secrets", "Reads no secrets, so env: and file: references need not resolve."),
@@ -20,7 +21,9 @@ export const check = Command.make(
       ({ runCheck }) => runCheck(options),
     ),
 ).pipe(
-  Command.withDescription(
-    "Validates the BLOCKWATCHER_ and OTEL_ variables, the tokens file and the seed files without starting anything.",
-  ),
+  withHelp({
+    summary: "Validates the variables and seed files, and starts nothing.",
+    details: "It covers the BLOCKWATCHER_ and OTEL_ variables and the tokens file.",
+    examples: ["check", "check my-seeds --no-secrets --strict"],
+  }),
 )

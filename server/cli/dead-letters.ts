@@ -5,6 +5,7 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { common, each, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
 import { oneLine, table } from "./client/table.ts"
+import { withHelp } from "./help.ts"
 
 const network = Flag.String("network").pipe(Flag.withDescription("Only dead letters of this network."))
 const sink = Flag.String("sink").pipe(Flag.withDescription("Only dead letters for this sink."))
@@ -39,7 +40,7 @@ const target = {
     Flag.withDescription("The dead letters of all networks and sinks."),
     Flag.withDefault(false),
   ),
-  ids: Argument.String("id").pipe(
+  ids: Argument.String("ID").pipe(
     Argument.withDescription("Dead letter ids, as shown by list; or select dead letters with the flags."),
     Argument.variadic(),
   ),
@@ -110,7 +111,6 @@ const lineOf = (letter: Letter): ReadonlyArray<string> => [
 const list = Command.make(
   "list",
   {
-    ...common,
     ...selection,
     first: Flag.Int("first").pipe(
       Flag.withDescription("How many dead letters to show at most, 1 to 1000 (default 50)."),
@@ -120,6 +120,7 @@ const list = Command.make(
       Flag.withDescription("Continues after this cursor, as printed with the previous page."),
       Flag.optional,
     ),
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, first, ...rest }) {
     const { deadLetters } = yield* send(url, LIST, { ...rest, first: Option.some(first) })
@@ -134,11 +135,11 @@ const list = Command.make(
       letters.length === 0 ? footer : `${table(HEADING, letters.map(lineOf))}\n\n${footer}${advice}`,
     )
   }),
-).pipe(Command.withDescription("Lists dead letters, oldest first."))
+).pipe(withHelp({ summary: "Lists dead letters, oldest first.", examples: ["dead-letters list --sink ledger"] }))
 
 const groups = Command.make(
   "groups",
-  { ...common, ...selection },
+  { ...selection, ...common },
   Effect.fnUntraced(function* ({ url, json, ...by }) {
     const { deadLetterGroups: found } = yield* send(url, GROUPS, by)
     const lines = found.map(({ count, networks, oldestAt, newestAt, id }) => [
@@ -151,12 +152,16 @@ const groups = Command.make(
     const heading = ["COUNT", "NETWORKS", "OLDEST", "NEWEST", "GROUP"]
     yield* print(json, { groups: found }, found.length === 0 ? "0 dead letters" : table(heading, lines))
   }),
-).pipe(Command.withDescription("Counts dead letters by sink and cause, the largest group first."))
+).pipe(
+  withHelp({
+    summary: "Counts dead letters by sink and cause, the largest group first.",
+    examples: ["dead-letters groups"],
+  }),
+)
 
 const replay = Command.make(
   "replay",
   {
-    ...common,
     ...target,
     first: Flag.Int("first").pipe(
       Flag.withDescription("Without ids: how many dead letters to send at most, 1 to 10000 (default 500)."),
@@ -172,6 +177,7 @@ const replay = Command.make(
       ),
       Flag.optional,
     ),
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, ids: named, all, first, after, sendUnjudged, ...by }) {
     if (yield* isFilter(named, all, by)) {
@@ -187,7 +193,9 @@ const replay = Command.make(
       ]
       yield* print(json, hasJudged ? replayDeadLetters : counts, lines.join("\n"))
       if (failed > 0)
-        return yield* new CommandFailed({ reason: `${failed} dead letters failed again; the list says why` })
+        return yield* new CommandFailed({
+          reason: `${failed} dead letters failed again; \`dead-letters list\` says why`,
+        })
       if (delivered === 0 && !hasJudged && skipped > 0)
         return yield* new CommandFailed({ reason: "nothing was delivered" })
       return
@@ -201,14 +209,16 @@ const replay = Command.make(
     )
   }),
 ).pipe(
-  Command.withDescription(
-    "Sends dead letters again with their sinks' current config: the given ids, or the oldest that are selected.",
-  ),
+  withHelp({
+    summary: "Sends dead letters again.",
+    details: "It takes the given ids, or the oldest that the flags select, and uses their sinks' current config.",
+    examples: ["dead-letters replay --sink ledger"],
+  }),
 )
 
 const discard = Command.make(
   "discard",
-  { ...common, ...target },
+  { ...target, ...common },
   Effect.fnUntraced(function* ({ url, json, ids: named, all, ...by }) {
     if (yield* isFilter(named, all, by)) {
       const { discardDeadLetters: discarded } = yield* send(url, DISCARD_ALL, { ...by, all: Option.some(all) })
@@ -219,14 +229,16 @@ const discard = Command.make(
     )
   }),
 ).pipe(
-  Command.withDescription(
-    "Discards dead letters permanently, without sending them: the given ids, or all that are selected.",
-  ),
+  withHelp({
+    summary: "Discards dead letters permanently, without sending them.",
+    details: "It takes the given ids, or all that the flags select.",
+    examples: ["dead-letters discard ID"],
+  }),
 )
 
 const offerRetractions = Command.make(
   "offer-retractions",
-  { ...common, network, sink },
+  { network, sink, ...common },
   Effect.fnUntraced(function* ({ url, json, network, sink }) {
     const variables = { network: Option.some(network), sink: Option.some(sink) }
     const { offerRetractions: offered } = yield* send(url, OFFER, variables)
@@ -237,9 +249,14 @@ const offerRetractions = Command.make(
       offered === 0 ? summary : `${summary}; they are sent in order, and any that fails becomes a dead letter again`,
     )
   }),
-).pipe(Command.withDescription("Queues a sink's dead retractions for delivery again."))
+).pipe(
+  withHelp({
+    summary: "Queues a sink's dead retractions for delivery again.",
+    examples: ["dead-letters offer-retractions --network ethereum --sink ledger"],
+  }),
+)
 
 export const deadLetters = Command.make("dead-letters").pipe(
-  Command.withDescription("Lists, replays and discards what a running server could not deliver."),
+  Command.withDescription("Lists, replays and discards what could not be delivered."),
   Command.withSubcommands([list, groups, replay, discard, offerRetractions]),
 )

@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { USUAL_PORT } from "../devnet/address.ts"
 import { failed } from "./client/command-failed.ts"
+import { withHelp } from "./help.ts"
 
 export const devnetTheft = Command.make(
   "devnet-theft",
@@ -17,4 +18,9 @@ export const devnetTheft = Command.make(
     const { stageTheft } = yield* Effect.promise(() => import("../devnet/theft.ts"))
     yield* stageTheft(port)
   }),
-).pipe(Command.withDescription("Sets off a theft on the running demo chain, so that you can see an alarm."))
+).pipe(
+  withHelp({
+    summary: "Sets off a theft in the running demo, so that you can see an alarm.",
+    examples: ["devnet-theft"],
+  }),
+)

@@ -13,6 +13,7 @@ import { printText } from "../logging/layer.ts"
 import { packageRoot } from "../package.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { seedsOfDotEnv, unloadSettings } from "./dot-env.ts"
+import { withHelp } from "./help.ts"
 import { serveCommand } from "./hints.ts"
 import type { Demo } from "./run-server.ts"
 import { untilSignal } from "./run-main.ts"
@@ -153,4 +154,4 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
     Effect.provide(withoutServersDotEnv),
     untilSignal,
   ),
-).pipe(Command.withDescription("Runs the server with a local chain, continuous token transfers and the example seeds."))
+).pipe(withHelp({ summary: "Runs the demo: a local chain, example monitors and the server.", examples: ["devnet"] }))

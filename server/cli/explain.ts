@@ -5,6 +5,7 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
 import { oneLine } from "./client/table.ts"
+import { withHelp } from "./help.ts"
 
 const EXPLAIN = operation(`query ($monitor: ID!, $transaction: String, $block: BigInt) {
     explain(monitor: $monitor, transaction: $transaction, block: $block) {
@@ -12,12 +13,11 @@ const EXPLAIN = operation(`query ($monitor: ID!, $transaction: String, $block: B
     }
   }`)
 
-/** The verdict and the event, then a line for each sentence. */
-const show = ({ verdict, summary, text }: ResultOf<typeof EXPLAIN>["explain"][number]): string => {
-  const lines = oneLine(text).match(/(?:"(?:[^"\\]|\\.)*"|`[^`]*`|.)+?(?:\.(?= [A-Z0-9`])|$)/g) ?? []
-  return [`${verdict}${summary === null ? "" : `  ${oneLine(summary)}`}`, ...lines.map((line) => line.trim())].join(
-    "\n  ",
-  )
+/** A line for each event with its verdict, then one for each sentence of the explanation that they share. */
+const show = (alike: ResultOf<typeof EXPLAIN>["explain"]): string => {
+  const events = alike.map(({ verdict, summary }) => `${verdict}${summary === null ? "" : `  ${oneLine(summary)}`}`)
+  const lines = oneLine(alike[0]!.text).match(/(?:"(?:[^"\\]|\\.)*"|`[^`]*`|.)+?(?:\.(?= [A-Z0-9`])|$)/g) ?? []
+  return [...events, ...lines.map((line) => `  ${line.trim()}`)].join("\n")
 }
 
 export const explain = Command.make(
@@ -37,6 +37,12 @@ export const explain = Command.make(
         reason: "give either --tx with a transaction's hash, or --block with a number",
       })
     const { explain } = yield* send(url, EXPLAIN, { monitor: Option.some(monitor), transaction: tx, block })
-    yield* print(json, explain, explain.map(show).join("\n\n"))
+    const groups = Map.groupBy(explain, ({ text }) => text).values()
+    yield* print(json, explain, Array.from(groups, show).join("\n\n"))
   }),
-).pipe(Command.withDescription("Says why a monitor did or did not fire for a transaction or block."))
+).pipe(
+  withHelp({
+    summary: "Says why a monitor did or did not match a transaction or block.",
+    examples: ["explain large-usdc --tx HASH"],
+  }),
+)

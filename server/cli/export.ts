@@ -1,13 +1,20 @@
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import { common } from "./client/command.ts"
+import { withHelp } from "./help.ts"
 
 export const exportCommand = Command.make(
   "export",
-  { ...common, directory: Argument.String("DIR").pipe(Argument.withDescription("A directory without seeds.")) },
+  { directory: Argument.String("DIR").pipe(Argument.withDescription("A directory without seeds.")), ...common },
   (options) =>
     Effect.flatMap(
       Effect.promise(() => import("./export/run.ts")),
       ({ runExport }) => runExport(options),
     ),
-).pipe(Command.withDescription("Writes a running server's resources as seeds. Literal secrets become env: references."))
+).pipe(
+  withHelp({
+    summary: "Writes a running server's resources as seed files.",
+    details: "Literal secrets become env: references.",
+    examples: ["export exported"],
+  }),
+)

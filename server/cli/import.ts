@@ -1,10 +1,11 @@
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { withHelp } from "./help.ts"
 
 const openZeppelinMonitor = Command.make(
   "openzeppelin-monitor",
   {
-    dir: Argument.String("dir").pipe(Argument.withDescription("Its project, or the config folder in it.")),
+    dir: Argument.String("DIR").pipe(Argument.withDescription("Its project, or the config folder in it.")),
     out: Flag.String("out").pipe(Flag.withDescription("The seeds directory to write. No file in it is replaced.")),
   },
   ({ dir, out }) =>
@@ -12,9 +13,15 @@ const openZeppelinMonitor = Command.make(
       Effect.promise(() => import("./openzeppelin/run.ts")),
       ({ runImport }) => runImport(dir, out),
     ),
-).pipe(Command.withDescription("Converts networks, monitors and triggers to seeds, and lists what has no equal."))
+).pipe(
+  withHelp({
+    summary: "Converts the configuration of OpenZeppelin Monitor to seed files.",
+    details: "It reads networks, monitors and triggers, and lists what has no equal.",
+    examples: ["import openzeppelin-monitor ../monitor --out my-seeds"],
+  }),
+)
 
 export const importCommand = Command.make("import").pipe(
-  Command.withDescription("Converts the configuration of another program to seeds."),
+  Command.withDescription("Converts another program's configuration to seed files."),
   Command.withSubcommands([openZeppelinMonitor]),
 )

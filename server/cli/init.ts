@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { NETWORK_PURPOSES } from "../../core/plugin/contract/recognised-node.ts"
+import { withHelp } from "./help.ts"
 import { DESTINATION_NAMES } from "./init/destinations.ts"
 import { setFlag, yesFlag } from "./questions.ts"
 
@@ -13,10 +14,6 @@ export const init = Command.make(
     ),
     rpcUrl: Flag.String("rpc-url").pipe(
       Flag.withDescription("The node's URL, or a reference to it such as env:RPC_URL."),
-      Flag.optional,
-    ),
-    network: Flag.String("network").pipe(
-      Flag.withDescription("The network's id. By default the chain's name."),
       Flag.optional,
     ),
     purpose: Flag.Literals("for", NETWORK_PURPOSES).pipe(
@@ -34,6 +31,10 @@ export const init = Command.make(
       ),
       Flag.optional,
     ),
+    network: Flag.String("network").pipe(
+      Flag.withDescription("The network's id. By default the chain's name."),
+      Flag.optional,
+    ),
     yes: yesFlag("Asks nothing. Without --destination, messages go to the log."),
   },
   (options) =>
@@ -41,4 +42,10 @@ export const init = Command.make(
       Effect.promise(() => import("./init/run.ts")),
       ({ runInit }) => runInit(options),
     ),
-).pipe(Command.withDescription("Writes the seeds for a node and a destination, and their secrets to .env."))
+).pipe(
+  withHelp({
+    summary: "Writes the seed files for a node and a destination.",
+    details: "Their secrets go into .env.",
+    examples: ["init", "init --rpc-url https://NODE --for alerts --destination slack --set url=https://HOOK"],
+  }),
+)

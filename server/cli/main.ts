@@ -4,16 +4,18 @@ import { CliOutput, Command } from "effect/cli"
 import { version } from "../package.ts"
 import { loadCommands } from "./commands.ts"
 import { followingDotEnv, loadDotEnv } from "./dot-env.ts"
+import { helpText } from "./help-text.ts"
 import { loggingLayer } from "./logging.ts"
 import { runMain } from "./run-main.ts"
 
 // Not through the log: the file can configure the log, and some commands print JSON.
 for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)
 
-/** Prints usage errors with a pointer to --help. The full help text would scroll them out of view. */
+/** Usage errors get only a pointer to --help, whose text would scroll them out of view. */
 const usageLayer = Layer.succeed(CliOutput.Presenter, {
   present: (event) => {
-    if (event._tag !== "InvalidInvocation") return CliOutput.defaultPresenter.present(event)
+    if (event._tag === "Version") return CliOutput.defaultPresenter.present(event)
+    if (event._tag === "Help") return Console.log(helpText(event.helpDoc, event.commandPath))
     const lines = event.errors.map(({ message }) => `blockwatcher: ${message}`)
     return Console.error([...lines, `Run ${event.commandPath.join(" ")} --help for usage.`].join("\n"))
   },

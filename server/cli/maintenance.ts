@@ -4,12 +4,13 @@ import { constants, setPriority } from "node:os"
 import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
 import { readEnvironment } from "../environment.ts"
 import { CommandFailed } from "./client/command-failed.ts"
+import { withHelp } from "./help.ts"
 import { describeRestore } from "./restore-report.ts"
 
 const flag = (name: string, description: string) =>
   Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
 
-const file = Argument.String("file").pipe(Argument.withDescription("The backup file."))
+const file = Argument.String("FILE").pipe(Argument.withDescription("The backup file."))
 
 /** The database of BLOCKWATCHER_DATABASE_URL. Its driver is loaded lazily to keep --help fast. */
 const loadDatabase = Effect.gen(function* () {
@@ -49,7 +50,13 @@ export const backup = Command.make(
     yield* Console.log(`Backed up ${database.name} to ${file}.`)
     if (leftOut.length > 0) yield* Console.log(`Tables of other programs are not included: ${leftOut.join(", ")}.`)
   }),
-).pipe(Command.withDescription("Writes a backup of the database. The server can keep running."))
+).pipe(
+  withHelp({
+    summary: "Writes a backup of the database.",
+    details: "The server can keep running.",
+    examples: ["backup backup.db"],
+  }),
+)
 
 export const restore = Command.make(
   "restore",
@@ -66,7 +73,13 @@ export const restore = Command.make(
     const restored = yield* restore(database, file, mode, yield* loadFixedFields)
     yield* Console.log([`Restored ${file} into ${database.name}.`, ...describeRestore(restored)].join("\n"))
   }),
-).pipe(Command.withDescription("Restores a backup into the database. Stop the server first."))
+).pipe(
+  withHelp({
+    summary: "Restores a backup into the database.",
+    details: "Stop the server first.",
+    examples: ["restore backup.db"],
+  }),
+)
 
 export const downgrade = Command.make(
   "downgrade",
@@ -75,7 +88,7 @@ export const downgrade = Command.make(
     const database = yield* loadDatabase
     const migration = yield* database.downgrade(file)
     yield* Console.log(
-      `Downgraded ${database.name} to migration ${migration}. Start the previous release now: this version would upgrade it again.\n` +
+      `Downgraded ${database.name} to migration ${migration}.\n` +
         `What that release cannot store is now only in the backup ${file}.` +
         (migration === "0007-rules"
           ? " That includes the title, severity, labels and message of monitors, the names and explorer of networks, and the format of log sinks."
@@ -98,11 +111,14 @@ export const downgrade = Command.make(
         "Warning: that release does not know the following. Each keeps its sink or its whole network FAILED until you remove it there:"
       yield* Console.log([warning, ...unsupported].join("\n  "))
     }
+    yield* Console.log("Start the previous release now: this version would upgrade the database again.")
   }),
 ).pipe(
-  Command.withDescription(
-    "Writes a backup, then returns the database to the previous release's tables. Stop the server first.",
-  ),
+  withHelp({
+    summary: "Returns the database to the previous release's format.",
+    details: "It writes a backup before that. Stop the server first.",
+    examples: ["downgrade before-downgrade.db"],
+  }),
 )
 
 const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
@@ -115,4 +131,6 @@ export const vacuum = Command.make(
     const { before, after } = yield* database.vacuum
     yield* Console.log(`Vacuumed ${database.name} from ${megabytes(before)} to ${megabytes(after)}.`)
   }),
-).pipe(Command.withDescription("Returns the database's free space to the file system. Stop the server first."))
+).pipe(
+  withHelp({ summary: "Returns the database's free space to the file system.", details: "Stop the server first." }),
+)

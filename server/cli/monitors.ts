@@ -1,12 +1,14 @@
-import { Clock, Effect, Option } from "effect"
+import { Clock, Effect, Option, Struct } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { readExplorerLink } from "../../core/base/explorer-link.ts"
 import { formatDuration } from "../../core/base/format.ts"
-import { failed } from "./client/command-failed.ts"
+import { CommandFailed, failed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
-import { operation, type ResultOf } from "./client/operation.ts"
+import { operation, type ResultOf, textOf } from "./client/operation.ts"
+import { saidOnce } from "./client/said-once.ts"
 import { type Cell, oneLine, table } from "./client/table.ts"
 import { colour } from "./colours.ts"
+import { withHelp } from "./help.ts"
 
 const SEARCH = operation(`query ($text: String, $network: ID, $after: String) {
     networks { id state errorCode isLate }
@@ -14,11 +16,14 @@ const SEARCH = operation(`query ($text: String, $network: ID, $after: String) {
     searchMonitors(text: $text, network: $network, after: $after, first: 500) {
       pageInfo { hasNextPage endCursor }
       edges { node {
-        id title severity enabled error warning(silences: false) network { id }
+        id title severity enabled error isWaiting warning(silences: false) network { id }
         firing { count since } silences { id until } activity { matches lastMatchAt }
       } }
     }
   }`)
+
+/** The last release cannot tell a wait from an error. */
+const EARLIER_SEARCH = textOf(SEARCH).replace(" isWaiting", "") as unknown as typeof SEARCH
 
 type Page = ResultOf<typeof SEARCH>
 type Found = Page["searchMonitors"]["edges"][number]["node"]
@@ -35,14 +40,19 @@ const troubleOf = ({ state, errorCode, isLate }: Page["networks"][number]): stri
 
 /** All that holds for a monitor, in the console's words. */
 const stateOf = (monitor: Found, { networks, unacknowledged }: Page, now: number): string => {
-  const { id, enabled, firing, error, warning, silences } = monitor
+  const { id, enabled, firing, error, isWaiting, warning, silences } = monitor
   const unseen = unacknowledged.groups.find((group) => group.monitor === id)
   const trouble = troubleOf(networks.find((one) => one.id === monitor.network.id)!)
   const states = [
     firing && `firing for ${age(firing.since, now)}`,
     unseen && `${unseen.count}${unseen.hasMore ? "+" : ""} unacknowledged`,
     ...(enabled
-      ? [error && "error", trouble && `network ${trouble}`, warning && "warning", silences.length > 0 && "silenced"]
+      ? [
+          error && (isWaiting ? "waiting" : "error"),
+          trouble && `network ${trouble}`,
+          warning && "warning",
+          silences.length > 0 && "silenced",
+        ]
       : ["disabled"]),
   ]
   return states.filter(Boolean).join(", ") || "enabled"
@@ -59,9 +69,15 @@ const screenOf = (listed: ReadonlyArray<Listed>, now: number): string => {
     lastMatchAt === null ? "-" : `${age(lastMatchAt, now)} ago`,
     title,
   ])
-  const problems = listed
-    .filter(({ enabled, error, warning }) => enabled && (error ?? warning) !== null)
-    .map(({ id, error, warning }) => oneLine(`${id}: ${error ?? warning}`))
+  const enabled = listed.filter((one) => one.enabled)
+  const isFailing = ({ error, isWaiting }: Listed) => error !== null && !isWaiting
+  const problems = saidOnce([
+    ...enabled.filter(isFailing).map(({ id, error }) => [id, error!] as const),
+    ...enabled
+      .filter((one) => one.warning !== null && !isFailing(one))
+      .map(({ id, warning }) => [id, warning!] as const),
+    ...enabled.filter(({ isWaiting }) => isWaiting).map(({ id, error }) => [id, error!] as const),
+  ]).map(oneLine)
   const heading = ["MONITOR", "NETWORK", "STATE", "SEVERITY", "LAST MATCH", "TITLE"]
   return `${table(heading, rows)}\n\n${problems.join("\n")}`.trimEnd()
 }
@@ -83,7 +99,12 @@ export const monitors = Command.make(
     const now = yield* Clock.currentTimeMillis
     const listed: Array<Listed> = []
     for (let after = Option.none<string>(); ;) {
-      const page: Page = yield* send(url, SEARCH, { text: Option.some(text), network, after })
+      const variables = { text: Option.some(text), network, after }
+      const page: Page = yield* Effect.catchIf(
+        send(url, SEARCH, variables),
+        (error) => error instanceof CommandFailed && error.code === "GRAPHQL_VALIDATION_FAILED",
+        () => send(url, EARLIER_SEARCH, variables),
+      )
       if (Option.isSome(network) && !page.networks.some(({ id }) => id === network.value))
         return yield* failed(oneLine(`the server has no network "${network.value}"`))
       const { edges, pageInfo } = page.searchMonitors
@@ -95,6 +116,7 @@ export const monitors = Command.make(
       text === ""
         ? "There is no monitor. `blockwatcher watch ADDRESS` gives an address some."
         : `No monitor has the words ${JSON.stringify(text)}. Without words, all are listed.`
-    yield* print(json, listed, listed.length === 0 ? none : screenOf(listed, now))
+    const shown = listed.map((one) => Struct.omit(one, ["isWaiting"]))
+    yield* print(json, shown, listed.length === 0 ? none : screenOf(listed, now))
   }),
-).pipe(Command.withDescription("Lists a running server's monitors with their state."))
+).pipe(withHelp({ summary: "Lists the monitors with their state.", examples: ["monitors", "monitors ADDRESS"] }))

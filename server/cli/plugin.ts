@@ -5,13 +5,14 @@ import { Config, Console, Effect, FileSystem, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { RESERVED_NAMES } from "../../core/plugin/loader/builtin.ts"
 import { CommandFailed } from "./client/command-failed.ts"
+import { withHelp } from "./help.ts"
 import { filesOf, type Kind, KINDS, usageOf } from "./plugin/templates.ts"
 
 const create = Command.make(
   "new",
   {
-    kind: Argument.Literals("kind", KINDS).pipe(Argument.withDescription("sink, source or function.")),
-    name: Argument.String("name").pipe(Argument.withDescription("The name that resources use for it.")),
+    kind: Argument.Literals("KIND", KINDS).pipe(Argument.withDescription("sink, source or function.")),
+    name: Argument.String("NAME").pipe(Argument.withDescription("The name that resources use for it.")),
     dir: Flag.String("dir").pipe(
       Flag.withDescription("The plugin directory. By default BLOCKWATCHER_PLUGINS_DIR, or else my-plugins."),
       Flag.optional,
@@ -36,7 +37,7 @@ const create = Command.make(
       ].join("\n"),
     )
   }),
-).pipe(Command.withDescription("Writes a working plugin with its test."))
+).pipe(withHelp({ summary: "Writes a working plugin with its test.", examples: ["plugin new sink my-sink"] }))
 
 const quoted = (path: string): string => (/\s/.test(path) ? `"${path}"` : path)
 
@@ -54,7 +55,7 @@ const TEST_IMPORTS = new URL(`./plugin/test-imports${extname(import.meta.url)}`,
 
 const test = Command.make(
   "test",
-  { folder: Argument.String("folder").pipe(Argument.withDescription("The plugin's folder.")) },
+  { folder: Argument.String("FOLDER").pipe(Argument.withDescription("The plugin's folder.")) },
   Effect.fnUntraced(function* ({ folder }) {
     const files = globSync("**/*.test.{ts,js,mjs}", { cwd: folder, exclude: ["**/node_modules"] })
     if (files.length === 0)
@@ -67,9 +68,11 @@ const test = Command.make(
     })
   }),
 ).pipe(
-  Command.withDescription(
-    "Runs a plugin's tests with the packages that the server gives it. Nothing needs installing.",
-  ),
+  withHelp({
+    summary: "Runs a plugin's tests.",
+    details: "They get the packages that the server gives a plugin, so nothing needs installing.",
+    examples: ["plugin test my-plugins/my-sink"],
+  }),
 )
 
 export const plugin = Command.make("plugin").pipe(

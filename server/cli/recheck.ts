@@ -6,6 +6,7 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
 import { operation } from "./client/operation.ts"
 import { table } from "./client/table.ts"
+import { withHelp } from "./help.ts"
 
 const RECHECK = operation(`mutation ($id: ID!, $last: Int, $from: BigInt, $to: BigInt) {
     recheckNetwork(id: $id, last: $last, from: $from, to: $to) {
@@ -32,7 +33,7 @@ const showProgress = Effect.fnUntraced(function* (url: Option.Option<string>, id
 }, Effect.scoped)
 
 const BEFORE_EFFECT =
-  "A monitor is not checked in blocks from before it was created or last changed. To match those, backfill the monitor."
+  "These monitors are not checked in blocks from before they were created or last changed. To match those blocks, backfill them."
 
 const optional = (flag: Flag.Flag<number>, description: string) =>
   flag.pipe(Flag.withDescription(description), Flag.optional)
@@ -40,12 +41,12 @@ const optional = (flag: Flag.Flag<number>, description: string) =>
 export const recheck = Command.make(
   "recheck",
   {
-    ...common,
     network: Flag.String("network").pipe(Flag.withDescription("The network to check.")),
-    last: optional(Flag.Int("last"), "How many of the most recently read blocks to check. Give this or --from."),
-    from: optional(blockFlag("from"), "The first block."),
-    to: optional(blockFlag("to"), "With --from: the last block; by default the last one read."),
+    last: optional(Flag.Int("last"), "How many of the most recently read blocks to check."),
+    from: optional(blockFlag("from"), "Instead of --last: the first block."),
+    to: optional(blockFlag("to"), "With --from: the last block. By default the last one read."),
     cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running recheck."), Flag.withDefault(false)),
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, network, cancel, ...blocks }) {
     const id = Option.some(network)
@@ -60,19 +61,22 @@ export const recheck = Command.make(
     const recheckRange = send(url, RECHECK, { id, ...blocks })
     const { recheckNetwork: report } = yield* Effect.raceFirst(recheckRange, showProgress(url, id))
     const summary = `blocks ${report.from} to ${report.to}: ${report.checked} checked, ${report.found} missed matches found${report.found > 0 ? " and queued for delivery" : ""}`
-    const starts = report.monitors.map(({ id, checkedFrom }) => [id, checkedFrom ?? "not checked"])
+    const later = report.monitors
+      .filter(({ checkedFrom }) => checkedFrom !== report.from)
+      .map(({ id, checkedFrom }) => [id, checkedFrom ?? "not checked"])
     const rows = report.unchecked.map(({ from, to, monitor, reason }) => [`${from} to ${to}`, monitor ?? "*", reason])
     const parts = [
       summary,
-      table(["MONITOR", "CHECKED FROM"], starts),
-      ...(starts.every(([, from]) => from === report.from) ? [] : [BEFORE_EFFECT]),
+      ...(later.length === 0 ? [] : [table(["MONITOR", "CHECKED FROM"], later), BEFORE_EFFECT]),
       ...(rows.length === 0 ? [] : [table(["UNCHECKED", "MONITOR", "REASON"], rows)]),
     ]
     yield* print(json, report, parts.join("\n\n"))
     if (rows.length > 0) return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })
   }),
 ).pipe(
-  Command.withDescription(
-    "Makes a running server read blocks again, with receipts, and deliver missed matches. It goes on if this command is interrupted.",
-  ),
+  withHelp({
+    summary: "Reads blocks again, and delivers the matches that were missed.",
+    details: "The server reads them with their receipts, and goes on if this command is interrupted.",
+    examples: ["recheck --network ethereum --last 1000"],
+  }),
 )

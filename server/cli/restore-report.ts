@@ -37,8 +37,8 @@ function* describeConsequences(restored: Restored): Iterable<string> {
     const destinations = sinks?.join(", ") ?? "all destinations"
     const start = from === undefined ? "" : `, starting at ${formatTime(Date.parse(from))},`
     yield `Warning: silence ${id} keeps the matches of ${monitors} from ${destinations}${start} until ${formatTime(endOf(silence))}.`
-    yield `  To end it, start the server and send \`mutation { deleteSilence(id: "${id}") }\` to the API.`
   }
+  if (restored.silences.length > 0) yield "  To end a silence, start the server and run: blockwatcher silence --end ID"
 }
 
 /** What an operator must know after a restore, as lines. */

@@ -5,6 +5,7 @@ import { counted } from "../../core/base/format.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
+import { withHelp } from "./help.ts"
 import { ask, canAsk, yesFlag } from "./questions.ts"
 
 const REWIND = operation(`mutation ($id: ID!, $to: BigInt!, $moveStart: Boolean) {
@@ -28,18 +29,18 @@ const describe = ({ retracted, warnings }: ResultOf<typeof PREVIEW>["previewRewi
 export const rewind = Command.make(
   "rewind",
   {
-    ...common,
     network: Flag.String("network").pipe(Flag.withDescription("The network to rewind.")),
     to: blockFlag("to").pipe(Flag.withDescription("The last block whose matches are kept.")),
-    moveStart: Flag.Boolean("move-start").pipe(
-      Flag.withDescription("Allows a block before the network's start, and moves the start there."),
-      Flag.optional,
-    ),
     dryRun: Flag.Boolean("dry-run").pipe(
       Flag.withDescription("Shows what the rewind would do, and changes nothing."),
       Flag.withDefault(false),
     ),
     yes: yesFlag("Rewinds without asking."),
+    moveStart: Flag.Boolean("move-start").pipe(
+      Flag.withDescription("Allows a block before the network's start, and moves the start there."),
+      Flag.optional,
+    ),
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, network, to, moveStart, dryRun, yes }) {
     const variables = { id: Option.some(network), to: Option.some(to), moveStart }
@@ -65,4 +66,9 @@ export const rewind = Command.make(
     const text = `network ${network} retracts its matches after block ${to}; the next block to read is ${to + 1}`
     yield* print(json, rewindNetwork, text)
   }),
-).pipe(Command.withDescription("Makes a running server retract the matches after a block and read again from there."))
+).pipe(
+  withHelp({
+    summary: "Retracts the matches after a block, and reads again from there.",
+    examples: ["rewind --network ethereum --to 19000000 --dry-run"],
+  }),
+)

@@ -85,9 +85,6 @@ export const banner = (input: {
     ...(access.length === 0 ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
     `      -d '{"query":"{ networks { id state } }"}'`,
     "",
-    ...(devnet?.trial === undefined
-      ? []
-      : ["  Try in another terminal:", ...devnet.trial.commands.map((command) => `    ${command}`), ""]),
     `  data     ${locationOf(environment.database)}`,
     `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
     ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
@@ -102,6 +99,9 @@ export const banner = (input: {
       : []),
     "  to stop  Ctrl-C",
     "",
+    ...(devnet?.trial === undefined
+      ? []
+      : ["  Try in another terminal:", ...devnet.trial.commands.map((command) => `    ${command}`), ""]),
   ]
   return lines.join("\n")
 }

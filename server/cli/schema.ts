@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
+import { withHelp } from "./help.ts"
 
 export const schema = Command.make(
   "schema",
@@ -14,7 +15,9 @@ export const schema = Command.make(
       ({ runSchema }) => runSchema(out),
     ),
 ).pipe(
-  Command.withDescription(
-    "Writes JSON Schemas of seed files and tests for editors. They include the plugins in BLOCKWATCHER_PLUGINS_DIR.",
-  ),
+  withHelp({
+    summary: "Writes JSON Schemas of seed files and tests, for editors.",
+    details: "They include the plugins in BLOCKWATCHER_PLUGINS_DIR.",
+    examples: ["schema --out my-seeds/.schemas"],
+  }),
 )

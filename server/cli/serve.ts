@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { readEnvironment } from "../environment.ts"
+import { withHelp } from "./help.ts"
 import { untilSignal } from "./run-main.ts"
 
 /**
@@ -22,4 +23,10 @@ export const serve = Command.make("serve", {}, () =>
     const { engineLayer, runServer } = yield* loadServer
     return yield* runServer(environment, engineLayer(environment))
   }).pipe(untilSignal),
-).pipe(Command.withDescription("Runs the server, configured by the BLOCKWATCHER_ variables."))
+).pipe(
+  withHelp({
+    summary: "Runs the server.",
+    details:
+      "It is configured by the BLOCKWATCHER_ variables in the environment or in .env, such as BLOCKWATCHER_SEEDS_DIR, BLOCKWATCHER_DATABASE_URL and BLOCKWATCHER_PORT.",
+  }),
+)

@@ -3,6 +3,7 @@ import { Command } from "effect/cli"
 import { counted } from "../../core/base/format.ts"
 import { failed } from "./client/command-failed.ts"
 import { common, print } from "./client/command.ts"
+import { withHelp } from "./help.ts"
 import { loudAlerts, readStatus } from "./status/read.ts"
 import { screenOf } from "./status/screen.ts"
 
@@ -20,7 +21,9 @@ export const status = Command.make(
     if (reasons.length > 0) return yield* failed(`needs attention: ${reasons.join(" and ")}`)
   }),
 ).pipe(
-  Command.withDescription(
-    "Shows a running server's networks, sinks, open alerts and faults. Exits with 1 for a fault, or an open alert that is not silenced.",
-  ),
+  withHelp({
+    summary: "Shows the networks, sinks, open alerts and faults.",
+    details: "It exits with 1 for a fault, or for an open alert that is not silenced.",
+    examples: ["status"],
+  }),
 )

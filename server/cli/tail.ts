@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { common } from "./client/command.ts"
+import { withHelp } from "./help.ts"
 import { untilSignal } from "./run-main.ts"
 
 const only = (name: string) =>
@@ -27,4 +28,9 @@ export const tail = Command.make(
     const { runTail } = yield* Effect.promise(() => import("./tail/run.ts"))
     yield* untilSignal(runTail(options))
   }),
-).pipe(Command.withDescription("Shows a running server's matches and retractions as they happen."))
+).pipe(
+  withHelp({
+    summary: "Shows matches and retractions as they happen.",
+    examples: ["tail", "tail --severity critical --last 50"],
+  }),
+)

@@ -4,6 +4,7 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
 import { operation } from "./client/operation.ts"
 import { oneLine } from "./client/table.ts"
+import { withHelp } from "./help.ts"
 
 const TEST_SINK = operation(
   `mutation ($id: ID!, $monitor: ID) { testSink(id: $id, monitor: $monitor) { result reason } }`,
@@ -12,12 +13,12 @@ const TEST_SINK = operation(
 export const testSink = Command.make(
   "test-sink",
   {
-    ...common,
-    id: Argument.String("id").pipe(Argument.withDescription("The sink's id.")),
+    id: Argument.String("SINK").pipe(Argument.withDescription("The sink's id.")),
     monitor: Flag.String("monitor").pipe(
       Flag.withDescription("Gives the message this monitor's title, severity and labels."),
       Flag.optional,
     ),
+    ...common,
   },
   Effect.fnUntraced(function* ({ url, json, id, monitor }) {
     const { testSink: check } = yield* send(url, TEST_SINK, { id: Option.some(id), monitor })
@@ -25,4 +26,4 @@ export const testSink = Command.make(
     if (check.result === "GOOD") return
     return yield* new CommandFailed({ reason: oneLine(`sink ${id}: ${check.reason} (${check.result})`) })
   }),
-).pipe(Command.withDescription("Makes a running server post a test message to a destination, such as Slack."))
+).pipe(withHelp({ summary: "Posts a test message to a destination, such as Slack.", examples: ["test-sink slack"] }))

@@ -1,11 +1,12 @@
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
+import { withHelp } from "./help.ts"
 
 export const test = Command.make(
   "test",
   {
     target: Argument.String("DIR").pipe(
-      Argument.withDescription("The seeds directory, or one file in its tests/. By default, BLOCKWATCHER_SEEDS_DIR."),
+      Argument.withDescription("The seeds directory, or one file in its tests/. By default BLOCKWATCHER_SEEDS_DIR."),
       Argument.optional,
     ),
   },
@@ -14,4 +15,10 @@ export const test = Command.make(
     const { runTests } = yield* Effect.promise(() => import("./test/run.ts"))
     yield* runTests(Option.getOrNull(target))
   }),
-).pipe(Command.withDescription("Runs the tests of monitors in the seeds' tests/. Needs no node, secret or database."))
+).pipe(
+  withHelp({
+    summary: "Runs the tests of monitors.",
+    details: "They are in the seeds' folder tests/, and need no node, secret or database.",
+    examples: ["test"],
+  }),
+)

@@ -4,6 +4,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { SCOPES } from "../access/caller.ts"
 import { nameProblem, readTokens, sha256 } from "../access/tokens-file.ts"
 import { CommandFailed } from "./client/command-failed.ts"
+import { withHelp } from "./help.ts"
 
 /** A repeated name would make the server refuse the file. A file that cannot be read may be on another machine. */
 const isTaken = Effect.fnUntraced(
@@ -17,7 +18,7 @@ const isTaken = Effect.fnUntraced(
 const create = Command.make(
   "new",
   {
-    name: Argument.String("name").pipe(Argument.withDescription("Who gets the token, as the audit log shows it.")),
+    name: Argument.String("NAME").pipe(Argument.withDescription("Who gets the token, as the audit log shows it.")),
     scope: Flag.Literals("scope", SCOPES).pipe(Flag.withDescription("What the token may do.")),
   },
   Effect.fnUntraced(function* ({ name, scope }) {
@@ -33,7 +34,13 @@ const create = Command.make(
       `The entry belongs in the file that BLOCKWATCHER_TOKENS_FILE names. Its token is shown only now:\n${secret}`,
     )
   }),
-).pipe(Command.withDescription("Makes a token. Prints its entry for the tokens file, and the token itself on stderr."))
+).pipe(
+  withHelp({
+    summary: "Makes a named token.",
+    details: "It prints the entry for the tokens file, and the token itself on stderr.",
+    examples: ["token new alice --scope read"],
+  }),
+)
 
 export const token = Command.make("token").pipe(
   Command.withDescription("Makes named API tokens."),

@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { withHelp } from "./help.ts"
 import { yesFlag } from "./questions.ts"
 
 const optional = (name: string, description: string) =>
@@ -30,7 +31,13 @@ export const watch = Command.make(
       Effect.promise(() => import("./watch/run.ts")),
       ({ runWatch }) => runWatch(options),
     ),
-).pipe(Command.withDescription("Adds addresses to a watch, whose monitors the server keeps current. Needs no server."))
+).pipe(
+  withHelp({
+    summary: "Watches your addresses, with monitors that the server keeps current.",
+    details: "It adds them to a watch in the seeds, and needs no running server.",
+    examples: ["watch ADDRESS", "watch --from addresses.csv"],
+  }),
+)
 
 export const unwatch = Command.make(
   "unwatch",
@@ -44,4 +51,10 @@ export const unwatch = Command.make(
       Effect.promise(() => import("./watch/unwatch.ts")),
       ({ runUnwatch }) => runUnwatch(options),
     ),
-).pipe(Command.withDescription("Removes an address from its watch, and with it its monitors. Needs no server."))
+).pipe(
+  withHelp({
+    summary: "Stops watching an address.",
+    details: "It removes the address from its watch, and with it its monitors. It needs no running server.",
+    examples: ["unwatch ADDRESS"],
+  }),
+)

@@ -193,7 +193,8 @@ describe("blockwatcher backtest", () => {
       })
       const { code, stdout, stderr } = yield* run(folder, "balance", "--last", "10", "--seeds", "seeds")
       assert.strictEqual(stderr, "blockwatcher: some blocks could not be read, so matches may be missing\n")
-      assert.match(stdout, /5 events, 5 hits, 5 matches\n\nBlocks that could not be read\n {2}91 to 95\n.*archive node/)
+      assert.match(stdout, /^.*\n5 events, 5 hits, 5 matches\n\n/)
+      assert.match(stdout, /\n\nBlocks that could not be read\n {2}91 to 95\n.*archive node/)
       assert.strictEqual(code, 1)
       assert.deepStrictEqual(readdirSync(folder), ["seeds"])
     }),

@@ -15,6 +15,7 @@ import { respond, startReceiver } from "../support/receiver.ts"
 import { acceptingPlugin } from "../support/routing.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { run } from "../support/setup.ts"
+import { waitFor } from "../support/wait.ts"
 
 const [BUSY, RARE, QUIET, BURIED, HOLDER, OTHER] = [1, 2, 3, 4, 5, 6]
 
@@ -65,7 +66,7 @@ const start = Effect.gen(function* () {
   yield* waitForCheckpoint(runtime, "main", 3)
   const layer = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 })
   const { url } = Context.get(yield* Layer.build(Layer.provide(layer, Layer.succeedContext(runtime))), GraphqlServer)
-  return { url, origin: new URL(url).origin, resources: resourcesOf(runtime) }
+  return { url, origin: new URL(url).origin, resources: resourcesOf(runtime), chain }
 })
 
 const CONTRACTS = `query ($search: String, $after: String, $network: ID) {
@@ -140,6 +141,24 @@ describe("commands", () => {
       assert.lengthOf(JSON.parse((yield* cli("monitors", link, "--json")).text), 1)
       assert.strictEqual((yield* cli("backtest", "pair", "--last", "1w")).code, 0)
       assert.strictEqual((yield* cli("explain", "pair", "--block", "https://explorer.example/block/2")).code, 0)
+      yield* resources.putMonitor(monitor("late", addressOf(BUSY)))
+      const explained = (yield* cli("explain", "late", "--block", "3")).text
+      assert.match(explained, /^MATCHED .*\nMATCHED /)
+      assert.lengthOf(explained.match(/It would match/g)!, 1)
+    }),
+  )
+
+  it.live("list monitors that wait for their first sample as waiting, and say that once", () =>
+    Effect.gen(function* () {
+      const { origin, resources, chain } = yield* start
+      const selector = { kind: "state", every: 1000, reads: { code: { code: addressOf(OTHER) } } }
+      const gate = { type: "absence", window: "1h" }
+      for (const id of ["new-a", "new-b"]) yield* resources.putMonitor(monitor(id, null, { selector, gate }))
+      chain.mine(1)
+      yield* waitFor("the waits", resources.monitorsById(["new-a", "new-b"]), (all) => all.every((one) => one?.error))
+      const { text } = yield* run(tmpdir(), "monitors", "new", "--url", origin)
+      assert.match(text, /^new-a +main +waiting /m)
+      assert.match(text, /\n\nnew-a, new-b: waiting for the first sample\n$/)
     }),
   )
 

@@ -229,7 +229,7 @@ describe("blockwatcher dead-letters", () => {
       const all = yield* run("replay", "--network", "test", "--first", "2")
       assert.strictEqual(all.code, 1)
       assert.match(all.stdout, /^1 delivered, 1 failed, 0 skipped\ncontinue with --after \S+\n$/)
-      assert.match(all.stderr, /^blockwatcher: 1 dead letters failed again; the list says why\n$/)
+      assert.match(all.stderr, /^blockwatcher: 1 dead letters failed again; `dead-letters list` says why\n$/)
       const after = all.stdout.trimEnd().split(" ").at(-1)!
       const rest = yield* run("replay", "--network", "test", "--sink", "a", "--after", after)
       assert.strictEqual(rest.code, 0)

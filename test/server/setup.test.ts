@@ -52,7 +52,7 @@ describe("init and add", () => {
       assert.strictEqual(add.code, 0, add.text)
       for (const [preset, count] of Object.entries({ "owner-changed": 1, paused: 1 }))
         assert.match(add.text, new RegExp(`^${preset} +${count} times? in 2 d`, "m"))
-      assert.include(add.text, "--preset large-mint --set amount=")
+      assert.match(add.text, /--preset NAME(\n .*)*\n +large-mint needs --set amount=/)
       assert.lengthOf(globSync("my-seeds/monitors/*.yaml", { cwd }), 10)
       assert.isEmpty(globSync("data", { cwd }))
       for (const path of globSync("my-seeds/*/*.yaml", { cwd })) {

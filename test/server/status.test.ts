@@ -62,6 +62,16 @@ const run = Effect.fnUntraced(function* (...args: Parameters<typeof launch>) {
 const oneTransfer = () => new SimulatedChain().mine(3).mine(1, [transfer(1, 2, 3, 4)])
 
 describe("blockwatcher status", () => {
+  it.live("gives a remedy once for the faults that share it", () =>
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(oneTransfer())
+      const monitors = ["a", "b"].map((id) => monitor(id, "good", undefined))
+      const runtime = yield* start({ networks: [network("good", [node.url])], monitors })
+      const { stdout } = yield* run(yield* serve(runtime), ["status"])
+      assert.match(stdout, /monitor a: .*no sink.*\nwarning +monitor b: .*no sink.*\n +→ .*correct its definition/)
+    }),
+  )
+
   it.live("names each fault once, with its remedy", () =>
     Effect.gen(function* () {
       const good = yield* simulatedNode(oneTransfer())

@@ -41,7 +41,7 @@ interface Described {
 }
 
 /** Every command below `path`, each before its own subcommands. */
-const commandsBelow = async (path: ReadonlyArray<string>): Promise<Array<Described>> => {
+export const commandsBelow = async (path: ReadonlyArray<string>): Promise<Array<Described>> => {
   const help = await helpOf(path)
   const rows = [
     ...(help.args ?? []).map((arg) => row([`<${arg.name}>`], arg)),
@@ -56,10 +56,12 @@ const commandsBelow = async (path: ReadonlyArray<string>): Promise<Array<Describ
 const sectionOf = ({ path, help, rows }: Described, isShared: (cells: ReadonlyArray<string>) => boolean) => {
   const own = rows.filter((cells) => !isShared(cells))
   const shared = rows.filter(isShared).map(([names]) => names)
+  const examples = (help.examples ?? []).map(({ command }) => command)
   return [
     `#${"#".repeat(path.length)} ${path.join(" ")}`,
-    `\`${help.usage}\`${shared.length > 0 ? `, with ${shared.join(" and ")}` : ""}`,
     escaped(help.description),
+    ...(examples.length > 0 ? [["```sh", ...examples, "```"].join("\n")] : []),
+    `\`${help.usage}\`${shared.length > 0 ? `, with ${shared.join(" and ")}` : ""}`,
     ...(own.length > 0 ? [table(HEAD, own)] : []),
   ]
 }

@@ -1,4 +1,5 @@
 import { Clock, Effect, Layer } from "effect"
+import { firstFew } from "../../base/text.ts"
 import { checkConflicts } from "../../definitions/check-conflicts.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { checkSeeds, idOf } from "../../definitions/seeds/check.ts"
@@ -19,6 +20,22 @@ import type { SeedRecord } from "../../storage/stored.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { isAdoptable, mayBeDerivedBy } from "../watches/adoption.ts"
 import { Seeds, type SeedsOptions } from "../seeds.ts"
+
+/** More new resources of one kind share a line of the log. */
+const FEW = 5
+
+const logAdded = (kind: DefinedKind, seeds: ReadonlyArray<Seed>) =>
+  seeds.length > FEW
+    ? Effect.logInfo(`the seeds put ${seeds.length} new ${pluralOf(kind)}: ${firstFew(seeds.map(idOf), FEW)}`)
+    : Effect.forEach(seeds, (seed) => Effect.logInfo(`${seed.path}: puts the new ${kind} ${idOf(seed)}`))
+
+/** Logs which fields a file changes. Values are omitted because they may be secret. */
+const logDifference = (seed: Seed, before: object, definition: object) => {
+  const fields = changedKeys(before, definition)
+  return fields.length === 0
+    ? Effect.void
+    : Effect.logInfo(`${seed.path}: changes ${fields.join(", ")} of the ${seed.kind} ${idOf(seed)}`)
+}
 
 const recordOf = (seed: Seed): SeedRecord => ({ kind: seed.kind, id: idOf(seed), path: seed.path, hash: seed.hash })
 
@@ -42,17 +59,6 @@ const make = Effect.gen(function* () {
     return new Set(catalog.watches.all.keys().filter((id) => !defined.has(id) && isFromFile(id)))
   }
 
-  /** Logs which fields a file changes. Values are omitted because they may be secret. */
-  const logDifference = (kind: DefinedKind, seed: Seed, definition: object) => {
-    const id = idOf(seed)
-    const before = storedOf(engine, kind, id)
-    if (before === undefined) return Effect.logInfo(`${seed.path}: puts the new ${seed.kind} ${id}`)
-    const fields = changedKeys(before.definition, definition)
-    return fields.length === 0
-      ? Effect.void
-      : Effect.logInfo(`${seed.path}: changes ${fields.join(", ")} of the ${seed.kind} ${id}`)
-  }
-
   let warned = new Set<string>()
 
   const apply = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>, store: boolean, options?: SeedsOptions) {
@@ -73,12 +79,18 @@ const make = Effect.gen(function* () {
     const stored = { ...set, monitors: set.monitors.map((monitor) => monitor.stored) }
     const now = yield* Clock.currentTimeMillis
     for (const kind of DEFINED_KINDS) {
+      const added: Array<Seed> = []
       for (const [i, seed] of ofKind(kind).entries()) {
         const { definition } = stored[pluralOf(kind)][i]!
-        yield* "until" in definition && endOf(definition) <= now
-          ? Effect.logWarning(`${seed.path}: the silence ${definition.id} expired at ${definition.until}; remove it`)
-          : logDifference(kind, seed, definition)
+        const before = storedOf(engine, kind, idOf(seed))
+        if ("until" in definition && endOf(definition) <= now)
+          yield* Effect.logWarning(
+            `${seed.path}: the silence ${definition.id} expired at ${definition.until}; remove it`,
+          )
+        else if (before === undefined) added.push(seed)
+        else yield* logDifference(seed, before.definition, definition)
       }
+      yield* logAdded(kind, added)
     }
     for (const [i, { id, add, remove }] of set.lists.entries()) {
       yield* Effect.logInfo(

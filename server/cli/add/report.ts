@@ -67,10 +67,9 @@ export const keptFiles = (subject: Subject, seeds: ReadSeeds, chosen: Chosen, co
 }
 
 const omission = ({ preset, missing, monitors, leftOut }: Offer, taken: ReadonlySet<string>): ReadonlyArray<string> => {
-  const repeat = `repeat this with --preset ${preset.name}`
-  if (missing.length > 0) return [`For ${preset.name}, ${repeat} ${missingFlags(missing)}`]
+  if (missing.length > 0) return [`${preset.name} needs ${missingFlags(missing)}`]
   if (monitors.every(({ definition }) => taken.has(definition.id))) return []
-  return [leftOut === null ? `${preset.name} was not chosen.` : `${leftOut} To take it anyway, ${repeat}`]
+  return [leftOut ?? `${preset.name} was not chosen.`]
 }
 
 /** What is watched, what is not, and what that costs. */
@@ -118,8 +117,11 @@ export const coverage = Effect.fnUntraced(function* (subject: Subject, chosen: C
     ...section("Not watched", [
       ...(inspection.blindSpots ?? []),
       ...all.filter((one) => !running.includes(one)).map(({ definition }) => `${definition["id"]} is disabled.`),
-      ...chosen.offers.flatMap((offer) => omission(offer, ids)),
     ]),
+    ...section(
+      "Not watched, unless you repeat this with --preset NAME",
+      chosen.offers.flatMap((offer) => omission(offer, ids)),
+    ),
     ...new Set(chosen.monitors.flatMap(({ caution }) => (caution ? [`Warning: ${oneLine(caution)}.`] : []))),
     ...warnings.map((warning) => `Warning: ${oneLine(warning)}`),
     ...(cost === null || running.length === 0 ? [] : [cost]),

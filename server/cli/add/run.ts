@@ -50,8 +50,8 @@ const nextSteps = Effect.fnUntraced(function* (seeds: ReadSeeds, monitor: string
   const serve = serveCommand(seeds.directory, yield* configuredSeeds)
   return [
     ...unrouted(seeds),
-    `Next\n${table(["  see past messages", backtest], [["  run the monitors", serve]])}`,
     "A server that already runs on these seeds loads them by itself.",
+    `Next\n${table(["  see past messages", backtest], [["  run the monitors", serve]])}`,
   ]
 })
 

@@ -81,6 +81,6 @@ export class Summary {
       ...(failures === 0 ? [] : [`${counted(failures, "event")} on which the monitor failed`]),
     ]
     const details = [this.#histogram!.lines, ["Newest messages", ...messages]].map((lines) => lines.join("\n"))
-    return [`${id}: blocks ${from} to ${to}${times}`, ...(messages.length === 0 ? [] : details), totals.join(", ")]
+    return [`${id}: blocks ${from} to ${to}${times}\n${totals.join(", ")}`, ...(messages.length === 0 ? [] : details)]
   })
 }

@@ -9,8 +9,8 @@ import { oneLine } from "./table.ts"
 export const common = {
   url: Flag.String("url").pipe(
     Flag.withDescription(
-      "The URL of the server or its console. Defaults to BLOCKWATCHER_HOST and BLOCKWATCHER_PORT " +
-        "(http://127.0.0.1:4000). The token is read from BLOCKWATCHER_API_TOKEN.",
+      "The running server. By default BLOCKWATCHER_HOST and BLOCKWATCHER_PORT (http://127.0.0.1:4000). " +
+        "The token is read from BLOCKWATCHER_API_TOKEN.",
     ),
     Flag.optional,
   ),

@@ -20,13 +20,20 @@ const counted = ({ seeds }: Output, kind: string): string => {
   return `${length} ${kind}${length === 1 ? "" : "s"}`
 }
 
-/** What became of each file, and then what the user has to do. */
+/** The result, what became of each file, and then what the user has to do. */
 export const reportOf = (sources: ReadonlyArray<Source>, output: Output, out: string): string => {
   const { variables, differing, repeating, idle, seeds } = output
   const counts = ["network", "monitor", "sink", "list"].map((kind) => counted(output, kind))
   const unset = variables.all.filter(({ value }) => value === undefined)
   const check = `cd ${shellWord(out.startsWith("-") ? `./${out}` : out)} && BLOCKWATCHER_SEEDS_DIR=. ${programIn(out)} check`
   return [
+    seeds.length === 0 ? "Nothing could be imported." : `Wrote ${counts.join(", ")} to ${out}.`,
+    ...(variables.all.length === 0
+      ? []
+      : [
+          `Secrets are in ${join(out, ".env")}. Keep it out of version control, and copy it to where the server starts.`,
+        ]),
+    "",
     ...sources.flatMap(({ name, written, notes }) =>
       written.length + notes.size === 0
         ? []
@@ -35,13 +42,6 @@ export const reportOf = (sources: ReadonlyArray<Source>, output: Output, out: st
             ...Array.from(notes, (note) => `  - ${oneLine(note)}`),
           ],
     ),
-    "",
-    seeds.length === 0 ? "Nothing could be imported." : `Wrote ${counts.join(", ")} to ${out}.`,
-    ...(variables.all.length === 0
-      ? []
-      : [
-          `Secrets are in ${join(out, ".env")}. Keep it out of version control, and copy it to where the server starts.`,
-        ]),
     ...section("These monitors are disabled until you correct them. Each file says why:", differing),
     ...section(
       "These monitors select the same transactions as before, but one transaction can alert twice:",

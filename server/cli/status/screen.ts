@@ -21,6 +21,8 @@ const limited = (heading: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArr
   return [...lines, ...rest].map((line) => line.trimEnd()).join("\n")
 }
 
+const remedyLine = (remedy: string): string => `${" ".repeat(10)}→ ${oneLine(remedy)}`
+
 const startsAfter = ({ from }: Status["silences"][number], now: number): boolean =>
   from !== null && Date.parse(from) > now
 
@@ -84,13 +86,18 @@ export const screenOf = (status: Status, now: number): string => {
     message.text,
   ]
 
-  const faultLines = ({ kind, resource, severity, text, remedy, since }: Fault): string => {
+  const faultLine = ({ kind, resource, severity, text, since }: Fault): string => {
     const subject = oneLine([kind.toLowerCase(), resource ?? []].flat().join(" "))
     const label = severityColour(severity)(severity.toLowerCase().padEnd(8))
     // Scripts know the line of a monitor without a duration.
     const duration = since === null || kind === "MONITOR" ? "" : colour.faint(` (for ${age(since)})`)
-    return `${label}  ${colour.heading(subject)}${duration}: ${oneLine(text)}\n${" ".repeat(10)}→ ${oneLine(remedy)}`
+    return `${label}  ${colour.heading(subject)}${duration}: ${oneLine(text)}`
   }
+
+  const faultLines = Array.from(
+    Map.groupBy(status.faults, ({ severity, kind, remedy }) => `${severity} ${kind} ${remedy}`).values(),
+    (alike) => [...alike.map(faultLine), remedyLine(alike[0]!.remedy)].join("\n"),
+  )
 
   const { networks, sinks, silences, alerts, faults, unread } = status
   const unseen = status.unacknowledged?.groups ?? []
@@ -130,10 +137,9 @@ export const screenOf = (status: Status, now: number): string => {
           newest.message.text,
         ]),
       ),
-    faults.length > 0 &&
-      [colour.faint(counted(faults.length, "FAULT", "FAULTS")), ...faults.map(faultLines)].join("\n"),
+    faults.length > 0 && [colour.faint(counted(faults.length, "FAULT", "FAULTS")), ...faultLines].join("\n"),
     ...(isEmpty ? [] : status.hints).map(
-      ({ text, remedy }) => `${colour.faint("hint".padEnd(8))}  ${text}\n${" ".repeat(10)}→ ${oneLine(remedy)}`,
+      ({ text, remedy }) => `${colour.faint("hint".padEnd(8))}  ${text}\n${remedyLine(remedy)}`,
     ),
     unread === null && !isEmpty && verdictOf(status, now),
   ]

@@ -18,9 +18,12 @@ import { settingsIn } from "./settings.ts"
 
 const withPlugins = Effect.provide(offlinePlugins([builtInSources]))
 
-const warn = (text: string) => Console.error(`blockwatcher: ${oneLine(text)}`)
-
 export const runTests = Effect.fnUntraced(function* (target: string | null) {
+  const warned = new Set<string>()
+  const warn = Effect.fnUntraced(function* (text: string) {
+    if (!warned.has(text)) yield* Console.error(`blockwatcher: ${oneLine(text)}`)
+    warned.add(text)
+  })
   const { directory, tests } = placesOf(target ?? (yield* configuredSeeds) ?? defaultDirectory())
   const seeds = yield* openSeeds(directory, "the seeds directory")
   const found = existsSync(tests) ? yield* filesAt(tests) : []

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Exit, Scope } from "effect"
+import { Context, Effect, Exit, Logger, Scope } from "effect"
 import { describe } from "vitest"
 import { mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -44,6 +44,22 @@ describe("seed files", () => {
         maxBackoffMs: 30_000,
       })
       assert.strictEqual(yield* apply(runtime, [monitor("args.value > 1"), sink, network]), 0)
+    }),
+  )
+
+  it.live("log many new resources of one kind in one line", () =>
+    Effect.gen(function* () {
+      const sinks = [..."abcdefg"].map((id) => file("sink", id, { id, module: "host:host", config: {} }))
+      const log: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => void log.push(String(message)))])
+      yield* Effect.provide(
+        Effect.flatMap(start(), (runtime) => apply(runtime, [network, ...sinks])),
+        logger,
+      )
+      assert.deepStrictEqual(
+        log.filter((line) => line.includes(" new ")),
+        ["networks/test.json: puts the new network test", "the seeds put 7 new sinks: a, b, c, d, e and 2 more"],
+      )
     }),
   )
 

@@ -11,7 +11,7 @@ describe("add", () => {
       const { token, add, files } = yield* startWorld()
       const text = yield* add(`${token} --yes`)
       for (const preset of ["unlimited-approval", "failed-calls"]) {
-        assert.match(text, new RegExp(`Not watched[^]*${preset} is left out: .*--preset ${preset}`))
+        assert.match(text, new RegExp(`Not watched.*--preset NAME(\\n .*)*\\n +${preset} is left out: `))
         assert.isEmpty(files(preset))
       }
       assert.match(text, /Watched[^]*critical +Owner of USD changed[^]*about [\d,]+ calls a day/)

@@ -16,7 +16,7 @@ it.live("add takes the alarms, but nothing that may flood, if its backtest runs 
     const rate = { ...PLANS.alchemy.rate, weights: { eth_getBlockReceipts: 1e6, eth_getLogs: 1e6 } }
     yield* setNetwork(0, (yield* provider({ ...PLANS.alchemy, rate }, node.url)).url)
     assert.match(yield* add(`${token} --yes`), /role-changed +not counted/)
-    assert.match(yield* add(`${safe} --yes`), /safe-executed is left out: .*--preset safe-executed/)
+    assert.match(yield* add(`${safe} --yes`), /repeat this with --preset NAME(\n .*)*\n +safe-executed is left out: /)
     for (const preset of ["funds-leaving", "owner-changed", "safe-changed", "paused"])
       assert.isNotEmpty(files(preset), preset)
     for (const { path, text } of files("monitors/"))

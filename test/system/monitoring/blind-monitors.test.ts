@@ -101,7 +101,8 @@ describe("a monitor that cannot see", () => {
         const recheck = yield* launchNode([BIN, ...args], { cwd: folder, env: {} })
         yield* recheck.ended
         assert.match(recheck.output.stdout, new RegExp(`^owners +${block + 1}$`, "m"))
-        assert.match(recheck.output.stdout, new RegExp(`^both +${block - 1}$`, "m"))
+        assert.match(recheck.output.stdout, new RegExp(`^blocks ${block - 1} to `))
+        assert.notMatch(recheck.output.stdout, /^both /m, "a monitor that is checked throughout needs no line")
         assert.match(recheck.output.stdout, /^waits +not checked$/m)
         assert.include(recheck.output.stdout, "backfill")
         const cancel = yield* launchNode([BIN, ...args.slice(0, -2), "--cancel"], { cwd: folder, env: {} })

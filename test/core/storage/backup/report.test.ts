@@ -47,7 +47,7 @@ const backUpAndChange = Effect.fnUntraced(function* (database: TestDatabase) {
 
 const restoreAndRead = Effect.fnUntraced(function* (database: TestDatabase, file: string, mode: RestoreMode) {
   const report = [...describeRestore(yield* restore(database, file, mode))].join("\n")
-  assert.match(report, /Warning: silence quiet .*"critical".* until \d{4}-.*\n.*deleteSilence\(id: "quiet"\)/)
+  assert.match(report, /Warning: silence quiet .*"critical".* until \d{4}-.*\n.*blockwatcher silence --end ID/)
   assert.match(report, /disabled.*: all\.$/m)
   const { entries } = yield* using(database, (runtime) => Context.get(runtime, AuditLog).entries())
   const entry = entries.at(-1)!

@@ -210,7 +210,7 @@ describe("init and add", { timeout: 240_000 }, () => {
       const add = yield* run(cwd, "add", address, "--yes")
       assert.match(add.text, /^deposits +1 time/m)
       assert.match(add.text, /^funds-leaving /m)
-      assert.include(add.text, "--preset large-transfer --set amount=")
+      assert.match(add.text, /--preset NAME(\n .*)*\n +large-transfer needs --set amount=/)
       assert.notInclude(JSON.stringify(contentOf(join(cwd, "my-seeds"))) + init.text + add.text, LITECOIND_PASSWORD)
       const server = yield* startServe({}, { cwd })
       yield* server.waitUntil("it is logged", () => /Deposit: 1\.25 LTC to rltc1/.test(JSON.stringify(server.output)))
