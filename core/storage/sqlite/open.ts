@@ -17,6 +17,12 @@ import { createTables, isEmpty } from "./template.ts"
 /** A long read, such as a backup, makes the write-ahead log grow. It shrinks to this size afterwards. */
 const WAL_BYTES = 8 * 2 ** 20
 
+/**
+ * Enough for the pages that commits keep using. A larger cache slows them down: after a split has renumbered pages, SQLite
+ * walks the whole cache at the commit. The operating system caches the other pages.
+ */
+const CACHE_KIB = 8192
+
 const advise = (code: string): string => {
   if (code.startsWith("SQLITE_NOTADB") || code.startsWith("SQLITE_CORRUPT")) {
     return "The file is not an SQLite database or is damaged: name another file, or restore a backup."
@@ -74,7 +80,7 @@ const configure = (native: Native): void => {
   native.pragma(`journal_size_limit = ${WAL_BYTES}`)
   native.pragma("synchronous = FULL")
   native.pragma("temp_store = MEMORY")
-  native.pragma("cache_size = -65536")
+  native.pragma(`cache_size = -${CACHE_KIB}`)
 }
 
 const backUp = (path: string): Effect.Effect<void, DatabaseUnusable> =>
