@@ -3,8 +3,11 @@ import type { Native, Statement, Value } from "../native.ts"
 
 type Row = ReadonlyArray<Value>
 
-/** Rows per statement, largest first. The remainder is inserted row by row. */
-const SIZES = [64, 8]
+/** Fewer rows are inserted one by one. */
+const MIN_ROWS = 8
+
+/** The most rows per statement. Each statement copies the pages that it changes, so one large one beats several small ones. */
+const MAX_ROWS = 512
 
 /** The most multi-row statements that are kept for one table. */
 const KEPT = 64
@@ -33,29 +36,26 @@ export const bulkInsert = (native: Native, table: string, columns: string, onCon
     let statement = statements.get(key)
     if (statement === undefined) {
       const values = Array<string>(size).fill(`(${marks(varying.length).join()})`)
-      // OR FAIL saves the statement journal; the writer rolls back the whole transaction anyway.
-      // Without a WHERE, SQLite reads ON CONFLICT as a join condition.
+      // OR FAIL saves some tables the statement journal; the writer rolls back the whole transaction anyway.
+      // Without the CAST, SQLite compiles the statement again for each limit.
       statement = native.prepare(`INSERT OR FAIL INTO ${table} (${[...equal, ...varying].map((at) => names[at]).join()})
-        SELECT ${[...marks(equal.length), "*"].join()} FROM (VALUES ${values.join()}) WHERE true ${onConflict}`)
+        SELECT ${[...marks(equal.length), "*"].join()} FROM (VALUES ${values.join()}) LIMIT CAST(? AS integer) ${onConflict}`)
       statements.set(key, statement)
     }
     return statement
   }
 
-  /** Removes and inserts as many of the first rows as fill whole statements. */
-  const insertMany = (rows: Array<Row>): void => {
+  const insert = (rows: ReadonlyArray<Row>): void => {
     const first = rows[0]!
-    const { equal = [], varying } = Object.groupBy(names.keys(), (at) =>
-      rows.every((row) => row[at] === first[at]) ? "equal" : "varying",
-    )
-    if (varying === undefined) return
-    for (const size of SIZES) {
-      while (rows.length >= size) {
-        const values = equal.map((at) => first[at] as Value)
-        for (const row of rows.splice(0, size)) for (const at of varying) values.push(row[at] as Value)
-        statementFor(size, equal, varying).run(...values)
-      }
-    }
+    const isEqual = (at: number) => rows.every((row) => row[at] === first[at])
+    const { equal = [], varying } =
+      rows.length < MIN_ROWS ? {} : Object.groupBy(names.keys(), (at) => (isEqual(at) ? "equal" : "varying"))
+    if (varying === undefined) return rows.forEach((row) => single.run(...row))
+    // A few sizes serve all counts: nulls fill the statement, and its limit leaves them out.
+    const size = 2 ** Math.ceil(Math.log2(rows.length))
+    const values = equal.map((at) => first[at] as Value)
+    for (let i = 0; i < size; i++) for (const at of varying) values.push(rows[i]?.[at] ?? null)
+    statementFor(size, equal, varying).run(...values, rows.length)
   }
 
   return () => {
@@ -63,8 +63,7 @@ export const bulkInsert = (native: Native, table: string, columns: string, onCon
     return {
       add: (...row) => void rows.push(row),
       flush: () => {
-        if (rows.length >= SIZES.at(-1)!) insertMany(rows)
-        for (const row of rows.splice(0)) single.run(...row)
+        while (rows.length > 0) insert(rows.splice(0, MAX_ROWS))
       },
     }
   }
