@@ -10,6 +10,10 @@ import { makeWalThread } from "./wal-thread.ts"
 
 const GROUP_MS = 5
 
+/** These cost less than a commit of their own would, so they may still join a group for `OVERTIME_MS` when its time is up. */
+const SHORT_OPERATIONS = new Set(["settle", "checkpoint"])
+const OVERTIME_MS = 2
+
 interface Command {
   readonly operation: string
   readonly run: (group: Group) => Exit.Exit<any, NotOwner>
@@ -24,6 +28,17 @@ export interface Writer {
     owner: Owner,
     work: (group: Group, network: NetworkRow) => A,
   ) => Effect.Effect<A, StorageError | NotOwner>
+}
+
+/** Yields the first commands, for as long as the caller gets through them in the time of one group. */
+function* inTime(queued: ReadonlyArray<Queued<Command>>): Iterable<Queued<Command>> {
+  let next = 0
+  let until = performance.now() + GROUP_MS
+  const hasTime = () => next < queued.length && performance.now() < until
+  do yield queued[next++]!
+  while (hasTime())
+  until = performance.now() + OVERTIME_MS
+  while (hasTime() && SHORT_OPERATIONS.has(queued[next]!.write.operation)) yield queued[next++]!
 }
 
 /**
@@ -45,14 +60,12 @@ export const makeWriter = Effect.fn("Storage.writer")(function* (
   const attempt = (queued: ReadonlyArray<Queued<Command>>): GroupResult<StorageError | NotOwner> => {
     begin.run()
     const exits: Array<Exit.Exit<any, NotOwner>> = []
-    const until = performance.now() + GROUP_MS
     let tried = 0
     try {
       const group = groups()
-      for (const { write, abandoned } of queued) {
+      for (const { write, abandoned } of inTime(queued)) {
         tried++
         exits.push(abandoned ? Exit.void : write.run(group))
-        if (performance.now() >= until) break
       }
       group.flush()
       commit.run()
