@@ -4,6 +4,7 @@ import type { SinkDefinition } from "../model/resource.ts"
 import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import type { DeliveryError } from "../plugin/contract/error.ts"
 import { effectOf, memberOf } from "../plugin/guard/call.ts"
+import { HookCall } from "../plugin/guard/hook-call.ts"
 import { type Delivery, type SendingHooks, SinkPlugin, type Waiting } from "../plugin/contract/sink.ts"
 
 /** A sink's delivery policies as input. Omitted fields use their defaults. */
@@ -57,8 +58,12 @@ const makeAttempt = Effect.map(Effect.context(), (services) => {
     }
     return context
   }
-  return (hook: string, call: () => unknown) =>
-    Effect.updateContext(effectOf(hook, call), withServices) as Effect.Effect<never>
+  return (hook: string, call: () => unknown) => {
+    // If the guard of the plugin's hook has all services, a second guard would add nothing.
+    const given = HookCall.servicesOf(hook)
+    const isGuarded = given !== undefined && withServices(given) === given
+    return (isGuarded ? call() : Effect.updateContext(effectOf(hook, call), withServices)) as Effect.Effect<never>
+  }
 })
 
 /** Wraps a host sink as a plugin. A runtime that lacks the function shows the stored sink as FAILED. */

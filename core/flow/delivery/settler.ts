@@ -89,11 +89,10 @@ export const makeSettler = Effect.fnUntraced(function* (
     const group = [...(yield* Queue.take(queue))]
     if (!due.isOpen()) yield* Effect.raceFirst(due.await, holdEnded)
     while (group.length < GROUP) {
-      if (Queue.sizeUnsafe(queue) === 0) {
-        yield* Effect.yieldNow
-        if (Queue.sizeUnsafe(queue) === 0) break
-      }
-      for (const settlement of yield* Queue.take(queue)) group.push(settlement)
+      if (Queue.sizeUnsafe(queue) === 0) yield* Effect.yieldNow
+      const unit = Queue.takeUnsafe(queue)
+      if (unit?._tag !== "Success") break
+      for (const settlement of unit.value) group.push(settlement)
     }
     if (Queue.sizeUnsafe(queue) === 0) due.closeUnsafe()
     taken.openUnsafe()
