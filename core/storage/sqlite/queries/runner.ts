@@ -4,7 +4,8 @@ import type { Native, Statement, Value } from "../native.ts"
 
 /** The driver binds by position, so each `$n` becomes a `?`. `order` has the index of the value for each. */
 export const byPosition = (text: string): { readonly text: string; readonly order: ReadonlyArray<number> } => ({
-  text: text.replaceAll(/\$\d+/g, "?"),
+  // SQLite compiles a statement again for every run if its limit is a bare parameter.
+  text: text.replaceAll(/\$\d+/g, "?").replaceAll("LIMIT ?", "LIMIT +?"),
   order: Array.from(text.matchAll(/\$(\d+)/g), ([, n]) => Number(n) - 1),
 })
 
