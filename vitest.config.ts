@@ -36,9 +36,12 @@ const QUICK = [
   "test/plugins/sources/evm-rpc/{forks,head,wire}/*.test.ts",
 ]
 
-/** The kinds of files that take longest start first, so that a run does not end by waiting for one. */
+/**
+ * The kinds of files that take longest start first, so that a run does not end by waiting for one. Vitest goes by a
+ * file's size, but those that run a shared contract on one database are tiny.
+ */
 const isLongRunning = ({ moduleId }: TestSpecification): boolean =>
-  /\.scaled\.|\/test\/(installs|released|simulation|system)\//.test(moduleId)
+  /\.scaled\.|\/test\/(installs|released|simulation|system)\/|\/(contract|postgres|sqlite)\.[\w.]+$/.test(moduleId)
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: Array<TestSpecification>): Promise<Array<TestSpecification>> {
