@@ -10,8 +10,10 @@ export const blockOf = (written: string): Option.Option<number> => {
   return text !== "" && Number.isSafeInteger(block) ? Option.some(block) : Option.none()
 }
 
+export const BLOCKS_OF_PERIOD = "`blockwatcher backtest MONITOR` takes dates and durations, and prints their blocks"
+
 export const blockFlag = (name: string): Flag.Flag<number> =>
   Flag.String(name).pipe(
     Flag.withMetavar("block"),
-    Flag.filterMap(blockOf, () => "a block's number, or an explorer's link that has it"),
+    Flag.filterMap(blockOf, () => `a block's number, or an explorer's link that has it. ${BLOCKS_OF_PERIOD}`),
   )

@@ -1,6 +1,7 @@
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { blockFlag } from "./block-flag.ts"
+import { counted } from "../../core/base/format.ts"
+import { blockFlag, BLOCKS_OF_PERIOD } from "./block-flag.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
@@ -20,6 +21,8 @@ const CANCEL = operation(`mutation ($id: ID!) { cancelRecheck(id: $id) { ${JOB} 
 
 const SHOW = operation(`query ($id: ID!) { network(id: $id) { recheck { ${JOB} } } }`)
 
+const LISTS = operation(`{ lists { id } }`)
+
 /** Shows the progress of the running recheck until it is interrupted. The mutation reports what goes wrong. */
 const showProgress = Effect.fnUntraced(function* (url: Option.Option<string>, id: Option.Option<string>) {
   const line = yield* makeProgressLine
@@ -35,6 +38,17 @@ const showProgress = Effect.fnUntraced(function* (url: Option.Option<string>, id
 const BEFORE_EFFECT =
   "These monitors are not checked in blocks from before they were created or last changed. To match those blocks, backfill them."
 
+const BEFORE_JOINING =
+  "Lists counted as they were at each block. To find what an address got before it joined its list, backfill its monitor."
+
+const lastFlag = Flag.String("last").pipe(
+  Flag.withMetavar("integer"),
+  Flag.filterMap(
+    (text) => (/^\d+$/.test(text) ? Option.some(Number(text)) : Option.none()),
+    () => `a number of blocks. ${BLOCKS_OF_PERIOD}`,
+  ),
+)
+
 const optional = (flag: Flag.Flag<number>, description: string) =>
   flag.pipe(Flag.withDescription(description), Flag.optional)
 
@@ -42,7 +56,7 @@ export const recheck = Command.make(
   "recheck",
   {
     network: Flag.String("network").pipe(Flag.withDescription("The network to check.")),
-    last: optional(Flag.Int("last"), "How many of the most recently read blocks to check."),
+    last: optional(lastFlag, "How many of the most recently read blocks to check."),
     from: optional(blockFlag("from"), "Instead of --last: the first block."),
     to: optional(blockFlag("to"), "With --from: the last block. By default the last one read."),
     cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running recheck."), Flag.withDefault(false)),
@@ -55,20 +69,23 @@ export const recheck = Command.make(
         return yield* new CommandFailed({ reason: "give either blocks or --cancel" })
       }
       const { cancelRecheck: job } = yield* send(url, CANCEL, { id })
-      const text = `${job.state.toLowerCase()} before block ${job.next}: ${job.matches} missed matches found`
+      const text = `${job.state.toLowerCase()} before block ${job.next}: ${counted(job.matches, "missed match", "missed matches")} found`
       return yield* print(json, job, job.error === null ? text : `${text}\n${job.error}`)
     }
     const recheckRange = send(url, RECHECK, { id, ...blocks })
     const { recheckNetwork: report } = yield* Effect.raceFirst(recheckRange, showProgress(url, id))
-    const summary = `blocks ${report.from} to ${report.to}: ${report.checked} checked, ${report.found} missed matches found${report.found > 0 ? " and queued for delivery" : ""}`
+    const summary = `blocks ${report.from} to ${report.to}: ${report.checked} checked, ${counted(report.found, "missed match", "missed matches")} found${report.found > 0 ? " and queued for delivery" : ""}`
     const later = report.monitors
       .filter(({ checkedFrom }) => checkedFrom !== report.from)
       .map(({ id, checkedFrom }) => [id, checkedFrom ?? "not checked"])
     const rows = report.unchecked.map(({ from, to, monitor, reason }) => [`${from} to ${to}`, monitor ?? "*", reason])
+    // The report must not be lost to a further request.
+    const { lists } = yield* Effect.orElseSucceed(send(url, LISTS, {}), () => ({ lists: [] }))
     const parts = [
       summary,
       ...(later.length === 0 ? [] : [table(["MONITOR", "CHECKED FROM"], later), BEFORE_EFFECT]),
       ...(rows.length === 0 ? [] : [table(["UNCHECKED", "MONITOR", "REASON"], rows)]),
+      ...(lists.length === 0 ? [] : [BEFORE_JOINING]),
     ]
     yield* print(json, report, parts.join("\n\n"))
     if (rows.length > 0) return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })

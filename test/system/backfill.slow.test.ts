@@ -99,6 +99,24 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
       }),
   )
 
+  it.live("is named by a recheck on a server with lists, and both say how to get the blocks of a period", () =>
+    Effect.gen(function* () {
+      const { setting, url, command } = yield* setUp()
+      const recheck = Effect.fnUntraced(function* (last: string) {
+        const args = [BIN, "recheck", "--network", "net", "--last", last, "--url", url]
+        const { ended, output } = yield* launchNode(args, { cwd: setting.folder, env: {} })
+        return { code: yield* ended, ...output }
+      })
+      assert.strictEqual((yield* recheck("2")).stdout, "blocks 204 to 205: 2 checked, 0 missed matches found\n")
+      yield* Effect.promise(() => graphqlData(url, `mutation { putList(input: { id: "l", values: [] }) { id } }`))
+      assert.match((yield* recheck("2")).stdout, /joined its list.*backfill/)
+      for (const { code, stderr } of [yield* recheck("1d"), yield* command(url, "m", "--from", "2026-01-31")]) {
+        assert.notStrictEqual(code, 0)
+        assert.include(stderr, "blockwatcher backtest")
+      }
+    }),
+  )
+
   it.live("lists failures of the predicate and the blocks that no node serves, and can be cancelled", () =>
     Effect.gen(function* () {
       const { node, url, command } = yield* setUp()

@@ -61,7 +61,7 @@ mutation("recheckNetwork", {
   type: RecheckReportType,
   description:
     "Reads blocks again, audits their logs against the receipts, and delivers missed matches as late matches. " +
-    "Nothing is repeated or retracted. Returns when it is done, and goes on without the request. CONFLICT unless the network is running.",
+    "Lists count as they were at each block. Nothing is repeated or retracted. Returns when it is done, and goes on without the request. CONFLICT unless the network is running.",
   args: {
     id: arg.id({ description: "The network's id." }),
     last: arg.int({
