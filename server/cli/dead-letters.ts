@@ -1,6 +1,7 @@
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { isUnjudged } from "../../core/storage/letter-reason.ts"
+import { counted } from "../../core/base/format.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, each, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
@@ -159,6 +160,18 @@ const groups = Command.make(
   }),
 )
 
+const RETRACTED = operation(`{ deadLetters(kind: MATCH, ended: true, first: 1) { totalCount } }`)
+
+/** How to be rid of the dead letters that every replay skips, if there are any. */
+const retractedAdvice = (url: Option.Option<string>) =>
+  Effect.match(send(url, RETRACTED, {}), {
+    onFailure: () => [],
+    onSuccess: ({ deadLetters: { totalCount } }) =>
+      totalCount === 0
+        ? []
+        : ["to discard the retracted matches: blockwatcher dead-letters discard --all --kind match --ended"],
+  })
+
 const replay = Command.make(
   "replay",
   {
@@ -189,12 +202,13 @@ const replay = Command.make(
         `${delivered} delivered, ${failed} failed, ${skipped} skipped`,
         ...(hasJudged ? [`judged anew: ${matched} match and are being sent, ${unmatched} do not`] : []),
         ...whySkipped.map((reason) => `skipped: ${oneLine(reason)}`),
+        ...(skipped === 0 ? [] : yield* retractedAdvice(url)),
         ...(endCursor === null ? [] : [`continue with --after ${endCursor}`]),
       ]
       yield* print(json, hasJudged ? replayDeadLetters : counts, lines.join("\n"))
       if (failed > 0)
         return yield* new CommandFailed({
-          reason: `${failed} dead letters failed again; \`dead-letters list\` says why`,
+          reason: `${counted(failed, "dead letter")} failed again; \`dead-letters list\` says why`,
         })
       if (delivered === 0 && !hasJudged && skipped > 0)
         return yield* new CommandFailed({ reason: "nothing was delivered" })
@@ -222,7 +236,7 @@ const discard = Command.make(
   Effect.fnUntraced(function* ({ url, json, ids: named, all, ...by }) {
     if (yield* isFilter(named, all, by)) {
       const { discardDeadLetters: discarded } = yield* send(url, DISCARD_ALL, { ...by, all: Option.some(all) })
-      return yield* print(json, { discarded }, `${discarded} dead letters are discarded`)
+      return yield* print(json, { discarded }, `${counted(discarded, "dead letter is", "dead letters are")} discarded`)
     }
     yield* each(json, "dead letters", named, (id) =>
       Effect.as(send(url, DISCARD, { id: Option.some(id) }), { done: true, said: "discarded" }),
@@ -242,11 +256,13 @@ const offerRetractions = Command.make(
   Effect.fnUntraced(function* ({ url, json, network, sink }) {
     const variables = { network: Option.some(network), sink: Option.some(sink) }
     const { offerRetractions: offered } = yield* send(url, OFFER, variables)
-    const summary = `${offered} retractions are queued again`
+    const summary = `${counted(offered, "retraction is", "retractions are")} queued again`
     yield* print(
       json,
       { offered },
-      offered === 0 ? summary : `${summary}; they are sent in order, and any that fails becomes a dead letter again`,
+      offered === 0
+        ? summary
+        : `${summary}; retractions are sent in order, and any that fails becomes a dead letter again`,
     )
   }),
 ).pipe(

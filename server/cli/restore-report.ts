@@ -3,6 +3,7 @@ import { nextOf } from "../../core/model/cursor.ts"
 import { endOf } from "../../core/model/routing.ts"
 import { rewindCommand } from "../../core/runtime/network/rewind-command.ts"
 import type { Restored, RestoredNetwork } from "../../core/storage/backup/restore.ts"
+import { selectedBy } from "./silence/scope.ts"
 
 const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }: Restored): string => {
   if (isLost) {
@@ -33,10 +34,9 @@ function* describeConsequences(restored: Restored): Iterable<string> {
   for (const [kind, text] of CONSEQUENCES) if (restored[kind].length > 0) yield `${text}: ${restored[kind].join(", ")}.`
   for (const silence of restored.silences) {
     const { id, match, sinks, from } = silence
-    const monitors = Object.keys(match).length === 0 ? "all monitors" : JSON.stringify(match)
     const destinations = sinks?.join(", ") ?? "all destinations"
     const start = from === undefined ? "" : `, starting at ${formatTime(Date.parse(from))},`
-    yield `Warning: silence ${id} keeps the matches of ${monitors} from ${destinations}${start} until ${formatTime(endOf(silence))}.`
+    yield `Warning: silence ${id} keeps the matches of ${selectedBy(match)} from ${destinations}${start} until ${formatTime(endOf(silence))}.`
   }
   if (restored.silences.length > 0) yield "  To end a silence, start the server and run: blockwatcher silence --end ID"
 }

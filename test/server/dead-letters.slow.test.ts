@@ -229,20 +229,20 @@ describe("blockwatcher dead-letters", () => {
       const all = yield* run("replay", "--network", "test", "--first", "2")
       assert.strictEqual(all.code, 1)
       assert.match(all.stdout, /^1 delivered, 1 failed, 0 skipped\ncontinue with --after \S+\n$/)
-      assert.match(all.stderr, /^blockwatcher: 1 dead letters failed again; `dead-letters list` says why\n$/)
+      assert.match(all.stderr, /^blockwatcher: 1 dead letter failed again; `dead-letters list` says why\n$/)
       const after = all.stdout.trimEnd().split(" ").at(-1)!
       const rest = yield* run("replay", "--network", "test", "--sink", "a", "--after", after)
       assert.strictEqual(rest.code, 0)
       assert.match(
         rest.stdout,
-        /^3 delivered, 0 failed, 1 skipped\nskipped: a dead letter cannot be replayed: its match was retracted.*\n$/,
+        /^3 delivered, 0 failed, 1 skipped\nskipped: a dead letter cannot be replayed: its match was retracted.*\n.*discard --all --kind match --ended\n$/,
       )
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
       assert.deepEqual([offered.code, offered.stdout], [0, "0 retractions are queued again\n"])
       const ended = yield* run("discard", "--network", "test", "--kind", "match", "--ended")
-      assert.deepEqual([ended.code, ended.stdout], [0, "1 dead letters are discarded\n"])
+      assert.deepEqual([ended.code, ended.stdout], [0, "1 dead letter is discarded\n"])
       const gone = yield* run("discard", "--network", "test")
-      assert.deepEqual([gone.code, gone.stdout], [0, "1 dead letters are discarded\n"])
+      assert.deepEqual([gone.code, gone.stdout], [0, "1 dead letter is discarded\n"])
       yield* waitForLetters(runtime, 0)
     }),
   )
@@ -294,7 +294,10 @@ describe("blockwatcher dead-letters", () => {
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
       assert.deepEqual(
         [offered.code, offered.stdout],
-        [0, "1 retractions are queued again; they are sent in order, and any that fails becomes a dead letter again\n"],
+        [
+          0,
+          "1 retraction is queued again; retractions are sent in order, and any that fails becomes a dead letter again\n",
+        ],
       )
       yield* waitForLetters(runtime, 3)
       const some = yield* run("replay", "--network", "test")

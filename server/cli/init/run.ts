@@ -180,7 +180,7 @@ export const runInit = Effect.fnUntraced(
       heartbeat.length > 0
         ? "From its next start, the server sends a heartbeat every minute. Let the service allow a minute of grace."
         : !hasHeartbeat(inFile) &&
-          `Nobody is told if the server itself is down. Add a heartbeat with: ${init} --heartbeat-url URL`,
+          `Without a heartbeat, nobody is told if the server itself is down. Add one with: ${init} --heartbeat-url URL`,
     ].filter((note) => typeof note === "string")
     if (notes.length > 0) yield* Console.log(`${notes.join("\n")}\n`)
     yield* Console.log(yield* nextCommands(directory, configured ?? directory, network?.id, sink?.definition.id))

@@ -9,6 +9,7 @@ import { failed } from "../client/command-failed.ts"
 import { each, print, send } from "../client/command.ts"
 import { operation, type ResultOf } from "../client/operation.ts"
 import { oneLine, table } from "../client/table.ts"
+import { selectedBy } from "./scope.ts"
 
 type Wanted = Readonly<
   Record<"ids" | "monitors" | "networks" | "watches" | "addresses" | "keys" | "sinks", ReadonlyArray<string>> &
@@ -30,22 +31,8 @@ const END = operation(`mutation ($id: ID!) { deleteSilence(id: $id) }`)
 
 type Silence = ResultOf<typeof LIST>["silences"][number]
 
-const scopeOf = ({
-  match: { monitors, networks, watches, addresses, severity, labels, keys },
-  sinks,
-}: Silence): string =>
-  [
-    monitors?.join(", ") ?? "all monitors",
-    addresses && `of ${addresses.join(", ")}`,
-    watches && `of ${watches.length === 1 ? "watch" : "watches"} ${watches.join(", ")}`,
-    networks && `on ${networks.join(", ")}`,
-    severity && `of severity ${severity.join(", ").toLowerCase()}`,
-    ...Object.entries(labels ?? {}).map(([name, value]) => `with ${name}=${String(value)}`),
-    keys && `for ${keys.join(", ")}`,
-    sinks && `at ${sinks.map(({ id }) => id).join(", ")}`,
-  ]
-    .filter(Boolean)
-    .join(" ")
+const scopeOf = ({ match, sinks }: Silence): string =>
+  selectedBy(match) + (sinks === null ? "" : ` at ${sinks.map(({ id }) => id).join(", ")}`)
 
 const endText = ({ until }: Silence): string => formatTime(Date.parse(until))
 

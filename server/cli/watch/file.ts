@@ -192,8 +192,8 @@ export const newWatchFile = (id: string, added: ReadonlyArray<WatchedAddress>): 
     header: [
       "A watch says what you own. The server derives the monitors, and keeps them current.",
       "To change a limit, add presets to an address, or to the watch for all of them:",
-      "presets: { funds-leaving: { percent: 30 }, safe-executed: false }",
-      "That percent replaces both default levels: a fall of 30 % pages, and a smaller one is not reported.",
+      "presets: { funds-leaving: { percent: 70 }, safe-executed: false }",
+      "By default a fall of 20 % warns and 50 % pages. That percent replaces both: only a fall of 70 % is reported, and pages.",
     ],
     definition: { id, addresses: [] },
   })

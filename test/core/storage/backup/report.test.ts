@@ -47,7 +47,10 @@ const backUpAndChange = Effect.fnUntraced(function* (database: TestDatabase) {
 
 const restoreAndRead = Effect.fnUntraced(function* (database: TestDatabase, file: string, mode: RestoreMode) {
   const report = [...describeRestore(yield* restore(database, file, mode))].join("\n")
-  assert.match(report, /Warning: silence quiet .*"critical".* until \d{4}-.*\n.*blockwatcher silence --end ID/)
+  assert.match(
+    report,
+    /Warning: silence quiet keeps the matches of all monitors of severity critical from .* until \d{4}-.*\n.*blockwatcher silence --end ID/,
+  )
   assert.match(report, /disabled.*: all\.$/m)
   const { entries } = yield* using(database, (runtime) => Context.get(runtime, AuditLog).entries())
   const entry = entries.at(-1)!
