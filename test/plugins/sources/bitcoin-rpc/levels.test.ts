@@ -65,7 +65,12 @@ it.live("a watch that takes over monitors keeps their levels", () =>
     ] as const) {
       const existing = new Map((yield* monitors(values)).map((definition) => [definition.id, { definition, origin }]))
       const entry = { network: "btc", address: ADDRESS }
-      const { presets, taken } = yield* planTakeOver({ resources, inspection, existing }, {}, entry, new Set())
+      const { presets, taken } = yield* planTakeOver(
+        { resources, inspection, existing },
+        {},
+        entry,
+        Result.succeed(new Set<string>()),
+      )
       assert.deepStrictEqual([presets["funds-leaving"], taken], [choice, [...existing.keys()]])
     }
   }),
