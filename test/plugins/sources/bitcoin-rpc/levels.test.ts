@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs"
 import { assert, it } from "@effect/vitest"
-import { Effect, Stream } from "effect"
+import { Effect, Result, Stream } from "effect"
 import { generate } from "../../../../core/services/setup/offers/offers.ts"
 import { addressOfScript } from "../../../../plugins/sources/bitcoin-rpc/address.ts"
 import { CHAINS } from "../../../../plugins/sources/bitcoin-rpc/chains.ts"
