@@ -9,7 +9,7 @@ import { withAnswers } from "../../../flow/pipeline/answers.ts"
 import { type ActiveMonitor, interestOf } from "../../../flow/pipeline/interest-versions.ts"
 import { makeSkippedReporter } from "../../../flow/pipeline/skipped.ts"
 import { SourceUnavailable } from "../../../plugin/contract/error.ts"
-import type { Interest, SourceBatch, SourceEvent } from "../../../plugin/contract/source.ts"
+import type { Anchor, Interest, Source, SourceBatch, SourceEvent } from "../../../plugin/contract/source.ts"
 import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 import { siftEarlier } from "./before-edit.ts"
@@ -71,6 +71,21 @@ export const networkStart = Effect.gen(function* () {
 })
 
 const mayWait = ({ active: { peers = [], extensions = [] } }: Affected): boolean => peers.length + extensions.length > 0
+
+const otherFork = ({ primary }: Anchor) =>
+  new SourceUnavailable({ reason: `block ${primary} is not the one that the network read` })
+
+/**
+ * Fails unless a block is on the fork of the next stored anchor. The hashes of late matches become anchors, and one of a
+ * newer fork would end the rollback before the blocks that were replaced.
+ */
+const proveFork = Effect.fnUntraced(function* (source: Source<unknown>, stored: ReadonlyArray<Anchor>, block?: Anchor) {
+  if (block === undefined || source.blockAt === undefined) return
+  const next = stored.findLast(({ primary }) => primary >= block.primary)
+  if (next === undefined || next.primary === block.primary) return
+  const { hash } = yield* source.blockAt(block.primary, next)
+  if (hash !== null && hash !== block.hash) return yield* otherFork(block)
+})
 
 type Range = { readonly from: number; readonly to: number }
 
@@ -163,13 +178,12 @@ const readFor = Effect.fnUntraced(function* (
 
   const take = Effect.fnUntraced(function* (batch: SourceBatch) {
     const other = batch.resume.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)
-    if (other !== undefined) {
-      return yield* new SourceUnavailable({ reason: `block ${other.primary} is not the one that the network read` })
-    }
+    if (other !== undefined) return yield* otherFork(other)
     yield* skipped.note(compiled, batch.skipped ?? [])
     const earlier = yield* chooseEarlier(batch.events)
     const events = batch.events.flatMap((event) => newPartOf(event, earlier))
     if (events.length === 0) return
+    yield* proveFork(source, anchors, batch.resume.at(-1))
     since?.onFound()
     const primaries = new Set(events.map(({ cursor }) => cursor.primary))
     found.push({ events, resume: batch.resume.filter(({ primary }) => primaries.has(primary)) })

@@ -4,7 +4,7 @@ import { layerPostgres, layerSqlite } from "../../../../core/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
-import { waitUntil } from "../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
@@ -117,6 +117,21 @@ describe("a change with since", () => {
       yield* (yield* start(Effect.never)).changeList("deposits", { add: addresses(2), since: new Date(0) })
       yield* start()
       yield* receives(...both(9002))
+    }),
+  )
+
+  it.live("hides no payment of a fork that the network has yet to notice", () =>
+    Effect.gen(function* () {
+      const config = { max_block_range: 100, poll_interval_ms: 600_000 }
+      const { chain, start, receives } = yield* makeWorld({ chain: new SimulatedChain().mine(300), config })
+      const server = yield* start()
+      yield* server.caughtUp
+      chain.reorg(250, { logs: (block) => (block === 70 ? pay(1)(block) : block === 80 ? pay(2)(block) : []) })
+      yield* server.changeList("deposits", { add: addresses(2), since: timeOf(30) })
+      yield* waitFor("the other fork is noticed", server.monitors, ([paid]) => paid!.error !== null)
+      yield* server.stop
+      yield* (yield* start()).caughtUp
+      yield* receives("paid 70001", "paid 80002")
     }),
   )
 
