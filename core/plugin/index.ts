@@ -165,7 +165,7 @@ export { callExtension, type ExtensionLimits, type ExtensionResult } from "./gua
 export { formatAmount, shortHex } from "../base/format.ts"
 export { defang as harmless } from "../base/defang.ts"
 
-// Exported only because the built-in plugins may import nothing else of core. Each declaration is tagged as internal.
+// Exported only for the built-in plugins. Each declaration is tagged as internal.
 export { noAnswers } from "./contract/answers.ts"
 export { backgroundJob, type JobWaits } from "./background-job.ts"
 export { decodeConfig } from "./config/decode-config.ts"
