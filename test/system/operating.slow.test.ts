@@ -17,7 +17,7 @@ const ROOT = join(import.meta.dirname, "../..")
 /** The commands of each section that has some, by its heading. */
 const stepsOf = (guide: string) =>
   readFileSync(join(ROOT, "docs/guides", guide), "utf8")
-    .split(/^###? /m)
+    .split(/^#{1,3} /m)
     .map((section) => {
       const blocks = [...section.matchAll(/^```sh\n(.*?)\n```/gms)]
       return [section.split("\n", 1)[0]!, blocks.flatMap(([, block]) => block!.split("\n"))] as const
@@ -27,13 +27,14 @@ const stepsOf = (guide: string) =>
 const readSteps = () =>
   new Map([
     ...stepsOf("backups.md"),
+    ...stepsOf("upgrading.md"),
     ...stepsOf("deployment.md").filter(([heading]) => ["Start", "Stop", "Rotate a secret"].includes(heading)),
   ])
 
 const postgres = postgresServer()
 
 it.live(
-  "every step of docs/guides/backups.md leaves a deduplicating receiver with the canonical chain",
+  "every step of the guides to backups and upgrades leaves a deduplicating receiver with the canonical chain",
   () =>
     Effect.gen(function* () {
       const { chain, network, monitor, sinks, receiver, holdsCanonical, faults, messages } = yield* makeWorld
@@ -109,11 +110,11 @@ it.live(
       assert.isEmpty(messages("plain", "reset"))
       assert.lengthOf(faults("plain"), 20, "without a reset, the orphaned matches stay")
 
-      yield* follow("Upgrade")
+      yield* follow("Upgrading to 0.5.0, and going back")
       yield* mine(2)
       assert.include(yield* follow("Return to the data from before the upgrade"), "from block 112 on")
       yield* mine(1)
-      yield* follow("Roll back")
+      yield* follow("Going back")
       yield* mine(1)
       yield* follow("Rotate a secret")
       yield* server!.waitUntil("both sinks have the new secret", () =>
