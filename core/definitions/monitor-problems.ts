@@ -1,4 +1,5 @@
 import { Result } from "effect"
+import { messageFailuresOf } from "../flow/message/messages.ts"
 import type { MonitorEntry } from "./catalog.ts"
 import { errorOf } from "./monitor-errors.ts"
 import { byId } from "./monitor-table.ts"
@@ -7,12 +8,16 @@ import { type Surroundings, warningsOf } from "./warnings.ts"
 const areSame = (a: ReadonlyArray<unknown>, b: ReadonlyArray<unknown>): boolean =>
   a.length === b.length && a.every((one, i) => one === b[i])
 
+const changesUntouched = ({ active, stored }: MonitorEntry, now: number): boolean =>
+  Boolean(Result.getOrUndefined(active)?.compiled.lists) ||
+  now < (messageFailuresOf(stored.definition).delay?.until ?? 0)
+
 /** Knows which monitors have an `error` or a `warning` in this process. It works only when asked, on what has changed. */
 export class MonitorProblems {
   readonly #around: Surroundings
   readonly #found = new Map<string, MonitorEntry>()
-  /** The problems of these depend on lists, which do not say whom a change concerns. */
-  readonly #withLists = new Set<string>()
+  /** The problems of these end with time, or depend on lists, which do not say whom a change concerns. */
+  readonly #alwaysChecked = new Set<string>()
   readonly #onlySilenced = new WeakSet<MonitorEntry>()
   #ordered: ReadonlyArray<MonitorEntry> | null = null
   #deletions = 0
@@ -65,13 +70,13 @@ export class MonitorProblems {
     const changed = areSame(surroundings, this.#surroundings) ? touched : catalog.monitors.keys()
     this.#surroundings = surroundings
     this.#deletions = deletions
-    return new Set([...changed, ...found, ...this.#withLists])
+    return new Set([...changed, ...found, ...this.#alwaysChecked])
   }
 
   #check(id: string, now: number): void {
     const entry = this.#around.catalog.monitors.get(id)
-    if (entry && Result.getOrUndefined(entry.active)?.compiled.lists) this.#withLists.add(id)
-    else this.#withLists.delete(id)
+    if (entry && changesUntouched(entry, now)) this.#alwaysChecked.add(id)
+    else this.#alwaysChecked.delete(id)
     const found = entry && this.#hasProblem(entry, now) ? entry : undefined
     if (found === this.#found.get(id)) return
     if (found === undefined) this.#found.delete(id)

@@ -1,5 +1,5 @@
 import { Clock, Effect, Result, Struct } from "effect"
-import { messageProblemOf } from "../flow/message/messages.ts"
+import { messageFailuresOf } from "../flow/message/messages.ts"
 import { problemText } from "../model/problem.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
 import { endOf } from "../model/routing.ts"
@@ -125,24 +125,28 @@ const mistakesInDefinition = (around: Surroundings, entry: MonitorEntry): Readon
 
 const findingsOf = ({ active }: MonitorEntry) => Result.getOrUndefined(active)?.compiled.findings
 
+/** A template's own failure lasts until an edit, and the machine's ends by itself. */
+export const mistakesInMessage = (monitor: MonitorDefinition, now: number): ReadonlyArray<MonitorProblem> => {
+  const { problem, delay } = messageFailuresOf(monitor)
+  const about = { subject: "message", since: null }
+  if (problem !== null) return [{ ...about, code: "monitor_warning", text: problem }]
+  return delay !== null && now < delay.until ? [{ ...about, code: "message_late", text: delay.text }] : []
+}
+
 /** What is probably wrong with a monitor, although it runs. */
-export const mistakesOf = (around: Surroundings, entry: MonitorEntry): ReadonlyArray<MonitorProblem> => {
-  const texts = {
-    message: messageProblemOf(entry.stored.definition),
-    definition: joined(mistakesInDefinition(around, entry)),
-  }
+export const mistakesOf = (around: Surroundings, entry: MonitorEntry, now: number): ReadonlyArray<MonitorProblem> => {
+  const text = joined(mistakesInDefinition(around, entry))
   return [
     ...ofFindings("warning", findingsOf(entry)?.at("warning") ?? []),
-    ...Object.entries(texts).flatMap(([subject, text]) =>
-      text == null ? [] : [{ code: "monitor_warning" as const, subject, text, since: null }],
-    ),
+    ...mistakesInMessage(entry.stored.definition, now),
+    ...(text === null ? [] : [{ code: "monitor_warning" as const, subject: "definition", text, since: null }]),
   ]
 }
 
 export const warningsOf = (around: Surroundings, entry: MonitorEntry, now: number) => {
   const mistakes = joined([
     ...(findingsOf(entry)?.problems("warning") ?? []),
-    messageProblemOf(entry.stored.definition),
+    ...mistakesInMessage(entry.stored.definition, now).map(({ text }) => text),
     ...mistakesInDefinition(around, entry),
   ])
   const silences = silenceWarnings(around.catalog, entry.stored.definition, now)

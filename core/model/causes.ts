@@ -59,7 +59,7 @@ const replay = ({ instance = "", count = 0 }: About): string =>
 const recheck = ({ network, resource, blocks }: About): string =>
   `\`blockwatcher recheck --network ${network ?? resource} --from ${blocks?.from} --to ${blocks?.to}\``
 
-const backfill = ({ resource, blocks, sinks = [] }: About): string => {
+export const backfillRemedy = ({ resource, blocks, sinks = [] }: About): string => {
   const flags = [
     `--from ${blocks?.from}`,
     ...(blocks?.to === undefined ? [] : [`--to ${blocks.to}`]),
@@ -278,7 +278,7 @@ const SKIPS = {
     endsBy: "backfill",
     // Without an end, because batches in flight may have skipped further blocks during the edit.
     remedy: ({ blocks, ...about }) =>
-      `Once a node serves these blocks, run ${backfill({ ...about, blocks: { from: blocks?.from ?? 0 } })}. To give them up, disable and enable the monitor.`,
+      `Once a node serves these blocks, run ${backfillRemedy({ ...about, blocks: { from: blocks?.from ?? 0 } })}. To give them up, disable and enable the monitor.`,
   },
   children_missed: {
     ...gap,
@@ -290,7 +290,7 @@ const SKIPS = {
   past_unsent: {
     ...gap,
     endsBy: "backfill",
-    remedy: (about) => `Run ${backfill(about)}. It sends the matches that its sinks lack.`,
+    remedy: (about) => `Run ${backfillRemedy(about)}. It sends the matches that its sinks lack.`,
   },
   breach_missed: {
     ...gap,
@@ -489,10 +489,16 @@ const FINDINGS = {
     remedy:
       "It has judged later events. Replay the dead letters of those that it failed on, or look at them in a backtest. A replay or any edit ends this.",
   },
-  monitor_warning: { ...mistake, remedy: "This is probably a mistake: correct its definition, or disable it." },
+  monitor_warning: { ...mistake, remedy: "This is probably a mistake: correct its definition." },
+  message_late: {
+    ...warning,
+    cause: "monitor_warning",
+    remedy:
+      "The monitor works, and only the wording of its messages suffered. If this recurs, give the server more processor time or memory.",
+  },
   backfill_failed: {
     ...warning,
-    remedy: (about) => `Remove the cause, then run ${backfill(about)}.`,
+    remedy: (about) => `Remove the cause, then run ${backfillRemedy(about)}.`,
     withoutCommands: "Remove the cause, then start the backfill again.",
   },
 

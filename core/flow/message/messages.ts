@@ -34,8 +34,15 @@ export interface Messages {
 /** An edited monitor has a new definition, and so starts without the problems of its old template. */
 const templates = new WeakMap<MonitorDefinition, SentenceTemplate>()
 
-/** Why a monitor's `message` has failed in this process, if it has. */
-export const messageProblemOf = (monitor: MonitorDefinition): string | null => templates.get(monitor)?.problem ?? null
+/** How a monitor's `message` has failed in this process. */
+export const messageFailuresOf = (monitor: MonitorDefinition): Pick<SentenceTemplate, "problem" | "delay"> =>
+  templates.get(monitor) ?? { problem: null, delay: null }
+
+/** Why a monitor's `message` has ever given way to the default sentence in this process, if it has. */
+export const messageProblemOf = (monitor: MonitorDefinition): string | null => {
+  const { problem, delay } = messageFailuresOf(monitor)
+  return problem ?? delay?.text ?? null
+}
 
 /** The default message for a template. Its text lacks the mark of a resolution or reminder, which the result gets anyway. */
 const defaultOf = (matches: ReadonlyArray<Match>, origin: Origin) => {

@@ -31,10 +31,18 @@ const REST_MS = 5 * 60_000
 /** The most characters of the variables whose sentences are kept. */
 const KEPT_LENGTH = 65_536
 
+const WHILE_RESTING = `for ${REST_MS / 60_000} min`
+
+/** The reason may quote an event. */
+const problemText = (reason: string, when: string): string =>
+  `message: ${oneLine(reason, 500)}; the default sentence is used ${when}`
+
 /** Runs one monitor's `message`. Whatever the template does, it delays that monitor's messages by seconds at most. */
 export class SentenceTemplate {
-  /** Why it last failed. */
+  /** Why the template last failed. */
   problem: string | null = null
+  /** When the machine last failed to run it in time. A slow template is told by its processor time instead. */
+  delay: { readonly text: string; readonly until: number } | null = null
   readonly #monitor: string
   readonly #source: string
   readonly #mutex = Semaphore.makeUnsafe(1)
@@ -74,7 +82,7 @@ export class SentenceTemplate {
       if (job.pollUnsafe() !== undefined) return Option.some(yield* Fiber.join(job))
       const left = deadline - (yield* Clock.currentTimeMillis)
       const sentence = left > 0 ? yield* Effect.timeoutOption(Fiber.join(job), left) : Option.none()
-      if (Option.isNone(sentence)) yield* this.#fail(`it was not rendered within ${WAIT_MS / 1_000} s`)
+      if (Option.isNone(sentence)) yield* this.#delayed(`it was not rendered within ${WAIT_MS / 1_000} s`)
       return sentence
     })
   }
@@ -94,7 +102,7 @@ export class SentenceTemplate {
       return sentence
     }).pipe(
       Effect.retry({ times: 1 }),
-      Effect.catch(({ reason }) => Effect.as(this.#rest(reason), null)),
+      Effect.catch(({ reason }) => Effect.as(this.#delayed(reason, { rests: true }), null)),
       Effect.catchDefect((defect) => Effect.as(this.#rest(errorText(defect)), null)),
     )
   }
@@ -111,14 +119,22 @@ export class SentenceTemplate {
   #rest(reason: string): Effect.Effect<void> {
     return Effect.flatMap(Clock.currentTimeMillis, (now) => {
       this.#restsUntil = now + REST_MS
-      return this.#fail(reason, `for ${REST_MS / 60_000} min`)
+      return this.#fail(reason, WHILE_RESTING)
+    })
+  }
+
+  #delayed(reason: string, { rests = false } = {}): Effect.Effect<void> {
+    return Effect.flatMap(Clock.currentTimeMillis, (now) => {
+      const isNews = this.delay === null || this.delay.until <= now
+      this.delay = { text: problemText(reason, rests ? WHILE_RESTING : "instead"), until: now + REST_MS }
+      if (rests) this.#restsUntil = this.delay.until
+      return isNews ? Effect.logWarning(`monitor ${this.#monitor}: ${this.delay.text}`) : Effect.void
     })
   }
 
   #fail(reason: string, when = "instead"): Effect.Effect<void> {
     const isFirst = this.problem === null
-    // The reason may quote an event.
-    this.problem = `message: ${oneLine(reason, 500)}; the default sentence is used ${when}`
+    this.problem = problemText(reason, when)
     return isFirst ? Effect.logWarning(`monitor ${this.#monitor}: ${this.problem}`) : Effect.void
   }
 }

@@ -131,7 +131,7 @@ export const makeStatus = Effect.gen(function* () {
         monitors: views,
         ...(monitorErrors && { monitorErrors }),
         ...(wanted === "with faults" && {
-          problems: monitors.get(id)?.flatMap((entry) => problemsToReport(engine, entry, false)) ?? [],
+          problems: monitors.get(id)?.flatMap((entry) => problemsToReport(engine, entry, false, now)) ?? [],
         }),
       })
     }

@@ -82,22 +82,24 @@ export const problemsToReport = (
   engine: Engine["Service"],
   entry: MonitorEntry,
   isStandby: boolean,
+  now: number,
 ): ReadonlyArray<ReportedProblem> => {
   const { id: monitor, enabled } = entry.stored.definition
   if (!enabled) return []
   const errors = isStandby ? [] : problemsOf(entry)
-  return [...errors, ...mistakesOf(engine, entry)].map((problem) => ({ monitor, ...problem }))
+  return [...errors, ...mistakesOf(engine, entry, now)].map((problem) => ({ monitor, ...problem }))
 }
 
 export const allOwnConditions: Effect.Effect<AllConditions, never, Engine | Storage> = Effect.gen(function* () {
   const engine = yield* Engine
   const conditions = yield* ownConditions
+  const now = yield* Clock.currentTimeMillis
   const standby = new Set(conditions.networks.flatMap(({ id, state }) => (state === "STANDBY" ? id : [])))
   return {
     ...conditions,
     monitorProblems: engine.monitorProblems
-      .faultyAt(yield* Clock.currentTimeMillis)
-      .flatMap((entry) => problemsToReport(engine, entry, standby.has(entry.stored.definition.network))),
+      .faultyAt(now)
+      .flatMap((entry) => problemsToReport(engine, entry, standby.has(entry.stored.definition.network), now)),
     networkOf: (monitor: string) => engine.catalog.monitors.get(monitor)?.stored.definition.network,
     sinksOf: (monitor: string) => {
       const definition = engine.catalog.monitors.get(monitor)?.stored.definition

@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Logger } from "effect"
+import { Clock, Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import type { Alert, JsonObject, Match } from "../../../../core/index.ts"
+import { mistakesInMessage } from "../../../../core/definitions/warnings.ts"
 import { messageOf, type MessageOptions, messageProblemOf } from "../../../../core/flow/message/messages.ts"
 import { renderMessage } from "../../../../core/flow/message/render.ts"
 import type { MonitorDefinition } from "../../../../core/model/resource.ts"
@@ -128,6 +129,21 @@ describe("a monitor's message", () => {
         matches.map((match) => defaultOf(monitor, match)),
       )
       assert.include(messageProblemOf(monitor), "not rendered within 4 s")
+    }),
+  )
+
+  it.effect("is not blamed for a slow machine, whose fault ends without another match", () =>
+    Effect.gen(function* () {
+      const [monitor, match] = [monitorWith("Mine"), matchOf({})]
+      const codes = Effect.map(Clock.currentTimeMillis, (now) =>
+        mistakesInMessage(monitor, now).map(({ code }) => code),
+      )
+      const asking = yield* Effect.forkChild(textOf(monitor, [match]), { startImmediately: true })
+      yield* TestClock.adjust("4 seconds")
+      assert.strictEqual(yield* Fiber.join(asking), defaultOf(monitor, match))
+      assert.deepStrictEqual(yield* codes, ["message_late"])
+      yield* TestClock.adjust("5 minutes")
+      assert.deepStrictEqual(yield* codes, [])
     }),
   )
 })
