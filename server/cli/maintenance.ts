@@ -5,7 +5,7 @@ import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
 import { readEnvironment } from "../environment.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { withHelp } from "./help.ts"
-import { describeRestore } from "./restore-report.ts"
+import { describeRestore, describeTime } from "./restore-report.ts"
 
 const flag = (name: string, description: string) =>
   Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
@@ -48,6 +48,9 @@ export const backup = Command.make(
     yield* Effect.ignore(Effect.try(() => setPriority(constants.priority.PRIORITY_BELOW_NORMAL)))
     const leftOut = yield* database.backUp(file, { beforeUpgrade })
     yield* Console.log(`Backed up ${database.name} to ${file}.`)
+    const { timeOfBackup } = yield* Effect.promise(() => import("../../core/storage/backup/time.ts"))
+    const time = yield* timeOfBackup(file)
+    if (time !== null) yield* Console.log(describeTime(time))
     if (leftOut.length > 0) yield* Console.log(`Tables of other programs are not included: ${leftOut.join(", ")}.`)
   }),
 ).pipe(

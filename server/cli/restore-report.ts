@@ -41,9 +41,13 @@ function* describeConsequences(restored: Restored): Iterable<string> {
   if (restored.silences.length > 0) yield "  To end a silence, start the server and run: blockwatcher silence --end ID"
 }
 
+export const describeTime = (time: string): string =>
+  `The backup's time is ${time}, that of its last checkpoint or change.`
+
 /** What an operator must know after a restore, as lines. */
 export function* describeRestore(restored: Restored): Iterable<string> {
-  const { networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, isUnsafeMove } = restored
+  const { time, networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, isUnsafeMove } = restored
+  if (time !== null) yield describeTime(time)
   if (keptAs !== null) yield `The replaced database is kept as ${keptAs}.`
   for (const network of networks) yield `Network ${network.id} ${describeNetwork(network, restored)}`
   if (takenOver !== null && takenOver.added.length > 0) {
@@ -67,8 +71,11 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   yield "  Matches that still hold are delivered again, with the same match id and a new delivery id."
   yield '  Matches that were orphaned since are not retracted. Sinks with "resets": true get a reset.'
   if (takenOver === null) {
+    // A block's timestamp can be earlier than the server's clock.
+    const since =
+      time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
     yield "  Resources, lists and the audit log are as in the backup. Repeat later changes: an address that was added since is not watched."
-    yield "  Add such addresses with changeList, and pass the time of the backup as `since`, or their payments until then are missed."
+    yield `  Add such addresses with changeList, and pass ${since}, or their payments in the meantime are missed.`
     yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
   }
   yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"

@@ -14,6 +14,7 @@ import { markRestored, resumeCursor, setCounter, startGeneration } from "./new-g
 import { column, counterOf, isIntact, migrationsOf, raiseLastKey, snapshot, useFile } from "./sqlite-file.ts"
 import { COUNTERS, GENERATED_KEYS } from "./tables.ts"
 import { type FixedFields, type TakenOver, takeOver } from "./take-over.ts"
+import { timeOfBackup } from "./time.ts"
 
 /**
  * - `auto`: take over the progress of the replaced database if possible, and otherwise start a new generation.
@@ -31,6 +32,8 @@ export interface RestoredNetwork {
 }
 
 export interface Restored extends Consequences {
+  /** The backup has every change up to this time. */
+  readonly time: string | null
   readonly networks: ReadonlyArray<RestoredNetwork>
   readonly isNewGeneration: boolean
   readonly takenOver: TakenOver | null
@@ -137,6 +140,7 @@ export const restore = Effect.fnUntraced(function* (
 ) {
   const place = yield* database.workPlace(file)
   const work = yield* unpack(file, place)
+  const time = yield* timeOfBackup(file)
   const now = yield* Clock.currentTimeMillis
   const keepAs = `${place}.replaced-${new Date(now).toISOString().replaceAll(/[-:.]/g, "")}`
   const target = yield* database.lockForRestore(keepAs)
@@ -149,5 +153,5 @@ export const restore = Effect.fnUntraced(function* (
   // Another restore in the same second would start the same generation.
   if (prepared.isNewGeneration) yield* Effect.sleep(restoredAt(generation) + 1 - (yield* Clock.currentTimeMillis))
   const leftOut = yield* target.replace(work)
-  return { ...prepared, keptAs: target.state === "empty" ? null : keepAs, leftOut } satisfies Restored
+  return { ...prepared, time, keptAs: target.state === "empty" ? null : keepAs, leftOut } satisfies Restored
 }, Effect.scoped)

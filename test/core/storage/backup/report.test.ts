@@ -90,6 +90,18 @@ describe.each(DATABASES)("a restore on %s names, also in the audit log,", (name)
   )
 })
 
+it.live("a new generation gives the time of the backup's rows, not of its file, as `since`", () =>
+  Effect.gen(function* () {
+    const path = yield* newPath
+    yield* using(onSqlite(path), () => Effect.void, inBackup)
+    sql(path, `UPDATE blockwatcher_audit SET created_at = ${Date.parse("2025-03-01T12:00:00Z")}`)
+    const restored = yield* restore(onSqlite(yield* newPath), yield* backUp(onSqlite(path)), "auto")
+    const report = [...describeRestore(restored)].join("\n")
+    assert.include(report, "The backup's time is 2025-03-01T12:00:00.000Z")
+    assert.include(report, 'since: "2025-03-01T11:59:00.000Z"')
+  }),
+)
+
 it.live("a new generation names the backfill and the pause that it ends, but no expired silence", () =>
   Effect.gen(function* () {
     const [file, path] = [yield* newPath, yield* newPath]
@@ -99,5 +111,7 @@ it.live("a new generation names the backfill and the pause that it ends, but no 
     assert.include(report, "have ended unfinished: monitors/history.")
     assert.include(report, "No longer paused: networks/main.")
     assert.notInclude(report, "silence")
+    const [checkpoint] = sql(file, "SELECT max(checkpoint_at) AS at FROM pipelines")
+    assert.isAtLeast(Date.parse(/time is (\S+Z)/.exec(report)![1]!), Number(checkpoint!["at"]))
   }),
 )
