@@ -45,7 +45,7 @@ const summaryOf = (job: Backfill): string => {
   const reach = state === "DONE" ? `blocks ${from} to ${to}` : `${state.toLowerCase()} before block ${next}`
   const rows = skipped.map((range) => [`${range.from} to ${range.to}`, range.reason])
   return [
-    `${reach}: ${counted(matches, "match", "matches")} for ${["the feed", ...sinks].join(", ")}`,
+    `${reach}: ${counted(matches, "match", "matches")} for the feed${sinks.length === 0 ? "" : ` and for ${sinks.join(", ")}`}`,
     ...unknownOf(job),
     ...(remarks.length === 0 ? [] : [remarks.map(oneLine).join("\n")]),
     ...(rows.length === 0 ? [] : [table(["NOT READ", "REASON"], rows)]),

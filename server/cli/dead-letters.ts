@@ -1,7 +1,8 @@
-import { Effect, Option } from "effect"
+import { Effect, Option, Struct } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { isUnjudged } from "../../core/storage/letter-reason.ts"
 import { counted } from "../../core/base/format.ts"
+import { shellWord } from "../../core/base/text.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, each, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
@@ -160,16 +161,27 @@ const groups = Command.make(
   }),
 )
 
-const RETRACTED = operation(`{ deadLetters(kind: MATCH, ended: true, first: 1) { totalCount } }`)
+const RETRACTED = operation(`query ($network: ID, $sink: ID, $monitor: ID, $group: ID) {
+  deadLetters(network: $network, sink: $sink, monitor: $monitor, group: $group, kind: MATCH, ended: true, first: 1) { totalCount }
+}`)
+
+type Names = Readonly<Record<"network" | "sink" | "monitor" | "group", Option.Option<string>>>
+
+const flagsOf = (names: Names): string =>
+  Object.entries(names)
+    .flatMap(([name, value]) => (Option.isSome(value) ? [`--${name} ${shellWord(value.value)}`] : []))
+    .join(" ") || "--all"
 
 /** How to be rid of the dead letters that every replay skips, if there are any. */
-const retractedAdvice = (url: Option.Option<string>) =>
-  Effect.match(send(url, RETRACTED, {}), {
+const retractedAdvice = (url: Option.Option<string>, names: Names) =>
+  Effect.match(send(url, RETRACTED, names), {
     onFailure: () => [],
     onSuccess: ({ deadLetters: { totalCount } }) =>
       totalCount === 0
         ? []
-        : ["to discard the retracted matches: blockwatcher dead-letters discard --all --kind match --ended"],
+        : [
+            `to discard the retracted matches: blockwatcher dead-letters discard ${flagsOf(names)} --kind match --ended`,
+          ],
   })
 
 const replay = Command.make(
@@ -202,7 +214,7 @@ const replay = Command.make(
         `${delivered} delivered, ${failed} failed, ${skipped} skipped`,
         ...(hasJudged ? [`judged anew: ${matched} match and are being sent, ${unmatched} do not`] : []),
         ...whySkipped.map((reason) => `skipped: ${oneLine(reason)}`),
-        ...(skipped === 0 ? [] : yield* retractedAdvice(url)),
+        ...(skipped === 0 ? [] : yield* retractedAdvice(url, Struct.omit(by, ["kind", "ended"]))),
         ...(endCursor === null ? [] : [`continue with --after ${endCursor}`]),
       ]
       yield* print(json, hasJudged ? replayDeadLetters : counts, lines.join("\n"))

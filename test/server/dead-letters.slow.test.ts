@@ -235,7 +235,7 @@ describe("blockwatcher dead-letters", () => {
       assert.strictEqual(rest.code, 0)
       assert.match(
         rest.stdout,
-        /^3 delivered, 0 failed, 1 skipped\nskipped: a dead letter cannot be replayed: its match was retracted.*\n.*discard --all --kind match --ended\n$/,
+        /^3 delivered, 0 failed, 1 skipped\nskipped: a dead letter cannot be replayed: its match was retracted.*\n.*discard --network test --sink a --kind match --ended\n$/,
       )
       const offered = yield* run("offer-retractions", "--network", "test", "--sink", "a")
       assert.deepEqual([offered.code, offered.stdout], [0, "0 retractions are queued again\n"])

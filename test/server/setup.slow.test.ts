@@ -108,7 +108,7 @@ describe("init", () => {
       yield* writeFiles(cwd, { "my-seeds/networks/local.json": networkAt(origin) })
       assert.match(
         yield* succeeds(cwd, withPing),
-        /HEARTBEAT_URL[^]*Nobody is told of faults.*init --destination slack/,
+        /HEARTBEAT_URL[^]*Nobody is told of faults.*init --destination slack.*\nCritical faults, /,
       )
       assert.notInclude(yield* succeeds(cwd, `init --destination slack --set url=${slack.config["url"]}`), "Nobody")
       const written = parse(route())

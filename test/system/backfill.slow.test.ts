@@ -58,7 +58,10 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
       }
       const last = yield* (yield* launchWithFailpoint(setting, null)).url
       const shown = yield* command(last, "m")
-      assert.deepStrictEqual([shown.code, shown.stdout], [0, "blocks 1 to 200: 200 matches for the feed, hook\n"])
+      assert.deepStrictEqual(
+        [shown.code, shown.stdout],
+        [0, "blocks 1 to 200: 200 matches for the feed and for hook\n"],
+      )
 
       // An attempt whose outcome a kill has lost is repeated with the same id.
       const firsts = Effect.sync(() => [

@@ -44,7 +44,7 @@ export const backfillCommand = (monitor: string, primary: number, sinks: Readonl
 
 /** The progress is read before the matches, so that a primary never counts as read while its matches are missing. */
 export const readHistory = Effect.fnUntraced(function* (
-  { definition: { id, network, enabled }, compiled, journalDepth }: Explained,
+  { definition: { id, network, enabled }, compiled, sinks, journalDepth }: Explained,
   primary: number,
   head: SourceHead | null,
 ) {
@@ -68,7 +68,7 @@ export const readHistory = Effect.fnUntraced(function* (
     advice: `Once a node serves it, run ${recheckCommand(network, primary)}.`,
   }
 
-  const backfill = `${backfillCommand(id, primary)} matches past blocks; add --sink to deliver them.`
+  const backfill = `To ${sinks.length === 0 ? "store" : "deliver"} its matches from this block on, run ${backfillCommand(id, primary, sinks)}.`
   const unread = (minted: Cursor | null): Unseen => {
     if (progress?.paused === true) return { reason: `network "${network}" is paused`, advice: "Call resumeNetwork." }
     if (head !== null && primary > head.confirmed) {
@@ -83,7 +83,7 @@ export const readHistory = Effect.fnUntraced(function* (
   const unseenAt = (cursor: Cursor): Unseen | null => {
     const { minted = null, start = null } = progress ?? {}
     const isRead = minted !== null && !isAfter(cursor, minted)
-    if (!enabled) return { reason: "the monitor is disabled", advice: `Enable it.${isRead ? ` Then ${backfill}` : ""}` }
+    if (!enabled) return { reason: "the monitor is disabled", advice: `Enable it.${isRead ? ` ${backfill}` : ""}` }
     if (!isRead) return unread(minted)
     if (start !== null && !isAfter(cursor, start))
       return { reason: `network "${network}" started later, at block ${nextOf(start)}`, advice: backfill }

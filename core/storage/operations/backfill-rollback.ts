@@ -1,3 +1,4 @@
+import { backfillRemedy } from "../../model/causes.ts"
 import { type Cursor, isAfter, minCursor, nextOf } from "../../model/cursor.ts"
 import type { Queries } from "../queries.ts"
 import { liveSinksOf } from "./recipients.ts"
@@ -25,13 +26,18 @@ export function* rollBackBackfills(network: string, from: Cursor, target: Cursor
   for (const job of yield* readRereads(network)) {
     if (job.recheck !== null || job.to === null || !isAfter(job.to, from)) continue
     const sinks = yield* leftBehind(job, job.to, from, target)
+    const first = nextOf(from)
+    const shortened = isAfter(job.to, target) ? ", which shortened this backfill's range" : ""
+    // The sinks of earlier backfills may have had blocks before this one's.
+    const again = sinks.some((sink) => job.earlierSinks.includes(sink)) ? first : Math.max(job.from, first)
+    const command = backfillRemedy({ resource: job.monitor, blocks: { from: again }, sinks })
     const problem =
-      `a rollback retracted the backfilled blocks from ${nextOf(from)} on, and their new matches may not reach ` +
-      `${sinks.join(", ")}; once the network has caught up, backfill monitor "${job.monitor}" again from there`
+      `a reorganisation or rewind retracted the blocks from ${first} on${shortened}. Their new matches may not reach ` +
+      `${sinks.join(", ")}, so once the network has caught up, run ${command}`
     if (sinks.length > 0) warnings.push(problem)
     const problems = sinks.length === 0 ? job.findings.problems : [...new Set([problem, ...job.findings.problems])]
     const to = minCursor(job.to, target)
-    const next = Math.min(job.next, Math.max(job.from, nextOf(from)))
+    const next = Math.min(job.next, Math.max(job.from, first))
     const moved = { ...job, run: job.run + 1, next, to, findings: { ...job.findings, problems } }
     if (job.state !== "done" || next > to.primary) yield* updateReread(moved)
     else if (job.reason === null) yield* updateReread({ ...moved, state: "running" })

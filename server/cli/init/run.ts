@@ -175,7 +175,7 @@ export const runInit = Effect.fnUntraced(
       sink?.definition.id === "log" && "Messages go to the server's log.",
       sink !== null && isPager(sink.definition.module) && pagerNote(seeds, sink.definition.id, init),
       sink !== null && takesFaults(sink.definition.module)
-        ? `Faults, such as a node that does not answer, also go to ${sink.definition.id}.`
+        ? `${isPager(sink.definition.module) ? "Critical faults" : "Faults"}, such as a node that does not answer, also go to ${sink.definition.id}.`
         : yield* sendFaultsFrom(seeds, init),
       heartbeat.length > 0
         ? "From its next start, the server sends a heartbeat every minute. Let the service allow a minute of grace."

@@ -92,7 +92,10 @@ describe("explain", () => {
       const monitors = [transfers, { ...transfers, id: "state", selector }, { ...transfers, id: "quiet", ...quiet }]
       const { runtime, resources } = yield* startNetwork({ url: node.url, start: 20 }, { monitors })
       yield* waitForCheckpoint(runtime, "net", 30)
-      assert.match(yield* answer(resources, "m", 10), /^MATCHED .*started later, at block 20.*backfill m --from 10/)
+      assert.match(
+        yield* answer(resources, "m", 10),
+        /^MATCHED .*started later, at block 20.*To store .*run `blockwatcher backfill m --from 10`/,
+      )
       assert.match(yield* answer(resources, "quiet", 25), /^HELD_BY_GATE The absence was not long enough/)
       yield* waitFor("the block is skipped", resources.monitors, (all) =>
         all.some(({ error }) => error?.includes("skipped")),

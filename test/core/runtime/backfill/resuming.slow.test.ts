@@ -127,7 +127,7 @@ describe("a backfill that is interrupted", () => {
       const { problems } = yield* waitFor("its end has moved", world.job, ({ to }) => to === 38)
       assert.match(
         problems.join(),
-        /from 39 on, and their new matches may not reach past; .*backfill monitor "m" again/,
+        /from 39 on, which shortened .* may not reach past, .*`blockwatcher backfill m --from 39 --sink past`/,
       )
       yield* waitFor("the live sink has them again", Effect.sync(live.words), (words) => words.length === 7)
       yield* world.isCurrent
@@ -144,7 +144,10 @@ describe("a backfill that is interrupted", () => {
       yield* world.backfill({ from: 29, to: 30, sinks: ["second"] })
       world.chain.reorg(2, { length: 3, logs: (block) => paying(100 + block) })
       const { problems } = yield* waitFor("it says so", world.job, (job) => job.problems.length > 0)
-      assert.match(problems.join(), /from 30 on, and their new matches may not reach first;/)
+      assert.match(
+        problems.join(),
+        /from 30 on\. Their new matches may not reach first, .*backfill m --from 30 --sink first`/,
+      )
     }),
   )
 })
