@@ -8,7 +8,7 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
 import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
-import { type GuideReceiver, printed, startGuideReceiver, startPrintedReceiver } from "../support/guide-receiver.ts"
+import { type GuideReceiver, startGuideReceiver } from "../support/guide-receiver.ts"
 import { listen } from "../support/listen.ts"
 import { temporaryFolder } from "../support/process.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
@@ -107,9 +107,9 @@ describe("the receiver of the guide to deposits", () => {
   )
 })
 
-it.live.each(["ledger.js", "receiver.ts"])("%s takes simultaneous requests, and follows a reset", (file) =>
+it.live("the ledger takes simultaneous requests, and follows a reset", () =>
   Effect.gen(function* () {
-    const { post, deposits } = yield* startPrintedReceiver(file)
+    const { post, deposits } = yield* startGuideReceiver
     const send = (block: number) => post(`m${block}`, matchOf(`m${block}`), `{"matches":[[1,1,${block},0]]}`)
     const statuses = yield* Effect.forEach([8, 8, 8, 9, 9, 10, 10, 11], send, { concurrency: "unbounded" })
     assert.deepStrictEqual([...new Set(statuses)], [200])
@@ -122,9 +122,3 @@ it.live.each(["ledger.js", "receiver.ts"])("%s takes simultaneous requests, and 
     )
   }),
 )
-
-it("the reference's receiver has at most 20 lines of code, and no cast", () => {
-  assert.isAtMost(printed("receiver.ts").match(/^(?!\/\/).+/gm)!.length, 20)
-  assert.notMatch(printed("receiver.ts"), /^(?!import).{121}/m)
-  assert.notMatch(printed("receiver.ts"), /\bas\b|\bany\b/)
-})

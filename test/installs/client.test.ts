@@ -26,6 +26,15 @@ beforeAll(async () => {
   await project.run(["npm", "install", "--no-audit", "--engine-strict", checkout.path(tarball)], withNode20)
 })
 
+const UNDOCUMENTED: Record<string, string> = {
+  "page.ts": 'export { follow } from "blockwatcher-client"',
+  "receiver.ts": `import type { IncomingMessage } from "node:http"
+    import { receive } from "blockwatcher-client"
+    import { Books } from "./books.ts"
+    export const handle = (request: IncomingMessage) =>
+      receive(request, { secrets: process.env["SIGNING_SECRET"], store: new Books() })`,
+}
+
 describe("the client's package, in an empty project under Node 20,", () => {
   it("brings nothing else, and has the version and the licence of the whole package", () => {
     assert.sameMembers(readdirSync(project.path("node_modules")), [".package-lock.json", "blockwatcher-client"])
@@ -47,8 +56,7 @@ describe("the client's package, in an empty project under Node 20,", () => {
       options: { lib: ["es2023", "dom"], types: [], module: "preserve" },
     },
   ])("type-checks with only $types types", async ({ files, options }) => {
-    for (const file of files)
-      project.write(file, file === "page.ts" ? 'export { follow } from "blockwatcher-client"' : documented(file))
+    for (const file of files) project.write(file, UNDOCUMENTED[file] ?? documented(file))
     const compilerOptions = { module: "nodenext", strict: true, noEmit: true, allowImportingTsExtensions: true }
     project.write("tsconfig.json", JSON.stringify({ compilerOptions: { ...compilerOptions, ...options }, files }))
     assert.strictEqual(await project.run([join(root, "node_modules/.bin/tsc")]), "")

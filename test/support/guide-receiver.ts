@@ -27,20 +27,16 @@ export const signed = (id: string, body: string, context: string | null = null) 
   }
 }
 
-/** Runs a receiver of the manual as it is printed there, but on a free port. */
-export const startPrintedReceiver = Effect.fnUntraced(function* (file: string) {
+/** Runs the ledger of the manual as it is printed there, but on a free port. */
+export const startGuideReceiver = Effect.gen(function* () {
+  const file = "ledger.js"
   const cwd = yield* temporaryFolder
   const port = yield* Effect.promise(freePort)
-  yield* writeFiles(cwd, {
-    "books.ts": printed("books.ts"),
-    [file]: printed(file).replace("port: 9000", `port: ${port}`),
-  })
-  const env = { LEDGER_SIGNING_SECRET: LEDGER_SECRET, SIGNING_SECRET: LEDGER_SECRET }
+  yield* writeFiles(cwd, { [file]: printed(file).replace("port: 9000", `port: ${port}`) })
+  const env = { LEDGER_SIGNING_SECRET: LEDGER_SECRET }
   const { waitUntil, output } = yield* launchProgram([process.execPath, file], { cwd, env })
   yield* waitUntil("the receiver listens", () => output.stdout.includes("listening"))
   const url = `http://127.0.0.1:${port}`
-  // The first request creates the tables.
-  yield* Effect.promise(() => fetch(url, { headers: { connection: "close" } }))
 
   return {
     url,
@@ -54,7 +50,5 @@ export const startPrintedReceiver = Effect.fnUntraced(function* (file: string) {
     }),
   }
 })
-
-export const startGuideReceiver = startPrintedReceiver("ledger.js")
 
 export type GuideReceiver = Effect.Success<typeof startGuideReceiver>
