@@ -47,7 +47,7 @@ describe("the demo's theft", () => {
           const from = round === 1 ? 0 : lines.findIndex((line) => line.includes("Resolved"))
           return from < 0 ? undefined : lines.slice(from).find((line) => !/Resolved|reorganisation/.test(line))
         }
-        yield* runPrinted(/devnet-theft.*/)
+        yield* runPrinted(/(?<=npx blockwatcher )devnet-theft.*/)
         yield* waitUntil(`alarm ${round} is printed`, () => alarm() !== undefined)
         console.log(messages().join("\n"))
         assert.strictEqual(withoutDuration(alarm()!), expected)
