@@ -58,7 +58,7 @@ export const makeTrial = Effect.fnUntraced(function* (url: string, chainId: numb
       `  gold     owned, upgradeable token ${gold}`,
       `  vault    ${vault}`,
       `  feed     ${feed}`,
-      `  reserve  robbed by devnet-theft ${RESERVE_ADDRESS}`,
+      `  reserve  ${RESERVE_ADDRESS}, which the theft robs`,
     ],
     commands: [
       `npx blockwatcher add ${gold} ${seeds}`,
