@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { backfillRemedy } from "../../model/causes.ts"
 import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { CompiledMonitor } from "../../flow/pipeline/matcher.ts"
@@ -40,7 +41,7 @@ export const recheckCommand = (network: string, primary: number): string =>
   `\`blockwatcher recheck --network ${network} --from ${primary} --to ${primary}\``
 
 export const backfillCommand = (monitor: string, primary: number, sinks: ReadonlyArray<string> = []): string =>
-  `\`blockwatcher backfill ${monitor} --from ${primary}${sinks.map((sink) => ` --sink ${sink}`).join("")}\``
+  backfillRemedy({ resource: monitor, blocks: { from: primary }, sinks })
 
 /** The progress is read before the matches, so that a primary never counts as read while its matches are missing. */
 export const readHistory = Effect.fnUntraced(function* (
