@@ -13,12 +13,12 @@ import { judgesOf, limitToEffective, plottedOnChain, skippedWithoutHash, without
 import { type CompiledMonitor, matchEvents } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords } from "./progress.ts"
-import type { Shared } from "./shared.ts"
+import type { BatchContext } from "./batch-context.ts"
 import { makeSkippedReporter } from "./skipped.ts"
 import { missedBreaches } from "./suspended.ts"
 
-export const makeLateBatches = Effect.fnUntraced(function* (shared: Shared) {
-  const { committer, alerts, activity, report, values, checkpoints } = shared
+export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContext) {
+  const { committer, alerts, activity, report, values, checkpoints } = context
   const { network, metrics, status, sinkHandle } = yield* OwnedNetwork
   const { interests, currentOf, sinksOf, isCritical, effectiveFrom } = yield* NetworkMonitors
   const clock = yield* Clock.Clock
@@ -32,13 +32,13 @@ export const makeLateBatches = Effect.fnUntraced(function* (shared: Shared) {
   ) {
     if (!alerts.hasLateTimers(monitors, deferred)) return
     yield* committer.flush
-    const committed = shared.committed()
+    const committed = context.committed()
     if (committed !== null) yield* alerts.runLateTimers(monitors, deferred, committed, late)
   })
 
   const matchAndCommit = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {
     yield* committer.flush
-    const committed = shared.committed()
+    const committed = context.committed()
     // Events after the committed cursor will arrive in a normal batch. Events before a monitor took effect do not concern
     // it.
     const isCommitted = ({ cursor }: { readonly cursor: Cursor }) =>

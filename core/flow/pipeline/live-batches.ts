@@ -18,12 +18,12 @@ import { commitParts } from "./parts.ts"
 import { makePastGaps } from "./past-gaps.ts"
 import type { PendingProgress } from "./pending-progress.ts"
 import { checkRecords, type Progress } from "./progress.ts"
-import type { Shared } from "./shared.ts"
+import type { BatchContext } from "./batch-context.ts"
 
 type Monitors = ReadonlyMap<string, CompiledMonitor>
 
 export const makeLiveBatches = Effect.fnUntraced(function* (
-  { committer, alerts, activity, report, values, committed }: Shared,
+  { committer, alerts, activity, report, values, committed }: BatchContext,
   pending: PendingProgress,
   late: Effect.Success<ReturnType<typeof makeLateBatches>>,
 ) {

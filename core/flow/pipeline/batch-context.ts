@@ -6,7 +6,7 @@ import type { Committer, CommitterOptions } from "./committer.ts"
 import type { MatchReport } from "./matcher.ts"
 
 /** What the live and the late batches of a processor share. Only its one fiber uses them. */
-export interface Shared extends Pick<CommitterOptions, "checkpoints" | "values"> {
+export interface BatchContext extends Pick<CommitterOptions, "checkpoints" | "values"> {
   readonly committed: () => Cursor | null
   readonly committer: Committer
   readonly alerts: Effect.Success<ReturnType<typeof makeAlerts>>
