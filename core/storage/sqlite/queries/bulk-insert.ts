@@ -37,9 +37,9 @@ export const bulkInsert = (native: Native, table: string, columns: string, onCon
     if (statement === undefined) {
       const values = Array<string>(size).fill(`(${marks(varying.length).join()})`)
       // OR FAIL saves some tables the statement journal; the writer rolls back the whole transaction anyway.
-      // Without the CAST, SQLite compiles the statement again for each limit.
+      // Without the plus sign, SQLite compiles the statement again for each limit.
       statement = native.prepare(`INSERT OR FAIL INTO ${table} (${[...equal, ...varying].map((at) => names[at]).join()})
-        SELECT ${[...marks(equal.length), "*"].join()} FROM (VALUES ${values.join()}) LIMIT CAST(? AS integer) ${onConflict}`)
+        SELECT ${[...marks(equal.length), "*"].join()} FROM (VALUES ${values.join()}) LIMIT +? ${onConflict}`)
       statements.set(key, statement)
     }
     return statement
