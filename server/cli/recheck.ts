@@ -79,13 +79,16 @@ export const recheck = Command.make(
       .filter(({ checkedFrom }) => checkedFrom !== report.from)
       .map(({ id, checkedFrom }) => [id, checkedFrom ?? "not checked"])
     const rows = report.unchecked.map(({ from, to, monitor, reason }) => [`${from} to ${to}`, monitor ?? "*", reason])
-    // The report must not be lost to a further request.
-    const { lists } = yield* Effect.orElseSucceed(send(url, LISTS, {}), () => ({ lists: [] }))
+    // If this request fails, the report is still printed, and with the caveat.
+    const mayHaveLists = yield* Effect.match(send(url, LISTS, {}), {
+      onFailure: () => true,
+      onSuccess: ({ lists }) => lists.length > 0,
+    })
     const parts = [
       summary,
       ...(later.length === 0 ? [] : [table(["MONITOR", "CHECKED FROM"], later), BEFORE_EFFECT]),
       ...(rows.length === 0 ? [] : [table(["UNCHECKED", "MONITOR", "REASON"], rows)]),
-      ...(lists.length === 0 ? [] : [BEFORE_JOINING]),
+      ...(mayHaveLists ? [BEFORE_JOINING] : []),
     ]
     yield* print(json, report, parts.join("\n\n"))
     if (rows.length > 0) return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })
