@@ -104,7 +104,8 @@ export const makeRecheckCommands = Effect.gen(function* () {
     const [other] = yield* jobsOf([id])
     // A spare recheck gives way to any other, and starts again afterwards.
     if (other?.state === "running" && (spare !== undefined || other.recheck.spare === undefined)) {
-      // An automatic one does not join: the same request reached less far while the network had not stored its last block.
+      // An automatic recheck never joins. The running one may end before the requested range does, because a range is cut
+      // at the last block that was stored when it began.
       if (automatic === undefined && other.recheck.request === request) return other
       const blocks = `at block ${other.next} of ${other.from} to ${other.to.primary}`
       return yield* refuse(id, `another recheck is running, ${blocks}; wait until it ends, or cancel it`)

@@ -66,7 +66,10 @@ export const watchStandstill = Effect.fnUntraced(function* (
   let lastHead = -1
   let shown: string | null = null
 
-  /** Nodes that are stuck at different heights bring no news by taking turns. A false head hides none below it. */
+  /**
+   * A head is new if it is above the last poll's and was not seen before. So stuck nodes that take turns do not reset the
+   * clock, and after a node has claimed too high a head, the real blocks below it still count.
+   */
   const note = (poll: SourcePoll, now: number): Arrival => {
     const isNews = poll.latest > lastHead && !heads.includes(poll.latest)
     lastHead = poll.latest

@@ -56,6 +56,7 @@ type Check = Effect.Effect<Invalidated | null, RpcFailure | SourceRefused>
 interface ForkDetectorParts {
   readonly chain: Chain
   readonly known: HashWindow
+  /** The anchors in the database, which can be more than `known`. */
   readonly stored: Effect.Effect<ReadonlyArray<Anchor>>
   readonly agreement: Agreement
   /** The wait before a node is asked to confirm a reorganisation that no other node has seen. */
@@ -157,7 +158,7 @@ export class ForkDetector {
   readonly #narrowed = Effect.fnUntraced(function* (this: ForkDetector, by: RpcNode, kept: number, orphaned: number) {
     if (orphaned - kept <= 1) return null
     const { chain, stored } = this.#parts
-    // With the orphaned block, which shows whether the node still answers from the new fork.
+    // The orphaned block is compared again too. If it now seems canonical, the node has gone back to the old fork.
     const anchors = (yield* stored).filter(({ primary }) => primary > kept && primary <= orphaned)
     if (anchors.length <= 1) return null
     const between = new HashWindow(anchors.length, anchors)
