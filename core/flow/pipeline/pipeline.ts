@@ -18,7 +18,7 @@ import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
 import { ValueBuffer } from "./values/buffer.ts"
 import { makeValueWriter } from "./values/writer.ts"
-import type { Verdict } from "./verdict.ts"
+import type { Verdict } from "./reevaluation.ts"
 
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
 export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts"> {

@@ -20,7 +20,7 @@ import { makeLiveBatches } from "./live-batches.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { PendingProgress } from "./pending-progress.ts"
 import type { StaleBatch } from "./stale-batch.ts"
-import { commitVerdict, type Verdict } from "./verdict.ts"
+import { commitVerdict, type Verdict } from "./reevaluation.ts"
 
 /** Matches what the source emits, commits it, and enqueues the rows for the sink workers. */
 export interface Processor {

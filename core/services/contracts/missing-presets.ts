@@ -1,6 +1,6 @@
-import { type Existing, matchesAlike, withFreeId } from "../setup/offers/existing.ts"
-import { isDoubledBy } from "../setup/offers/overlaps.ts"
-import type { GeneratedMonitor, PresetView, Suggestion } from "../setup/presets.ts"
+import { type Existing, matchesAlike, withFreeId } from "../presets/offers/existing.ts"
+import { isDoubledBy } from "../presets/offers/overlaps.ts"
+import type { GeneratedMonitor, PresetView, Suggestion } from "../presets/presets.ts"
 import { textsWatchedBy, type Watched } from "./watched.ts"
 
 export interface MissingPreset {

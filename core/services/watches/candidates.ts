@@ -2,8 +2,15 @@ import { Effect, Result } from "effect"
 import { problemsText } from "../../model/problem.ts"
 import { DEPOSITS, type WatchDefinition, type WatchedAddress } from "../../model/watch.ts"
 import type { PresetValues } from "../../plugin/contract/preset.ts"
-import { type Candidate, distinct, generate, type Generator, presetsFor, type Subject } from "../setup/offers/offers.ts"
-import type { InspectionView, PresetView, Suggestion } from "../setup/presets.ts"
+import {
+  type Candidate,
+  distinct,
+  generate,
+  type Generator,
+  presetsFor,
+  type Subject,
+} from "../presets/offers/offers.ts"
+import type { InspectionView, PresetView, Suggestion } from "../presets/presets.ts"
 import { type Choices, choicesOf } from "./choices.ts"
 
 /* Chooses the presets of a watched address, as `add --yes` does. */

@@ -3,14 +3,14 @@ import type { PresetChoices, WatchDefinition, WatchedAddress } from "../../model
 import type { PresetValues } from "../../plugin/contract/preset.ts"
 
 /** A preset that a watch names. */
-export interface Asked {
+export interface ChosenPreset {
   readonly values: PresetValues
   /** Whether the address itself names it, and so gets it even if it does not seem to fit. */
   readonly isOwn: boolean
 }
 
 /** By the name of a preset. Without a choice, an address gets a preset if it fits. */
-export type Choices = Readonly<Record<string, Asked | false>>
+export type Choices = Readonly<Record<string, ChosenPreset | false>>
 
 const valuesOf = (choice: PresetChoices[string] | undefined): PresetValues =>
   typeof choice === "object" ? Record.map(choice, (value) => `${value}`.trim()) : {}

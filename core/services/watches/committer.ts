@@ -10,14 +10,14 @@ import { Engine } from "../../runtime/engine/engine.ts"
 import type { Failure } from "./attempts.ts"
 import { deriveAddress } from "./derive.ts"
 import { makeDraft } from "./draft.ts"
-import { type Findings, unpackFindings } from "./findings.ts"
+import { type StoredInspections, unpackInspections } from "./stored-inspections.ts"
 import { hasProblem, withProblem } from "./problems.ts"
 import type { NetworkProgress, Progress } from "./progress.ts"
 import type { Due } from "./refresh/refresher.ts"
 import { isAdoptionDue, isDerivationDue } from "./schedule.ts"
 import { stateOf } from "./state.ts"
 import type { Target } from "./targets.ts"
-import type { makeTools, Tools } from "./tools.ts"
+import type { makeMonitorGenerator, MonitorGenerator } from "./monitor-generator.ts"
 
 /** The most addresses in one commit. Other changes wait for it. */
 const BATCH = 50
@@ -32,21 +32,26 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
   readonly network: string
   readonly targets: () => ReadonlyArray<Target>
   readonly progress: NetworkProgress
-  readonly currentTools: ReturnType<typeof makeTools>
+  readonly currentGenerator: ReturnType<typeof makeMonitorGenerator>
   /** How the inspections of an address have failed since the last one that succeeded. */
   readonly failureOf: (target: Target) => Failure | undefined
   /** Why an address must be inspected again; null if it need not. */
   readonly dueOf: (target: Target, last: Derivation, now: number) => Due | null
 }) {
-  const { network, targets, progress, currentTools, failureOf, dueOf } = options
+  const { network, targets, progress, currentGenerator, failureOf, dueOf } = options
   const engine = yield* Engine
   const { catalog } = engine
   const lastOf = ({ key }: Target) => catalog.watches.derivations.get(key)
 
   /** Null if the node must be asked first. */
-  const findingsOf = (tools: Tools, target: Target, own: Progress, stored: Findings): Findings | null => {
+  const findingsOf = (
+    generator: MonitorGenerator,
+    target: Target,
+    own: Progress,
+    stored: StoredInspections,
+  ): StoredInspections | null => {
     const inspections = new Map([...(own.inspected ? [own.inspected] : []), ...stored.inspections])
-    const needed = tools.valueAddresses(target.choices)
+    const needed = generator.valueAddresses(target.choices)
     const known = (text: string) => progress.values.get(text) ?? stored.values.get(text)
     const lacking = needed.filter((text) => known(text) === undefined)
     const isComplete = inspections.size > 0 && lacking.length === 0
@@ -82,19 +87,19 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
     const now = yield* Clock.currentTimeMillis
     const current = targets().filter(({ key }) => keys.has(key))
     if (current.length === 0) return
-    const [tools, draft] = [yield* Effect.result(currentTools), yield* makeDraft(network)]
+    const [generator, draft] = [yield* Effect.result(currentGenerator), yield* makeDraft(network)]
     const derivations: Array<Derivation> = []
     const used: Array<readonly [Progress, Progress]> = []
     for (const target of current) {
       const [own, last] = [progress.of(target, now), lastOf(target)]
       let next: Derivation | undefined
-      if (Result.isFailure(tools)) own.lacks = { revision: target.revision, inspection: true, values: [] }
+      if (Result.isFailure(generator)) own.lacks = { revision: target.revision, inspection: true, values: [] }
       else if (yield* isDerivable(target, own, now)) {
-        const stored = yield* unpackFindings(tools.success, stateOf(last).findings)
-        const findings = findingsOf(tools.success, target, own, stored)
+        const stored = yield* unpackInspections(generator.success, stateOf(last).findings)
+        const findings = findingsOf(generator.success, target, own, stored)
         const inputs = { target, last, offers: own.offers ?? [], marks: own.inspected && own.marks, now }
         if (findings !== null) used.push([own, { ...own }])
-        if (findings !== null) next = yield* deriveAddress(tools.success, draft, { ...inputs, findings })
+        if (findings !== null) next = yield* deriveAddress(generator.success, draft, { ...inputs, findings })
       }
       const problem = next === undefined ? newProblemOf(target, own, now) : null
       if (problem !== null) next = withProblem(target, last, problem)

@@ -11,21 +11,21 @@ import { Effect, Record, Result, Struct } from "effect"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { Derivation } from "../../model/watch.ts"
 import { textsWatchedBy } from "../contracts/watched.ts"
-import { matchesAlike } from "../setup/offers/existing.ts"
-import { newNames } from "../setup/offers/names.ts"
-import { mayBeNoise, type Offer, valuesText } from "../setup/offers/offers.ts"
+import { matchesAlike } from "../presets/offers/existing.ts"
+import { newNames } from "../presets/offers/names.ts"
+import { mayBeNoise, type Offer, valuesText } from "../presets/offers/offers.ts"
 import { refusalText, valuesFor } from "./candidates.ts"
 import type { Draft } from "./draft.ts"
-import { type Findings, packFindings } from "./findings.ts"
+import { type StoredInspections, packInspections } from "./stored-inspections.ts"
 import { decide } from "./noise.ts"
 import { problemsWith } from "./problems.ts"
 import { refreshNotice } from "./refresh/notice.ts"
 import { RECHECK_MS } from "./refresh/pace.ts"
 import { revise } from "./refresh/revise.ts"
 import { versionToFollow } from "./renewal.ts"
-import { type Made, type Marks, type State, stateOf } from "./state.ts"
+import { type DerivedMonitor, type Marks, type State, stateOf } from "./state.ts"
 import type { Target } from "./targets.ts"
-import type { Tools } from "./tools.ts"
+import type { MonitorGenerator } from "./monitor-generator.ts"
 import { areSameValues, generateVersions, type Version } from "./versions.ts"
 import { waitOf, waitText } from "./wait.ts"
 
@@ -33,7 +33,7 @@ export interface Inputs {
   readonly target: Target
   readonly last: Derivation | undefined
   /** It has at least one inspection, and all the values that the choices name. */
-  readonly findings: Findings
+  readonly findings: StoredInspections
   /** What backtests have shown since the last derivation. */
   readonly offers: ReadonlyArray<Offer>
   /** Those of a new inspection. */
@@ -44,7 +44,7 @@ export interface Inputs {
 /** A monitor has had its first sample by then. One that loses its samples later must not look back so far. */
 const NEW_FOR_MS = 43_200_000
 
-const madeOf = ({ monitor: { definition, upkeep = {} }, candidate, from }: Version): Made => ({
+const derivedMonitorOf = ({ monitor: { definition, upkeep = {} }, candidate, from }: Version): DerivedMonitor => ({
   preset: candidate.preset.name,
   values: candidate.values,
   from,
@@ -57,13 +57,13 @@ const madeOf = ({ monitor: { definition, upkeep = {} }, candidate, from }: Versi
 })
 
 /** For a monitor that cannot be replaced, and so no longer waits for that. */
-const settled = (made: Made): Made => Struct.omit(made, ["isStale", "wait"])
+const settled = (made: DerivedMonitor): DerivedMonitor => Struct.omit(made, ["isStale", "wait"])
 
 /** Where the matches of an adopted monitor go is not the generator's to say. */
 const routingOf = ({ sinks, labels }: MonitorDefinition) => ({ ...(sinks && { sinks }), ...(labels && { labels }) })
 
 /** Adds its changes of monitors to the draft, and returns the derivation that must be stored with them. */
-export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: Draft, inputs: Inputs) {
+export const deriveAddress = Effect.fnUntraced(function* (generator: MonitorGenerator, draft: Draft, inputs: Inputs) {
   const { target, last, findings, offers, marks, now } = inputs
   const { choices, labels } = target
   const before = stateOf(last)
@@ -71,18 +71,18 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
   const isNew = inspectedAt !== last?.inspectedAt
   const { widened, leftOut, quiet } = decide(before, offers, isNew)
   const { versions, refusals, usual } = yield* generateVersions(
-    tools,
+    generator,
     target,
     findings,
     { ...before, widened },
     draft.existing,
   )
-  const made: Record<string, Made> = {}
+  const made: Record<string, DerivedMonitor> = {}
   const listed: Array<string> = []
   const uncounted = new Set<string>()
   const notes = new Set<string>()
 
-  const list = (id: string, how: Made | undefined) => {
+  const list = (id: string, how: DerivedMonitor | undefined) => {
     listed.push(id)
     if (how !== undefined) made[id] = how
   }
@@ -97,7 +97,7 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
   const isNoise = ({ monitor, candidate }: Version) => mayBeNoise(candidate) && monitor.definition.id in leftOut
 
   const generating = new Set([...versions.values()].flat().map(({ candidate }) => candidate.preset.name))
-  const isGivenUp = ({ preset, values, from }: Made): boolean => {
+  const isGivenUp = ({ preset, values, from }: DerivedMonitor): boolean => {
     if (refusals.has(preset)) return false
     const wasAskedFor = before.asked.includes(preset) && choices[preset] === undefined
     // Without its inspection, or without any monitor of its preset, nothing shows that the values have dropped it.
@@ -106,10 +106,10 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
     return choices[preset] === false || wasAskedFor || hasOtherValues
   }
 
-  const keep = Effect.fnUntraced(function* (id: string, stored: MonitorDefinition, old: Made | undefined) {
+  const keep = Effect.fnUntraced(function* (id: string, stored: MonitorDefinition, old: DerivedMonitor | undefined) {
     const version = versionToFollow(old, stored, versions.get(id) ?? [])
     if (version === undefined) return old !== undefined && isGivenUp(old) ? undefined : list(id, old && settled(old))
-    const fresh = madeOf(version)
+    const fresh = derivedMonitorOf(version)
     if (old === undefined) return list(id, fresh)
     if (isNoise(version) && before.asked.includes(old.preset)) return
     const isChosen = !areSameValues(old.values, fresh.values)
@@ -131,14 +131,14 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
   })
 
   /** Applies a new inspection to a monitor that the address has. */
-  const refresh = Effect.fnUntraced(function* (id: string, stored: MonitorDefinition, old: Made | undefined) {
+  const refresh = Effect.fnUntraced(function* (id: string, stored: MonitorDefinition, old: DerivedMonitor | undefined) {
     if (!isNew || old === undefined || refusals.has(old.preset)) return yield* keep(id, stored, old)
     const fresh = versions.get(id)?.find(({ from }) => from === inspectedAt)
     const revised = revise(old, stored, fresh, [inspectedAt, newest])
     if (revised !== null || (yield* draft.hasOpenAlert(id))) yield* keep(id, stored, revised ?? old)
   })
 
-  const addedBy = ({ monitor }: Version): Pick<Made, "added"> => {
+  const addedBy = ({ monitor }: Version): Pick<DerivedMonitor, "added"> => {
     const { primary } = newest
     if (!isNew || primary === undefined) return {}
     return { added: { at: inspectedAt, primary, since: monitor.upkeep?.since ?? primary } }
@@ -146,7 +146,7 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
 
   /** It is taken as it is, and replaced later if the watch has other values or a folder has handed it over. */
   const adopt = Effect.fnUntraced(function* (id: string, stored: MonitorDefinition, version: Version) {
-    const fresh = madeOf(version)
+    const fresh = derivedMonitorOf(version)
     const hasValues = version.candidate.isAsked && Record.size(fresh.values) > 0
     const isStale = draft.isHandedOver(id) || (hasValues && !matchesAlike(stored, version.monitor.definition))
     const isNamed = Object.values(labels).some((name) => fresh.title.includes(name))
@@ -160,10 +160,10 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
     if (stored === undefined) {
       if (isNoise(version)) notes.add(leftOut[id]!.reason)
       else if (mayBeNoise(candidate) && !quiet.has(id)) uncounted.add(candidate.preset.name)
-      else if (yield* put(version, monitor.definition)) list(id, { ...madeOf(version), ...addedBy(version) })
-    } else if (draft.isDerived(id)) list(id, { ...madeOf(version), ...addedBy(version) })
+      else if (yield* put(version, monitor.definition)) list(id, { ...derivedMonitorOf(version), ...addedBy(version) })
+    } else if (draft.isDerived(id)) list(id, { ...derivedMonitorOf(version), ...addedBy(version) })
     else if (draft.isAdoptable(id)) yield* adopt(id, stored, version)
-    else made[id] = madeOf(version)
+    else made[id] = derivedMonitorOf(version)
   })
 
   const isRenamed = Object.entries(before.labels).some(([address, name]) => (labels[address] ?? null) !== name)
@@ -181,8 +181,8 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
   draft.derive(listed)
 
   const mentioned = listed
-    .flatMap((id) => textsWatchedBy(tools.plugin, draft.stored(id)!.selector))
-    .flatMap((text) => tools.plugin.address.parse(text) ?? [])
+    .flatMap((id) => textsWatchedBy(generator.plugin, draft.stored(id)!.selector))
+    .flatMap((text) => generator.plugin.address.parse(text) ?? [])
   const used = new Set([inspectedAt, ...listed.map((id) => made[id]?.from)])
   const state: State = {
     choices: target.revision,
@@ -193,7 +193,7 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
     uncounted: [...uncounted],
     widened,
     leftOut,
-    findings: yield* packFindings(tools, {
+    findings: yield* packInspections(generator, {
       inspections: new Map(findings.inspections.entries().filter(([at]) => used.has(at))),
       values: findings.values,
     }),
@@ -217,7 +217,7 @@ export const deriveAddress = Effect.fnUntraced(function* (tools: Tools, draft: D
     address: target.address,
     monitors: listed.toSorted(),
     summary: newest.summary,
-    names: newNames({ ...tools.network.names, ...labels }, found),
+    names: newNames({ ...generator.network.names, ...labels }, found),
     inspectedAt,
     notes: [...notes],
     problems: problemsWith(last, now, {

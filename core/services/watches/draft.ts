@@ -6,7 +6,7 @@ import { problemsText } from "../../model/problem.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { Storage } from "../../storage/storage.ts"
-import type { ExistingMonitor } from "../setup/offers/existing.ts"
+import type { ExistingMonitor } from "../presets/offers/existing.ts"
 import { isAdoptable, isHandedOver } from "./adoption.ts"
 
 export const existingOn = (catalog: Catalog, network: string): Map<string, ExistingMonitor> =>

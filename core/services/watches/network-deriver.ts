@@ -17,11 +17,11 @@ import { NetworkProgress, type Progress } from "./progress.ts"
 import { type Due, makeRefresher } from "./refresh/refresher.ts"
 import { stateOf } from "./state.ts"
 import type { Target } from "./targets.ts"
-import { makeTools } from "./tools.ts"
+import { makeMonitorGenerator } from "./monitor-generator.ts"
 
 /** After so many backtests without all blocks, monitors are taken or left out uncounted, as `add` does after one. */
 const COUNT_TRIES = { whileHealthy: 3, atMost: 10 }
-/** The order in which addresses get the node. Null is an address whose stored findings lack something. */
+/** The order in which addresses get the node. Null is an address whose stored inspections lack something. */
 const URGENCY: ReadonlyArray<Due | null> = ["event", "look", "first", null, "routine"]
 
 const toInspect = ({ key }: Target) => `inspect ${key}`
@@ -40,14 +40,16 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
   const backtests = yield* makeBacktests()
   const attempts = yield* makeAttempts(wake)
   const refresher = yield* makeRefresher(network)
-  const currentTools = Effect.suspend(() => makeTools(backtests, catalog.networks.get(network)!.definition))
+  const currentGenerator = Effect.suspend(() =>
+    makeMonitorGenerator(backtests, catalog.networks.get(network)!.definition),
+  )
   const progress = new NetworkProgress()
   const { addresses, values } = progress
   const committer = yield* makeCommitter({
     network,
     targets,
     progress,
-    currentTools,
+    currentGenerator,
     failureOf: (target) => attempts.failureOf(toInspect(target)),
     dueOf: refresher.dueOf,
   })
@@ -58,21 +60,21 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     engine.activity(network)?.conditions.every(({ code, sink }) => code === "network_idle" || sink !== undefined)
 
   const inspect = Effect.fnUntraced(function* (target: Target, own: Progress, isDue: boolean) {
-    const tools = yield* currentTools
+    const generator = yield* currentGenerator
     const last = lastOf(target)
     // A refresh keeps the values that it has.
-    const needed = own.lacks?.values ?? (last?.inspectedAt == null ? tools.valueAddresses(target.choices) : [])
-    for (const text of needed) if (!values.has(text)) values.set(text, yield* tools.inspect(text, { brief: true }))
+    const needed = own.lacks?.values ?? (last?.inspectedAt == null ? generator.valueAddresses(target.choices) : [])
+    for (const text of needed) if (!values.has(text)) values.set(text, yield* generator.inspect(text, { brief: true }))
     if (!isDue && !own.lacks?.inspection) return
     const startedAt = yield* Clock.currentTimeMillis
-    const { found, marks } = yield* refresher.inspect(tools, target, last)
+    const { found, marks } = yield* refresher.inspect(generator, target, last)
     own.marks = marks
     // Inspections are told apart by their time.
     own.inspected = [Math.max(startedAt, (lastOf(target)?.inspectedAt ?? 0) + 1), found]
   })
 
   const count = Effect.fnUntraced(function* (target: Target, own: Progress, last: Derivation) {
-    const offers = yield* countPast(yield* currentTools, target, last, existingOn(catalog, network))
+    const offers = yield* countPast(yield* currentGenerator, target, last, existingOn(catalog, network))
     const tries = (attempts.failureOf(toCount(target))?.count ?? 0) + 1
     const isLast = tries >= (isHealthy() ? COUNT_TRIES.whileHealthy : COUNT_TRIES.atMost)
     const decided = offers.filter((offer) => isLast || isWhollyCounted(offer))
@@ -91,7 +93,10 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
       .toSorted((a, b) => URGENCY.indexOf(a.due) - URGENCY.indexOf(b.due))
       .map(({ target, own, last, due }) =>
         due === "look" && !progress.stillLacks(own)
-          ? ([toLook(target), Effect.flatMap(currentTools, (tools) => refresher.look(tools, target, last!))] as const)
+          ? ([
+              toLook(target),
+              Effect.flatMap(currentGenerator, (generator) => refresher.look(generator, target, last!)),
+            ] as const)
           : ([toInspect(target), inspect(target, own, due !== null)] as const),
       )
     if (all.every(({ own, last }) => last?.inspectedAt != null && !own.inspected && !own.lacks)) values.clear()

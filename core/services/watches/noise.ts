@@ -1,28 +1,28 @@
 import { Effect } from "effect"
 import type { Derivation } from "../../model/watch.ts"
-import type { Existing } from "../setup/offers/existing.ts"
-import { makeOffers, type Offer } from "../setup/offers/offers.ts"
+import type { Existing } from "../presets/offers/existing.ts"
+import { makeOffers, type Offer } from "../presets/offers/offers.ts"
 import { candidatesOf } from "./candidates.ts"
-import { unpackFindings } from "./findings.ts"
+import { unpackInspections } from "./stored-inspections.ts"
 import { type State, stateOf } from "./state.ts"
 import type { Target } from "./targets.ts"
-import type { Tools } from "./tools.ts"
+import type { MonitorGenerator } from "./monitor-generator.ts"
 
 /* The defence of `add` against floods, with decisions that are kept. */
 
 /** Backtests the monitors of an address that wait for it. */
 export const countPast = Effect.fnUntraced(function* (
-  tools: Tools,
+  generator: MonitorGenerator,
   { choices }: Target,
   derivation: Derivation,
   existing: Existing,
 ) {
   const { findings, uncounted, widened, leftOut } = stateOf(derivation)
-  const { inspections, values } = yield* unpackFindings(tools, findings)
+  const { inspections, values } = yield* unpackInspections(generator, findings)
   const [newest] = inspections.values()
-  const found = newest ?? (yield* tools.inspect(derivation.address))
-  const subject = yield* tools.subjectOf(found, values, existing)
-  const presets = tools.presets.filter(({ name }) => uncounted.includes(name))
+  const found = newest ?? (yield* generator.inspect(derivation.address))
+  const subject = yield* generator.subjectOf(found, values, existing)
+  const presets = generator.presets.filter(({ name }) => uncounted.includes(name))
   const { candidates } = yield* candidatesOf(subject, presets, choices, widened)
   const undecided = candidates.map((one) => ({
     ...one,

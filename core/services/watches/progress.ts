@@ -1,5 +1,5 @@
 import type { Inspection } from "../../plugin/contract/preset.ts"
-import type { Offer } from "../setup/offers/offers.ts"
+import type { Offer } from "../presets/offers/offers.ts"
 import type { Marks } from "./state.ts"
 import type { Target } from "./targets.ts"
 
@@ -10,7 +10,7 @@ export interface Progress {
   /** How far the address's matches and falls had been read when `inspected` began. It is stored with that inspection. */
   marks?: Marks
   offers?: ReadonlyArray<Offer> | undefined
-  /** What the stored findings lacked when it was last due. */
+  /** What the stored inspections lacked when it was last due. */
   lacks?:
     | { readonly revision: string; readonly inspection: boolean; readonly values: ReadonlyArray<string> }
     | undefined

@@ -1,6 +1,6 @@
 import type { MonitorDefinition } from "../../model/resource.ts"
-import { matchesAlike } from "../setup/offers/existing.ts"
-import type { Made } from "./state.ts"
+import { matchesAlike } from "../presets/offers/existing.ts"
+import type { DerivedMonitor } from "./state.ts"
 import type { Version } from "./versions.ts"
 
 /**
@@ -10,7 +10,7 @@ import type { Version } from "./versions.ts"
  * @param versions the newest first
  */
 export const versionToFollow = (
-  made: Made | undefined,
+  made: DerivedMonitor | undefined,
   stored: MonitorDefinition,
   versions: ReadonlyArray<Version>,
 ): Version | undefined =>

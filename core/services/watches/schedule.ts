@@ -13,7 +13,7 @@ import { isOver } from "./wait.ts"
 export const isAdoptionDue = (catalog: Catalog, last: Derivation): boolean =>
   leftAlone(last).some((id) => isAdoptable(catalog, id))
 
-/** Whether deriving it again from its stored findings would change something. */
+/** Whether deriving it again from its stored inspections would change something. */
 export const isDerivationDue = Effect.fnUntraced(function* (catalog: Catalog, target: Target, last: Derivation) {
   const { choices, labels, monitors } = stateOf(last)
   if (choices !== target.revision) return true

@@ -6,7 +6,7 @@ import type { PresetValues, Upkeep } from "../../plugin/contract/preset.ts"
 export type Wait = { readonly since: number; readonly atLeast: number; readonly atMost: number }
 
 /** How a monitor of an address was last generated. */
-export type Made = {
+export type DerivedMonitor = {
   readonly preset: string
   readonly values: PresetValues
   /** The time of the inspection that it is made from. */
@@ -53,14 +53,14 @@ export type State = {
   /** The addresses that its titles may name, by their canonical form, with the names that watches gave them. */
   readonly labels: Readonly<Record<string, string | null>>
   /** By id. One that the derivation does not list belongs to a seed file or to the API, and is left alone. */
-  readonly monitors: Readonly<Record<string, Made>>
+  readonly monitors: Readonly<Record<string, DerivedMonitor>>
   /** The presets with monitors that wait for a backtest, because they may be noise. */
   readonly uncounted: ReadonlyArray<string>
   /** By preset, the wider limits that were chosen against noise. */
   readonly widened: Readonly<Record<string, PresetValues>>
   /** By id, the monitors that would fire all the time. */
   readonly leftOut: Readonly<Record<string, LeftOut>>
-  /** See `packFindings`. */
+  /** See `packInspections`. */
   readonly findings: string | null
   /** That of the last inspection. */
   readonly memory: Json

@@ -1,13 +1,13 @@
 import { Effect } from "effect"
 import { canonicalJson } from "../../model/canonical.ts"
 import type { PresetValues } from "../../plugin/contract/preset.ts"
-import type { Existing, PlacedMonitor } from "../setup/offers/existing.ts"
-import type { Candidate } from "../setup/offers/offers.ts"
+import type { Existing, PlacedMonitor } from "../presets/offers/existing.ts"
+import type { Candidate } from "../presets/offers/offers.ts"
 import { candidatesOf, usualSuggestions, valuesFor, type Widened } from "./candidates.ts"
-import type { Findings } from "./findings.ts"
+import type { StoredInspections } from "./stored-inspections.ts"
 import type { State } from "./state.ts"
 import type { Target } from "./targets.ts"
-import type { Tools } from "./tools.ts"
+import type { MonitorGenerator } from "./monitor-generator.ts"
 
 /** A monitor as one inspection and the current choices generate it. */
 export interface Version {
@@ -21,9 +21,9 @@ export const areSameValues = (a: PresetValues, b: PresetValues): boolean => cano
 
 /** Generates from each inspection that is kept. The versions of an id are ordered by inspection, the newest first. */
 export const generateVersions = Effect.fnUntraced(function* (
-  tools: Tools,
+  generator: MonitorGenerator,
   { choices, labels }: Target,
-  { inspections, values }: Findings,
+  { inspections, values }: StoredInspections,
   { monitors: made, widened }: { readonly monitors: State["monitors"]; readonly widened: Widened },
   stored: Existing,
 ) {
@@ -38,9 +38,9 @@ export const generateVersions = Effect.fnUntraced(function* (
       const origin = { preset, address: found.address, values: old, revision: "", isEdited: false }
       existing.set(id, { ...stored.get(id)!, origin })
     }
-    const subject = yield* tools.subjectOf({ ...found, labels }, values, existing)
+    const subject = yield* generator.subjectOf({ ...found, labels }, values, existing)
     usual.push(usualSuggestions(subject.inspection).map(({ preset }) => preset.name))
-    const generated = yield* candidatesOf(subject, tools.presets, choices, widened)
+    const generated = yield* candidatesOf(subject, generator.presets, choices, widened)
     for (const [preset, reason] of generated.refusals) if (!refusals.has(preset)) refusals.set(preset, reason)
     for (const candidate of generated.candidates) {
       for (const monitor of candidate.monitors) {

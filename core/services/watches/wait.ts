@@ -7,7 +7,7 @@ import { formatTime } from "../../base/format.ts"
 import { periodMs } from "../../model/duration.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import { Storage } from "../../storage/storage.ts"
-import { matchesAlike } from "../setup/offers/existing.ts"
+import { matchesAlike } from "../presets/offers/existing.ts"
 import { hasOpenAlert } from "./draft.ts"
 import type { Wait } from "./state.ts"
 

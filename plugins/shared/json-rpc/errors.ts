@@ -116,7 +116,7 @@ export interface Classified {
 }
 
 /** The words by which the nodes and providers of any chain tell a cause. */
-const SIGNS = {
+const ERROR_PATTERNS = {
   quota:
     /rate.?limit|rate exceeded|too many requests|quota|capacity|daily request|request limit|requests? per|compute units|credits|throttl|usage limit|call rate|exceeded .*(?:per second|per day|per month)/i,
   longQuota: /daily|monthly|per (?:day|month)/i,
@@ -133,18 +133,18 @@ export const saysOneOf =
   ({ said }: RpcFailure, ...signs: ReadonlyArray<Sign>): boolean =>
     said !== undefined && signs.some((sign) => table[sign].test(said.message))
 
-const says = saysOneOf(SIGNS)
+const says = saysOneOf(ERROR_PATTERNS)
 
-export const namesQuota = (message: string): boolean => SIGNS.quota.test(message)
+export const namesQuota = (message: string): boolean => ERROR_PATTERNS.quota.test(message)
 
 /** What an error means on any chain, by its HTTP status, the codes of JSON-RPC and the words of providers. */
 export const standardKind = ({ status, code, message }: NodeError): FailureKind => {
   if (status === 429) return "quota"
-  if (code === -32601 || SIGNS.unsupported.test(message)) return "unsupported"
+  if (code === -32601 || ERROR_PATTERNS.unsupported.test(message)) return "unsupported"
   if (code === -32700) return "malformed"
   if (namesQuota(message)) return "quota"
   if (status === 413) return "too-many"
-  if (status >= 500 || SIGNS.overload.test(message)) return "overload"
+  if (status >= 500 || ERROR_PATTERNS.overload.test(message)) return "overload"
   return "refused"
 }
 

@@ -13,7 +13,7 @@ import {
   type Subject,
   suggestedCandidates,
   takesMany,
-} from "../../../core/services/setup/offers/offers.ts"
+} from "../../../core/services/presets/offers/offers.ts"
 import { makeProgressLine } from "../backtest/progress.ts"
 import { CommandFailed, failed } from "../client/command-failed.ts"
 import { oneLine, table } from "../client/table.ts"

@@ -6,14 +6,14 @@ import { IDLE_MONITOR } from "../../../storage/operations/monitor-activity.ts"
 import { Storage } from "../../../storage/storage.ts"
 import { type Marks, stateOf } from "../state.ts"
 import type { Target } from "../targets.ts"
-import type { Tools } from "../tools.ts"
+import type { MonitorGenerator } from "../monitor-generator.ts"
 import { Allowances, needsInspection, scheduledAt } from "./pace.ts"
-import { makeSignReader, type Revealing, type Sign } from "./signs.ts"
+import { makeTriggerReader, type Revealing, type RefreshTrigger } from "./triggers.ts"
 
 const POLL_MS = 5000
 
-/** Of each cause, the signs that an address keeps until they are followed. */
-const MAX_SIGNS = { trifle: 2, other: 8 }
+/** Of each cause, the triggers that an address keeps until they are followed. */
+const MAX_TRIGGERS = { trifle: 2, other: 8 }
 
 const MAX_RETRACTIONS = 1000
 
@@ -26,33 +26,33 @@ export type Due = "first" | "event" | "routine" | "look"
 /** What this process has seen of an address since its last stored inspection. */
 interface Followed {
   readonly start: Marks
-  readonly readers: Map<string, ReturnType<typeof makeSignReader>>
+  readonly readers: Map<string, ReturnType<typeof makeTriggerReader>>
   readonly allowances: Allowances
-  /** Up to where signs were read. */
+  /** Up to where triggers were read. */
   marks: Marks
-  signs: ReadonlyArray<Sign>
+  triggers: ReadonlyArray<RefreshTrigger>
   retry?: { readonly count: number; readonly at: number } | undefined
 }
 
-/** Of signs that weigh the same, the newest are kept. */
-const addSigns = (followed: Followed, added: ReadonlyArray<Sign>): void => {
+/** Of triggers that weigh the same, the newest are kept. */
+const addTriggers = (followed: Followed, added: ReadonlyArray<RefreshTrigger>): void => {
   if (added.length === 0) return
-  const all = [...added.toReversed(), ...followed.signs].toSorted((a, b) => b.weight - a.weight)
-  const kept = [...Map.groupBy(all, ({ cause }) => cause)].flatMap(([cause, signs]) =>
-    signs.slice(0, cause === "trifle" ? MAX_SIGNS.trifle : MAX_SIGNS.other),
+  const all = [...added.toReversed(), ...followed.triggers].toSorted((a, b) => b.weight - a.weight)
+  const kept = [...Map.groupBy(all, ({ cause }) => cause)].flatMap(([cause, triggers]) =>
+    triggers.slice(0, cause === "trifle" ? MAX_TRIGGERS.trifle : MAX_TRIGGERS.other),
   )
-  followed.signs = kept.toSorted((a, b) => b.weight - a.weight)
+  followed.triggers = kept.toSorted((a, b) => b.weight - a.weight)
 }
 
-const refreshOf = (last: Derivation, signs: ReadonlyArray<Sign>): Refresh => ({
+const refreshOf = (last: Derivation, triggers: ReadonlyArray<RefreshTrigger>): Refresh => ({
   memory: stateOf(last).memory,
-  clues: signs.flatMap(({ clue }) => clue ?? []),
+  clues: triggers.flatMap(({ clue }) => clue ?? []),
 })
 
-const settle = Effect.fnUntraced(function* (followed: Followed, signs: ReadonlyArray<Sign>) {
+const settle = Effect.fnUntraced(function* (followed: Followed, triggers: ReadonlyArray<RefreshTrigger>) {
   const now = yield* Clock.currentTimeMillis
-  for (const cause of new Set(signs.map((sign) => sign.cause))) followed.allowances.spend(cause, now)
-  followed.signs = followed.signs.filter((sign) => !signs.includes(sign))
+  for (const cause of new Set(triggers.map((trigger) => trigger.cause))) followed.allowances.spend(cause, now)
+  followed.triggers = followed.triggers.filter((trigger) => !triggers.includes(trigger))
 })
 
 /** Decides when the addresses of one network are inspected again, and with which clues. */
@@ -73,7 +73,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     const stored = stateOf(catalog.watches.derivations.get(key)).marks
     const start = { position: Math.min(stored?.position ?? end, end), fellAt: stored?.fellAt ?? 0 }
     if (!all.has(key))
-      all.set(key, { start, marks: start, readers: new Map(), allowances: new Allowances(), signs: [] })
+      all.set(key, { start, marks: start, readers: new Map(), allowances: new Allowances(), triggers: [] })
     return all.get(key)!
   }
 
@@ -97,12 +97,12 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
       const followed = follow(key, end)
       const { readers, marks } = followed
       for (const monitor of monitors) {
-        if (!readers.has(monitor.id)) readers.set(monitor.id, makeSignReader(network, followed.start))
+        if (!readers.has(monitor.id)) readers.set(monitor.id, makeTriggerReader(network, followed.start))
         const [reader, activity] = [readers.get(monitor.id)!, activities.get(monitor.id) ?? IDLE_MONITOR]
-        addSigns(followed, yield* reader.ofMatches(monitor, activity, end))
-        addSigns(followed, yield* reader.ofFalls(monitor, activity))
+        addTriggers(followed, yield* reader.ofMatches(monitor, activity, end))
+        addTriggers(followed, yield* reader.ofFalls(monitor, activity))
         if (retracted.get(monitor.id)?.some(({ position }) => position > marks.position))
-          addSigns(followed, [{ cause: monitor.reveals === "control" ? "control" : "alarm", weight: 0 }])
+          addTriggers(followed, [{ cause: monitor.reveals === "control" ? "control" : "alarm", weight: 0 }])
       }
       const sampled = monitors.filter(({ reveals }) => reveals === "outflow")
       const times = sampled.map(({ id }) => readers.get(id)!.readTo() ?? activities.get(id)?.lastEventAt ?? Infinity)
@@ -116,23 +116,27 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     const followed = all.get(key)
     if (followed === undefined) return null
     if (last?.inspectedAt == null) return "first"
-    const { signs, allowances, retry } = followed
-    const causes = signs.map(({ cause }) => cause).filter((cause) => allowances.has(cause, now))
+    const { triggers, allowances, retry } = followed
+    const causes = triggers.map(({ cause }) => cause).filter((cause) => allowances.has(cause, now))
     if (causes.some(needsInspection) || now >= (retry?.at ?? Infinity)) return "event"
     if (now >= scheduledAt(last)) return "routine"
     return causes.length > 0 && retry === undefined ? "look" : null
   }
 
   /** Gives the inspection, and the marks to store with it. */
-  const inspect = Effect.fnUntraced(function* (tools: Tools, { key, address }: Target, last: Derivation | undefined) {
+  const inspect = Effect.fnUntraced(function* (
+    generator: MonitorGenerator,
+    { key, address }: Target,
+    last: Derivation | undefined,
+  ) {
     const followed = all.get(key)!
-    const { signs, marks } = followed
+    const { triggers, marks } = followed
     const isFirst = (last?.inspectedAt ?? null) === null
-    const found = yield* tools.inspect(address, isFirst ? {} : { refresh: refreshOf(last!, signs) })
+    const found = yield* generator.inspect(address, isFirst ? {} : { refresh: refreshOf(last!, triggers) })
     const count = followed.retry?.count ?? 0
     const wait = found.hasUnreadClues === true ? CLUE_RETRIES_MS[count] : undefined
     followed.retry = wait === undefined ? undefined : { count: count + 1, at: (yield* Clock.currentTimeMillis) + wait }
-    yield* settle(followed, signs)
+    yield* settle(followed, triggers)
     if (wait === undefined) {
       if (found.hasUnreadClues === true)
         yield* Effect.logWarning(
@@ -140,23 +144,23 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
         )
       return { found, marks }
     }
-    addSigns(
+    addTriggers(
       followed,
-      signs.flatMap((sign) => (sign.clue === undefined ? [] : [{ ...sign, cause: "clue" as const }])),
+      triggers.flatMap((trigger) => (trigger.clue === undefined ? [] : [{ ...trigger, cause: "clue" as const }])),
     )
     return { found, marks: stateOf(last).marks ?? marks }
   })
 
   /** Follows the clues alone, and asks for an inspection only if they show something new. */
-  const look = Effect.fnUntraced(function* (tools: Tools, { key, address }: Target, last: Derivation) {
+  const look = Effect.fnUntraced(function* (generator: MonitorGenerator, { key, address }: Target, last: Derivation) {
     const followed = all.get(key)!
-    const signs = followed.signs.filter(({ cause }) => !needsInspection(cause))
-    const hasAcquired = yield* tools.hasAcquired(address, refreshOf(last, signs))
-    yield* settle(followed, signs)
+    const triggers = followed.triggers.filter(({ cause }) => !needsInspection(cause))
+    const hasAcquired = yield* generator.hasAcquired(address, refreshOf(last, triggers))
+    yield* settle(followed, triggers)
     if (hasAcquired)
-      addSigns(
+      addTriggers(
         followed,
-        signs.map((sign) => ({ ...sign, cause: "arrival" })),
+        triggers.map((trigger) => ({ ...trigger, cause: "arrival" })),
       )
   })
 

@@ -2,8 +2,8 @@
 import { Predicate, Struct } from "effect"
 import type { MonitorDefinition } from "../../../model/resource.ts"
 import type { Inspection } from "../../../plugin/contract/preset.ts"
-import { matchesAlike } from "../../setup/offers/existing.ts"
-import type { Made } from "../state.ts"
+import { matchesAlike } from "../../presets/offers/existing.ts"
+import type { DerivedMonitor } from "../state.ts"
 import type { Version } from "../versions.ts"
 import { RETIRE_AFTER_MS } from "./pace.ts"
 
@@ -14,7 +14,7 @@ const selectsAllOf = (stored: MonitorDefinition, { monitor }: Version): boolean 
   new Set(leavesOf(monitor.definition.selector)).isSupersetOf(new Set(leavesOf(stored.selector)))
 
 /** Such monitors have no limits. */
-const isOfControl = ({ reveals }: Made): boolean => reveals === "control" || reveals === "plan"
+const isOfControl = ({ reveals }: DerivedMonitor): boolean => reveals === "control" || reveals === "plan"
 
 /**
  * Null if the monitor is to be retired.
@@ -22,11 +22,11 @@ const isOfControl = ({ reveals }: Made): boolean => reveals === "control" || rev
  * @param fresh as this inspection generates it, if it does
  */
 export const revise = (
-  made: Made,
+  made: DerivedMonitor,
   stored: MonitorDefinition,
   fresh: Version | undefined,
   [now, { isPartial = false, undoneFrom = Infinity }]: readonly [number, Inspection],
-): Made | null => {
+): DerivedMonitor | null => {
   if (fresh !== undefined) {
     const isReplaced = isOfControl(made)
       ? !matchesAlike(stored, fresh.monitor.definition) && (!isPartial || selectsAllOf(stored, fresh))

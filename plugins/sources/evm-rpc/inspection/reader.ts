@@ -13,7 +13,7 @@ import { exactFit, outputDecoder, slotDecoder } from "../selectors/reads/values.
 import { nameParameters } from "../wire/abi.ts"
 import { type Log, readLogs } from "../wire/logs.ts"
 import { areDigits, MalformedAnswer, show, ZERO_ADDRESS } from "../wire/values.ts"
-import { patiently, withPatience } from "./patience.ts"
+import { retryTransient, withRetries } from "./retry.ts"
 
 /** A read, and how to decode its answer. The value is null if the call reverts or the answer has another type. */
 export interface Question {
@@ -86,7 +86,7 @@ const readerOf = (nodes: Nodes, reverts: Reverts | undefined): Reader => ({
       const call = getLogs({ address: [address], topics }, { fromBlock: "0x0", toBlock: "latest" })
       for (const { client } of nodes.ready({})) {
         const read = yield* Effect.result(
-          Effect.flatMap(patiently(client.call(call)), (raw) => client.read(() => readLogs(raw, 0, Infinity))),
+          Effect.flatMap(retryTransient(client.call(call)), (raw) => client.read(() => readLogs(raw, 0, Infinity))),
         )
         if (Result.isSuccess(read)) return read.success.logs
       }
@@ -107,4 +107,4 @@ const readerOf = (nodes: Nodes, reverts: Reverts | undefined): Reader => ({
   }),
 })
 
-export const makeReader = (nodes: Nodes, reverts?: Reverts): Reader => readerOf(withPatience(nodes), reverts)
+export const makeReader = (nodes: Nodes, reverts?: Reverts): Reader => readerOf(withRetries(nodes), reverts)

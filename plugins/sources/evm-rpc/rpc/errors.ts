@@ -8,7 +8,7 @@ import {
   type RpcFailure,
   standardKind,
 } from "../../../shared/json-rpc/index.ts"
-import { SIGNS } from "./signs.ts"
+import { ERROR_PATTERNS } from "./error-patterns.ts"
 
 export {
   type Classified,
@@ -107,8 +107,8 @@ export const classify = (error: NodeError): Classified => {
   const isFixed = !ALTERNATIVE.test(message)
   if (hint !== null && !(isFixed && limit?.hint !== undefined)) return { kind: "too-many", hint }
   if (limit !== null) return isFixed ? limit : { ...limit, kind: "too-many" }
-  if (SIGNS.tooManyLogs.test(message)) return { kind: "too-many" }
-  if (SIGNS.missing.test(message)) {
+  if (ERROR_PATTERNS.tooManyLogs.test(message)) return { kind: "too-many" }
+  if (ERROR_PATTERNS.missing.test(message)) {
     const base = BASE_HEIGHT.exec(message)?.[1]
     return base === undefined ? { kind: "missing" } : { kind: "missing", lowest: toNumber(base) }
   }

@@ -3,7 +3,7 @@ import { carryPeaks, type Peak, type Point } from "../../../shared/extremes.ts"
 import type { Member } from "../reading/state/read-check.ts"
 import { hasPeaks } from "../selectors/state-window.ts"
 import type { WatchedState } from "../selectors/state.ts"
-import { heldOf, movesIn } from "./moves.ts"
+import { heldOf, movesIn } from "./internal-transfers/stored.ts"
 import type { Sample, SampleBlock } from "./sample.ts"
 import { checksumOf, NOBODY, readingsIn, Step, valueIn } from "./step.ts"
 

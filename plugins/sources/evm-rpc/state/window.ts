@@ -3,7 +3,7 @@ import { highestOf, lowestOf, type Point } from "../../../shared/extremes.ts"
 import type { Member } from "../reading/state/read-check.ts"
 import { hasIntegers } from "../selectors/state-window.ts"
 import type { WatchedState } from "../selectors/state.ts"
-import { leftOf, movesIn, withMoves } from "./moves.ts"
+import { leftOf, movesIn, withMoves } from "./internal-transfers/stored.ts"
 import type { Sample, SampleBlock } from "./sample.ts"
 import { readingsIn, Step, valueIn } from "./step.ts"
 

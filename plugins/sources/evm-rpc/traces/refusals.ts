@@ -1,5 +1,5 @@
 import { INVALID_PARAMS, isTooLarge, isTransient, type RpcFailure } from "../rpc/errors.ts"
-import { says } from "../rpc/signs.ts"
+import { says } from "../rpc/error-patterns.ts"
 
 /**
  * Why a node returned no trace.

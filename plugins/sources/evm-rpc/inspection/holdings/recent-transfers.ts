@@ -8,7 +8,7 @@ import type { Nodes } from "../../rpc/nodes.ts"
 import { transactionOf } from "../../wire/logs.ts"
 import { addressTopic, type TokenTransfer, TRANSFER_TOPIC, transferIn } from "../../wire/token-transfer.ts"
 import { optionalAddress, readObject } from "../../wire/values.ts"
-import { patiently } from "../patience.ts"
+import { retryTransient } from "../retry.ts"
 
 /** The search goes back in growing ranges until one of these ends it. */
 const TIMEOUT = "10 seconds"
@@ -40,11 +40,11 @@ export const recentTransfers = Effect.fnUntraced(function* (
   const transfers: Array<Transfer> = []
   let searched: number | null = 0
   const ended = yield* Effect.gen(function* () {
-    const head = (yield* patiently(nodes.use(fetchLatestHeader))).number
+    const head = (yield* retryTransient(nodes.use(fetchLatestHeader))).number
     while (searched !== null && transfers.length < ENOUGH_TRANSFERS) {
       const to: number = head - searched
       const from: number = Math.max(0, to - Math.max(FIRST_RANGE, searched) + 1)
-      const pieces = yield* patiently(
+      const pieces = yield* retryTransient(
         nodes.use((node) => logsInPieces(node, from, to, filters, () => [], null), { from }),
       )
       for (const log of pieces.flatMap(({ logs }) => logs).toReversed()) {
@@ -75,7 +75,7 @@ export const sentByItself = (nodes: Nodes, holder: string, isWallet: boolean, tr
           ),
         )
         .pipe(
-          patiently,
+          retryTransient,
           Effect.map(({ from, to }) => [from, isWallet && to].map(optionalAddress).includes(holder)),
         ),
     { concurrency: 4 },

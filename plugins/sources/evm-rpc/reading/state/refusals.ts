@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { NEAR_BLOCKS } from "../../config.ts"
 import { hasStatus, INVALID_PARAMS, isTooLarge, isTransient, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import { says } from "../../rpc/signs.ts"
+import { says } from "../../rpc/error-patterns.ts"
 import { readQuantity } from "../../wire/values.ts"
 
 const saysNoState = (failure: RpcFailure): boolean => says(failure, "pruned", "noVersion")

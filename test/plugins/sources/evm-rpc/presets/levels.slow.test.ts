@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { askedCandidate } from "../../../../../core/services/setup/offers/offers.ts"
+import { askedCandidate } from "../../../../../core/services/presets/offers/offers.ts"
 import { feedOf } from "../../../../core/history/backtest/support.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { databaseFile } from "../../../../support/runtime.ts"

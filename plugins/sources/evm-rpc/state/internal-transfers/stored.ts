@@ -1,7 +1,7 @@
 import { BigInt as BigInts, Record } from "effect"
-import type { Point } from "../../../shared/extremes.ts"
-import type { StateRequest } from "../selectors/reads/request.ts"
-import type { MemberAnswers, SampleBlock } from "./sample.ts"
+import type { Point } from "../../../../shared/extremes.ts"
+import type { StateRequest } from "../../selectors/reads/request.ts"
+import type { MemberAnswers, SampleBlock } from "../sample.ts"
 
 /* What a balance has sent to wallets of its own watch. Each reading stores the list anew, so it follows its fork. */
 

@@ -13,8 +13,8 @@ import { ZERO_ADDRESS } from "../../wire/values.ts"
 import type { Fork } from "../fork.ts"
 import { decodeSample, type MemberAnswers, sampleKey } from "../sample.ts"
 import type { Span } from "../step.ts"
-import { coinOutflows, logsIn, type Outflow, totalOf } from "./outflows.ts"
-import { DEPOSIT, paymentIn, SAFE_RECEIVED, WITHDRAWAL } from "./payment-logs.ts"
+import { coinOutflows, logsIn, type Outflow, totalOf } from "../causes/outflows.ts"
+import { DEPOSIT, paymentIn, SAFE_RECEIVED, WITHDRAWAL } from "../causes/payment-logs.ts"
 
 /* The holdings of a watch's wallets, and what went in and out of them between two samples. */
 

@@ -4,7 +4,7 @@ import { saysOneOf } from "../../../shared/json-rpc/index.ts"
  * The words by which EVM nodes tell why they refuse a call. A message can have several signs. Which one counts depends
  * on the call, so the readers of logs, state and traces each weigh them.
  */
-export const SIGNS = {
+export const ERROR_PATTERNS = {
   // What the node lacks.
   /** Enough to ask another node, whatever the call was. */
   missing:
@@ -43,4 +43,4 @@ export const SIGNS = {
   temporary: /temporar/i,
 }
 
-export const says = saysOneOf(SIGNS)
+export const says = saysOneOf(ERROR_PATTERNS)

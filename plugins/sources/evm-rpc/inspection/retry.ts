@@ -4,14 +4,16 @@ import type { Nodes } from "../rpc/nodes.ts"
 import type { SourceError } from "../../../../core/plugin/index.ts"
 
 /** An inspection makes dozens of requests, so one that fails now and then must neither end it nor hide what it asked for. */
-export const patiently = <A, E extends RpcFailure | SourceError>(request: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+export const retryTransient = <A, E extends RpcFailure | SourceError>(
+  request: Effect.Effect<A, E>,
+): Effect.Effect<A, E> =>
   Effect.retry(request, {
     times: 3,
     schedule: Schedule.exponential(200),
     while: (error: RpcFailure | SourceError) => error._tag === "RpcFailure" && isTransient(error),
   })
 
-export const withPatience = (nodes: Nodes): Nodes => ({
+export const withRetries = (nodes: Nodes): Nodes => ({
   ...nodes,
-  use: (ask, choice) => patiently(nodes.use(ask, choice)),
+  use: (ask, choice) => retryTransient(nodes.use(ask, choice)),
 })

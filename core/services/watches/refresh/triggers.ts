@@ -1,6 +1,6 @@
 /*
  * Reads from the stored matches and values of derived monitors what calls for a refresh. Nothing is queued for it, so a
- * restart or another owner finds the same signs again, from the marks that were stored with the last inspection.
+ * restart or another owner finds the same triggers again, from the marks that were stored with the last inspection.
  */
 import { Effect, Predicate } from "effect"
 import type { Json } from "../../../model/fields.ts"
@@ -13,7 +13,7 @@ import { Storage } from "../../../storage/storage.ts"
 import type { Marks } from "../state.ts"
 import type { Cause } from "./pace.ts"
 
-export interface Sign {
+export interface RefreshTrigger {
   readonly cause: Cause
   readonly clue?: Clue
   /** Where not all can be followed, the heaviest are. A fall weighs its share, and a match more. */
@@ -37,7 +37,7 @@ const FALL = { large: 0.05, least: 0.001 }
 /** The values of an adopted monitor reach further back than its watch. */
 const OLDEST_FALL_MS = 7 * 86_400_000
 
-const signOfMatch = ({ reveals }: Revealing, payload: string, primary: number): ReadonlyArray<Sign> => {
+const triggerOfMatch = ({ reveals }: Revealing, payload: string, primary: number): ReadonlyArray<RefreshTrigger> => {
   const { event, alert } = JSON.parse(payload) as Match
   if (alert?.status === "resolved" || (alert?.reminder !== undefined && alert.update !== true)) return []
   if (reveals === "control") return [{ cause: "control", weight: 0 }]
@@ -45,10 +45,14 @@ const signOfMatch = ({ reveals }: Revealing, payload: string, primary: number): 
   return [reveals === "outflow" ? { cause: "alarm", clue, weight: 3 } : { cause: "clue", clue, weight: 2 }]
 }
 
-const fallsIn = (points: ReadonlyArray<Point>, after: number, since: number | undefined): ReadonlyArray<Sign> => {
+const fallsIn = (
+  points: ReadonlyArray<Point>,
+  after: number,
+  since: number | undefined,
+): ReadonlyArray<RefreshTrigger> => {
   const known = points.filter(([, , value]) => value !== null)
   const oldest = Math.max(after, (known.at(-1)?.[1] ?? 0) - OLDEST_FALL_MS)
-  return known.flatMap(([to, time, value], i): ReadonlyArray<Sign> => {
+  return known.flatMap(([to, time, value], i): ReadonlyArray<RefreshTrigger> => {
     const before = known[i - 1]
     if (time <= oldest) return []
     // The value before the first sample is not stored, so it may have fallen.
@@ -64,7 +68,7 @@ const valueIn = (sample: Json, { paths }: Plotted): number =>
   Number(paths[0]!.reduce<unknown>((at, key) => (Predicate.hasProperty(at, key) ? at[key] : undefined), sample))
 
 /** Follows one monitor of one address. Its activity shows when there is something to read. */
-export const makeSignReader = (network: string, start: Marks) => {
+export const makeTriggerReader = (network: string, start: Marks) => {
   let { position, fellAt } = start
   let lastMatches: string | undefined
   let lastSample: { readonly events: number; readonly value: number } | undefined
@@ -79,7 +83,7 @@ export const makeSignReader = (network: string, start: Marks) => {
     lastMatches = matches
     position = end
     return items.flatMap((item) =>
-      item.kind === "match" ? signOfMatch(monitor, item.payload, item.cursor.primary) : [],
+      item.kind === "match" ? triggerOfMatch(monitor, item.payload, item.cursor.primary) : [],
     )
   })
 
@@ -92,10 +96,10 @@ export const makeSignReader = (network: string, start: Marks) => {
     if (awaited === null) return []
     const { members } = yield* Storage.use((storage) => storage.monitorValues(network, id, plotted.revision))
     const points = members[0]?.series[0] ?? []
-    const signs = fallsIn(points, fellAt, since)
+    const triggers = fallsIn(points, fellAt, since)
     fellAt = Math.max(fellAt, points.at(-1)?.[1] ?? 0)
     if (fellAt >= awaited) awaited = null
-    return signs
+    return triggers
   })
 
   return { ofMatches, ofFalls, readTo: () => (awaited === null ? null : fellAt) }

@@ -5,8 +5,8 @@ import { Plugins } from "../../plugin/registry.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { SourceRefused } from "../../plugin/contract/error.ts"
 import { pastedId } from "../../base/explorer-link.ts"
-import type { Existing } from "../setup/offers/existing.ts"
-import type { Generator, Subject } from "../setup/offers/offers.ts"
+import type { Existing } from "../presets/offers/existing.ts"
+import type { Generator, Subject } from "../presets/offers/offers.ts"
 import {
   advise,
   generateMonitors,
@@ -17,12 +17,12 @@ import {
   listPresets,
   MAX_ADDRESSES,
   withSuggestions,
-} from "../setup/presets.ts"
+} from "../presets/presets.ts"
 import type { Backtests } from "../trials/backtests.ts"
 import type { Choices } from "./choices.ts"
 
-/** The generator of `add` for one network, working from stored findings instead of the node. */
-export const makeTools = Effect.fnUntraced(function* (backtests: Backtests, network: NetworkDefinition) {
+/** The generator of `add` for one network, working from stored inspections instead of the node. */
+export const makeMonitorGenerator = Effect.fnUntraced(function* (backtests: Backtests, network: NetworkDefinition) {
   const plugins = yield* Plugins
   const withPlugins = Effect.provideService(Plugins, plugins)
   const plugin = pluginOfNetwork(plugins, network)
@@ -76,4 +76,4 @@ export const makeTools = Effect.fnUntraced(function* (backtests: Backtests, netw
   }
 })
 
-export type Tools = Effect.Success<ReturnType<typeof makeTools>>
+export type MonitorGenerator = Effect.Success<ReturnType<typeof makeMonitorGenerator>>
