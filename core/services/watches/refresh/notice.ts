@@ -4,7 +4,7 @@ import type { Notice } from "../../../model/notice.ts"
 import type { State } from "../state.ts"
 import type { Target } from "../targets.ts"
 
-/** So many of each kind fit into a message. */
+/** The most items that one sentence of the notice lists. */
 const SHOWN = 4
 const MAX_LENGTH = 110
 
@@ -21,7 +21,7 @@ const onlyIn = (ids: ReadonlyArray<string>, monitors: Monitors, others: Monitors
 }
 
 /**
- * Null if there is nothing to say.
+ * Writes the notice that tells what a refresh has changed. Returns null if there is nothing to say.
  *
  * @param changed the ids of the monitors that the refresh has added, replaced or removed. One that another address has too
  * is not among them, so that the new owner of twenty contracts is one message.

@@ -9,13 +9,13 @@ const HOUR = 3_600_000
 /** After this time, the monitors of former controllers are retired. */
 export const RETIRE_AFTER_MS = 7 * 24 * HOUR
 
-/** A refresh that has changed something is repeated, because a fork may undo what it saw, or more may follow unseen. */
+/** The time after which a refresh that changed something is repeated, because a fork may undo what it saw, or more may follow unseen. */
 export const RECHECK_MS = HOUR / 4
 
-/** Addresses that were added together drift apart, because each has its own period within these. */
+/** The period of routine inspections. Each address has its own, between 21 and 24 hours, so that those added together drift apart. */
 const DAILY = { mostMs: 24 * HOUR, spreadMs: 3 * HOUR }
 
-/** In ms since 1970. */
+/** Returns the time of an address's next routine inspection, in ms since 1970. */
 export const scheduledAt = (last: Derivation): number => {
   const { monitors, recheckAt } = stateOf(last)
   const early = Number.parseInt(hash("sha256", addressKey(last)).slice(0, 8), 16) % DAILY.spreadMs
@@ -40,9 +40,9 @@ export type Cause = keyof typeof LIMITS
 
 export const needsInspection = (cause: Cause): boolean => cause !== "clue" && cause !== "trifle"
 
-/** For one address. */
+/** Counts how often each cause has acted for one address, against `LIMITS`. */
 export class Allowances {
-  /** When each is whole again. */
+  /** The time at which each cause has its whole burst again. */
   readonly #wholeAt = new Map<Cause, number>()
 
   has(cause: Cause, now: number): boolean {

@@ -12,7 +12,7 @@ import { makeTriggerReader, type Revealing, type RefreshTrigger } from "./trigge
 
 const POLL_MS = 5000
 
-/** Of each cause, the triggers that an address keeps until they are followed. */
+/** The most triggers of each cause that an address keeps until they are followed. */
 const MAX_TRIGGERS = { trifle: 2, other: 8 }
 
 const MAX_RETRACTIONS = 1000
@@ -20,7 +20,7 @@ const MAX_RETRACTIONS = 1000
 /** Clues that could not be read are tried again after these times, and then given up. */
 const CLUE_RETRIES_MS = [30_000, 300_000]
 
-/** An inspection, by its reason, or only a look at some clues. */
+/** The work that is due for an address: an inspection, named by its reason, or only a look at some clues. */
 export type Due = "first" | "event" | "routine" | "look"
 
 /** What this process has seen of an address since its last stored inspection. */
@@ -28,13 +28,13 @@ interface Followed {
   readonly start: Marks
   readonly readers: Map<string, ReturnType<typeof makeTriggerReader>>
   readonly allowances: Allowances
-  /** Up to where triggers were read. */
+  /** The place up to which triggers were read. */
   marks: Marks
   triggers: ReadonlyArray<RefreshTrigger>
   retry?: { readonly count: number; readonly at: number } | undefined
 }
 
-/** Of triggers that weigh the same, the newest are kept. */
+/** Adds triggers to an address, and keeps the heaviest of each cause. Of those that weigh the same, the newest are kept. */
 const addTriggers = (followed: Followed, added: ReadonlyArray<RefreshTrigger>): void => {
   if (added.length === 0) return
   const all = [...added.toReversed(), ...followed.triggers].toSorted((a, b) => b.weight - a.weight)
@@ -77,7 +77,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     return all.get(key)!
   }
 
-  /** What a retracted match showed may have been inspected. */
+  /** Reads the retractions between two positions of the feed, by monitor. An inspection may have relied on what a retracted match showed. */
   const retractions = Effect.fnUntraced(function* (after: number, upTo: number) {
     const page = { network, kinds: ["retracted"], after, upTo, limit: MAX_RETRACTIONS } as const
     return after < upTo ? Map.groupBy(yield* storage.feedPage(page), ({ monitor }) => monitor) : new Map<never, never>()
@@ -123,7 +123,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     return causes.length > 0 && retry === undefined ? "look" : null
   }
 
-  /** Gives the inspection, and the marks to store with it. */
+  /** Inspects an address with the clues that it has gathered. Returns the inspection, and the marks to store with it. */
   const inspect = Effect.fnUntraced(function* (
     generator: MonitorGenerator,
     { key, address }: Target,

@@ -13,13 +13,13 @@ const leavesOf = (json: unknown): ReadonlyArray<unknown> =>
 const selectsAllOf = (stored: MonitorDefinition, { monitor }: Version): boolean =>
   new Set(leavesOf(monitor.definition.selector)).isSupersetOf(new Set(leavesOf(stored.selector)))
 
-/** Such monitors have no limits. */
+/** Whether a monitor watches code, control or a controller's plans. Such a monitor has no limits that a replacement could change. */
 const isOfControl = ({ reveals }: DerivedMonitor): boolean => reveals === "control" || reveals === "plan"
 
 /**
- * Null if the monitor is to be retired.
+ * Decides what a new inspection means for one derived monitor: it stays, is marked for replacement, or is retired (null).
  *
- * @param fresh as this inspection generates it, if it does
+ * @param fresh the monitor as the new inspection generates it, if it does
  */
 export const revise = (
   made: DerivedMonitor,
@@ -34,7 +34,7 @@ export const revise = (
     return { ...Struct.omit(made, ["goneAt"]), ...(isReplaced && { from: fresh.from, isStale: true }) }
   }
   if (isPartial) return made
-  // What it watches never was on the chain.
+  // A reorganisation has undone the block in which the monitor's subject was found.
   if ((made.added?.primary ?? -1) >= undoneFrom) return null
   if (!isOfControl(made)) return made
   const { goneAt = now } = made

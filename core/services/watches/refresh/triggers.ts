@@ -13,13 +13,15 @@ import { Storage } from "../../../storage/storage.ts"
 import type { Marks } from "../state.ts"
 import type { Cause } from "./pace.ts"
 
+/** A reason to inspect an address again, or to look at its transfers. */
 export interface RefreshTrigger {
   readonly cause: Cause
   readonly clue?: Clue
-  /** Where not all can be followed, the heaviest are. A fall weighs its share, and a match more. */
+  /** The trigger's priority, for when not all can be followed. A fall weighs its share of the balance, and a match weighs more. */
   readonly weight: number
 }
 
+/** A derived monitor whose matches or values can trigger a refresh. */
 export interface Revealing {
   readonly id: string
   readonly reveals: Upkeep["reveals"]
@@ -28,13 +30,13 @@ export interface Revealing {
   readonly since: number | undefined
 }
 
-/** The matches of one monitor that are read at once. More would not be followed. */
+/** The most matches of one monitor that are read at once. More would not be followed. */
 const PAGE = 50
 
-/** Shares of a balance. Below the second are the fees of a wallet. */
+/** The shares of a balance from which a fall is large, and from which it counts at all. Smaller falls are a wallet's fees. */
 const FALL = { large: 0.05, least: 0.001 }
 
-/** The values of an adopted monitor reach further back than its watch. */
+/** The age of the oldest fall that is followed. The values of an adopted monitor reach further back than its watch. */
 const OLDEST_FALL_MS = 7 * 86_400_000
 
 const triggerOfMatch = ({ reveals }: Revealing, payload: string, primary: number): ReadonlyArray<RefreshTrigger> => {
@@ -67,7 +69,7 @@ const fallsIn = (
 const valueIn = (sample: Json, { paths }: Plotted): number =>
   Number(paths[0]!.reduce<unknown>((at, key) => (Predicate.hasProperty(at, key) ? at[key] : undefined), sample))
 
-/** Follows one monitor of one address. Its activity shows when there is something to read. */
+/** Makes the reader of one monitor's triggers. It reads from the database only when the monitor's activity has changed. */
 export const makeTriggerReader = (network: string, start: Marks) => {
   let { position, fellAt } = start
   let lastMatches: string | undefined

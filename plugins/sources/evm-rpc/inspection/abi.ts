@@ -7,10 +7,10 @@ import { nameParameters, parameterProblems } from "../wire/abi.ts"
 
 /** An event or function that a selector accepts. */
 export interface AbiEntry {
-  /** As the service gave it. */
+  /** The entry as the ABI service gave it. */
   readonly json: JsonObject
   readonly item: AbiEvent | AbiFunction
-  /** `transfer(address,uint256)`. */
+  /** The canonical signature, such as `transfer(address,uint256)`. */
   readonly signature: string
 }
 
@@ -44,7 +44,7 @@ export const readErrors = (written: unknown): ReadonlyArray<AbiEntry> => {
 const indexedIn = ({ item }: AbiEntry) =>
   item.type === "event" ? item.inputs.filter(({ indexed }) => indexed).length : null
 
-/** Keeps the first of those that logs or calls cannot tell apart, because a selector refuses such pairs. */
+/** Merges ABIs. Of entries that logs or calls cannot tell apart it keeps the first, because a selector refuses such pairs. */
 export const mergeAbis = (abis: ReadonlyArray<ReadonlyArray<AbiEntry>>): ReadonlyArray<AbiEntry> =>
   Array.from(
     Map.groupBy(abis.flat(), (entry) => `${entry.signature} ${indexedIn(entry)}`).values(),

@@ -17,14 +17,14 @@ export interface OwnFacts extends Recognised, Powers, Pick<Route, "proxies"> {
   readonly fragile: ReadonlyArray<string>
   /** Whether it can run other code whose address cannot be read. */
   readonly unexplained: boolean
-  /** Empty if no ABI was found. */
+  /** The events and functions of its verified ABI; empty if none was found. */
   readonly abi: ReadonlyArray<AbiEntry>
   /** Its name in the verified source code. */
   readonly sourceName: string | null
 }
 
 export interface Contract {
-  /** As it is shown. */
+  /** The address as it is shown. */
   readonly address: string
   readonly facts: OwnFacts
 }
@@ -47,12 +47,13 @@ const fragileIn = Effect.fnUntraced(function* (reader: Reader, { codes, unexplai
   return [...needed].flatMap(([address, code]) => (canVanish(code) ? [address] : []))
 })
 
-/** A node that shares no calls sends the whole code. Of many facets, only those that can vanish are worth that. */
+/** Lists the contracts whose code a contract needs. Reading code can be costly, so of a diamond's facets only those that can destroy themselves are listed. */
 export const neededCodeOf = ({ facts: { proxies, fragile } }: Contract): ReadonlyArray<string> => {
   const implementations = proxies.flatMap((proxy) => (proxy.kind === "diamond" ? [] : proxy.implementations))
   return [...new Set([...implementations, ...fragile].map(evmAddress.format))]
 }
 
+/** Finds out what one address is: its proxies, kinds, ABI and who has power over it. */
 export const examine = Effect.fnUntraced(function* (
   reader: Reader,
   lookUp: LookUp,

@@ -20,18 +20,18 @@ const MAX_SIGNERS = 50
 const WALK_S = 35
 
 export interface Control {
-  /** Each once, the nearest first, without the address itself. */
+  /** The contracts and accounts that control the address, each once and the nearest first. The address itself is left out. */
   readonly controllers: ReadonlyArray<Contract>
-  /** One sentence for each step. */
+  /** The chain of control, as one sentence for each step. */
   readonly steps: ReadonlyArray<string>
   readonly blindSpots: ReadonlyArray<string>
-  /** Whether it was not followed to its end. */
+  /** Whether the search stopped at its limit of time or of controllers, so that some may be missing. */
   readonly isCut: boolean
 }
 
 export const NO_CONTROL: Control = { controllers: [], steps: [], blindSpots: [], isCut: false }
 
-/** What it takes to make it act. */
+/** Says what it takes to make a contract act, such as `needs 2 of 3 owners`. Returns null if that is not known. */
 const ruleOf = ({ facts: { kinds, answers, signers } }: Contract): string | null => {
   const threshold = answers.getThreshold ?? answers.required
   if (signers.length > 0 && threshold !== undefined)
@@ -48,6 +48,7 @@ const inShort = (one: Contract): string => `the ${nounOf(one)} ${shortHex(one.ad
 const inFull = (one: Contract): string =>
   [`the ${nounOf(one)} ${one.address}`, ruleOf(one)].filter(Boolean).join(", which ")
 
+/** Finds the controllers of `subject`, breadth first, and describes how they control it. */
 export const followControl = Effect.fnUntraced(function* (
   reader: Reader,
   subject: Contract,
@@ -87,7 +88,7 @@ export const followControl = Effect.fnUntraced(function* (
   })
 
   const isComplete = yield* Effect.gen(function* () {
-    // This also meets those that are added meanwhile.
+    // The loop also visits the controllers that are added to the map while it runs.
     for (const one of found.values()) yield* visit(one)
     return true
   }).pipe(Effect.timeoutOrElse({ duration: WALK_S * 1000, orElse: () => Effect.succeed(false) }))
@@ -107,7 +108,7 @@ export const followControl = Effect.fnUntraced(function* (
   }
 })
 
-/** What no monitor sees, and of which contracts that holds. */
+/** The changes of control that no monitor sees, each with a test for the contracts that it concerns. */
 const UNSEEN: ReadonlyArray<readonly [holds: (facts: Contract["facts"]) => boolean, text: (which: string) => string]> =
   [
     [

@@ -35,9 +35,9 @@ const Memory = Schema.Struct({
   withRoles: Addresses,
   /** Whether an inspection had all the answers of the ABI services. */
   hadServices: Schema.Boolean,
-  /** See `Reverts`. */
+  /** The checksums of the reads that reverted. See `Reverts`. */
   reverted: Schema.Array(Schema.String),
-  /** `goneAt` is in ms since 1970, and `foundAt` a block. */
+  /** The contracts whose code the address needs or lately needed. `goneAt` is in ms since 1970, and `foundAt` is a block. */
   code: Schema.Array(
     Schema.Struct({ address: Schema.String, foundAt: Schema.Finite, goneAt: Schema.NullOr(Schema.Finite) }),
   ),
@@ -58,7 +58,7 @@ const KEEPS_CODE_MS = 7 * 86_400_000
 
 export const readMemory = (stored: Json): Memory | null => Option.getOrNull(Schema.decodeUnknownOption(Memory)(stored))
 
-/** Null for a first inspection. */
+/** Reads the memory of the last inspection, without what a reorganisation has undone. Gives null for a first inspection. */
 export const recall = Effect.fnUntraced(function* (
   nodes: Nodes,
   head: Header,
@@ -90,7 +90,7 @@ interface Found {
   readonly haveServicesFailed: boolean
 }
 
-/** Whether it may lack something that an earlier inspection found. What always fails has given nothing to lose. */
+/** Whether an inspection may lack something that an earlier one found. A request that has always failed does not count. */
 export const isPartial = (before: Memory | undefined, { own, control, haveServicesFailed }: Found): boolean =>
   control.isCut ||
   (haveServicesFailed && before?.hadServices === true) ||

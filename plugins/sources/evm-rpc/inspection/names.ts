@@ -2,7 +2,7 @@ import { shortHex } from "../../../../core/plugin/index.ts"
 import type { Contract } from "./contract.ts"
 import type { Kind } from "./recognise.ts"
 
-/** The first that fits is taken. */
+/** The noun for each kind of contract. A contract of several kinds gets the first noun that fits. */
 const NOUNS: ReadonlyArray<readonly [Kind, string]> = [
   ["account", "account"],
   ["erc4626", "vault"],
@@ -21,7 +21,7 @@ const NOUNS: ReadonlyArray<readonly [Kind, string]> = [
 export const nounOf = ({ facts }: Contract): string =>
   NOUNS.find(([kind]) => facts.kinds.includes(kind))?.[1] ?? "contract"
 
-/** Names count as the operator's own words, so these must hold no link, markup, look-alike letter or address. */
+/** Matches a word that is safe as a name. Messages show names as the operator's own words, so it allows no link, markup, look-alike letter or address. */
 const PLAIN = /^(?!.*0x)(?=.{1,32}$)[a-z\d]+(?:(?:[ -]| \/ )[a-z\d]+){0,2}(?:\.[a-z])?$/i
 
 const wordFor = (one: Contract): string | undefined => {
@@ -31,11 +31,11 @@ const wordFor = (one: Contract): string | undefined => {
   return words.find((word) => word !== null && PLAIN.test(word)) ?? undefined
 }
 
-/** Tools deploy these, so nobody on call knows their addresses. */
+/** Whether a contract is a ProxyAdmin or a beacon. Tools deploy those, so nobody on call knows their addresses. */
 const isPlumbing = ({ facts }: Contract): boolean =>
   facts.kinds.includes("proxy-admin") || facts.kinds.includes("beacon")
 
-/** Anyone can choose a symbol, so each name keeps the address: `USDC 0xA0b8…eB48`. */
+/** Names a contract and its controllers for messages. Anyone can choose a symbol, so each name keeps the address: `USDC 0xA0b8…eB48`. */
 export const namesOf = (own: Contract, controllers: ReadonlyArray<Contract>): Readonly<Record<string, string>> => {
   const alike = Map.groupBy([own, ...controllers], ({ address }) => shortHex(address).toLowerCase())
   return Object.fromEntries(
@@ -51,7 +51,7 @@ export const namesOf = (own: Contract, controllers: ReadonlyArray<Contract>): Re
   )
 }
 
-/** A controller that came later may be a thief, who chooses what its contract calls itself. */
+/** Removes the names that a contract gives itself. A controller that came after the first inspection may belong to a thief, who chose them. */
 export const nameless = ({ address, facts }: Contract): Contract => ({
   address,
   facts: { ...facts, name: null, sourceName: null },

@@ -8,7 +8,7 @@ import type { Recognised } from "./recognise.ts"
 
 /* Finds who has power over one contract. */
 
-/** Functions that give such an address, and what it is called. */
+/** The getters that return an address with power over a contract, each with the name of that role. */
 export const HOLDERS = {
   owner: "owner",
   admin: "admin",
@@ -47,7 +47,7 @@ const questionsTo = (address: string) => ({
 export type Getter = keyof ReturnType<typeof questionsTo>
 
 export interface Power {
-  /** Such as `owner`. */
+  /** The name of the role, such as `owner`. */
   readonly role: string
   readonly holder: string
 }
@@ -71,7 +71,7 @@ const ROLES = new Map<string, string>([
   [keccak256(stringToBytes("UPGRADER_ROLE")), "upgrader"],
 ])
 
-/** Of one contract. */
+/** The most grants of roles that are checked for one contract. */
 const MAX_GRANTS = 50
 
 const askEach = <A>(reader: Reader, items: ReadonlyArray<A>, question: (item: A) => Question) =>
@@ -79,7 +79,7 @@ const askEach = <A>(reader: Reader, items: ReadonlyArray<A>, question: (item: A)
     Object.values(found),
   )
 
-/** Those who may have one of the roles: the contract lists them, or else its logs do. */
+/** Finds the addresses that may have one of `ROLES`, in the contract's own lists or else in its logs. */
 const grantsOf = Effect.fnUntraced(function* (reader: Reader, address: string, isManager: boolean) {
   const roles = [...ROLES.keys()]
   const counts = yield* askEach(reader, roles, (role) =>
@@ -119,7 +119,7 @@ const roleHolders = Effect.fnUntraced(function* (reader: Reader, address: string
 
 const addressesOf = (value: FieldValue | undefined): ReadonlyArray<string> => [value].flat().filter(isSet)
 
-/** Where its proxies may keep an admin. */
+/** Returns the storage slot in which a contract's proxies may keep their admin. */
 export const adminSlotOf = ({ proxies }: Pick<Route, "proxies">): string | undefined => {
   const kinds = new Set(proxies.map(({ kind }) => kind))
   if (kinds.has("zeppelinos")) return ADMIN_SLOTS.zeppelinos

@@ -31,7 +31,7 @@ export type Pointer =
 
 export interface Proxy {
   readonly kind: keyof typeof SLOTS | "eip-1167" | "eip-7702" | "diamond" | "resolved" | "custom"
-  /** Only a diamond has several. */
+  /** The contracts to which the proxy delegates. Only a diamond has several. */
   readonly implementations: ReadonlyArray<string>
   readonly beacon?: string
   readonly pointer?: Pointer
@@ -57,7 +57,7 @@ const DELEGATING = [
 const MAX_PROXIES = 5
 const MAX_FACETS = 64
 
-/** Minimal proxies differ in how they copy the input. All then push the address and delegate with all their gas. */
+/** Matches the code of a minimal proxy. Such proxies differ in how they copy the input, but all then push the address and delegate with all their gas. */
 const CLONE = /^(?:..){4,40}?73(.{40})5af4/
 
 const inCode = (code: Buffer): Proxy | undefined => {
@@ -69,7 +69,7 @@ const inCode = (code: Buffer): Proxy | undefined => {
 
 export const hasFunction = (code: Buffer, signature: string): boolean => holdsHash(code, toFunctionSelector(signature))
 
-/** Optimism's ResolvedDelegateProxy asks a manager for a name. It keeps both in mappings, under its own address. */
+/** Reads Optimism's ResolvedDelegateProxy, which asks a manager for a name. The proxy keeps both in mappings, under its own address. */
 const resolvedAt = Effect.fnUntraced(function* (
   reader: Reader,
   address: string,
@@ -87,11 +87,11 @@ const resolvedAt = Effect.fnUntraced(function* (
   return isSet(target) ? { kind: "resolved", implementations: [target], pointer: { manager, name } } : undefined
 })
 
-/** Searched for an implementation that only an explorer knows. */
+/** The storage slots that are searched for an implementation that only an explorer knows. */
 const FIRST_SLOTS = Array.from({ length: 8 }, (_, i) => toHex(i, { size: 32 }))
 
 /**
- * A proxy that uses no standard slot.
+ * Recognises a proxy that uses no standard slot.
  *
  * @param passed the addresses on the way here. An outer proxy may answer a getter itself, and then names one of them.
  */
@@ -115,7 +115,7 @@ const unusualAt = Effect.fnUntraced(function* (
   return { kind: "custom", implementations: [named], ...(slot !== undefined && { pointer: { slot } }) }
 })
 
-/** What the storage and the functions of an address say. Every proxy on the way runs with this storage. */
+/** Reads the proxies that the storage and the getters of an address suggest. Every proxy on the way runs with this storage. */
 const candidatesAt = Effect.fnUntraced(function* (reader: Reader, address: string) {
   const found = yield* reader.ask({
     "eip-1967": inSlot(address, SLOTS["eip-1967"]),
@@ -147,7 +147,7 @@ const candidatesAt = Effect.fnUntraced(function* (reader: Reader, address: strin
 const MASTER_COPY = "0xa619486e"
 
 /**
- * The candidate that this code uses. Not all code shows its slot, so the first to read the storage is trusted. After
+ * Chooses the candidate that this code uses. Not all code shows its slot, so the first to read the storage is trusted. After
  * that, a slot may be left over from an earlier proxy.
  */
 const usedBy = (code: Buffer, candidates: ReadonlyArray<Proxy>, isFirst: boolean): Proxy | undefined => {

@@ -28,14 +28,14 @@ export interface Unit {
   readonly decimals: number | null
 }
 
-/** Of Yearn's first vaults, Harvest and Beefy; of Yearn V2; and of Compound V2's markets. */
+/** The getters of a share's price: that of Yearn's first vaults, Harvest and Beefy; that of Yearn V2; and that of Compound V2's markets. */
 const PRICE_GETTERS = ["getPricePerFullShare", "pricePerShare", "exchangeRateStored"] as const
 
 /** How a vault or a lending market tells its total assets, of which it may hold only a part as cash. */
 export interface Pooled {
   /** The canonical address of the token; null for the coin. */
   readonly asset: string | null
-  /** `totalBorrows` leaves out the cash. */
+  /** The getter of the total. `totalBorrows` leaves out the cash. */
   readonly getter: "totalAssets" | "totalSupply" | "totalBorrows"
 }
 
@@ -43,11 +43,11 @@ export interface Recognised extends Unit {
   readonly kinds: ReadonlyArray<Kind>
   /** A token's symbol, a governor's name or a feed's description. */
   readonly name: string | null
-  /** Of a Safe. */
+  /** The version of a Safe. */
   readonly version: string | null
   /** What a vault holds. */
   readonly asset: Unit | null
-  /** What gives the share price of a vault without ERC-4626. */
+  /** The getter of the share price, for a vault without ERC-4626. */
   readonly priceGetter: (typeof PRICE_GETTERS)[number] | null
   readonly pooled: Pooled | null
   /** Whether its supply grows and shrinks with deposits, as that of a market or an exchange's pair does. */
@@ -62,7 +62,7 @@ const SOMEBODY = `0x${"1".repeat(40)}`
 const ZERO_WORD = `0x${"0".repeat(64)}`
 const MAX_NAME_LENGTH = 40
 
-/** Of ERC-4337, up to version 0.6 and since. */
+/** The function that marks an ERC-4337 account, as it is declared up to version 0.6 and since. */
 const VALIDATE_USER_OP = ["uint256,uint256,uint256,uint256,uint256", "bytes32,uint256,bytes32"].map(
   (gas) => `validateUserOp((address,uint256,bytes,bytes,${gas},bytes,bytes),bytes32,uint256)`,
 )
@@ -121,7 +121,7 @@ const textOf = (value: FieldValue): string | null =>
   (typeof value === "string" && harmless(value, MAX_NAME_LENGTH)) || null
 const decimalsOf = (value: FieldValue): number | null => (value === null ? null : Number(value))
 
-/** Of ERC-4626, Yearn V2, Aave's aTokens, Compound V3 and Compound V2: the getter of the asset, that of the total, and a sign. */
+/** How ERC-4626, Yearn V2, Aave's aTokens, Compound V3 and Compound V2 show a pool: the getter of the asset, that of the total, and one that marks the kind. */
 const POOLS: ReadonlyArray<readonly [asset: Name | null, total: Pooled["getter"], sign: Name]> = [
   ["asset", "totalAssets", "convertToAssets"],
   ["token", "totalAssets", "pricePerShare"],

@@ -3,7 +3,7 @@ import { isTransient, type RpcFailure } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { SourceError } from "../../../../core/plugin/index.ts"
 
-/** An inspection makes dozens of requests, so one that fails now and then must neither end it nor hide what it asked for. */
+/** Repeats a request after a failure that may pass. An inspection makes dozens of requests, and one bad moment must neither end it nor hide an answer. */
 export const retryTransient = <A, E extends RpcFailure | SourceError>(
   request: Effect.Effect<A, E>,
 ): Effect.Effect<A, E> =>

@@ -22,13 +22,13 @@ const SOURCIFY = "https://sourcify.dev/server"
 const ETHERSCAN = "https://api.etherscan.io/v2/api"
 
 const REQUEST_MS = 8_000
-/** For all requests to one service, of which a diamond needs many. */
+/** The time that all requests to one service may take together. A diamond needs many. */
 const SERVICE_MS = 20_000
-/** Etherscan's answer holds the source code too. */
+/** The largest answer that is read. Etherscan's holds the source code too. */
 const MAX_BYTES = 16 * 2 ** 20
-/** Etherscan's free plan allows three requests a second. */
+/** The pause between requests to Etherscan, whose free plan allows three a second. */
 const ETHERSCAN_PAUSE_MS = 350
-/** Limits on the rate count by the second. */
+/** How a request is repeated after a rate limit. The services count requests by the second. */
 const AFTER_LIMIT = { times: 2, schedule: Schedule.spaced(1_100) }
 
 type Abi = ReadonlyArray<AbiEntry>
@@ -37,9 +37,9 @@ type Abi = ReadonlyArray<AbiEntry>
 interface Verified {
   readonly abi: Abi
   readonly errors: Abi
-  /** In its source code. */
+  /** The contract's name in its source code. */
   readonly name?: string | undefined
-  /** If the service takes it for a proxy. */
+  /** The contract's implementation, if the service takes it for a proxy. */
   readonly implementation?: string | undefined
 }
 
@@ -48,13 +48,13 @@ interface RateLimit {
   readonly limit: string
 }
 
-/** Fails with what went wrong, to follow the service's name. */
+/** A request to a service. Its error says what went wrong, in words that follow the service's name. */
 type Asking<A> = Effect.Effect<A, string | RateLimit, Egress>
 
 interface Service {
   readonly name: string
   readonly pauseMs: number
-  /** Null if the contract is not verified. */
+  /** Asks for a contract's ABI. Gives null if the contract is not verified. */
   readonly abiOf: (address: string) => Asking<Verified | null>
 }
 
@@ -135,7 +135,7 @@ const etherscan = (base: URL, key: string | undefined, chainId: number): Service
   }),
 })
 
-/** The secrets are read only now: a network must not stop for want of a key that it does not need to run. */
+/** Lists the services that a network uses. Their secrets are read only now, because a network must not stop for want of a key that it does not need to run. */
 const servicesOf = Effect.fnUntraced(function* ({ abi_services = {}, chain_id }: Config, notes: Array<string>) {
   const services: Array<Service> = []
   if (abi_services === false) {
@@ -165,7 +165,7 @@ const servicesOf = Effect.fnUntraced(function* ({ abi_services = {}, chain_id }:
 const listed = (addresses: ReadonlyArray<string>): string =>
   firstFew(addresses, 5, (address) => shortHex(evmAddress.format(address)))
 
-/** Asks about each address once. A service that fails is not asked again: Etherscan blocks after a few wrong keys. */
+/** Wraps a service so that it is asked about each address once, and not at all after a failure: Etherscan blocks after a few wrong keys. */
 const sessionWith = ({ name, abiOf, pauseMs }: Service) => {
   const answers = new Map<string, Verified | null>()
   let leftMs = SERVICE_MS
@@ -193,7 +193,7 @@ const sessionWith = ({ name, abiOf, pauseMs }: Service) => {
 
 /** What is known of some contracts as one, in which later ones take precedence. */
 interface Found extends Pick<Verified, "name" | "errors"> {
-  /** Null if none was found. */
+  /** The merged ABI; null if none was found. */
   readonly abi: Abi | null
   readonly notes: ReadonlyArray<string>
 }
@@ -204,7 +204,7 @@ export interface LookUp {
   readonly hasFailed: () => boolean
 }
 
-/** For the contracts of one inspection. */
+/** Makes the look-up of ABIs that the contracts of one inspection share. */
 export const makeLookUp = Effect.fnUntraced(function* (config: Config): Effect.fn.Return<LookUp, never, Secrets> {
   const ofConfig: Array<string> = []
   const services = (yield* servicesOf(config, ofConfig)).map(sessionWith)
