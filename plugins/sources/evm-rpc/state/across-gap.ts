@@ -1,4 +1,7 @@
-/* What lets a sample after a gap of `head_first` be compared with the last one before it, also after a restart. */
+/*
+ * Records the gaps that `head_first` leaves, so that the first sample after a gap is compared with the last one before
+ * it, also after a restart.
+ */
 import { Effect } from "effect"
 import type { Answers, StoredAnswer } from "../../../../core/plugin/index.ts"
 import type { Range } from "../reading/range-reads.ts"
@@ -7,23 +10,26 @@ import type { Step } from "./step.ts"
 
 const KEY = "gap"
 
-/** A gap is remembered for this many times its length: that of a night for as long as it is a fault. */
-const KEPT = 21
+/**
+ * A gap is remembered for this many times its length. A gap of eight hours is remembered for a week, which is as long
+ * as it is a fault.
+ */
+const RETENTION_FACTOR = 21
 
-/** Says that the blocks `from` to `end` were not read. */
+/** Returns the record of a gap, which runs from the block `from` to the given block. */
 export const encodeGap = (from: number, { number, hash }: Header): StoredAnswer => ({
   key: KEY,
   primary: from,
   hash,
   value: `${number}`,
-  keptUntil: number + KEPT * (number - from),
+  keptUntil: number + RETENTION_FACTOR * (number - from),
 })
 
 const endOf = ({ value }: StoredAnswer): number => Number(value)
 
 /**
- * The answers before a block, without those inside gaps. Samples there were read ahead, and no event has shown them. As a
- * `previous`, they would hide a change.
+ * Returns a view of the stored answers that hides those inside the gaps before a block. Samples there were read ahead
+ * and never became events, so a change would go unreported if one of them served as `previous`.
  */
 export const outsideGaps = Effect.fnUntraced(function* (answers: Answers, block: number) {
   const gaps = yield* answers.get([KEY], 0, block)
@@ -46,7 +52,10 @@ export const crossesGap = (answers: Answers, { before, after }: Step): Effect.Ef
 export const isInGap = (answers: Answers, { from, to }: Range): Effect.Effect<boolean> =>
   Effect.map(answers.get([KEY], 0, from), (gaps) => gaps.some((gap) => endOf(gap) >= to))
 
-/** A rollback keeps answers. This takes the blocks from `next` on out of the gaps, because they are read again. */
+/**
+ * Takes the blocks from `next` on out of the recorded gaps, because a rollback reads them again. The rollback itself
+ * deletes no answers.
+ */
 export const cutGaps = Effect.fnUntraced(function* (answers: Answers, next: number) {
   const undone = (yield* answers.get([KEY], 0, Number.MAX_SAFE_INTEGER)).filter((gap) => endOf(gap) >= next)
   if (undone.length > 0)

@@ -23,14 +23,14 @@ import { decodeSample, type MemberAnswers, type Sample, type SampleBlock } from 
 import { Step } from "./step.ts"
 import { extremesOf } from "./window.ts"
 
-/** A sample comes after everything that happened in its block. */
+/** Returns the cursor of a block's sample, which comes after everything that happened in the block. */
 export const sampleCursor = ({ number }: Pick<SampleBlock, "number">): Cursor => ({
   primary: number,
   secondary: 2 ** 30,
 })
 
-/** Members that are prepared in one turn of the event loop. */
-const AT_ONCE = 250
+/** How many members are prepared in one turn of the event loop. */
+const MEMBERS_PER_TURN = 250
 
 const TOO_MANY = `each has more than ${MAX_MEMBERS} members, and only the first ${MAX_MEMBERS} were read; split the monitor`
 
@@ -72,7 +72,10 @@ export class DueSample {
         : decodeSample(stored)
   }
 
-  /** Adds the members. If a call lists them, it takes those of the answer, or else asks for it. */
+  /**
+   * Adds the members to read. If a call lists them, they come from its stored answer, or else that call becomes the
+   * next request.
+   */
   addMembers(rows: ReadonlyArray<Row> = []): Effect.Effect<void> {
     const { route, sample } = this
     const { call } = route.watched
@@ -90,7 +93,7 @@ export class DueSample {
     if (rows.length > MAX_MEMBERS) this.problem = TOO_MANY
     for (const [i, row] of rows.slice(0, MAX_MEMBERS).entries()) {
       const { key } = row
-      if ((i + 1) % AT_ONCE === 0) yield* Effect.yieldNow
+      if ((i + 1) % MEMBERS_PER_TURN === 0) yield* Effect.yieldNow
       if (this.route.mayMatch?.({ kind: "state", key: this.route.fieldOf(key), block: this.sample.block }) === false)
         continue
       const requests = this.route.requestsOf(row)
@@ -114,12 +117,15 @@ export class DueSample {
     return this.#open.length === 0 && !this.awaitsMembers
   }
 
-  /** Whether it is incomplete, and another attempt may change that. */
+  /** Whether the sample is incomplete, and another attempt may complete it. */
   get isOpen(): boolean {
     return !this.isComplete && this.unread?.isGone !== true
   }
 
-  /** Whether it shows how the reads fare. It also does if there are no members to read. */
+  /**
+   * Whether the sample can tell the read check if the reads work: some member was read, or there are no members to
+   * read.
+   */
   get hasAnswers(): boolean {
     return (
       this.#open.length < this.#wanted.length ||
@@ -127,11 +133,12 @@ export class DueSample {
     )
   }
 
+  /** The requests that still lack an answer. */
   get requests(): ReadonlyArray<StateRequest> {
     return this.#openCall !== null ? [this.#openCall] : this.#open.flatMap((member) => this.#missing(member))
   }
 
-  /** Those of `requests` without which it is incomplete. */
+  /** The `requests` that are not optional, and without which the sample is incomplete. */
   get required(): ReadonlyArray<StateRequest> {
     if (this.#openCall !== null) return [this.#openCall]
     return this.#open.flatMap((member) => this.#missing(member).filter((one) => this.#needs(member, one)))
@@ -141,7 +148,7 @@ export class DueSample {
     return this.route.watched.reads.some(({ isOptional }, i) => !isOptional && requests[i]!.key === key)
   }
 
-  /** How the plugins' functions among `requests` fared. */
+  /** Returns the outcome of each plugin's function among `requests`. */
   runsIn({ unread }: StateAnswers): ReadonlyArray<Outcome> {
     const { route: interest } = this
     const { call, reads } = interest.watched
@@ -182,23 +189,27 @@ export class DueSample {
     return this.#open.length < open.length
   }
 
+  /** Reports the sample's answers to the read check, which shows failing reads on the monitor. */
   tell(check: ReadCheck): Effect.Effect<void> {
     const answerOf = ({ key }: StateRequest, member: string) =>
       this.#givenUp.has(key) ? undefined : (this.#answersOf(member)[key] ?? null)
     return check.noteSample(this.route, this.sample.block.number, this.complete, answerOf, this.listed)
   }
 
-  /** Gives the members that were not read their older answers, and keeps lost values. Returns whether that changed the sample. */
+  /**
+   * Copies from the previous sample the answers of members that were not read, and the last value of each read that has
+   * none now. Returns whether that changed the sample.
+   */
   carryOver(previous: Sample): boolean {
     const { members } = this.sample
     const absent = [...previous.members.keys()].filter((key) => !members.has(key) && !this.#hasLeft(key))
     for (const key of absent) members.set(key, previous.members.get(key)!)
     // A selector with announcers reports both the loss of a value and its return.
-    const kept = (this.route.watched.announcers.size > 0 ? [] : this.complete).filter((member) => {
+    const withLastValues = (this.route.watched.announcers.size > 0 ? [] : this.complete).filter((member) => {
       const before = previous.members.get(member.key)
       return before !== undefined && keepLastValues(member, members.get(member.key)!, before)
     })
-    return absent.length + kept.length > 0
+    return absent.length + withLastValues.length > 0
   }
 
   /**

@@ -14,12 +14,15 @@ import { sampledBlocks } from "./sampled-blocks.ts"
 import type { Sampler } from "./sampler.ts"
 import { SharedSamples } from "./shared-samples.ts"
 
-interface Early extends Wanted {
+interface EarlySample extends Wanted {
   /** How many reads ago its block was first seen. */
   readonly age: number
 }
 
-/** Reads and stores samples when their blocks are first seen. */
+/**
+ * Reads and stores samples when their blocks are first seen, because a node may have dropped their state by the time
+ * they are confirmed.
+ */
 export class EarlySamples implements EarlyReader {
   readonly #chain: Chain
   readonly #sampler: Sampler
@@ -27,7 +30,8 @@ export class EarlySamples implements EarlyReader {
   readonly #announced = new Factories()
   readonly #background: BackgroundReads
   readonly #shared: SharedSamples
-  readonly #unknown = new Set<Early>()
+  /** The samples whose early read failed, and which are tried again at the `RETRY_AGES`. */
+  readonly #unread = new Set<EarlySample>()
 
   constructor(chain: Chain, sampler: Sampler, background: BackgroundReads) {
     this.#background = background
@@ -48,8 +52,8 @@ export class EarlySamples implements EarlyReader {
     yield* this.#findChildren(headers, states)
     const from = headers[0]!.number
     const fork = this.#sampler.forkOf(from, headers)
-    const unknown = [...this.#unknown]
-    const waiting = unknown
+    const unread = [...this.#unread]
+    const waiting = unread
       .filter(({ age, block, route }) => age < RETRY_AGES.at(-1)! && block.number < from && states.includes(route))
       .map((one) => ({ ...one, age: one.age + 1 }))
     const wanted = waiting.filter(({ age }) => RETRY_AGES.includes(age))
@@ -61,14 +65,14 @@ export class EarlySamples implements EarlyReader {
       () => true,
     )
     const present = new Set((yield* this.#sampler.reader.read(fork, wanted, deferred)).map(({ route }) => route))
-    for (const one of unknown) this.#unknown.delete(one)
-    for (const one of waiting) if (!RETRY_AGES.includes(one.age)) this.#unknown.add(one)
+    for (const one of unread) this.#unread.delete(one)
+    for (const one of waiting) if (!RETRY_AGES.includes(one.age)) this.#unread.add(one)
     for (const one of wanted)
       if (!present.has(one.route)) yield* this.#background.fork(this.#readInBackground(fork, one))
   })
 
-  #readInBackground(fork: Fork, one: Early): Effect.Effect<void> {
-    const note = (isOpen: boolean) => Effect.sync(() => void (isOpen && this.#unknown.add(one)))
+  #readInBackground(fork: Fork, one: EarlySample): Effect.Effect<void> {
+    const note = (isOpen: boolean) => Effect.sync(() => void (isOpen && this.#unread.add(one)))
     const alone = Effect.matchEffect(this.#sampler.reader.read(fork, [one]), {
       onSuccess: ([due]) => note(due!.isOpen),
       onFailure: () => note(true),

@@ -17,14 +17,14 @@ export class Fork {
     this.#known = new Map(known.map((header) => [header.number, header]))
   }
 
-  /** Fails if no node has them all. */
+  /** Returns the headers of these blocks. Fails if no node has them all. */
   readonly headers = Effect.fnUntraced(function* (this: Fork, numbers: ReadonlyArray<number>) {
     const unknown = numbers.filter((number) => !this.#known.has(number))
     if (unknown.length > 0) yield* this.#fetch(unknown)
     return numbers.map((number) => this.#known.get(number)!)
   })
 
-  /** A block that may be older than anything that the nodes have; null if it is. */
+  /** Returns the header of an earlier block, or null if it is older than anything that the nodes have. */
   earlier(number: number): Reading<Header | null> {
     return Effect.map(this.allEarlier([number]), ([header]) => header ?? null)
   }
@@ -38,7 +38,7 @@ export class Fork {
     )
   }
 
-  /** Fails if the nodes are down or have left this fork. */
+  /** Checks that the fork is still the chain. Fails if the nodes are down or have left it. */
   get verify(): Reading<void> {
     return this.#fetch([])
   }

@@ -22,7 +22,7 @@ const untimed = ({ key, lack }: ReturnType<typeof needOf>): string =>
   `the nodes give no timestamp for the block, so ${lack}; remove ${key}, or use another node`
 
 /** Whether a sample may be of the fork that has this header at its height. If no node has one any more, it counts. */
-const fits = (hash: string, header: Header | null | undefined): boolean => (header?.hash ?? hash) === hash
+const mayBeOnFork = (hash: string, header: Header | null | undefined): boolean => (header?.hash ?? hash) === hash
 
 /** The newest stored sample of an interest on this fork before a block. */
 const sampleBefore = Effect.fnUntraced(function* (answers: Answers, fork: Fork, interest: string, block: number) {
@@ -31,7 +31,7 @@ const sampleBefore = Effect.fnUntraced(function* (answers: Answers, fork: Fork, 
     if (rows.length === 0) return null
     before = rows[0]!.primary
     const header = yield* fork.earlier(before)
-    const [row, other] = rows.filter(({ hash }) => fits(hash, header))
+    const [row, other] = rows.filter(({ hash }) => mayBeOnFork(hash, header))
     if (row !== undefined && other === undefined) return decodeSample(row)
   }
 })
@@ -48,10 +48,10 @@ const pageBefore = Effect.fnUntraced(function* (answers: Answers, interest: stri
 const sizeOf = (samples: ReadonlyArray<Sample>): number =>
   samples.reduce((sum, { members }) => sum + Math.max(1, members.size), 0)
 
-/** How many members the kept samples may have in all. */
-const roomOf = ({ watched }: StateRoute): number => MAX_KEPT_VALUES / watched.reads.length
+/** How many members the retained samples may have in all. */
+const capacityOf = ({ watched }: StateRoute): number => MAX_KEPT_VALUES / watched.reads.length
 
-/** What linking the samples of a batch gives. */
+/** The result of linking a batch's samples to their history. */
 export interface Linked {
   readonly events: ReadonlyArray<SourceEvent>
   /** The samples that must be stored again. */
@@ -61,17 +61,23 @@ export interface Linked {
 }
 
 /**
- * The samples of one interest that later ones need: the last, and with `ago` or `window` all since the newest that is old
- * enough. That one belongs to the window, because its values held when the window began. So a gap hides no change.
+ * The earlier samples of one interest that its next samples are compared with: the last one, and with `ago` or `window`
+ * all since the newest that is old enough.
+ *
+ * That oldest sample belongs to the window, because its values held when the window began. With a window of an hour and
+ * samples at 08:00 and 12:00, the second is compared with the first, so a gap hides no change.
  */
 export class History {
-  /** In seconds. */
+  /** How far back the samples are needed, in seconds. It is null if only the last sample is. */
   readonly reach: number | null
   #last: Sample | null
-  /** Oldest first. All have a timestamp. */
-  #kept: Array<Sample> = []
+  /** The samples within `reach`, oldest first. All have a timestamp. */
+  #retained: Array<Sample> = []
   #size = 0
-  /** Those of `#kept` that may be of another fork. Each is checked when it is needed, so that a restart costs few requests. */
+  /**
+   * The retained samples that may be of another fork. Each is checked when it is needed, so that a restart costs few
+   * requests.
+   */
   readonly #unchecked = new WeakSet<Sample>()
 
   private constructor(reach: number | null, last: Sample | null) {
@@ -79,7 +85,7 @@ export class History {
     this.#last = last
   }
 
-  /** Reads what is stored before a block. */
+  /** Loads the history of a route from the samples that are stored before a block. */
   static readonly load = Effect.fnUntraced(function* (stored: Answers, fork: Fork, route: StateRoute, block: number) {
     const answers = yield* outsideGaps(stored, block)
     const last = yield* sampleBefore(answers, fork, route.id, block)
@@ -87,7 +93,7 @@ export class History {
     if (last === null || history.reach === null) return history
     history.#prepend([last])
     const time = last.block.timestamp ?? Infinity
-    for (let [before, step] = [last.block.number, 1]; history.#size <= roomOf(route); step *= 2) {
+    for (let [before, step] = [last.block.number, 1]; history.#size <= capacityOf(route); step *= 2) {
       if ((yield* history.#check(fork, time)) !== undefined) break
       const page = yield* pageBefore(answers, route.id, before, step)
       if (page.length === 0) break
@@ -102,12 +108,12 @@ export class History {
     return this.#last === null
   }
 
-  /** The kept samples before a block, oldest first. */
+  /** Returns the retained samples before a block, oldest first. */
   before(number: number): ReadonlyArray<Sample> {
-    return this.#kept.filter(({ block }) => block.number < number)
+    return this.#retained.filter(({ block }) => block.number < number)
   }
 
-  /** Makes sure that the samples with which these will be compared are of this fork. It must run before `link`. */
+  /** Drops the samples of other forks that the due samples would be compared with. It must run before `link`. */
   prepare(fork: Fork, due: ReadonlyArray<DueSample>): Reading<void> {
     if (due.some(({ route }) => route.watched.window !== null)) return this.#checkAll(fork)
     const times = this.reach === null ? [] : due.flatMap(({ sample }) => sample.block.timestamp ?? [])
@@ -117,7 +123,7 @@ export class History {
   /** Gives each sample its `previous`, and keeps what the samples after the block `to` may need. */
   link(due: ReadonlyArray<DueSample>, to: number): Linked {
     const changed = new Set<Sample>()
-    /** A sample must outlive the journal while a block needs it. Doubling its life keeps the writes rare. */
+    /** Keeps a sample in the store until a block that needs it. Doubling its lifetime keeps the writes rare. */
     const keepFor = (block: number, sample: Sample | null) => {
       if (sample === null || sample.keptUntil >= block) return
       sample.keptUntil = 2 * block - sample.block.number
@@ -135,11 +141,11 @@ export class History {
       const oldest = this.reach === null ? null : this.#advance(one, (old) => keepFor(sample.block.number, old))
       const previous = ago === null ? last : oldest
       if (ago !== null && previous === null && one.problem === null) tooEarly = sample.block.number
-      const own = one.events(previous, this.#kept.at(-1) === sample ? this.#kept : [sample])
+      const own = one.events(previous, this.#retained.at(-1) === sample ? this.#retained : [sample])
       if (one.hasNewPeaks) changed.add(sample)
       return [...own, ...one.departures(last)]
     })
-    for (const sample of [...this.#kept, this.#last]) keepFor(to, sample)
+    for (const sample of [...this.#retained, this.#last]) keepFor(to, sample)
     return { events, changed: [...changed], tooEarly }
   }
 
@@ -156,56 +162,59 @@ export class History {
       return null
     }
     const drop = (from: number, count?: number) => {
-      const dropped = this.#kept.splice(from, count ?? Infinity)
+      const dropped = this.#retained.splice(from, count ?? Infinity)
       this.#size -= sizeOf(dropped)
       dropped.forEach(onDrop)
     }
     // These are of other forks, or a monitor test has gone back to an earlier block.
-    drop(this.#kept.findLastIndex(({ block }) => block.number < number && block.timestamp! <= timestamp) + 1)
+    drop(this.#retained.findLastIndex(({ block }) => block.number < number && block.timestamp! <= timestamp) + 1)
     const at = this.#indexFor(timestamp)
-    const previous = this.#kept[at] ?? null
+    const previous = this.#retained[at] ?? null
     drop(0, Math.max(0, at))
-    this.#kept.push(sample)
+    this.#retained.push(sample)
     this.#size += sizeOf([sample])
-    while (this.#size > roomOf(route) && this.#kept.length > 0) {
-      if (this.#kept[0] !== previous) one.problem ??= tooMuch(needOf(route))
+    while (this.#size > capacityOf(route) && this.#retained.length > 0) {
+      if (this.#retained[0] !== previous) one.problem ??= tooMuch(needOf(route))
       drop(0, 1)
     }
     return previous
   }
 
-  /** The newest kept sample that is old enough at a time; -1 if there is none. */
+  /** Returns the index of the newest retained sample that is `reach` older than a time, or -1 if there is none. */
   #indexFor(time: number): number {
-    const next = this.#kept.findIndex(({ block }) => time - block.timestamp! < this.reach!)
-    return (next === -1 ? this.#kept.length : next) - 1
+    const next = this.#retained.findIndex(({ block }) => time - block.timestamp! < this.reach!)
+    return (next === -1 ? this.#retained.length : next) - 1
   }
 
-  /** Drops samples of other forks until the newest that is old enough at a time is of this one. Returns that. */
+  /**
+   * Returns the newest sample of this fork that is `reach` older than a time, and drops the samples of other forks that
+   * it meets.
+   */
   readonly #check = Effect.fnUntraced(function* (this: History, fork: Fork, time: number) {
     while (true) {
       const at = this.#indexFor(time)
-      const sample = this.#kept[at]
+      const sample = this.#retained[at]
       if (sample === undefined || !this.#unchecked.has(sample)) return sample
       const header = yield* fork.earlier(sample.block.number)
       this.#unchecked.delete(sample)
-      if (!fits(sample.block.hash, header)) this.#size -= sizeOf(this.#kept.splice(at, 1))
+      if (!mayBeOnFork(sample.block.hash, header)) this.#size -= sizeOf(this.#retained.splice(at, 1))
     }
   })
 
   readonly #checkAll = Effect.fnUntraced(function* (this: History, fork: Fork) {
-    const unchecked = this.#kept.filter((sample) => this.#unchecked.has(sample))
+    const unchecked = this.#retained.filter((sample) => this.#unchecked.has(sample))
     if (unchecked.length === 0) return
     const headers = yield* fork.allEarlier(unchecked.map(({ block }) => block.number))
-    const orphaned = new Set(unchecked.filter(({ block }, i) => !fits(block.hash, headers[i])))
+    const orphaned = new Set(unchecked.filter(({ block }, i) => !mayBeOnFork(block.hash, headers[i])))
     for (const sample of unchecked) this.#unchecked.delete(sample)
-    this.#kept = this.#kept.filter((sample) => !orphaned.has(sample))
-    this.#size = sizeOf(this.#kept)
+    this.#retained = this.#retained.filter((sample) => !orphaned.has(sample))
+    this.#size = sizeOf(this.#retained)
   })
 
   #prepend(samples: ReadonlyArray<Sample>): void {
     const timed = samples.filter(({ block }) => block.timestamp !== null)
     // Forks disagree about the time of a block, so the order of numbers is not that of times.
-    this.#kept = [...timed, ...this.#kept].toSorted((a, b) => a.block.timestamp! - b.block.timestamp!)
+    this.#retained = [...timed, ...this.#retained].toSorted((a, b) => a.block.timestamp! - b.block.timestamp!)
     this.#size += sizeOf(timed)
   }
 }

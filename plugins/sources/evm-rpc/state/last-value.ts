@@ -1,4 +1,7 @@
-/* A read that has no value for a while must not hide how its value has changed meanwhile. */
+/*
+ * Remembers the last value of a read while it has none, so that a change is still seen. If `owner()` gives A, then
+ * reverts, and then gives B, B is compared with A.
+ */
 import type { Member } from "../reading/state/read-check.ts"
 import type { StateRequest } from "../selectors/reads/request.ts"
 import type { MemberAnswers } from "./sample.ts"

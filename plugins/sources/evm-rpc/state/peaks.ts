@@ -3,11 +3,14 @@ import { carryPeaks, type Peak, type Point } from "../../../shared/extremes.ts"
 import type { Member } from "../reading/state/read-check.ts"
 import { hasPeaks } from "../selectors/state-window.ts"
 import type { WatchedState } from "../selectors/state.ts"
-import { heldOf, movesIn } from "./internal-transfers/stored.ts"
+import { totalHeld, internalTransfersIn } from "./internal-transfers/stored.ts"
 import type { Sample, SampleBlock } from "./sample.ts"
 import { checksumOf, NOBODY, readingsIn, Step, valueIn } from "./step.ts"
 
-/* The peaks of `long_window`. Each sample stores its own, so they follow its fork and outlast a restart. */
+/*
+ * Finds the peaks of `long_window`: the earlier balances that the present one has not regained. Each sample stores its
+ * own peaks, so they belong to its fork and outlast a restart.
+ */
 
 export type Peaks = ReadonlyArray<Peak<Point & { readonly block: SampleBlock }>>
 
@@ -29,7 +32,10 @@ const decode = (text: string): Peaks =>
     peakAt(BigInt(value), BigInt(trusted), block, time),
   )
 
-/** Continues from the newest reading that has stored peaks. Without one, there were none when the window began. */
+/**
+ * Returns the peaks of one read, and notes them in the newest reading. It continues from the newest reading that has
+ * stored peaks. If none has, there were no peaks when the window began.
+ */
 const peaksOfRead = (watched: WatchedState, member: Member, index: number, window: ReadonlyArray<Sample>) => {
   const [read, request] = [watched.reads[index]!, member.requests[index]!]
   const readings = readingsIn(window, member.key, read, request)
@@ -53,9 +59,9 @@ const peaksOfRead = (watched: WatchedState, member: Member, index: number, windo
   const isNew = from < last && peaks.length > 0
   if (isNew) readings[last]!.reading.answers[key] = encode(peaks)
   // What was moved within a watch may yet leave, so it is not stored with the peaks.
-  const moves = movesIn(readings[last]!.reading, request, watched.trusted.get(read.name))
+  const transfers = internalTransfersIn(readings[last]!.reading, request, watched.trusted.get(read.name))
   const fields = peaks.flatMap((peak) => {
-    const trusted = peak.trusted + heldOf(moves.filter(({ block }) => block.number >= peak.point.block.number))
+    const trusted = peak.trusted + totalHeld(transfers.filter(({ block }) => block.number >= peak.point.block.number))
     return peak.point.value - trusted > valueAt(last) ? [peakField({ ...peak, trusted }, valueAt(last))] : []
   })
   return { peaks: fields, isNew }

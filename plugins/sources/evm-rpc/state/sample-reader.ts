@@ -27,15 +27,18 @@ import { DueSample } from "./due-sample.ts"
 import type { Fork } from "./fork.ts"
 import { encodeSample, type SampleBlock, sampleKey } from "./sample.ts"
 
-/** Blocks that are read at the same time. */
+/** How many blocks are read at the same time. */
 const CONCURRENCY = 4
 
-/** Attempts without any progress after which a sample is unknown. They take 1.4 s of waiting. */
+/**
+ * How many attempts in a row may bring no answer before a sample is given up. The waits between them add up to 1.4 s.
+ */
 const ATTEMPTS = 4
 
 /** After this many blocks in a row without an answer for an interest, its older ones are not asked for. */
 const FAILED_BLOCKS = 8
 
+/** A sample that is to be read. */
 export interface Wanted {
   readonly route: StateRoute
   readonly block: SampleBlock
@@ -60,7 +63,10 @@ const readStateWithTimeout = (): typeof readState => {
 /** How long optional reads may hold up the others. */
 const OPTIONAL_MS = 3 * DEFER_AFTER_MS
 
-/** Reads all together. If that hangs or fails, an optional read may be the cause, so the required ones go without them. */
+/**
+ * Reads the required and the optional requests together. If that hangs or fails, an optional read may be the cause, so
+ * the required requests are sent again alone.
+ */
 const readWithOptional = (
   read: (requests: ReadonlyArray<StateRequest>) => Reading<StateAnswers>,
   all: ReadonlyArray<StateRequest>,
@@ -76,7 +82,7 @@ const readWithOptional = (
   const hasFailed = ({ unread }: StateAnswers) => required.some(({ key }) => unread.get(key)?.isGone === false)
   return Effect.raceFirst(
     Effect.flatMap(read(all), (state) => (hasFailed(state) ? without : Effect.succeed(state))),
-    // A node that is slow with every request answers the first one first.
+    // This wait lets the full request win on a node that is slow with every request.
     Effect.tap(Effect.delay(without, OPTIONAL_MS), () => Effect.sleep(DEFER_AFTER_MS)),
   )
 }
@@ -150,6 +156,10 @@ export class SampleReader {
     return (yield* readState(this.#nodes, block, [probe])).unread.get(probe.key)?.isGone === true
   })
 
+  /**
+   * Makes one short attempt, and defers each monitor whose samples it leaves open. Returns the samples of the other
+   * monitors.
+   */
   readonly #attemptOnce = Effect.fnUntraced(function* (
     this: SampleReader,
     fork: Fork,
@@ -166,6 +176,7 @@ export class SampleReader {
     return due.filter(({ route }) => !deferred.isDeferred(route.id))
   })
 
+  /** Creates the due samples, with the answers that are already stored for them. */
   readonly #load = Effect.fnUntraced(function* (this: SampleReader, wanted: ReadonlyArray<Wanted>) {
     if (wanted.length === 0) return []
     const numbers = wanted.map(({ block }) => block.number).toSorted((a, b) => a - b)

@@ -6,7 +6,7 @@ export type SampleBlock = Pick<Header, "number" | "hash" | "timestamp">
 /** A member's answers at one block, by the key of each request. Raw answers stay usable when a monitor is edited. */
 export interface MemberAnswers {
   readonly block: SampleBlock
-  /** What is later found out about a change is added under further keys; see `Step`. */
+  /** The answers by the key of each request. `Step` adds what it finds out about a change, under further keys. */
   readonly answers: Record<string, string | null>
 }
 
@@ -15,8 +15,9 @@ export interface Sample {
   readonly interest: string
   readonly block: SampleBlock
   readonly members: Map<string, MemberAnswers>
-  /** What the call in `each` gave; undefined if there is none, or until it is read. */
+  /** The answer of the call in `each`. It is undefined if the selector has no such call, or until the call is read. */
   listing: Listing | undefined
+  /** The block up to which the sample stays in the store. */
   keptUntil: number
 }
 

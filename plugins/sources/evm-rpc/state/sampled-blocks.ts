@@ -18,7 +18,7 @@ export interface SampledBlocks {
 const periodOf = (time: number | null, seconds: number): number | null =>
   time === null ? null : Math.floor(time / seconds)
 
-/** The first block of a chain begins a period. */
+/** Returns the time of a block's parent. For block 0 it is -1, so that the first block of a chain begins a period. */
 const timeBefore = (fork: Fork, block: number): Reading<number | null> =>
   block === 0 ? Effect.succeed(-1) : Effect.map(fork.earlier(block - 1), (parent) => parent?.timestamp ?? null)
 
@@ -29,7 +29,10 @@ interface Span {
   readonly last: Header
 }
 
-/** Interpolation crawls where the pace changes, so later rounds halve. */
+/**
+ * How many rounds of the search interpolate. Later rounds halve, because interpolation is slow where the pace of blocks
+ * changes.
+ */
 const GUESSED_ROUNDS = 4
 
 /** The last block of a span's first part: where an even pace would begin its only new period, or else its middle. */
@@ -43,7 +46,10 @@ const splitOf = ({ time, from, last }: Span, seconds: number, round: number): nu
   return Math.min(last.number - 1, Math.max(from, Math.round(guess)))
 }
 
-/** Splits each span in which the period changes, so that a long range needs few headers. */
+/**
+ * Finds the first block of each period: with 60 seconds, the first block of each minute. It splits only the spans in
+ * which the period changes, so that a long range needs few headers.
+ */
 const byTime = Effect.fnUntraced(function* (fork: Fork, first: number, seconds: number) {
   const headers: Array<Header> = []
   const untimed: Array<Range> = []
@@ -78,7 +84,10 @@ export const sampledBlocks = (fork: Fork, from: number, { unit, length }: Interv
         untimed: [],
       }))
 
-/** Counts them without their headers. The result is too high if the chain paused for a whole interval. */
+/**
+ * Counts the sampled blocks without reading their headers. The result is too high if the chain paused for a whole
+ * interval.
+ */
 export const countSampled = Effect.fnUntraced(function* (fork: Fork, from: number, { unit, length }: Interval) {
   if (unit === "blocks") return multiples(from, fork.end.number, length).length
   const blocks = fork.end.number - from + 1
@@ -118,7 +127,7 @@ const sampledBeforeEnd = Effect.fnUntraced(function* (fork: Fork, { unit, length
   ]
 })
 
-/** A test reads at most so many of a window's samples, evenly spread. */
+/** The most samples of a window that a monitor test reads. They are evenly spread. */
 const MAX_TESTED = 250
 
 /** The blocks to read for a test of the fork's last block: those with which it is compared, and itself. */

@@ -17,7 +17,7 @@ import { readBaselines } from "./baseline.ts"
 import { findAnnouncements } from "./causes/announcements.ts"
 import { findCauses } from "./causes/cause.ts"
 import { findDeployments } from "./causes/deployments.ts"
-import { findKept } from "./internal-transfers/follow.ts"
+import { followInternalTransfers } from "./internal-transfers/follow.ts"
 import { findTrusted } from "./causes/trusted.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { Fork } from "./fork.ts"
@@ -26,8 +26,8 @@ import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
 import { countSampled, sampledBlocks, testedBlocks } from "./sampled-blocks.ts"
 
-/** Headers that are kept from when they are first seen, enough for half an hour of 200 ms blocks. */
-const KEPT_HEADERS = 10_000
+/** How many headers are cached from when they are first seen. That is enough for half an hour of 200 ms blocks. */
+const CACHED_HEADERS = 10_000
 
 /** About how many answers one batch may hold. */
 const BATCH_ANSWERS = 20_000
@@ -57,18 +57,23 @@ const tooEarlyText = (block: number): string =>
 
 const WAITS_FOR_AGO = "no stored sample is old enough for ago yet, so there is no previous; wait for that long"
 
-const NOTHING: Linked = { events: [], changed: [] }
+const NOTHING_LINKED: Linked = { events: [], changed: [] }
 
-interface Progress {
-  /** Undefined until it was looked up. */
+/** What the sampler remembers about one interest from batch to batch. */
+interface InterestProgress {
+  /** The interest's earlier samples. It is undefined until they are loaded. */
   history?: History | undefined
+  /** Whether the interest still waits for the sample that puts it into effect. */
   isPending: boolean
   revision?: string | undefined
   /** The head when the monitor was added. It misses nothing by having no samples up to there. */
   readonly addedAt: number
 }
 
-/** A scan has no monitor with an `error`, so it reports a sample as skipped if its members are unknown. */
+/**
+ * Marks the sampler of a scan. A scan has no monitor that could show an `error`, so it reports a sample as skipped if
+ * its members are unknown.
+ */
 export interface Scan {
   /** The block of a monitor test, which is sampled whatever the intervals say. */
   readonly tested: number | null
@@ -80,12 +85,12 @@ export class Sampler {
   readonly #chain: Chain
   readonly #scan: Scan | null
   readonly #report: SourceRun<unknown>["report"]
-  readonly #headers = new BoundedMap<number, Header>(KEPT_HEADERS)
-  readonly #progress = new Map<string, Progress>()
-  /** Null before the first `track`. */
+  readonly #headers = new BoundedMap<number, Header>(CACHED_HEADERS)
+  readonly #progress = new Map<string, InterestProgress>()
+  /** The routes that `track` saw last, or null before its first call. */
   #states: ReadonlyArray<StateRoute> | null = null
 
-  /** @param report that of a run */
+  /** @param report shows a problem on a monitor; only a live run has it */
   constructor(chain: Chain, scan: Scan | null = null, report?: SourceRun<unknown>["report"]) {
     this.#chain = chain
     this.#scan = scan
@@ -104,7 +109,7 @@ export class Sampler {
     return Math.min(to, from + Math.floor(BATCH_ANSWERS / perBlock))
   }
 
-  /** Adds the interests that have had no sample yet. */
+  /** Returns the pending interests of the routing, together with those that have had no sample yet. */
   withPending(pending: Routing["pending"]): Routing["pending"] {
     const waiting = [...this.#progress].flatMap(([id, { isPending }]) => (isPending ? [[id, PENDING] as const] : []))
     return waiting.length === 0 ? pending : new Map([...waiting, ...pending])
@@ -116,7 +121,10 @@ export class Sampler {
     if (progress !== undefined) progress.isPending = false
   }
 
-  /** Returns to the stored samples. A read that was interrupted may have linked some that it has not emitted. */
+  /**
+   * Drops the histories in memory, so that they are loaded again. An interrupted read may have linked samples that it
+   * never emitted.
+   */
   forgetHistories(): void {
     for (const progress of this.#progress.values()) progress.history = undefined
   }
@@ -134,7 +142,7 @@ export class Sampler {
   }
 
   /**
-   * Completes the batch that follows `after`.
+   * Adds the samples that are due to the batch that follows the cursor `after`.
    *
    * @param headers the last blocks of the batch, at least one
    */
@@ -173,7 +181,7 @@ export class Sampler {
       const history = yield* this.#historyOf(progress, fork, route, block.number)
       yield* history.prepare(fork, due)
       yield* findTrusted(this.#chain, fork, [{ history, due }])
-      yield* findKept(this.#chain, fork, this.#states ?? [], [{ history, due }])
+      yield* followInternalTransfers(this.#chain, fork, this.#states ?? [], [{ history, due }])
       const { events, changed, tooEarly } = history.link(due, reach())
       yield* answers.put(changed.map(encodeSample))
       yield* findDeployments(this.#chain, fork, due)
@@ -184,14 +192,17 @@ export class Sampler {
     })
   })
 
-  /** Notes which interests were added, changed or removed. Those of the first call may have been in effect before. */
+  /**
+   * Notes which interests were added, changed or removed. The interests of the first call do not count as added,
+   * because an earlier run may have had them.
+   */
   track({ states, interests }: Routing): void {
     if (states === this.#states) return
     const ids = new Set(states.map(({ id }) => id))
     for (const id of this.#progress.keys()) if (!ids.has(id)) this.#progress.delete(id)
     const addedAt = this.#states === null ? -1 : Math.max(...this.#chain.nodes.list.map(({ head }) => head))
     for (const id of ids) {
-      const progress: Progress = this.#progress.get(id) ?? { isPending: true, addedAt }
+      const progress: InterestProgress = this.#progress.get(id) ?? { isPending: true, addedAt }
       const { revision, mustBeOnTime = false } = interests.get(id) ?? {}
       // The clock of a changed absence waits for the next sample, as it does if the source restarts in between.
       if (mustBeOnTime && revision !== progress.revision) progress.isPending = true
@@ -201,7 +212,7 @@ export class Sampler {
     this.#states = states
   }
 
-  /** A monitor that compares with `previous` cannot match without it. */
+  /** Warns on a monitor while no sample is old enough for its `ago`, because it cannot match without a `previous`. */
   #warnIfTooEarly({ id, watched }: StateRoute, due: ReadonlyArray<DueSample>, tooEarly: number | undefined) {
     const revision = this.#progress.get(id)?.revision
     if (this.#report === undefined || revision === undefined || watched.ago === null || due.length === 0)
@@ -212,7 +223,7 @@ export class Sampler {
 
   readonly #historyOf = Effect.fnUntraced(function* (
     this: Sampler,
-    progress: Progress,
+    progress: InterestProgress,
     fork: Fork,
     route: StateRoute,
     block: number,
@@ -252,7 +263,7 @@ export class Sampler {
       ),
     )
     yield* findTrusted(this.#chain, fork, prepared)
-    yield* findKept(this.#chain, fork, routing.states, prepared)
+    yield* followInternalTransfers(this.#chain, fork, routing.states, prepared)
     const begins = new Map<string, number>()
     /** Notes a sample that puts a pending interest into effect. */
     const begin = (id: string, block: number) => {
@@ -273,7 +284,8 @@ export class Sampler {
       }
     }
     const byInterest = routing.states.map(
-      (route) => this.#progress.get(route.id)!.history?.link(byRoute.get(route) ?? [], fork.end.number) ?? NOTHING,
+      (route) =>
+        this.#progress.get(route.id)!.history?.link(byRoute.get(route) ?? [], fork.end.number) ?? NOTHING_LINKED,
     )
     const unlisted = this.#scan === null ? [] : due.flatMap(unlistedOf)
     // State that was gone before a monitor was added is no loss.
@@ -319,7 +331,10 @@ export class Sampler {
     } satisfies SourceBatch
   })
 
-  /** The last block of a gap is sampled whatever the intervals say, so that a change in the gap shows at once. */
+  /**
+   * Plans the samples for a gap. Its last block is sampled whatever the intervals say, so that a change in the gap
+   * shows at once.
+   */
   readonly #planAcrossGap = Effect.fnUntraced(function* (
     this: Sampler,
     states: ReadonlyArray<StateRoute>,
@@ -328,11 +343,11 @@ export class Sampler {
   ) {
     const { answers } = this.#chain
     const block = fork.end
-    const kept: Array<Sample> = []
+    const prolonged: Array<Sample> = []
     // A deferred monitor loads its history later. By then the gap has pushed its samples out of the journal.
     for (const route of states.filter(({ id }) => this.#progress.get(id)!.history === undefined))
-      kept.push(...(yield* History.load(answers, fork, route, from)).link([], block.number).changed)
-    yield* answers.put([encodeGap(from, block), ...kept.map(encodeSample)])
+      prolonged.push(...(yield* History.load(answers, fork, route, from)).link([], block.number).changed)
+    yield* answers.put([encodeGap(from, block), ...prolonged.map(encodeSample)])
     const wanted = states.map((route) => ({ route, block, members: route.membersAt(block.number) }))
     return { wanted: isBlock(block) ? wanted : [], skipped: [], gone: [] }
   })

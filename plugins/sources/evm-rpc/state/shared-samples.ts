@@ -16,13 +16,16 @@ import type { DueSample } from "./due-sample.ts"
 import { Fork } from "./fork.ts"
 import type { SampleReader } from "./sample-reader.ts"
 
-/** Takes the place of a monitor's id among the background reads. */
-const SHARED = ""
+/** The id under which shared reads run among the background reads, in place of a monitor's id. */
+const SHARED_ID = ""
 
-/** Fewer monitors read alone at once, which costs no more than another shared attempt. */
+/**
+ * The smallest group that shares a request. In a smaller group each monitor reads alone, which costs no more than
+ * another shared attempt.
+ */
 const LEAST_SHARED = 3
 
-/** Blocks that may wait for a permit. */
+/** The most blocks that may wait for their shared read. */
 const MAX_BLOCKS = 256
 
 /** A call that runs no contract. */
@@ -49,7 +52,7 @@ export class SharedSamples {
   readonly #chain: Chain
   readonly #reader: SampleReader
   readonly #background: BackgroundReads
-  /** By block hash, then by monitor. Monitors can join until the block's header has come. */
+  /** The waiting monitors, by block hash and then by id. Monitors can join until the block's header has come. */
   readonly #open = new Map<string, Map<string, Waiter>>()
 
   constructor(chain: Chain, reader: SampleReader, background: BackgroundReads) {
@@ -58,7 +61,7 @@ export class SharedSamples {
     this.#background = background
   }
 
-  /** Null if the monitor has to read alone. */
+  /** Reads a monitor's sample together with the others of its block. Returns null if the monitor has to read alone. */
   read(route: StateRoute, block: BlockId, members: ReadonlyArray<Row>): Reading<SharedSample | null> {
     return Effect.suspend(() => {
       const known = this.#open.get(block.hash)
@@ -79,7 +82,7 @@ export class SharedSamples {
       Effect.flatMap((header) => this.#readGroup(header, [...waiters.values()])),
     )
     return this.#background
-      .read(SHARED, read)
+      .read(SHARED_ID, read)
       .pipe(
         Effect.catch((failure) =>
           Effect.forEach(waiters.values(), ({ result }) => Deferred.fail(result, failure), { discard: true }),

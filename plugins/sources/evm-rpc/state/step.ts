@@ -8,11 +8,17 @@ import type { MemberAnswers, Sample } from "./sample.ts"
 
 export const NOBODY: ReadonlySet<string> = new Set()
 
+/**
+ * A short hash of a set of addresses. It is part of stored keys, so that a finding no longer applies after `trusted` is
+ * edited.
+ */
 export const checksumOf = oncePerObject((addresses: ReadonlySet<string>) =>
   hash("sha256", [...addresses].join()).slice(0, 12),
 )
 
-/** Each sample is in the windows of many later ones, and is decoded once. */
+/**
+ * The cache of decoded values for a read. Each sample is in the windows of many later ones, and is decoded only once.
+ */
 const decodedBy = oncePerObject(() => new WeakMap<MemberAnswers, { key: string; value: FieldValue }>())
 
 export const valueIn = (reading: MemberAnswers, read: Read, { key }: StateRequest): FieldValue => {
@@ -21,7 +27,10 @@ export const valueIn = (reading: MemberAnswers, read: Read, { key }: StateReques
   return decoded.get(reading)!.value
 }
 
-/** A member's readings in which a read has a value, oldest first. One that later samples carry over counts once. */
+/**
+ * Returns a member's readings in which a read has a value, oldest first. A reading that later samples carry over counts
+ * once.
+ */
 export const readingsIn = (samples: ReadonlyArray<Sample>, key: string, read: Read, request: StateRequest) => {
   const readings: Array<{ readonly sample: Sample; readonly reading: MemberAnswers }> = []
   for (const sample of samples) {
@@ -35,6 +44,7 @@ export const readingsIn = (samples: ReadonlyArray<Sample>, key: string, read: Re
 /** The answers to the request for a balance at two blocks. */
 export type Span = Pick<Step, "request" | "holder" | "before" | "after">
 
+/** The kinds of facts that searches find out about a step. */
 export type Finding = "trusted" | "cause" | "returned" | "minted" | "deployed" | `announced ${string}`
 
 /**
@@ -57,37 +67,43 @@ export class Step {
     this.after = after
   }
 
-  /** The earlier reading. For a contract that was deployed since, it is that of its first block. */
+  /**
+   * The earlier reading. For a contract that was deployed within the step, it is the reading of the block of its
+   * deployment.
+   */
   get before(): MemberAnswers {
     const deployed = this.finding("deployed")
     return deployed == null ? this.#sampled : (JSON.parse(deployed) as MemberAnswers)
   }
 
-  /** Whether its blocks are those between its two answers. */
+  /**
+   * Whether a change of the answer must come from a transaction in the step's blocks. That is false for a read of
+   * another network or of an earlier block.
+   */
   get isTraceable(): boolean {
     const { key, blocksAgo } = this.request
     return isDirect(this.request) && blocksAgo === 0 && this.before.answers[key] !== undefined
   }
 
-  /** Whether something in its blocks has changed the answer. */
+  /** Whether something in the step's blocks has changed the answer. */
   get isChange(): boolean {
     const { key } = this.request
     return this.isTraceable && this.before.answers[key] !== this.after.answers[key]
   }
 
-  /** Negative for a rise, and zero unless both values are integers. */
+  /** How much the value fell. It is negative for a rise, and zero unless both values are integers. */
   get fall(): bigint {
     const [before, after] = [this.before, this.after].map((reading) => valueIn(reading, this.read, this.request))
     return typeof before === "bigint" && typeof after === "bigint" ? before - after : 0n
   }
 
-  /** Whose balance is read; null for any other read. */
+  /** The address whose balance is read, or null if the read is no balance. */
   get holder(): string | null {
     const { kind, address, data } = this.request
     return this.read.holder === null ? null : (kind === "balance" ? address : `0x${data.slice(-40)}`).toLowerCase()
   }
 
-  /** Undefined if it was not looked for, and null if it could not be found. */
+  /** Returns what a search found about this step: undefined if there was no search, and null if it found nothing. */
   finding(what: Finding): string | null | undefined {
     return this.after.answers[this.#keyOf(what)]
   }

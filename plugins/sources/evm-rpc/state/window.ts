@@ -3,31 +3,38 @@ import { highestOf, lowestOf, type Point } from "../../../shared/extremes.ts"
 import type { Member } from "../reading/state/read-check.ts"
 import { hasIntegers } from "../selectors/state-window.ts"
 import type { WatchedState } from "../selectors/state.ts"
-import { leftOf, movesIn, withMoves } from "./internal-transfers/stored.ts"
+import { totalLost, internalTransfersIn, withInternalTransfers } from "./internal-transfers/stored.ts"
 import type { Sample, SampleBlock } from "./sample.ts"
 import { readingsIn, Step, valueIn } from "./step.ts"
 
+/** The value of a read in one sample of a window. */
 interface Sampled<Value> extends Omit<Point, "value"> {
   readonly value: Value
   readonly block: SampleBlock
-  /** Whether it fell by transfers that could not be read. */
+  /** Whether the value fell since the sample before, by transfers that could not be read. */
   readonly unchecked: boolean
 }
 
 type Choose = (points: ReadonlyArray<Sampled<bigint>>) => Fields
 
+/**
+ * Gives the field `highest` for a window: the point from which the value has fallen most, without what went to trusted
+ * receivers.
+ */
 export const chooseHighest: Choose = (points) => {
   const { point, trusted } = highestOf(points)
   const { value, block } = point
-  const unchecked = points.some((later) => later.unchecked && later.block.number > block.number)
+  const unchecked = points.some((one) => one.unchecked && one.block.number > block.number)
   return { value, fall: value - trusted - points.at(-1)!.value, trusted, unchecked, block }
 }
 
+/** Gives the field `lowest` for a window: its lowest point, and the rise since. */
 export const chooseLowest: Choose = (points) => {
   const { value, block } = lowestOf(points)
   return { value, rise: points.at(-1)!.value - value, block }
 }
 
+/** Applies `choose` to a read that is an integer, or to each integer of a read that is a record. */
 export const perInteger = (type: FieldType, points: ReadonlyArray<Sampled<FieldValue>>, choose: Choose): Fields => {
   if (type.kind !== "record") return choose(points as ReadonlyArray<Sampled<bigint>>)
   const partOf = (name: string) => points.map((point) => ({ ...point, value: (point.value as Fields)[name] ?? null }))
@@ -59,12 +66,12 @@ export const extremesOf = (watched: WatchedState, member: Member, window: Readon
       return { value, block: reading.block, trusted: BigInt(sent ?? 0), unchecked: sent === null }
     })
     const hasValue = readings.at(-1)?.sample === window.at(-1)
-    const moves = hasValue ? movesIn(readings.at(-1)!.reading, request, watched.trusted.get(name)) : []
-    const highest: Choose = (all) => chooseHighest(withMoves(all, moves))
-    const gone = moves.filter(({ leftAt }) => leftAt > (points[0]!.block.timestamp ?? 0))
-    const [largest] = gone.toSorted((a, b) => Number(b.left - a.left))
+    const transfers = hasValue ? internalTransfersIn(readings.at(-1)!.reading, request, watched.trusted.get(name)) : []
+    const highest: Choose = (all) => chooseHighest(withInternalTransfers(all, transfers))
+    const lost = transfers.filter(({ leftAt }) => leftAt > (points[0]!.block.timestamp ?? 0))
+    const [largest] = lost.toSorted((a, b) => Number(b.left - a.left))
     if (largest)
-      forwarded = { to: largest.receiver, value: leftOf(gone.filter((one) => one.receiver === largest.receiver)) }
+      forwarded = { to: largest.receiver, value: totalLost(lost.filter((one) => one.receiver === largest.receiver)) }
     fields.highest[name] = hasValue ? perInteger(type, points, highest) : null
     fields.lowest[name] = hasValue ? perInteger(type, points, chooseLowest) : null
     fields.trusted[name] = hasValue ? points.at(-1)!.trusted : 0n

@@ -18,8 +18,9 @@ import { type ChangedSample, runSearches } from "./searches.ts"
 
 const TIMEOUT = "5 seconds"
 
+/** What a contract's events say about one change of a read. */
 type Announcement = {
-  /** Of the last of the events. */
+  /** The name of the last of the events, or null if there was none. */
   readonly name: string | null
   /** Whether their arguments hold what is new in the value. */
   readonly complete: boolean
@@ -27,7 +28,10 @@ type Announcement = {
 
 const NONE: Announcement = { name: null, complete: false }
 
-/** What was found for other events does not hold after an edit. */
+/**
+ * Names the finding for a list of events. The name depends on the events, so that an old finding does not apply after
+ * they are edited.
+ */
 const findingOf = oncePerObject(
   ({ events }: LogList) =>
     `announced ${hash("sha256", events.map(({ topic0, topics }) => `${topic0} ${topics}`).join()).slice(0, 12)}` as const,
@@ -44,19 +48,21 @@ const search = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step
   const logs = [...selected.values()]
   const [before, after] = [step.before, step.after].map((reading) => valueIn(reading, step.read, step.request))
   // Each event may change a part of a list. A single value must be what the last one says.
-  const told = (typeof after === "object" ? logs : logs.slice(-1)).flatMap(({ args }) => leavesOf(args))
-  const known = new Set([...leavesOf(before), ...told])
+  const logged = (typeof after === "object" ? logs : logs.slice(-1)).flatMap(({ args }) => leavesOf(args))
+  const known = new Set([...leavesOf(before), ...logged])
   // A diamond's cut does not name the facet that it replaces, so only plain lists must account for what they lost.
   const isPlainList = Array.isArray(before) && logs.every(({ args }) => leavesOf(args).length === 1)
-  const lost = isPlainList ? new Set(leavesOf(before)).difference(new Set([...leavesOf(after), ...told])).size : 0
+  const lost = isPlainList ? new Set(leavesOf(before)).difference(new Set([...leavesOf(after), ...logged])).size : 0
   const complete = lost === 0 && leavesOf(after).every((one) => known.has(one))
   return { name: logs.at(-1)!["name"] as string, complete }
 })
 
-/** Where a reading keeps the announcement of the change that led to its value, however long ago. */
+/**
+ * The key under which a reading stores the announcement of the change that led to its value, however long ago that was.
+ */
 const lastKeyOf = ({ request }: Step, list: LogList) => `last ${findingOf(list)} ${request.key}`
 
-/** Hands the last announcements on to a sample. Returns whether that changed it. */
+/** Copies the last announcement of each read into a sample. Returns whether that changed the sample. */
 const carryOn = ({ route, steps }: ChangedSample): boolean => {
   let isChanged = false
   for (const step of steps) {
@@ -71,7 +77,9 @@ const carryOn = ({ route, steps }: ChangedSample): boolean => {
   return isChanged
 }
 
-/** Notes and stores the announcements that the events of these samples need. Those of a monitor must be in order. */
+/**
+ * Finds and stores the announcements that the events of these samples need. Each monitor's samples must be in order.
+ */
 export const findAnnouncements = (chain: Chain, fork: Fork, due: ReadonlyArray<ChangedSample>): Effect.Effect<void> => {
   const searches = due.flatMap(({ route, sample, steps }) =>
     steps

@@ -6,7 +6,7 @@ import { transactionOf } from "../../wire/logs.ts"
 import type { Transaction } from "../../wire/transactions.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import type { Fork } from "../fork.ts"
-import { heldOf, movesIn } from "../internal-transfers/stored.ts"
+import { totalHeld, internalTransfersIn } from "../internal-transfers/stored.ts"
 import type { Step } from "../step.ts"
 import { AT_ONCE, changedBlocks, succeeded, transactionsIn } from "./changed-blocks.ts"
 import { findMinted, mintedOf } from "./minted.ts"
@@ -22,18 +22,18 @@ import { type ChangedSample, runSearches } from "./searches.ts"
  * later sample.
  */
 
-/** An alarm without its transaction is better than a late one. */
+/** How long the search for a cause may take. An alarm without its transaction is better than a late one. */
 const TIMEOUT = "5 seconds"
 
 const RETURNED_TIMEOUT = "2 seconds"
 
 const TOTAL_SUPPLY = "0x18160ddd"
 
-/** As it is stored. */
+/** The transaction that caused a change, as it is stored. */
 interface Cause {
   readonly transaction: Pick<Transaction, "hash" | "from" | "to"> & { readonly certain: boolean }
   readonly outflow: { readonly to: string; readonly value: string } | null
-  /** That of the transaction. Earlier releases did not store it. */
+  /** The block of the transaction. It is missing in causes that were stored before the field `returned` existed. */
   readonly block?: number
 }
 
@@ -55,12 +55,15 @@ const transfersOf = (chain: Chain, fork: Fork, step: Step): Reading<ReadonlyArra
   return isMint ? tokensSentBy(chain, step, ZERO_ADDRESS) : Effect.succeed(null)
 }
 
-/** The transaction that sent the most to one receiver who is not trusted, and has not kept it for the watch. */
+/**
+ * Finds the transaction that sent the most to one receiver. Trusted receivers do not count, nor do wallets of the watch
+ * that still hold most of it.
+ */
 const byTransfers = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step, all: ReadonlyArray<Outflow>) {
-  const kept = movesIn(step.after, step.request, step.trusted).filter(
-    (move) => move.block.hash === step.before.block.hash && heldOf([move]) > move.left,
+  const stillHeld = internalTransfersIn(step.after, step.request, step.trusted).filter(
+    (transfer) => transfer.block.hash === step.before.block.hash && totalHeld([transfer]) > transfer.left,
   )
-  const receivers = new Set(kept.map(({ receiver }) => receiver))
+  const receivers = new Set(stillHeld.map(({ receiver }) => receiver))
   const others = all.filter(
     ({ to, transaction }) => transaction !== null && !step.trusted.has(to) && !receivers.has(to),
   )
@@ -75,8 +78,9 @@ const byTransfers = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step:
 })
 
 /**
- * The only transaction in the changed blocks that called the address or made it log, or else the only one at all. Another
- * could have reached the address without either, so it is certain only if there is no other.
+ * Finds the cause by elimination: the only transaction in the changed blocks that called the address or made it log, or
+ * else the only transaction at all. Another could have reached the address without either, so the cause is certain only
+ * if there is no other.
  */
 const byElimination = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step) {
   const headers = yield* changedBlocks(chain, fork, step)

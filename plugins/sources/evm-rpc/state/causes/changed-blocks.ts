@@ -77,7 +77,7 @@ export const transactionsIn = ({ nodes }: Chain, header: Header): Reading<Readon
     { from: header.number },
   )
 
-/** Those of a block's transactions that did not revert. */
+/** Returns the given transactions of a block that did not revert. */
 export const succeeded = (chain: Chain, header: Header, transactions: ReadonlyArray<Transaction>) =>
   Effect.map(chain.receiptsOf([{ header, transactions }]), (receipts) =>
     transactions.filter((one) => receipts.has(one) && receipts.get(one)!.status !== "reverted"),

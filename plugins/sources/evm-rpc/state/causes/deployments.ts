@@ -44,7 +44,10 @@ const search = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step
 const wasBlank = ({ before, request: { kind, key } }: Step): boolean =>
   kind === "storage" ? /^0x0+$/.test(before.answers[key] ?? "") : before.answers[key] === "0x"
 
-/** Notes and stores the deployments. That moves the start of their steps, so it must run before the other searches. */
+/**
+ * Finds and stores the deployments within these samples' steps. A deployment moves the start of its step, so this must
+ * run before the other searches.
+ */
 export const findDeployments = (chain: Chain, fork: Fork, due: ReadonlyArray<ChangedSample>): Effect.Effect<void> => {
   const searches = due
     // Extremes and mints are counted from sample to sample.

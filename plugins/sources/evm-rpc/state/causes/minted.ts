@@ -16,8 +16,11 @@ const TIMEOUT = "10 seconds"
 
 const BALANCE_OF_ZERO = `0x70a08231${"0".repeat(64)}`
 
-/** What the zero address gained. Some tokens treat it as any holder, so a transfer to it burns nothing. */
-const keptAtZero = Effect.fnUntraced(function* ({ nodes }: Chain, step: Step) {
+/**
+ * Returns what the zero address gained in a step. Some tokens treat it as any holder, so a transfer to it burns
+ * nothing.
+ */
+const gainOfZeroAddress = Effect.fnUntraced(function* ({ nodes }: Chain, step: Step) {
   const request = stateRequest("call", step.request.address, BALANCE_OF_ZERO)
   const balanceAt = (block: Parameters<typeof readState>[1]) =>
     Effect.map(readState(nodes, block, [request]), ({ answers }) => {
@@ -47,7 +50,7 @@ const mintedIn = Effect.fnUntraced(function* (chain: Chain, step: Step) {
     )
     return BigInts.sumAll(logs.map(({ data }) => BigInt(data)))
   }
-  const burned = toZero.length === 0 ? 0n : BigInts.max(0n, totalOf(toZero) - (yield* keptAtZero(chain, step)))
+  const burned = toZero.length === 0 ? 0n : BigInts.max(0n, totalOf(toZero) - (yield* gainOfZeroAddress(chain, step)))
   return [totalOf(fromZero), totalBeside(fromZero, issue), burned + totalBeside(toZero, redeem)].join()
 })
 

@@ -19,6 +19,7 @@ import { AT_ONCE, changedBlocks, succeeded, transactionsIn } from "./changed-blo
 
 /* Finds where a balance went between two samples. */
 
+/** One payment out of a balance. */
 export interface Outflow {
   readonly to: string
   readonly value: bigint
@@ -30,7 +31,10 @@ export interface Outflow {
 export const totalOf = (payments: ReadonlyArray<{ readonly value: bigint | null }>): bigint =>
   payments.reduce((sum, { value }) => sum + (value ?? 0n), 0n)
 
-/** An alarm waits for the search, which takes a call for each block on a node that refuses logs. */
+/**
+ * The most blocks whose logs are taken from receipts on a node that refuses `eth_getLogs`. Each takes a call, and an
+ * alarm waits meanwhile.
+ */
 const MOST_RECEIPTS = 500
 
 interface Blocks extends Pick<Span, "request"> {
@@ -38,7 +42,7 @@ interface Blocks extends Pick<Span, "request"> {
   readonly after: { readonly block: Pick<Header, "number" | "hash"> }
 }
 
-/** The logs of some contracts; by default of the one that a step reads. */
+/** Returns the logs of some contracts in a step's blocks, by default of the contract that the step reads. */
 export const logsIn = Effect.fnUntraced(function* (
   { nodes }: Chain,
   step: Blocks,
@@ -92,13 +96,14 @@ const tracedPayments = Effect.fnUntraced(function* (
   return payments.filter(({ transaction }) => proven.some(({ hash }) => hash === transaction))
 })
 
-/** After a block, and before it. */
+/** Returns the requests for an address's coin balance after a block and before it. */
 export const balancesOf = (address: string) =>
   [0, 1].map((blocksAgo) => stateRequest("balance", address, "", blocksAgo))
 
 /**
- * Stands in for a trace. What a trusted receiver gained in the very block in which the holder lost as much counts as the
- * holder's payment, unless a transaction paid it directly. Null without the state.
+ * Infers a contract's payments to trusted receivers in a block that has no trace. If the holder lost 10 ETH in the
+ * block, and a trusted receiver gained 8 that no transaction paid directly, the holder paid those 8. Returns null if
+ * the nodes lack the state.
  */
 const inferredPayments = Effect.fnUntraced(function* (
   chain: Chain,
@@ -129,7 +134,11 @@ const inferredPayments = Effect.fnUntraced(function* (
   })
 })
 
-/** @param untraced what a contract paid inside the transactions of a block for which there is no trace */
+/**
+ * Returns the payments of the chain's coin that a holder made in a step, or null if the nodes can no longer tell.
+ *
+ * @param untraced finds what a contract paid inside the transactions of a block for which there is no trace
+ */
 export const coinOutflows = Effect.fnUntraced(function* (
   chain: Chain,
   fork: Fork,

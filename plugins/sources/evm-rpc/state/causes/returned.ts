@@ -16,9 +16,9 @@ import { paymentIn, SAFE_RECEIVED } from "./payment-logs.ts"
 
 const MAX_TOKENS = 3
 
-/** As it is stored. */
+/** One asset that the holder got in return, as it is stored. */
 interface Returned {
-  /** Null for the coin. */
+  /** The token's address, or null for the chain's coin. */
   readonly token: string | null
   readonly value: string
   readonly symbol: string | null
@@ -26,7 +26,10 @@ interface Returned {
   readonly verified: boolean
 }
 
-/** A Safe that was taken over can log anything, so its balance must agree. */
+/**
+ * Returns the coin that a Safe logged as received, as far as its balance agrees. A Safe that was taken over can log
+ * anything.
+ */
 const coinIn = Effect.fnUntraced(function* (chain: Chain, header: Header, holder: string, logs: ReadonlyArray<Log>) {
   const own = logs.filter(({ address, topics }) => address === holder && topics[0]?.toLowerCase() === SAFE_RECEIVED)
   if (own.length === 0) return 0n
@@ -36,7 +39,10 @@ const coinIn = Effect.fnUntraced(function* (chain: Chain, header: Header, holder
   return after && before ? BigInts.min(totalOf(own.flatMap(paymentIn)), BigInt(after) - BigInt(before)) : 0n
 })
 
-/** Major tokens come first, so that forged ones cannot displace them. */
+/**
+ * Finds what the holder got in one transaction, in its stored form. Major tokens come first, so that forged ones cannot
+ * displace them.
+ */
 export const returnedIn = Effect.fnUntraced(function* (
   chain: Chain,
   fork: Fork,

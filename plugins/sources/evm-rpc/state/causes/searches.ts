@@ -6,6 +6,7 @@ import { encodeSample, type Sample } from "../sample.ts"
 import type { Finding, Step } from "../step.ts"
 import { AT_ONCE } from "./changed-blocks.ts"
 
+/** A change whose cause is still to be found. */
 export interface Unexplained {
   readonly step: Step
   /** Whether its event may still be a hit, once `minted` is known. */
@@ -34,15 +35,15 @@ const giveUp = (reason: string) =>
  * Makes a function that runs the searches of one batch, and gives null for one that fails. Alarms wait for the batch, so
  * after one search has timed out, no other is begun.
  */
-export const makePatience = (duration: Duration.Input) => {
-  let isSpent = false
+export const makeSearchRunner = (duration: Duration.Input) => {
+  let hasTimedOut = false
   const timedOut = () => {
-    isSpent = true
+    hasTimedOut = true
     return giveUp("the nodes are too slow")
   }
   return <A>(search: Reading<A>): Effect.Effect<A | null> =>
     Effect.suspend(() =>
-      isSpent
+      hasTimedOut
         ? Effect.succeed(null)
         : search.pipe(
             Effect.catch(({ reason }) => giveUp(reason)),
@@ -64,13 +65,13 @@ export const runSearches = Effect.fnUntraced(function* <E = never>(
 ) {
   const open = searches.filter(({ step, what }) => step.finding(what) === undefined)
   if (open.length === 0) return
-  const attempt = makePatience(timeout)
+  const attempt = makeSearchRunner(timeout)
   const found = yield* Effect.forEach(open, ({ find }) => attempt(find), AT_ONCE)
   if (found.includes(null)) yield* ifUnknown
   for (const [i, { step, what }] of open.entries()) step.note(what, found[i] ?? null)
   yield* chain.answers.put(Array.from(new Set(open.map(({ sample }) => sample)), encodeSample))
 })
 
-/** For a search whose failure can cause a false alarm. */
+/** Retries a search four times. It is for searches whose failure can cause a false alarm. */
 export const withRetries = <A>(search: Reading<A>): Reading<A> =>
   Effect.retry(search, { times: 4, schedule: backoffSchedule(200, Infinity) })

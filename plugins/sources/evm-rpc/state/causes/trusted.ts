@@ -15,7 +15,9 @@ export interface Series {
   readonly due: ReadonlyArray<DueSample>
 }
 
-/** The falls whose transfers were not read yet. After an edit of `trusted`, those are all in the window. */
+/**
+ * Returns the falls whose transfers were not read yet. After an edit of `trusted`, that is every fall in the window.
+ */
 const uncheckedFalls = ({ history, due }: Series) => {
   const watched = due[0]?.route.watched
   if (watched === undefined || watched.trusted.size === 0) return []
@@ -36,7 +38,11 @@ const uncheckedFalls = ({ history, due }: Series) => {
   )
 }
 
-/** What went to others counts first. So deposits that are passed on to a trusted receiver cannot cover a theft. */
+/**
+ * Returns the part of a fall that went to trusted receivers. Payments to others explain the fall first, so that a
+ * deposit which is passed on cannot cover a theft. If 100 arrive, 100 go to a trusted receiver and 50 are stolen, none
+ * of the fall of 50 is trusted.
+ */
 const trustedPartOf = ({ fall, trusted }: Step, outflows: ReadonlyArray<Outflow>): bigint => {
   const toTrusted = totalOf(outflows.filter(({ to }) => trusted.has(to)))
   return BigInts.clamp(fall - (totalOf(outflows) - toTrusted), { minimum: 0n, maximum: toTrusted })

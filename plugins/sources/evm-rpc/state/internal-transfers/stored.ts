@@ -3,24 +3,30 @@ import type { Point } from "../../../../shared/extremes.ts"
 import type { StateRequest } from "../../selectors/reads/request.ts"
 import type { MemberAnswers, SampleBlock } from "../sample.ts"
 
-/* What a balance has sent to wallets of its own watch. Each reading stores the list anew, so it follows its fork. */
+/*
+ * The stored list of internal transfers: what a balance has sent to other wallets of its watch. Each reading stores the
+ * whole list again, so the list belongs to that reading's fork and outlasts a restart.
+ */
 
-/** What went to one receiver between two samples. Times are in seconds. */
-export interface Move {
-  /** The earlier sample, and the balance there. */
+/**
+ * What a balance sent to one wallet of its watch between two samples. Times are in seconds, and the names of the fields
+ * are stored.
+ */
+export interface InternalTransfer {
+  /** The block of the sample before the transfer, and the sender's balance there. */
   readonly block: SampleBlock
   readonly balance: bigint
-  /** That of the later sample. */
+  /** The time of the sample after the transfer. */
   readonly time: number
   readonly receiver: string
-  /** Where it is now, by the key of each holding. Only this is no fall. */
+  /** The amounts that the watch's wallets still hold, by the key of each holding. They do not count as a fall. */
   readonly held: Record<string, bigint>
-  /** How much of it is in no watched holding any more, and when that last grew. */
+  /** The amount that has since left the watch's wallets, and the time at which the last of it left. */
   left: bigint
   leftAt: number
 }
 
-type Stored = Omit<Move, "balance" | "held" | "left"> & {
+type Stored = Omit<InternalTransfer, "balance" | "held" | "left"> & {
   readonly balance: string
   readonly held: Readonly<Record<string, string>>
   readonly left: string
@@ -28,51 +34,64 @@ type Stored = Omit<Move, "balance" | "held" | "left"> & {
 
 const keyOf = ({ key }: StateRequest): string => `moves ${key}`
 
-export const hasMoves = ({ answers }: MemberAnswers, request: StateRequest): boolean => keyOf(request) in answers
+export const hasInternalTransfers = ({ answers }: MemberAnswers, request: StateRequest): boolean =>
+  keyOf(request) in answers
 
-/** Oldest first. Those to receivers that are `trusted` by now are left out, or they would count twice. */
-export const movesIn = (
+/**
+ * Returns the internal transfers that a reading has stored, oldest first. It leaves out those to receivers that are
+ * `trusted` by now, because they would be subtracted from the fall twice.
+ */
+export const internalTransfersIn = (
   { answers }: MemberAnswers,
   request: StateRequest,
   trusted: ReadonlySet<string> | undefined,
-): Array<Move> =>
+): Array<InternalTransfer> =>
   (JSON.parse(answers[keyOf(request)] ?? "[]") as ReadonlyArray<Stored>)
     .filter(({ receiver }) => !trusted?.has(receiver))
-    .map((move) => ({
-      ...move,
-      balance: BigInt(move.balance),
-      held: Record.map(move.held, (value) => BigInt(value)),
-      left: BigInt(move.left),
+    .map((transfer) => ({
+      ...transfer,
+      balance: BigInt(transfer.balance),
+      held: Record.map(transfer.held, (value) => BigInt(value)),
+      left: BigInt(transfer.left),
     }))
 
-export const noteMoves = ({ answers }: MemberAnswers, request: StateRequest, moves: ReadonlyArray<Move>): void => {
-  answers[keyOf(request)] = JSON.stringify(moves, (_, value) => (typeof value === "bigint" ? `${value}` : value))
+export const noteInternalTransfers = (
+  { answers }: MemberAnswers,
+  request: StateRequest,
+  transfers: ReadonlyArray<InternalTransfer>,
+): void => {
+  answers[keyOf(request)] = JSON.stringify(transfers, (_, value) => (typeof value === "bigint" ? `${value}` : value))
 }
 
-export const heldOf = (moves: ReadonlyArray<Move>): bigint =>
-  BigInts.sumAll(moves.flatMap(({ held }) => Object.values(held)))
+export const totalHeld = (transfers: ReadonlyArray<InternalTransfer>): bigint =>
+  BigInts.sumAll(transfers.flatMap(({ held }) => Object.values(held)))
 
-export const leftOf = (moves: ReadonlyArray<Move>): bigint => BigInts.sumAll(moves.map(({ left }) => left))
+export const totalLost = (transfers: ReadonlyArray<InternalTransfer>): bigint =>
+  BigInts.sumAll(transfers.map(({ left }) => left))
 
 /**
- * Counts what is still held as sent to trusted receivers. If funds have left within the window that were moved before it,
- * the balance from before the move becomes a point again, so that neither the window's end nor a gap hides that.
+ * Corrects the points of a window for internal transfers: what the watch still holds counts as sent to a trusted
+ * receiver.
+ *
+ * A transfer from before the window matters if its funds were lost within it. Wallet A sends funds to wallet B at
+ * 09:50, and B is robbed at 10:30. At 11:00, A's window no longer holds its balance of 09:50. So we add that balance as
+ * the first point, and the theft still counts as A's loss.
  */
-export const withMoves = <P extends Point & { readonly block: SampleBlock }>(
+export const withInternalTransfers = <P extends Point & { readonly block: SampleBlock }>(
   points: ReadonlyArray<P>,
-  moves: ReadonlyArray<Move>,
+  transfers: ReadonlyArray<InternalTransfer>,
 ): ReadonlyArray<P> => {
-  if (moves.length === 0) return points
+  if (transfers.length === 0) return points
   const first = points[0]!
-  const byBlock = Map.groupBy(moves, ({ block }) => block.number)
-  const later = points
+  const byBlock = Map.groupBy(transfers, ({ block }) => block.number)
+  const adjusted = points
     .slice(1)
-    .map((point, i) => ({ ...point, trusted: point.trusted + heldOf(byBlock.get(points[i]!.block.number) ?? []) }))
-  const earlier = moves.filter(
+    .map((point, i) => ({ ...point, trusted: point.trusted + totalHeld(byBlock.get(points[i]!.block.number) ?? []) }))
+  const lostInWindow = transfers.filter(
     ({ block, leftAt }) => block.number < first.block.number && leftAt > (first.block.timestamp ?? 0),
   )
-  if (earlier.length === 0) return [first, ...later]
-  const { balance: value, block } = earlier[0]!
-  const trusted = BigInts.max(0n, value - first.value - leftOf(earlier))
-  return [{ ...first, value, block }, { ...first, trusted }, ...later]
+  if (lostInWindow.length === 0) return [first, ...adjusted]
+  const { balance: value, block } = lostInWindow[0]!
+  const trusted = BigInts.max(0n, value - first.value - totalLost(lostInWindow))
+  return [{ ...first, value, block }, { ...first, trusted }, ...adjusted]
 }

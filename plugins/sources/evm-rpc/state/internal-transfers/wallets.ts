@@ -27,8 +27,8 @@ export interface Holding {
   readonly request: StateRequest
 }
 
-/** The holding of a wallet, with the id of the monitor that watches it. */
-interface Keeper extends Holding {
+/** A holding of one of the watch's wallets, with the id of the monitor that watches it. */
+interface WalletHolding extends Holding {
   readonly monitor: string
 }
 
@@ -36,7 +36,7 @@ type Ends = Pick<Span, "before" | "after">
 
 export const keyOf = ({ asset, holder }: Pick<Holding, "asset" | "holder">): string => `${asset} ${holder}`
 
-/** The balance that a route is about; null for any other selector. */
+/** Returns the holding whose balance a route watches over a window, or null for any other selector. */
 export const holdingOf = (route: StateRoute): (Holding & { readonly index: number }) | null => {
   const { reads, window, keyType } = route.watched
   const index = reads.findIndex(({ isOptional }) => !isOptional)
@@ -53,12 +53,12 @@ export interface Payment extends Pick<Outflow, "to" | "value"> {
 }
 
 /** The watched holdings of one asset in the wallets of one watch. The coin and its wrapped form are one asset. */
-export class Keepers {
+export class WatchWallets {
   readonly #chain: Chain
   readonly #fork: Fork
   readonly #wrapped: string | undefined
-  readonly #all = new Map<string, Keeper>()
-  /** By the hashes of two blocks. */
+  readonly #all = new Map<string, WalletHolding>()
+  /** The keys of the holdings that grew between two blocks, by the hashes of these blocks. */
   readonly #gained = new Map<string, ReadonlyArray<string>>()
 
   private constructor(chain: Chain, fork: Fork, wrapped: string | undefined) {
@@ -67,16 +67,19 @@ export class Keepers {
     this.#wrapped = wrapped
   }
 
-  /** Returns a function that gives the keepers for an asset of a watch. The routes are looked at when it is first called. */
+  /**
+   * Returns a function that gives a watch's wallets for an asset. The routes are grouped at its first call, because
+   * most batches need none.
+   */
   static among(chain: Chain, fork: Fork, routes: ReadonlyArray<StateRoute>) {
     const wrapped = wrappedCoinOf(chain.chainId)
-    const groups = new Map<string, Keepers>()
-    const groupOf = (watch: string | undefined, asset: string): Keepers => {
+    const groups = new Map<string, WatchWallets>()
+    const groupOf = (watch: string | undefined, asset: string): WatchWallets => {
       const key = `${watch} ${asset === wrapped ? COIN : asset}`
-      if (!groups.has(key)) groups.set(key, new Keepers(chain, fork, wrapped))
+      if (!groups.has(key)) groups.set(key, new WatchWallets(chain, fork, wrapped))
       return groups.get(key)!
     }
-    return (watch: string | undefined, asset: string): Keepers => {
+    return (watch: string | undefined, asset: string): WatchWallets => {
       for (const route of groups.size === 0 ? routes : []) {
         const custody = route.custody?.()
         const holding = custody?.isKeeper ? holdingOf(route) : null
@@ -90,8 +93,11 @@ export class Keepers {
     return this.#all.has(key)
   }
 
-  /** Whether any but this holding has grown. The monitors' own samples usually tell, so that it costs no call. */
-  readonly hasAnotherGained = Effect.fnUntraced(function* (this: Keepers, own: Holding, { before, after }: Ends) {
+  /**
+   * Whether a holding other than `own` has grown between two samples. The monitors' stored samples usually answer this
+   * without a call.
+   */
+  readonly hasAnotherGained = Effect.fnUntraced(function* (this: WatchWallets, own: Holding, { before, after }: Ends) {
     if (this.#all.size === Number(this.has(keyOf(own)))) return false
     const blocks = before.block.hash + after.block.hash
     if (!this.#gained.has(blocks)) {
@@ -103,8 +109,8 @@ export class Keepers {
     return this.#gained.get(blocks)!.some((key) => key !== keyOf(own))
   })
 
-  /** What a holding has sent; null if the nodes can no longer tell. */
-  readonly sentBy = Effect.fnUntraced(function* (this: Keepers, { asset, holder, request }: Holding, ends: Ends) {
+  /** Returns the payments that a holding made between two samples, or null if the nodes can no longer tell. */
+  readonly sentBy = Effect.fnUntraced(function* (this: WatchWallets, { asset, holder, request }: Holding, ends: Ends) {
     const span = { before: ends.before, after: ends.after, request, holder }
     const sent = yield* asset === COIN
       ? coinOutflows(this.#chain, this.#fork, span, (header, all) => this.#loggedPayments(span, header, all))
@@ -116,13 +122,16 @@ export class Keepers {
     return sent && sent.map(({ to, value }): Payment => ({ to, value, into: into(to) }))
   })
 
-  /** What a keeper has gained and sent, and the least that it has received. Fails if any of that cannot be read. */
-  readonly turnoverOf = Effect.fnUntraced(function* (this: Keepers, key: string, ends: Ends) {
-    const keeper = this.#all.get(key)!
-    const { asset, holder, request } = keeper
+  /**
+   * Returns what a wallet gained and sent between two samples, and the least that it received. Fails if any of that
+   * cannot be read.
+   */
+  readonly turnoverOf = Effect.fnUntraced(function* (this: WatchWallets, key: string, ends: Ends) {
+    const wallet = this.#all.get(key)!
+    const { asset, holder, request } = wallet
     const balances: Array<bigint> = []
     for (const reading of [ends.before, ends.after]) {
-      const [balance = null] = yield* this.#balances([keeper], reading)
+      const [balance = null] = yield* this.#balances([wallet], reading)
       if (balance === null) return yield* unknown(`the balance of ${holder}`)
       balances.push(balance)
       // A node may have dropped this state by the next sample.
@@ -130,7 +139,7 @@ export class Keepers {
         reading.answers[request.key] = `0x${balance.toString(16).padStart(64, "0")}`
       if (asset === COIN) yield* this.#noteNonce(holder, reading)
     }
-    const sent = yield* this.sentBy(keeper, ends)
+    const sent = yield* this.sentBy(wallet, ends)
     if (sent === null) return yield* unknown(`the payments of ${holder}`)
     const gain = balances[1]! - balances[0]!
     const isIdle = gain === 0n && sent.length === 0
@@ -138,27 +147,34 @@ export class Keepers {
     return { gain, sent, received: isIdle ? 0n : totalOf(yield* this.#received(asset, span)) }
   })
 
-  readonly #noteNonce = Effect.fnUntraced(function* (this: Keepers, holder: string, { block, answers }: MemberAnswers) {
+  readonly #noteNonce = Effect.fnUntraced(function* (
+    this: WatchWallets,
+    holder: string,
+    { block, answers }: MemberAnswers,
+  ) {
     const nonce = stateRequest("nonce", holder, "")
     const answer = answers[nonce.key] ?? (yield* readState(this.#chain.nodes, block, [nonce])).answers.get(nonce.key)
     if (answer !== undefined) answers[nonce.key] = answer
   })
 
-  /** Null for one that cannot be read. */
+  /**
+   * Returns the balances of holdings at a reading's block, from stored samples where possible. A balance that cannot be
+   * read is null.
+   */
   readonly #balances = Effect.fnUntraced(function* (
-    this: Keepers,
-    keepers: ReadonlyArray<Keeper>,
+    this: WatchWallets,
+    wallets: ReadonlyArray<WalletHolding>,
     { block, answers }: MemberAnswers,
   ) {
-    const keys = keepers.map(({ monitor }) => sampleKey(monitor))
+    const keys = wallets.map(({ monitor }) => sampleKey(monitor))
     const known = new Map(Object.entries(answers))
     for (const row of yield* this.#chain.answers.get(keys, block.number, block.number))
       for (const reading of decodeSample(row).members.values())
         for (const [key, answer] of reading.block.hash === block.hash ? Object.entries(reading.answers) : [])
           if (answer !== null) known.set(key, answer)
-    const missing = keepers.map(({ request }) => request).filter(({ key }) => known.get(key) == null)
+    const missing = wallets.map(({ request }) => request).filter(({ key }) => known.get(key) == null)
     const read = yield* readState(this.#chain.nodes, block, missing)
-    return keepers.map(({ request: { key } }) => {
+    return wallets.map(({ request: { key } }) => {
       const word = (known.get(key) ?? read.answers.get(key) ?? "0x").slice(0, 66)
       return word === "0x" ? null : BigInt(word)
     })
@@ -170,8 +186,11 @@ export class Keepers {
     return Effect.map(logsIn(this.#chain, span, [[SAFE_RECEIVED]]), (logs) => logs.flatMap(paymentIn))
   }
 
-  /** Wrapping and unwrapping are transfers from and to the zero address. */
-  readonly #transfers = Effect.fnUntraced(function* (this: Keepers, span: Span, side: "from" | "to") {
+  /**
+   * Returns the token transfers from or to a holder. Wrapping and unwrapping count as transfers from and to the zero
+   * address.
+   */
+  readonly #transfers = Effect.fnUntraced(function* (this: WatchWallets, span: Span, side: "from" | "to") {
     const holder = [addressTopic(span.holder!)]
     const isWrapped = span.request.address.toLowerCase() === this.#wrapped
     const logs =
@@ -182,16 +201,19 @@ export class Keepers {
             ...(isWrapped ? yield* logsIn(this.#chain, span, [[DEPOSIT], holder]) : []),
           ]
     const { transfers } = tokenTransfers(logs)
-    // Some wrappers log both.
+    // Some wrappers log a `Transfer` beside each `Deposit` or `Withdrawal`, and the two must count once.
     const hasOwnEvents = transfers.some(({ isWrapping }) => isWrapping)
     return transfers.filter(
       ({ from, to, isWrapping }) => isWrapping || !hasOwnEvents || ![from, to].includes(ZERO_ADDRESS),
     )
   })
 
-  /** Stands in for a trace: Safes and the wrapped coin log who has paid them. */
+  /**
+   * Returns what a contract paid to the watch's wallets in a block that has no trace. Safes and the wrapped coin log
+   * who has paid them.
+   */
   readonly #loggedPayments = Effect.fnUntraced(function* (
-    this: Keepers,
+    this: WatchWallets,
     span: Span,
     header: Header,
     all: ReadonlyArray<Transaction>,
