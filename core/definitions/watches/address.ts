@@ -4,12 +4,12 @@ import { type AddressFormat, addressFault } from "../../model/fields.ts"
 import type { Preset } from "../../plugin/contract/preset.ts"
 
 /** What a watch needs of a network's source. */
-export interface Source {
+export interface WatchableSource {
   readonly module: string
   readonly format: AddressFormat
   readonly presets: ReadonlyArray<Preset>
 }
 
 /** Says why a text is no address of a source. */
-export const addressMessage = ({ module, format }: Source, written: string): string =>
+export const addressMessage = ({ module, format }: WatchableSource, written: string): string =>
   `'${oneLine(written, 100)}' ${addressFault(format, pastedId(written)) ?? `is not an address of ${module}`}`

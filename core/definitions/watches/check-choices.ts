@@ -5,7 +5,7 @@ import { periodMs } from "../../model/duration.ts"
 import type { Problem } from "../../model/problem.ts"
 import { DEPOSITS, type PresetChoices } from "../../model/watch.ts"
 import type { PresetParameter } from "../../plugin/contract/preset.ts"
-import { addressMessage, type Source } from "./address.ts"
+import { addressMessage, type WatchableSource } from "./address.ts"
 
 const listed = (names: ReadonlyArray<string>): string => [...new Set(names)].join(", ") || "none"
 
@@ -20,8 +20,15 @@ const rangeFault = (text: string, { type, range }: PresetParameter): string | nu
   return read(text) >= range[0] && read(text) <= range[1] ? null : `is not from ${show(range[0])} to ${show(range[1])}`
 }
 
-/** Only what no address could take. Decimals and the like are known once it is inspected. */
-const valueFault = (text: string, parameter: PresetParameter, sources: ReadonlyArray<Source>): string | null => {
+/**
+ * Says why no address could take a value, or returns null. Limits such as decimals are known only once an address is
+ * inspected.
+ */
+const valueFault = (
+  text: string,
+  parameter: PresetParameter,
+  sources: ReadonlyArray<WatchableSource>,
+): string | null => {
   const { type } = parameter
   const shown = `'${oneLine(text, 60)}'`
   if (text === "" || type === "text") return null
@@ -42,7 +49,7 @@ const valueFault = (text: string, parameter: PresetParameter, sources: ReadonlyA
 /** Checks presets, their parameters, and the form of their values. Each must fit one of the sources. */
 export const choiceProblems = (
   choices: PresetChoices | undefined,
-  sources: ReadonlyArray<Source>,
+  sources: ReadonlyArray<WatchableSource>,
 ): ReadonlyArray<Problem> =>
   Object.entries(choices ?? {}).flatMap(([name, choice]): ReadonlyArray<Problem> => {
     const path = oneLine(name, 100)

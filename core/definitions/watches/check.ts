@@ -10,10 +10,11 @@ import type { Catalog } from "../catalog.ts"
 import { decodeDefinition } from "../decode-definition.ts"
 import { chainDoubt } from "../named-chain.ts"
 import { type NetworkSource, pluginOfNetwork } from "../network-plugin.ts"
-import { addressMessage, type Source } from "./address.ts"
+import { addressMessage, type WatchableSource } from "./address.ts"
 import { choiceProblems } from "./check-choices.ts"
 
-interface Future {
+/** The definitions as they will be once the change is stored. */
+interface PlannedDefinitions {
   readonly catalog: Catalog
   readonly plugins: Plugins["Service"]
   /** The networks as they will be. Null for one whose own problems are reported. */
@@ -21,11 +22,14 @@ interface Future {
   readonly deletedWatches: ReadonlySet<string>
 }
 
-/** Text says why the network cannot have watched addresses. */
+/**
+ * The source of a network, or a text that says why it cannot have watched addresses. Null if the network has its own
+ * problems.
+ */
 const sourceOf = Effect.fnUntraced(function* (
-  { catalog, plugins, networks }: Future,
+  { catalog, plugins, networks }: PlannedDefinitions,
   id: string,
-): Effect.fn.Return<Source | string | null> {
+): Effect.fn.Return<WatchableSource | string | null> {
   const network = networks.get(id)
   if (network === null) return null
   if (network === undefined) {
@@ -40,9 +44,13 @@ const sourceOf = Effect.fnUntraced(function* (
   return `network "${id}" is read by ${module}, which cannot inspect addresses; write monitors for it instead`
 })
 
-/** @param taken where each address of the watches before this one is; it adds its own */
+/**
+ * Checks one watch, and returns it as it is stored.
+ *
+ * @param taken where each address of the watches before this one is; it adds its own
+ */
 const checkWatch = Effect.fnUntraced(function* (
-  future: Future,
+  planned: PlannedDefinitions,
   input: unknown,
   taken: Map<string, { readonly watch: string; readonly index?: number }>,
 ): Effect.fn.Return<Result.Result<StoredWatch, ReadonlyArray<Problem>>> {
@@ -54,8 +62,8 @@ const checkWatch = Effect.fnUntraced(function* (
   const { definition, fields, problems: wrong } = decodeDefinition(WatchDefinition, input)
   const { id: watch = "", addresses: given = [] } = fields
   const problems = [...wrong]
-  const sources = new Map<string, Source | string | null>()
-  for (const { network } of given) if (!sources.has(network)) sources.set(network, yield* sourceOf(future, network))
+  const sources = new Map<string, WatchableSource | string | null>()
+  for (const { network } of given) if (!sources.has(network)) sources.set(network, yield* sourceOf(planned, network))
   const addresses: Array<WatchedAddress> = []
   const canonical: Array<string> = []
   yield* forEachYielding(given, (entry, index) => {
@@ -69,7 +77,7 @@ const checkWatch = Effect.fnUntraced(function* (
     const bare = pastedId(entry.address)
     const address = source.format.parse(bare)
     if (address === null) return report("address", addressMessage(source, entry.address))
-    const doubt = chainDoubt(future.plugins, { ...future.networks.get(network)!, id: network }, entry.address)
+    const doubt = chainDoubt(planned.plugins, { ...planned.networks.get(network)!, id: network }, entry.address)
     if (doubt?.isOther) return report("address", doubt.text)
     const key = addressKey({ network, address })
     const first = taken.get(key)
@@ -81,7 +89,7 @@ const checkWatch = Effect.fnUntraced(function* (
     addresses.push({ ...entry, address: bare })
     canonical.push(address)
   })
-  const usable = [...sources.values()].filter((source): source is Source => Predicate.isObject(source))
+  const usable = [...sources.values()].filter((source): source is WatchableSource => Predicate.isObject(source))
   if (usable.length > 0 && usable.length === sources.size)
     problems.push(...under("presets", choiceProblems(fields.presets, usable)))
   if (definition === null || problems.length > 0) return Result.fail(problems)
@@ -90,12 +98,12 @@ const checkWatch = Effect.fnUntraced(function* (
 })
 
 /** Checks watches against each other, the stored ones, and the networks. No node is asked. */
-export const checkWatches = Effect.fnUntraced(function* (future: Future, inputs: ReadonlyArray<unknown>) {
+export const checkWatches = Effect.fnUntraced(function* (planned: PlannedDefinitions, inputs: ReadonlyArray<unknown>) {
   if (inputs.length === 0) return []
   const ids = new Set(inputs.map((input) => (Predicate.hasProperty(input, "id") ? input.id : null)))
-  const stays = (watch: string) => !ids.has(watch) && !future.deletedWatches.has(watch)
+  const stays = (watch: string) => !ids.has(watch) && !planned.deletedWatches.has(watch)
   const taken = new Map<string, { readonly watch: string }>(
-    future.catalog.watches.addresses.entries().filter(([, { watch }]) => stays(watch)),
+    planned.catalog.watches.addresses.entries().filter(([, { watch }]) => stays(watch)),
   )
-  return yield* Effect.forEach(inputs, (input) => checkWatch(future, input, taken))
+  return yield* Effect.forEach(inputs, (input) => checkWatch(planned, input, taken))
 })

@@ -8,7 +8,7 @@ import { entriesOf, type WatchEntry } from "./watch-table.ts"
 /** What else must be stored with a change, so that every derived monitor has a watched address. */
 export interface Consequences {
   readonly derivations: ReadonlyArray<Derivation>
-  /** By their `addressKey`. */
+  /** The `addressKey` of each derivation to delete. */
   readonly deleteDerivations: ReadonlyArray<string>
   /** The monitors that no address derives any more. */
   readonly orphans: ReadonlySet<string>
@@ -19,9 +19,11 @@ export interface Consequences {
 }
 
 /**
- * An address that moves to another watch keeps its derivation and its monitors.
+ * Works out what else must be stored with a change. An address that moves to another watch keeps its derivation and its
+ * monitors.
  *
- * @param records those that are stored with it. A seed or a program that defines a derived monitor takes it from its watch.
+ * @param records the seed records that are stored with the change. A seed or a program that defines a derived monitor
+ * takes it from its watch.
  */
 export const consequencesOf = (
   { watches, seeds, monitors }: Catalog,

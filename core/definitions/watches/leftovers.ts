@@ -14,17 +14,18 @@ import { entriesOf } from "./watch-table.ts"
  * Lets watches take addresses from those that are left over, as when an id was renamed while no server ran. Returns
  * what remains of those, and the ids of those of which nothing remains.
  */
-export const handOver = (catalog: Catalog, takers: ReadonlyArray<StoredWatch>, left: Iterable<string>) => {
+export const handOver = (catalog: Catalog, takers: ReadonlyArray<StoredWatch>, leftovers: Iterable<string>) => {
   const taken = new Set(takers.flatMap(entriesOf).map(addressKey))
   const reduced: Array<StoredWatch> = []
   const emptied = new Set<string>()
-  for (const id of left) {
+  for (const id of leftovers) {
     const stored = catalog.watches.all.get(id)!
-    const kept = entriesOf(stored).filter((entry) => !taken.has(addressKey(entry)))
-    if (kept.length === stored.canonical.length) continue
-    const definition = { ...stored.definition, addresses: kept.map(({ written }) => written) }
-    if (kept.length === 0) emptied.add(id)
-    else reduced.push({ definition, revision: revisionOf(definition), canonical: kept.map(({ address }) => address) })
+    const remaining = entriesOf(stored).filter((entry) => !taken.has(addressKey(entry)))
+    if (remaining.length === stored.canonical.length) continue
+    const definition = { ...stored.definition, addresses: remaining.map(({ written }) => written) }
+    if (remaining.length === 0) emptied.add(id)
+    else
+      reduced.push({ definition, revision: revisionOf(definition), canonical: remaining.map(({ address }) => address) })
   }
   return { reduced, emptied }
 }

@@ -1,7 +1,7 @@
 import type { NetworkDefinition } from "../../model/resource.ts"
 import type { Catalog } from "../catalog.ts"
 
-const known = new WeakMap<NetworkDefinition, { readonly changes: number; readonly named: NetworkDefinition }>()
+const cache = new WeakMap<NetworkDefinition, { readonly changes: number; readonly named: NetworkDefinition }>()
 
 /**
  * A network with all names of its addresses: those that watches give override its own, which override those that
@@ -10,8 +10,8 @@ const known = new WeakMap<NetworkDefinition, { readonly changes: number; readonl
 export const namedNetwork = ({ networks, watches }: Catalog, id: string): NetworkDefinition | undefined => {
   const network = networks.get(id)?.definition
   if (network === undefined || watches.addresses.size === 0) return network
-  const kept = known.get(network)
-  if (kept?.changes === watches.changes) return kept.named
+  const cached = cache.get(network)
+  if (cached?.changes === watches.changes) return cached.named
   const isHere = (one: { readonly network: string }) => one.network === id
   const found = [...watches.derivations.values()].filter(isHere).flatMap(({ names }) => Object.entries(names))
   const given = [...watches.addresses.values()]
@@ -24,6 +24,6 @@ export const namedNetwork = ({ networks, watches }: Catalog, id: string): Networ
     names.set(address, name)
   }
   const named = { ...network, names: Object.fromEntries(names) }
-  known.set(network, { changes: watches.changes, named })
+  cache.set(network, { changes: watches.changes, named })
   return named
 }

@@ -3,7 +3,7 @@ import { firstFew } from "../../base/text.ts"
 import type { Notice } from "../../model/notice.ts"
 import type { WatchEntry } from "./watch-table.ts"
 
-/** So many fit into a message. */
+/** The most addresses that a notice names, so that it fits into a message. */
 const SHOWN = 8
 
 const describe = ({ network, written: { address, name } }: WatchEntry): string =>

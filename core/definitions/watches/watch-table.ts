@@ -2,10 +2,10 @@ import { addressKey, type Derivation, type WatchedAddress } from "../../model/wa
 import type { StoredWatch } from "../../storage/stored.ts"
 
 /** One address of one watch. `address` is in its canonical form. */
-export type Owner = Pick<Derivation, "watch" | "network" | "address">
+export type DerivingAddress = Pick<Derivation, "watch" | "network" | "address">
 
-export interface WatchEntry extends Owner {
-  /** As the watch has it. */
+export interface WatchEntry extends DerivingAddress {
+  /** The entry as the watch defines it. */
   readonly written: WatchedAddress
 }
 
@@ -21,7 +21,7 @@ export interface WatchUpdate {
   readonly watches?: ReadonlyArray<StoredWatch> | undefined
   readonly deleteWatches?: Iterable<string> | undefined
   readonly derivations?: ReadonlyArray<Derivation> | undefined
-  /** By their `addressKey`. */
+  /** The `addressKey` of each derivation to delete. */
   readonly deleteDerivations?: ReadonlyArray<string> | undefined
 }
 
@@ -35,13 +35,13 @@ export class WatchTable {
   readonly all: ReadonlyMap<string, StoredWatch> = this.#all
   /** The addresses of all watches, by their `addressKey`. */
   readonly addresses: ReadonlyMap<string, WatchEntry> = this.#addresses
-  /** By their `addressKey`. An address has none until it was inspected. */
+  /** The derivations, by the `addressKey` of their address. An address has none until it was inspected. */
   readonly derivations: ReadonlyMap<string, Derivation> = this.#derivations
   /** Increases whenever a watch or a derivation changes. */
   changes = 0
 
   /** The addresses that derive a monitor. It is an ordinary monitor if there are none. */
-  ownersOf(monitor: string): ReadonlyArray<Owner> {
+  ownersOf(monitor: string): ReadonlyArray<DerivingAddress> {
     return [...(this.#owners.get(monitor) ?? [])].toSorted().map((key) => {
       const { watch, network, address } = this.#derivations.get(key)!
       return { watch, network, address }
@@ -64,7 +64,7 @@ export class WatchTable {
     return undefined
   }
 
-  /** Whether a stranger may be able to break it at will. */
+  /** Whether a monitor never pages and its errors are no faults, because a stranger may be able to break it at will. */
   onlyWarns(monitor: string): boolean {
     const keys = this.#owners.get(monitor)
     return keys !== undefined && keys.values().every((key) => this.#derivations.get(key)!.warnsOnly?.includes(monitor))

@@ -70,7 +70,7 @@ export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContex
     for (const sighting of yield* plottedOnChain(matched.sightings, hashes)) values?.note(sighting)
     if (committed !== null) values?.committed(committed.primary, clock.currentTimeMillisUnsafe())
     if (!alerts.isUsed(monitors)) return
-    const overtaken = yield* alerts.late(monitors, matched.observations, batch.resume, onFound)
+    const overtaken = yield* alerts.commitLate(monitors, matched.observations, batch.resume, onFound)
     yield* skipped.note(monitors, missedBreaches(overtaken, monitors))
     yield* reportUndecodable(metrics, matched)
   })

@@ -18,7 +18,7 @@ import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
 import { ValueBuffer } from "./values/buffer.ts"
 import { makeValueWriter } from "./values/writer.ts"
-import type { Verdict } from "./reevaluation.ts"
+import type { Reevaluation } from "./reevaluation.ts"
 
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
 export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts"> {
@@ -27,7 +27,7 @@ export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAle
   /** Stores a step of a backfill. Returns whether storage took it, or null if the pipeline closed before that was known. */
   readonly backfill: (step: BackfillStep) => Effect.Effect<boolean | null>
   /** Stores the verdict on an event that has dead letters. Returns null if the pipeline closed first. */
-  readonly judge: (verdict: Verdict) => Effect.Effect<boolean | null>
+  readonly judge: (reevaluation: Reevaluation) => Effect.Effect<boolean | null>
   /** The cursor of the last stored batch; null until the start is resolved. */
   readonly committed: () => Cursor | null
   /** Stores the resolved start. */
@@ -192,7 +192,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     emit: processor.emit,
     late: processor.late,
     backfill: (step) => Effect.raceFirst(processor.backfill(step), Effect.as(closed.await, null)),
-    judge: (verdict) => Effect.raceFirst(processor.judge(verdict), Effect.as(closed.await, null)),
+    judge: (reevaluation) => Effect.raceFirst(processor.judge(reevaluation), Effect.as(closed.await, null)),
     useSource: processor.useSource,
     resolveEndedAlerts: processor.resolveEndedAlerts,
     committed: () => committed,

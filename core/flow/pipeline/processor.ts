@@ -20,7 +20,7 @@ import { makeLiveBatches } from "./live-batches.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { PendingProgress } from "./pending-progress.ts"
 import type { StaleBatch } from "./stale-batch.ts"
-import { commitVerdict, type Verdict } from "./reevaluation.ts"
+import { commitReevaluation, type Reevaluation } from "./reevaluation.ts"
 
 /** Matches what the source emits, commits it, and enqueues the rows for the sink workers. */
 export interface Processor {
@@ -30,7 +30,7 @@ export interface Processor {
   /** Stores a step of a backfill between two batches. Returns whether storage took it. Never ends if `run` ends first. */
   readonly backfill: (step: BackfillStep) => Effect.Effect<boolean>
   /** Stores the verdict on an event that has dead letters, in the same way. */
-  readonly judge: (verdict: Verdict) => Effect.Effect<boolean>
+  readonly judge: (reevaluation: Reevaluation) => Effect.Effect<boolean>
   /** Sets the source that is asked for the times of blocks. */
   readonly useSource: (source: BlockTimes["source"]) => void
   /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
@@ -164,7 +164,7 @@ export const makeProcessor = Effect.fnUntraced(function* (
     emit,
     late: (batch, onFound) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
     backfill: (step) => inTurn(commitLate({ anchors: [], matches: [], backfill: step })),
-    judge: (verdict) => inTurn(Effect.andThen(flush, commitVerdict(verdict, alerts, commitLate))),
+    judge: (reevaluation) => inTurn(Effect.andThen(flush, commitReevaluation(reevaluation, alerts, commitLate))),
     useSource: (source) => {
       blocks.source = source
     },

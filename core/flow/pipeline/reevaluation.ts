@@ -10,7 +10,7 @@ import type { CompiledMonitor } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 
 /** What a monitor makes of an event that it had failed on. */
-export interface Verdict extends JudgedEvent {
+export interface Reevaluation extends JudgedEvent {
   readonly monitor: CompiledMonitor
   /** Takes the place of `match` if the monitor's gate has alerts. */
   readonly observation: Observation | undefined
@@ -27,9 +27,12 @@ const plainMatch = (network: string, { matchRevision }: CompiledMonitor, observa
   return { ...shown, monitor, revision: matchRevision, cursor, time, payload, sinks: [] }
 }
 
-/** An `edge` gate cannot go back. A hit that comes too late for it is sent as a plain match, so that no alarm is hidden. */
-export const commitVerdict = Effect.fnUntraced(function* (
-  { monitor, observation, isEdited, anchors, ...judged }: Verdict,
+/**
+ * Stores what a monitor makes of an event that it had failed on, and removes the dead letters of that event. An `edge`
+ * gate cannot go back, so a hit that comes too late for it is sent as a plain match, and no alarm is hidden.
+ */
+export const commitReevaluation = Effect.fnUntraced(function* (
+  { monitor, observation, isEdited, anchors, ...judged }: Reevaluation,
   alerts: Effect.Success<ReturnType<typeof makeAlerts>>,
   commitLate: (input: LateMintInput) => Effect.Effect<boolean, NetworkFault>,
 ) {
@@ -38,10 +41,11 @@ export const commitVerdict = Effect.fnUntraced(function* (
   const monitors = interests.peek(interests.current.version)
   let { match } = judged
   if (observation !== undefined) {
-    const isTooLate =
-      isEdited ||
-      monitors.get(monitor.id) !== monitor ||
-      (yield* alerts.late(monitors, [observation], anchors, undefined, judged)).length > 0
+    let isTooLate = isEdited || monitors.get(monitor.id) !== monitor
+    if (!isTooLate) {
+      const overtaken = yield* alerts.commitLate(monitors, [observation], anchors, undefined, judged)
+      isTooLate = overtaken.length > 0
+    }
     if (isTooLate) match = plainMatch(network, monitor, observation)
   }
   return yield* commitLate({ anchors: [], matches: [], judged: { ...judged, match } })

@@ -11,13 +11,17 @@ import type { Plugins } from "../../plugin/registry.ts"
 import { choicesOf } from "./choices.ts"
 import { stateOf } from "./state.ts"
 
-/** Whether an applied folder has given a monitor up. Edits do not count then, because a folder undoes them. */
+/**
+ * Whether an applied folder has given a monitor up to a watch. Edits of that monitor do not count, because a folder
+ * undoes them.
+ */
 export const isHandedOver = ({ seeds }: Catalog, id: string): boolean =>
   seeds.recordOf("monitor", id)?.path === REPLACED
 
 /**
  * Whether a watch may take over a stored monitor: it was handed over, or its seed file is gone and nobody has edited it
- * through the API since that file was applied. A disabled one could never be enabled again.
+ * through the API since that file was applied. A disabled monitor is never adopted, because nobody could enable it
+ * again.
  */
 export const isAdoptable = (catalog: Catalog, id: string): boolean => {
   const { seeds, monitors } = catalog
@@ -47,10 +51,12 @@ export const mayBeDerivedBy = (catalog: Catalog, plugins: Plugins["Service"], se
     kind === "watch" ? Option.toArray(decodeWatch(input)) : [],
   )) {
     for (const entry of watch.addresses) {
-      const last = catalog.watches.derivations.get(keyOfWritten(catalog, plugins, entry.network, entry.address) ?? "")
-      if (last === undefined || stateOf(last).choices !== revisionOf(choicesOf(watch, entry)))
+      const derivation = catalog.watches.derivations.get(
+        keyOfWritten(catalog, plugins, entry.network, entry.address) ?? "",
+      )
+      if (derivation === undefined || stateOf(derivation).choices !== revisionOf(choicesOf(watch, entry)))
         undecided.add(entry.network)
-      else for (const id of leftAlone(last)) known.add(id)
+      else for (const id of leftAlone(derivation)) known.add(id)
     }
   }
   return (id: string): boolean => {
@@ -59,6 +65,7 @@ export const mayBeDerivedBy = (catalog: Catalog, plugins: Plugins["Service"], se
   }
 }
 
+/** The note that says why a watch leaves a monitor alone, and how to hand it over. */
 export const leftAloneText = ({ seeds }: Catalog, id: string): string => {
   const file = seeds.isLeft("monitor", id) ? null : seeds.fileOf("monitor", id)
   return file === null

@@ -1,16 +1,17 @@
 import { Cause, Clock, Effect, FiberMap } from "effect"
 import { backoff } from "../../base/backoff.ts"
 
-/** One attempt runs at a time, which spares a limited node. One that takes this long no longer holds up the next. */
+/** How long a running attempt holds up the next. Until then only one runs at a time, which spares a limited node. */
 const OVERTAKE_MS = 15_000
 const MAX_RUNNING = 4
 
 const RETRY = { firstMs: 2_000, longestMs: 300_000 }
-/** After failures in a row, so that a dead node is not asked once for each address. */
+/** The pause of all attempts after failures in a row, so that a dead node is not asked once for each address. */
 const PAUSE = { firstMs: 100, longestMs: 10_000 }
 
 export type Attempt<R> = Effect.Effect<unknown, { readonly message: string }, R>
 
+/** How often an attempt has failed in a row, why it last did, and when it is tried again. */
 export interface Failure {
   readonly count: number
   readonly retryAt: number
@@ -42,8 +43,10 @@ export const makeAttempts = Effect.fnUntraced(function* (onEnd: () => void) {
   }
 
   /**
-   * Starts one of these if there is room: of the first rank that has one ready, the one that has failed least often.
-   * @param ranks by a key that completes "could not …". Other attempts are given up.
+   * Starts one attempt if there is room, and gives up the running ones that are in no rank. It takes the first rank
+   * that has an attempt ready, and in it the attempt that has failed least often.
+   *
+   * @param ranks the wanted attempts, the most urgent first, each by a key that completes "could not …"
    */
   const advance = Effect.fnUntraced(function* <R>(...ranks: ReadonlyArray<ReadonlyMap<string, Attempt<R>>>) {
     const wanted = new Map(ranks.flatMap((rank) => [...rank]))

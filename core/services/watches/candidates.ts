@@ -18,6 +18,7 @@ import { type Choices, choicesOf } from "./choices.ts"
 /** The wider limits that were chosen against noise, by preset. */
 export type Widened = Readonly<Record<string, PresetValues>>
 
+/** The values that a preset gets: the user's, or else those that were widened against noise. */
 export const valuesFor = (preset: string, choices: Choices, widened: Widened): PresetValues =>
   choices[preset] ? choices[preset].values : (widened[preset] ?? {})
 
@@ -43,14 +44,14 @@ export const candidatesOf = Effect.fnUntraced(function* (
     if (!(choice === undefined ? usual.some((one) => one === fit) : choice && (choice.isOwn || fit !== undefined)))
       continue
     const values = valuesFor(name, choices, widened)
-    const made = yield* generate(subject, name, values).pipe(
+    const generated = yield* generate(subject, name, values).pipe(
       Effect.map(Result.succeed),
       Effect.catchTag("Refused", ({ problems }) => Effect.succeed(Result.fail(problemsText(problems)))),
     )
-    if (Result.isFailure(made)) refusals.set(name, made.failure)
-    else if (fit === undefined && kinds.includes("account") && made.success[0]?.warning)
-      refusals.set(name, `it needs a contract, but ${made.success[0].warning}`)
-    else candidates.push({ preset, missing: [], values, isAsked: choice !== undefined, monitors: made.success })
+    if (Result.isFailure(generated)) refusals.set(name, generated.failure)
+    else if (fit === undefined && kinds.includes("account") && generated.success[0]?.warning)
+      refusals.set(name, `it needs a contract, but ${generated.success[0].warning}`)
+    else candidates.push({ preset, missing: [], values, isAsked: choice !== undefined, monitors: generated.success })
   }
   return { candidates, refusals }
 })

@@ -5,11 +5,14 @@ import type { PresetValues } from "../../plugin/contract/preset.ts"
 /** A preset that a watch names. */
 export interface ChosenPreset {
   readonly values: PresetValues
-  /** Whether the address itself names it, and so gets it even if it does not seem to fit. */
+  /** Whether the address itself names the preset, and so gets it even if it does not seem to fit. */
   readonly isOwn: boolean
 }
 
-/** By the name of a preset. Without a choice, an address gets a preset if it fits. */
+/**
+ * What a watch says about each preset of an address, by its name. Without a choice, an address gets a preset if it
+ * fits.
+ */
 export type Choices = Readonly<Record<string, ChosenPreset | false>>
 
 const valuesOf = (choice: PresetChoices[string] | undefined): PresetValues =>
@@ -17,11 +20,11 @@ const valuesOf = (choice: PresetChoices[string] | undefined): PresetValues =>
 
 /** The choices of an address override those of its watch, value by value. A blank value stands for the default. */
 export const choicesOf = (
-  { presets: shared = {} }: Pick<WatchDefinition, "presets">,
-  { presets: own = {} }: Pick<WatchedAddress, "presets">,
+  { presets: ofWatch = {} }: Pick<WatchDefinition, "presets">,
+  { presets: ofAddress = {} }: Pick<WatchedAddress, "presets">,
 ): Choices =>
-  Record.map({ ...shared, ...own }, (choice, name) => {
+  Record.map({ ...ofWatch, ...ofAddress }, (choice, name) => {
     if (choice === false) return false
-    const values = Record.filter({ ...valuesOf(shared[name]), ...valuesOf(own[name]) }, (value) => value !== "")
-    return { values, isOwn: Object.hasOwn(own, name) }
+    const values = Record.filter({ ...valuesOf(ofWatch[name]), ...valuesOf(ofAddress[name]) }, (value) => value !== "")
+    return { values, isOwn: Object.hasOwn(ofAddress, name) }
   })

@@ -1,6 +1,6 @@
 /*
  * Commits the derivations of one network. It asks no node: it derives what it can from the results in memory and from stored
- * findings, under the writer lock, and commits the monitors together with their derivations and notices.
+ * inspections, under the writer lock, and commits the monitors together with their derivations and notices.
  */
 import { Array as Arrays, Clock, Effect, Result } from "effect"
 import { EMPTY_SET } from "../../definitions/check-definitions.ts"
@@ -12,110 +12,123 @@ import { deriveAddress } from "./derive.ts"
 import { makeDraft } from "./draft.ts"
 import { type StoredInspections, unpackInspections } from "./stored-inspections.ts"
 import { hasProblem, withProblem } from "./problems.ts"
-import type { NetworkProgress, Progress } from "./progress.ts"
+import type { NetworkProgress, AddressProgress } from "./progress.ts"
 import type { Due } from "./refresh/refresher.ts"
 import { isAdoptionDue, isDerivationDue } from "./schedule.ts"
 import { stateOf } from "./state.ts"
-import type { Target } from "./targets.ts"
+import type { WatchTarget } from "./targets.ts"
 import type { makeMonitorGenerator, MonitorGenerator } from "./monitor-generator.ts"
 
 /** The most addresses in one commit. Other changes wait for it. */
 const BATCH = 50
-/** An address that still has no monitors after this time is a fault. */
+/** How long an address may wait for its first inspection before that is a fault. */
 const OVERDUE_MS = 600_000
-/** An address that has its monitors is a fault after so many failed inspections. */
+/** How many inspections of an address that has its monitors must fail in a row before that is a fault. */
 const OUTDATED_AFTER = 4
-/** The cause of a refusal may pass, such as a list that is missing. */
+/** How often refused choices are tried again. The cause may pass, such as a list that is missing. */
 const RETRY_REFUSAL_MS = 300_000
 
 export const makeCommitter = Effect.fnUntraced(function* (options: {
   readonly network: string
-  readonly targets: () => ReadonlyArray<Target>
+  readonly targets: () => ReadonlyArray<WatchTarget>
   readonly progress: NetworkProgress
   readonly currentGenerator: ReturnType<typeof makeMonitorGenerator>
   /** How the inspections of an address have failed since the last one that succeeded. */
-  readonly failureOf: (target: Target) => Failure | undefined
+  readonly failureOf: (target: WatchTarget) => Failure | undefined
   /** Why an address must be inspected again; null if it need not. */
-  readonly dueOf: (target: Target, last: Derivation, now: number) => Due | null
+  readonly dueOf: (target: WatchTarget, derivation: Derivation, now: number) => Due | null
 }) {
   const { network, targets, progress, currentGenerator, failureOf, dueOf } = options
   const engine = yield* Engine
   const { catalog } = engine
-  const lastOf = ({ key }: Target) => catalog.watches.derivations.get(key)
+  const derivationOf = ({ key }: WatchTarget) => catalog.watches.derivations.get(key)
 
-  /** Null if the node must be asked first. */
-  const findingsOf = (
+  /**
+   * The inspections from which an address is derived: the new one, if any, and the stored ones. Returns null if the
+   * node must be asked first, and records in `pending.lacks` for what.
+   */
+  const inspectionsOf = (
     generator: MonitorGenerator,
-    target: Target,
-    own: Progress,
+    target: WatchTarget,
+    pending: AddressProgress,
     stored: StoredInspections,
   ): StoredInspections | null => {
-    const inspections = new Map([...(own.inspected ? [own.inspected] : []), ...stored.inspections])
+    const inspections = new Map([...(pending.inspected ? [pending.inspected] : []), ...stored.inspections])
     const needed = generator.valueAddresses(target.choices)
     const known = (text: string) => progress.values.get(text) ?? stored.values.get(text)
     const lacking = needed.filter((text) => known(text) === undefined)
     const isComplete = inspections.size > 0 && lacking.length === 0
-    own.lacks = isComplete
+    pending.lacks = isComplete
       ? undefined
       : { revision: target.revision, inspection: inspections.size === 0, values: lacking }
     return isComplete ? { inspections, values: new Map(needed.map((text) => [text, known(text)!])) } : null
   }
 
-  const isDerivable = Effect.fnUntraced(function* (target: Target, own: Progress, now: number) {
-    const last = lastOf(target)
-    if (progress.stillLacks(own)) return false
-    if (own.inspected !== undefined || own.offers !== undefined) return true
-    if (last === undefined || last.inspectedAt === null) return false
-    if (hasProblem(last, "choices_refused") && now >= (own.derivedAt ?? -Infinity) + RETRY_REFUSAL_MS) return true
-    if (hasProblem(last, "address_outdated") && dueOf(target, last, now) === null) return true
-    return yield* isDerivationDue(catalog, target, last)
+  /** Whether an address has a new result, or another reason to be derived again. */
+  const isDerivable = Effect.fnUntraced(function* (target: WatchTarget, pending: AddressProgress, now: number) {
+    const derivation = derivationOf(target)
+    if (progress.stillLacks(pending)) return false
+    if (pending.inspected !== undefined || pending.offers !== undefined) return true
+    if (derivation === undefined || derivation.inspectedAt === null) return false
+    if (hasProblem(derivation, "choices_refused") && now >= (pending.derivedAt ?? -Infinity) + RETRY_REFUSAL_MS)
+      return true
+    if (hasProblem(derivation, "address_outdated") && dueOf(target, derivation, now) === null) return true
+    return yield* isDerivationDue(catalog, target, derivation)
   })
 
-  /** A problem that is not stored yet. */
-  const newProblemOf = (target: Target, own: Progress, now: number): AddressProblem | null => {
-    const [last, failure] = [lastOf(target), failureOf(target)]
-    const isWatched = (last?.inspectedAt ?? null) !== null
+  /** The problem of an address that is not stored yet, if it has one. */
+  const newProblemOf = (target: WatchTarget, pending: AddressProgress, now: number): AddressProblem | null => {
+    const [derivation, failure] = [derivationOf(target), failureOf(target)]
+    const isWatched = (derivation?.inspectedAt ?? null) !== null
     const code = isWatched ? "address_outdated" : "address_uninspected"
-    if (failure !== undefined && failure.count >= (isWatched ? OUTDATED_AFTER : 1) && !hasProblem(last, code))
+    if (failure !== undefined && failure.count >= (isWatched ? OUTDATED_AFTER : 1) && !hasProblem(derivation, code))
       return { code, text: `it cannot be inspected: ${failure.reason}`, since: now }
-    if (last !== undefined || now < own.since + OVERDUE_MS) return null
-    return { code: "address_waiting", text: "it still waits for its first inspection", since: own.since }
+    if (derivation !== undefined || now < pending.since + OVERDUE_MS) return null
+    return { code: "address_waiting", text: "it still waits for its first inspection", since: pending.since }
   }
 
-  /** It looks at the addresses again, because another server may have changed them meanwhile. */
+  /**
+   * Derives some addresses and stores the result. It reads them again, because another server may have changed them.
+   */
   const commit = Effect.fnUntraced(function* (keys: ReadonlySet<string>) {
     const now = yield* Clock.currentTimeMillis
     const current = targets().filter(({ key }) => keys.has(key))
     if (current.length === 0) return
     const [generator, draft] = [yield* Effect.result(currentGenerator), yield* makeDraft(network)]
     const derivations: Array<Derivation> = []
-    const used: Array<readonly [Progress, Progress]> = []
+    const used: Array<readonly [AddressProgress, AddressProgress]> = []
     for (const target of current) {
-      const [own, last] = [progress.of(target, now), lastOf(target)]
+      const [pending, derivation] = [progress.of(target, now), derivationOf(target)]
       let next: Derivation | undefined
-      if (Result.isFailure(generator)) own.lacks = { revision: target.revision, inspection: true, values: [] }
-      else if (yield* isDerivable(target, own, now)) {
-        const stored = yield* unpackInspections(generator.success, stateOf(last).findings)
-        const findings = findingsOf(generator.success, target, own, stored)
-        const inputs = { target, last, offers: own.offers ?? [], marks: own.inspected && own.marks, now }
-        if (findings !== null) used.push([own, { ...own }])
-        if (findings !== null) next = yield* deriveAddress(generator.success, draft, { ...inputs, findings })
+      if (Result.isFailure(generator)) pending.lacks = { revision: target.revision, inspection: true, values: [] }
+      else if (yield* isDerivable(target, pending, now)) {
+        const stored = yield* unpackInspections(generator.success, stateOf(derivation).findings)
+        const inspected = inspectionsOf(generator.success, target, pending, stored)
+        const inputs = {
+          target,
+          previous: derivation,
+          offers: pending.offers ?? [],
+          marks: pending.inspected && pending.marks,
+          now,
+        }
+        if (inspected !== null) used.push([pending, { ...pending }])
+        if (inspected !== null) next = yield* deriveAddress(generator.success, draft, { ...inputs, inspected })
       }
-      const problem = next === undefined ? newProblemOf(target, own, now) : null
-      if (problem !== null) next = withProblem(target, last, problem)
-      if (next !== undefined && canonicalJson(next) !== canonicalJson(last ?? null)) derivations.push(next)
+      const problem = next === undefined ? newProblemOf(target, pending, now) : null
+      if (problem !== null) next = withProblem(target, derivation, problem)
+      if (next !== undefined && canonicalJson(next) !== canonicalJson(derivation ?? null)) derivations.push(next)
       yield* Effect.yieldNow
     }
     yield* engine.put({ ...EMPTY_SET, monitors: draft.changed(), derivations, notices: draft.notices }, [])
-    for (const [own, { inspected, offers }] of used) {
+    for (const [pending, { inspected, offers }] of used) {
       // A result may have come meanwhile.
-      if (own.inspected === inspected) own.inspected = undefined
-      if (own.offers === offers) own.offers = undefined
-      own.derivedAt = now
+      if (pending.inspected === inspected) pending.inspected = undefined
+      if (pending.offers === offers) pending.offers = undefined
+      pending.derivedAt = now
     }
   })
 
-  const commitAll = (due: ReadonlyArray<Target>) =>
+  const commitAll = (due: ReadonlyArray<WatchTarget>) =>
     Effect.forEach(Arrays.chunksOf(due, BATCH), (batch) =>
       engine.asServer(commit(new Set(batch.map(({ key }) => key)))),
     )
@@ -124,13 +137,15 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
     /** Commits the addresses that can be derived, or have a new problem. */
     commitDue: Effect.fnUntraced(function* (now: number) {
       const due = yield* Effect.filter(targets(), (target) => {
-        const own = progress.of(target, now)
-        return newProblemOf(target, own, now) === null ? isDerivable(target, own, now) : Effect.succeed(true)
+        const pending = progress.of(target, now)
+        return newProblemOf(target, pending, now) === null ? isDerivable(target, pending, now) : Effect.succeed(true)
       })
       yield* commitAll(due)
     }),
-    /** All that a server commits while it does not own the network. */
+    /**
+     * Commits the addresses that can adopt a monitor. That is all that a server does while it does not own the network.
+     */
     commitAdoptions: () =>
-      commitAll(targets().filter((target) => lastOf(target) && isAdoptionDue(catalog, lastOf(target)!))),
+      commitAll(targets().filter((target) => derivationOf(target) && isAdoptionDue(catalog, derivationOf(target)!))),
   }
 })

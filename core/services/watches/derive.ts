@@ -1,5 +1,5 @@
 /**
- * Derives the monitors of one address from its findings, its choices and its last derivation. It asks no node.
+ * Derives the monitors of one address from its stored inspections, its choices and its last derivation. It asks no node.
  *
  * Invariants:
  * - Only a change of the user's choices replaces or removes a monitor that has an open alert, or changes a limit.
@@ -24,24 +24,28 @@ import { RECHECK_MS } from "./refresh/pace.ts"
 import { revise } from "./refresh/revise.ts"
 import { versionToFollow } from "./renewal.ts"
 import { type DerivedMonitor, type Marks, type State, stateOf } from "./state.ts"
-import type { Target } from "./targets.ts"
+import type { WatchTarget } from "./targets.ts"
 import type { MonitorGenerator } from "./monitor-generator.ts"
 import { areSameValues, generateVersions, type Version } from "./versions.ts"
 import { waitOf, waitText } from "./wait.ts"
 
-export interface Inputs {
-  readonly target: Target
-  readonly last: Derivation | undefined
-  /** It has at least one inspection, and all the values that the choices name. */
-  readonly findings: StoredInspections
+export interface DerivationInputs {
+  readonly target: WatchTarget
+  /** The stored derivation, if the address has one. */
+  readonly previous: Derivation | undefined
+  /** At least one inspection of the address, and those of all the addresses that its choices name. */
+  readonly inspected: StoredInspections
   /** What backtests have shown since the last derivation. */
   readonly offers: ReadonlyArray<Offer>
-  /** Those of a new inspection. */
+  /** The marks to store with a new inspection. Undefined if there is none. */
   readonly marks: Marks | undefined
   readonly now: number
 }
 
-/** A monitor has had its first sample by then. One that loses its samples later must not look back so far. */
+/**
+ * How long a new monitor may look back for its first sample. One that loses its samples later must not look back so
+ * far.
+ */
 const NEW_FOR_MS = 43_200_000
 
 const derivedMonitorOf = ({ monitor: { definition, upkeep = {} }, candidate, from }: Version): DerivedMonitor => ({
@@ -56,38 +60,47 @@ const derivedMonitorOf = ({ monitor: { definition, upkeep = {} }, candidate, fro
   ...(upkeep.isUnverified && { isUnverified: true }),
 })
 
-/** For a monitor that cannot be replaced, and so no longer waits for that. */
-const settled = (made: DerivedMonitor): DerivedMonitor => Struct.omit(made, ["isStale", "wait"])
+/** Ends the wait of a monitor for its replacement, because it cannot be replaced. */
+const withoutPendingChange = (derived: DerivedMonitor): DerivedMonitor => Struct.omit(derived, ["isStale", "wait"])
 
-/** Where the matches of an adopted monitor go is not the generator's to say. */
+/**
+ * The sinks and labels of a stored monitor. They survive its replacement, because the generator does not decide where
+ * the matches of an adopted monitor go.
+ */
 const routingOf = ({ sinks, labels }: MonitorDefinition) => ({ ...(sinks && { sinks }), ...(labels && { labels }) })
 
 /** Adds its changes of monitors to the draft, and returns the derivation that must be stored with them. */
-export const deriveAddress = Effect.fnUntraced(function* (generator: MonitorGenerator, draft: Draft, inputs: Inputs) {
-  const { target, last, findings, offers, marks, now } = inputs
+export const deriveAddress = Effect.fnUntraced(function* (
+  generator: MonitorGenerator,
+  draft: Draft,
+  inputs: DerivationInputs,
+) {
+  const { target, previous, inspected, offers, marks, now } = inputs
   const { choices, labels } = target
-  const before = stateOf(last)
-  const [inspectedAt, newest] = findings.inspections.entries().next().value!
-  const isNew = inspectedAt !== last?.inspectedAt
+  const before = stateOf(previous)
+  const [inspectedAt, newest] = inspected.inspections.entries().next().value!
+  const isNew = inspectedAt !== previous?.inspectedAt
   const { widened, leftOut, quiet } = decide(before, offers, isNew)
   const { versions, refusals, usual } = yield* generateVersions(
     generator,
     target,
-    findings,
+    inspected,
     { ...before, widened },
     draft.existing,
   )
-  const made: Record<string, DerivedMonitor> = {}
+  const derivedMonitors: Record<string, DerivedMonitor> = {}
   const listed: Array<string> = []
   const uncounted = new Set<string>()
   const notes = new Set<string>()
 
-  const list = (id: string, how: DerivedMonitor | undefined) => {
+  const list = (id: string, derived: DerivedMonitor | undefined) => {
     listed.push(id)
-    if (how !== undefined) made[id] = how
+    if (derived !== undefined) derivedMonitors[id] = derived
   }
 
-  /** False if the generated monitor is invalid, which is its preset's refusal. */
+  /**
+   * Puts a generated monitor into the draft. Returns false if it is invalid, which counts as a refusal by its preset.
+   */
   const put = Effect.fnUntraced(function* ({ candidate }: Version, definition: object) {
     const problem = yield* draft.put(definition)
     if (problem !== null) refusals.set(candidate.preset.name, problem)
@@ -97,18 +110,21 @@ export const deriveAddress = Effect.fnUntraced(function* (generator: MonitorGene
   const isNoise = ({ monitor, candidate }: Version) => mayBeNoise(candidate) && monitor.definition.id in leftOut
 
   const generating = new Set([...versions.values()].flat().map(({ candidate }) => candidate.preset.name))
+  /** Whether the user's choices have dropped a monitor that no inspection generates any more. */
   const isGivenUp = ({ preset, values, from }: DerivedMonitor): boolean => {
     if (refusals.has(preset)) return false
     const wasAskedFor = before.asked.includes(preset) && choices[preset] === undefined
     // Without its inspection, or without any monitor of its preset, nothing shows that the values have dropped it.
-    const isGenerated = generating.has(preset) && findings.inspections.has(from)
+    const isGenerated = generating.has(preset) && inspected.inspections.has(from)
     const hasOtherValues = isGenerated && !areSameValues(values, valuesFor(preset, choices, widened))
     return choices[preset] === false || wasAskedFor || hasOtherValues
   }
 
+  /** Keeps a monitor that the address has, replaces it if that is due, or drops it if the choices no longer want it. */
   const keep = Effect.fnUntraced(function* (id: string, stored: MonitorDefinition, old: DerivedMonitor | undefined) {
     const version = versionToFollow(old, stored, versions.get(id) ?? [])
-    if (version === undefined) return old !== undefined && isGivenUp(old) ? undefined : list(id, old && settled(old))
+    if (version === undefined)
+      return old !== undefined && isGivenUp(old) ? undefined : list(id, old && withoutPendingChange(old))
     const fresh = derivedMonitorOf(version)
     if (old === undefined) return list(id, fresh)
     if (isNoise(version) && before.asked.includes(old.preset)) return
@@ -120,7 +136,7 @@ export const deriveAddress = Effect.fnUntraced(function* (generator: MonitorGene
       : old.isStale && (matchesAlike(stored, definition) || !(yield* draft.hasOpenAlert(id)))
     if (isDue) {
       const isValid = yield* put(version, { ...definition, ...routingOf(stored) })
-      return list(id, isValid ? { ...Struct.pick(old, ["added", "goneAt"]), ...fresh } : settled(old))
+      return list(id, isValid ? { ...Struct.pick(old, ["added", "goneAt"]), ...fresh } : withoutPendingChange(old))
     }
     // A title is no part of what a monitor matches, so it keeps running.
     if (fresh.title !== old.title && isRenamed) yield* put(version, { ...stored, title: fresh.title })
@@ -144,7 +160,10 @@ export const deriveAddress = Effect.fnUntraced(function* (generator: MonitorGene
     return { added: { at: inspectedAt, primary, since: monitor.upkeep?.since ?? primary } }
   }
 
-  /** It is taken as it is, and replaced later if the watch has other values or a folder has handed it over. */
+  /**
+   * Takes over a stored monitor as it is. It is replaced later if the watch has other values or a folder has handed it
+   * over.
+   */
   const adopt = Effect.fnUntraced(function* (id: string, stored: MonitorDefinition, version: Version) {
     const fresh = derivedMonitorOf(version)
     const hasValues = version.candidate.isAsked && Record.size(fresh.values) > 0
@@ -154,6 +173,10 @@ export const deriveAddress = Effect.fnUntraced(function* (generator: MonitorGene
     list(id, { ...fresh, ...(isStale && { isStale }) })
   })
 
+  /**
+   * Gives the address a monitor that it does not have yet: it is created, shared with another address, adopted or left
+   * alone.
+   */
   const add = Effect.fnUntraced(function* (id: string, version: Version) {
     const { candidate, monitor } = version
     const stored = draft.stored(id)
@@ -163,39 +186,40 @@ export const deriveAddress = Effect.fnUntraced(function* (generator: MonitorGene
       else if (yield* put(version, monitor.definition)) list(id, { ...derivedMonitorOf(version), ...addedBy(version) })
     } else if (draft.isDerived(id)) list(id, { ...derivedMonitorOf(version), ...addedBy(version) })
     else if (draft.isAdoptable(id)) yield* adopt(id, stored, version)
-    else made[id] = derivedMonitorOf(version)
+    else derivedMonitors[id] = derivedMonitorOf(version)
   })
 
   const isRenamed = Object.entries(before.labels).some(([address, name]) => (labels[address] ?? null) !== name)
-  const own = new Set(last?.monitors.filter((id) => draft.stored(id) !== undefined))
-  for (const id of own) yield* refresh(id, draft.stored(id)!, before.monitors[id])
+  const storedIds = new Set(previous?.monitors.filter((id) => draft.stored(id) !== undefined))
+  for (const id of storedIds) yield* refresh(id, draft.stored(id)!, before.monitors[id])
   for (const [id, [version]] of versions) {
-    if (!own.has(id) && version!.from === inspectedAt) yield* add(id, version!)
+    if (!storedIds.has(id) && version!.from === inspectedAt) yield* add(id, version!)
   }
   const changed = [
     ...listed.filter((id) => draft.isChangedFirst(id)),
-    ...[...own].filter((id) => !listed.includes(id) && !draft.isShared(id)),
+    ...[...storedIds].filter((id) => !listed.includes(id) && !draft.isShared(id)),
   ]
-  const notice = isNew && last?.inspectedAt != null ? refreshNotice(target, before.monitors, made, changed) : null
+  const notice =
+    isNew && previous?.inspectedAt != null ? refreshNotice(target, before.monitors, derivedMonitors, changed) : null
   if (notice !== null) draft.notices.push(notice)
   draft.derive(listed)
 
   const mentioned = listed
     .flatMap((id) => textsWatchedBy(generator.plugin, draft.stored(id)!.selector))
     .flatMap((text) => generator.plugin.address.parse(text) ?? [])
-  const used = new Set([inspectedAt, ...listed.map((id) => made[id]?.from)])
+  const usedInspections = new Set([inspectedAt, ...listed.map((id) => derivedMonitors[id]?.from)])
   const state: State = {
     choices: target.revision,
     asked: Record.keys(choices).filter((preset) => choices[preset]),
     usual,
     labels: Object.fromEntries([target.address, ...mentioned].map((address) => [address, labels[address] ?? null])),
-    monitors: made,
+    monitors: derivedMonitors,
     uncounted: [...uncounted],
     widened,
     leftOut,
     findings: yield* packInspections(generator, {
-      inspections: new Map(findings.inspections.entries().filter(([at]) => used.has(at))),
-      values: findings.values,
+      inspections: new Map(inspected.inspections.entries().filter(([at]) => usedInspections.has(at))),
+      values: inspected.values,
     }),
     memory: newest.memory ?? null,
     marks: marks ?? before.marks,
@@ -206,30 +230,34 @@ export const deriveAddress = Effect.fnUntraced(function* (generator: MonitorGene
       notes.add(`${preset} has ${valuesText(values)}: with its defaults, it would have fired too often.`)
   }
   if (newest.isWorthRepeating) notes.add("Some requests of its inspection failed, so it is inspected again soon.")
-  const found = Object.fromEntries(
-    [...findings.inspections.values()].toReversed().flatMap(({ names = {} }) => Object.entries(names)),
+  const foundNames = Object.fromEntries(
+    [...inspected.inspections.values()].toReversed().flatMap(({ names = {} }) => Object.entries(names)),
   )
   // A thief could make a contract look like a wallet, so a refresh can only take that away.
-  const isWallet = newest.isWallet === true && (last?.inspectedAt == null || last.keepers !== undefined)
+  const isWallet = newest.isWallet === true && (previous?.inspectedAt == null || previous.keepers !== undefined)
   return {
     watch: target.watch,
     network: target.network,
     address: target.address,
     monitors: listed.toSorted(),
     summary: newest.summary,
-    names: newNames({ ...generator.network.names, ...labels }, found),
+    names: newNames({ ...generator.network.names, ...labels }, foundNames),
     inspectedAt,
     notes: [...notes],
-    problems: problemsWith(last, now, {
+    problems: problemsWith(previous, now, {
       choices_refused: Array.from(refusals, refusalText).join("; "),
       address_doubtful: newest.doubt,
     }),
-    since: Record.filterMap(made, ({ added }) =>
+    since: Record.filterMap(derivedMonitors, ({ added }) =>
       added !== undefined && now - added.at < NEW_FOR_MS ? Result.succeed(added.since) : Result.failVoid,
     ),
-    warnsOnly: listed.filter((id) => made[id]?.warnsOnly).toSorted(),
-    ofControllers: listed.filter((id) => made[id]?.isOfController && made[id].goneAt === undefined).toSorted(),
-    ...(isWallet && { keepers: listed.filter((id) => made[id]?.reveals === "outflow" && !made[id].warnsOnly) }),
+    warnsOnly: listed.filter((id) => derivedMonitors[id]?.warnsOnly).toSorted(),
+    ofControllers: listed
+      .filter((id) => derivedMonitors[id]?.isOfController && derivedMonitors[id].goneAt === undefined)
+      .toSorted(),
+    ...(isWallet && {
+      keepers: listed.filter((id) => derivedMonitors[id]?.reveals === "outflow" && !derivedMonitors[id].warnsOnly),
+    }),
     state,
   } satisfies Derivation
 })

@@ -26,7 +26,7 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
   const changed = new Map<string, MonitorEntry>()
   const derived = new Set<string>()
 
-  /** Returns why the definition is invalid, or null. */
+  /** Adds or replaces a monitor. Returns why its definition is invalid, or null. */
   const put = Effect.fnUntraced(function* (input: object) {
     const checked = yield* checkDefinitions(engine, { monitors: [input] }, { isStrict: false })
     if (Result.isFailure(checked)) return problemsText(checked.failure[0]!.problems)
@@ -46,7 +46,7 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
       (changed.get(id) ?? catalog.monitors.get(id))?.stored.definition,
     derive: (ids: ReadonlyArray<string>) => ids.forEach((id) => derived.add(id)),
     isDerived: (id: string) => derived.has(id) || catalog.watches.isDerived(id),
-    /** Whether it changes, and no address before the present one has it. */
+    /** Whether a monitor changes in this commit, and no address before the present one has it. */
     isChangedFirst: (id: string) => changed.has(id) && !derived.has(id),
     isShared: (id: string) => catalog.watches.ownersOf(id).length > 1,
     notices: [] as Array<Notice>,

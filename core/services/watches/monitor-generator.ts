@@ -46,6 +46,9 @@ export const makeMonitorGenerator = Effect.fnUntraced(function* (backtests: Back
   const inspectAddress = (address: string, options: InspectOptions = {}, path = "address") =>
     withPlugins(inspect(backtests, network, address, path, options))
 
+  /**
+   * What the presets generate from: an inspection, those of the values that choices name, and the existing monitors.
+   */
   const subjectOf = Effect.fnUntraced(function* (
     found: Inspection,
     values: ReadonlyMap<string, Inspection>,

@@ -13,30 +13,36 @@ import { type Attempt, makeAttempts } from "./attempts.ts"
 import { makeCommitter } from "./committer.ts"
 import { existingOn } from "./draft.ts"
 import { countPast, isWhollyCounted } from "./noise.ts"
-import { NetworkProgress, type Progress } from "./progress.ts"
+import { NetworkProgress, type AddressProgress } from "./progress.ts"
 import { type Due, makeRefresher } from "./refresh/refresher.ts"
 import { stateOf } from "./state.ts"
-import type { Target } from "./targets.ts"
+import type { WatchTarget } from "./targets.ts"
 import { makeMonitorGenerator } from "./monitor-generator.ts"
 
-/** After so many backtests without all blocks, monitors are taken or left out uncounted, as `add` does after one. */
+/**
+ * How many backtests may miss blocks before their monitors are taken or left out uncounted, as `add` does after one.
+ */
 const COUNT_TRIES = { whileHealthy: 3, atMost: 10 }
 /** The order in which addresses get the node. Null is an address whose stored inspections lack something. */
 const URGENCY: ReadonlyArray<Due | null> = ["event", "look", "first", null, "routine"]
 
-const toInspect = ({ key }: Target) => `inspect ${key}`
-const toLook = ({ key }: Target) => `follow the transfers of ${key}`
-const toCount = ({ key }: Target) => `backtest the monitors of ${key}`
+const toInspect = ({ key }: WatchTarget) => `inspect ${key}`
+const toLook = ({ key }: WatchTarget) => `follow the transfers of ${key}`
+const toCount = ({ key }: WatchTarget) => `backtest the monitors of ${key}`
 
-/** @param wake asks for another turn */
+/**
+ * Returns one turn of the job that derives the monitors of a network.
+ *
+ * @param wake asks for another turn
+ */
 export const makeNetworkDeriver = Effect.fnUntraced(function* (
   network: string,
-  targets: () => ReadonlyArray<Target>,
+  targets: () => ReadonlyArray<WatchTarget>,
   wake: () => void,
 ) {
   const engine = yield* Engine
   const { catalog } = engine
-  // Its own, so that it never takes the room of a backtest that somebody asks for.
+  // The deriver has its own backtests, so that it never takes the room of one that somebody asks for.
   const backtests = yield* makeBacktests()
   const attempts = yield* makeAttempts(wake)
   const refresher = yield* makeRefresher(network)
@@ -54,54 +60,71 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     dueOf: refresher.dueOf,
   })
 
-  const lastOf = ({ key }: Target) => catalog.watches.derivations.get(key)
+  const derivationOf = ({ key }: WatchTarget) => catalog.watches.derivations.get(key)
   const isOwned = Effect.isSuccess(Effect.flatMap(engine.supervisor(network), ({ ownership }) => ownership))
   const isHealthy = () =>
     engine.activity(network)?.conditions.every(({ code, sink }) => code === "network_idle" || sink !== undefined)
 
-  const inspect = Effect.fnUntraced(function* (target: Target, own: Progress, isDue: boolean) {
+  /**
+   * Inspects what an address lacks, and the address itself if that `isDue`. The results wait in memory for the next
+   * commit.
+   */
+  const inspect = Effect.fnUntraced(function* (target: WatchTarget, pending: AddressProgress, isDue: boolean) {
     const generator = yield* currentGenerator
-    const last = lastOf(target)
+    const derivation = derivationOf(target)
     // A refresh keeps the values that it has.
-    const needed = own.lacks?.values ?? (last?.inspectedAt == null ? generator.valueAddresses(target.choices) : [])
+    const needed =
+      pending.lacks?.values ?? (derivation?.inspectedAt == null ? generator.valueAddresses(target.choices) : [])
     for (const text of needed) if (!values.has(text)) values.set(text, yield* generator.inspect(text, { brief: true }))
-    if (!isDue && !own.lacks?.inspection) return
+    if (!isDue && !pending.lacks?.inspection) return
     const startedAt = yield* Clock.currentTimeMillis
-    const { found, marks } = yield* refresher.inspect(generator, target, last)
-    own.marks = marks
+    const { found, marks } = yield* refresher.inspect(generator, target, derivation)
+    pending.marks = marks
     // Inspections are told apart by their time.
-    own.inspected = [Math.max(startedAt, (lastOf(target)?.inspectedAt ?? 0) + 1), found]
+    pending.inspected = [Math.max(startedAt, (derivationOf(target)?.inspectedAt ?? 0) + 1), found]
   })
 
-  const count = Effect.fnUntraced(function* (target: Target, own: Progress, last: Derivation) {
-    const offers = yield* countPast(yield* currentGenerator, target, last, existingOn(catalog, network))
+  /** Backtests the monitors of an address that may be noise. */
+  const count = Effect.fnUntraced(function* (target: WatchTarget, pending: AddressProgress, derivation: Derivation) {
+    const offers = yield* countPast(yield* currentGenerator, target, derivation, existingOn(catalog, network))
     const tries = (attempts.failureOf(toCount(target))?.count ?? 0) + 1
     const isLast = tries >= (isHealthy() ? COUNT_TRIES.whileHealthy : COUNT_TRIES.atMost)
     const decided = offers.filter((offer) => isLast || isWhollyCounted(offer))
-    if (decided.length > 0 || offers.length === 0) own.offers = decided
+    if (decided.length > 0 || offers.length === 0) pending.offers = decided
     if (decided.length < offers.length) return yield* new SourceUnavailable({ reason: "some blocks were not read" })
   })
 
-  /** What has just happened comes first. Inspections come before any backtest, because they bring the essential monitors. */
+  /**
+   * The attempts that are wanted now, in two ranks: inspections by their urgency, and then backtests. Inspections come
+   * first, because they bring the essential monitors.
+   */
   const wantedAt = (now: number) => {
     const all = targets().map((target) => {
-      const [own, last] = [progress.of(target, now), lastOf(target)]
-      return { target, own, last, due: own.inspected === undefined ? refresher.dueOf(target, last, now) : null }
+      const [pending, derivation] = [progress.of(target, now), derivationOf(target)]
+      return {
+        target,
+        pending,
+        derivation,
+        due: pending.inspected === undefined ? refresher.dueOf(target, derivation, now) : null,
+      }
     })
     const inspections = all
-      .filter(({ own, due }) => due !== null || progress.stillLacks(own))
+      .filter(({ pending, due }) => due !== null || progress.stillLacks(pending))
       .toSorted((a, b) => URGENCY.indexOf(a.due) - URGENCY.indexOf(b.due))
-      .map(({ target, own, last, due }) =>
-        due === "look" && !progress.stillLacks(own)
+      .map(({ target, pending, derivation, due }) =>
+        due === "look" && !progress.stillLacks(pending)
           ? ([
               toLook(target),
-              Effect.flatMap(currentGenerator, (generator) => refresher.look(generator, target, last!)),
+              Effect.flatMap(currentGenerator, (generator) => refresher.look(generator, target, derivation!)),
             ] as const)
-          : ([toInspect(target), inspect(target, own, due !== null)] as const),
+          : ([toInspect(target), inspect(target, pending, due !== null)] as const),
       )
-    if (all.every(({ own, last }) => last?.inspectedAt != null && !own.inspected && !own.lacks)) values.clear()
-    const counts = all.flatMap(({ target, own, last }) =>
-      stateOf(last).uncounted.length > 0 && !own.offers ? [[toCount(target), count(target, own, last!)] as const] : [],
+    if (all.every(({ pending, derivation }) => derivation?.inspectedAt != null && !pending.inspected && !pending.lacks))
+      values.clear()
+    const counts = all.flatMap(({ target, pending, derivation }) =>
+      stateOf(derivation).uncounted.length > 0 && !pending.offers
+        ? [[toCount(target), count(target, pending, derivation!)] as const]
+        : [],
     )
     return [inspections, counts].map((rank) => new Map<string, Attempt<Plugins>>(rank))
   }

@@ -5,15 +5,15 @@ import { makeOffers, type Offer } from "../presets/offers/offers.ts"
 import { candidatesOf } from "./candidates.ts"
 import { unpackInspections } from "./stored-inspections.ts"
 import { type State, stateOf } from "./state.ts"
-import type { Target } from "./targets.ts"
+import type { WatchTarget } from "./targets.ts"
 import type { MonitorGenerator } from "./monitor-generator.ts"
 
-/* The defence of `add` against floods, with decisions that are kept. */
+/* Keeps monitors that would fire all the time out of a watch, as `add` does, and stores those decisions. */
 
 /** Backtests the monitors of an address that wait for it. */
 export const countPast = Effect.fnUntraced(function* (
   generator: MonitorGenerator,
-  { choices }: Target,
+  { choices }: WatchTarget,
   derivation: Derivation,
   existing: Existing,
 ) {
@@ -31,6 +31,7 @@ export const countPast = Effect.fnUntraced(function* (
   return (yield* makeOffers(subject, undecided)).offers
 })
 
+/** Whether the backtest has read all blocks for each new monitor of an offer. */
 export const isWhollyCounted = ({ monitors }: Offer): boolean =>
   monitors.every(({ state, isCounted }) => state !== "new" || isCounted)
 

@@ -1,14 +1,18 @@
 import type { AddressProblem, Derivation } from "../../model/watch.ts"
-import type { Target } from "./targets.ts"
+import type { WatchTarget } from "./targets.ts"
 
 /* Problems are stored with the derivation, so that every server shows them, also after a restart. */
 
 type Texts = { readonly [Code in AddressProblem["code"]]?: string | undefined }
 
-/** The problems that have a text. One that lasts keeps its start. */
-export const problemsWith = (last: Derivation | undefined, now: number, texts: Texts): ReadonlyArray<AddressProblem> =>
+/** Turns the texts that are set into problems. A problem that the stored derivation already has keeps its start. */
+export const problemsWith = (
+  derivation: Derivation | undefined,
+  now: number,
+  texts: Texts,
+): ReadonlyArray<AddressProblem> =>
   (Object.keys(texts) as Array<keyof Texts>).flatMap((code) => {
-    const since = last?.problems?.find((one) => one.code === code)?.since ?? now
+    const since = derivation?.problems?.find((one) => one.code === code)?.since ?? now
     return texts[code] ? [{ code, text: texts[code], since }] : []
   })
 
@@ -17,10 +21,19 @@ export const hasProblem = (derivation: Derivation | undefined, code: AddressProb
 
 /** The last derivation with one more problem, which takes the place of a mere wait. */
 export const withProblem = (
-  { watch, network, address }: Target,
-  last: Derivation | undefined,
+  { watch, network, address }: WatchTarget,
+  derivation: Derivation | undefined,
   problem: AddressProblem,
 ): Derivation => ({
-  ...(last ?? { watch, network, address, monitors: [], summary: null, names: {}, inspectedAt: null, state: null }),
-  problems: [problem, ...(last?.problems ?? []).filter(({ code }) => code !== "address_waiting")],
+  ...(derivation ?? {
+    watch,
+    network,
+    address,
+    monitors: [],
+    summary: null,
+    names: {},
+    inspectedAt: null,
+    state: null,
+  }),
+  problems: [problem, ...(derivation?.problems ?? []).filter(({ code }) => code !== "address_waiting")],
 })

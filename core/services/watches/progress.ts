@@ -1,16 +1,19 @@
 import type { Inspection } from "../../plugin/contract/preset.ts"
 import type { Offer } from "../presets/offers/offers.ts"
 import type { Marks } from "./state.ts"
-import type { Target } from "./targets.ts"
+import type { WatchTarget } from "./targets.ts"
 
 /** What this process knows of an address and has not stored. */
-export interface Progress {
+export interface AddressProgress {
+  /** When this process first saw the address, in ms since 1970. */
   readonly since: number
+  /** A new inspection that waits for the next commit, and its time. */
   inspected?: readonly [at: number, Inspection] | undefined
   /** How far the address's matches and falls had been read when `inspected` began. It is stored with that inspection. */
   marks?: Marks
+  /** The results of backtests that wait for the next commit. */
   offers?: ReadonlyArray<Offer> | undefined
-  /** What the stored inspections lacked when it was last due. */
+  /** What the stored inspections lacked when the address was last due. */
   lacks?:
     | { readonly revision: string; readonly inspection: boolean; readonly values: ReadonlyArray<string> }
     | undefined
@@ -19,19 +22,22 @@ export interface Progress {
 
 /** What the background work of a network leaves in memory for its next commit, and what that commit found lacking. */
 export class NetworkProgress {
-  /** By the key of a target. */
-  readonly addresses = new Map<string, Progress>()
-  /** Many addresses name the same values, which are inspected once. */
+  /** The progress of each address, by its `addressKey`. */
+  readonly addresses = new Map<string, AddressProgress>()
+  /**
+   * The inspections of the addresses that choices name, such as tokens. Many addresses name the same, so they are
+   * shared.
+   */
   readonly values = new Map<string, Inspection>()
 
-  of({ key, revision }: Target, now: number): Progress {
+  of({ key, revision }: WatchTarget, now: number): AddressProgress {
     if (!this.addresses.has(key)) this.addresses.set(key, { since: now })
-    const own = this.addresses.get(key)!
-    if (own.lacks?.revision !== revision) own.lacks = undefined
-    return own
+    const pending = this.addresses.get(key)!
+    if (pending.lacks?.revision !== revision) pending.lacks = undefined
+    return pending
   }
 
-  stillLacks({ lacks, inspected }: Progress): boolean {
+  stillLacks({ lacks, inspected }: AddressProgress): boolean {
     if (lacks === undefined) return false
     return (lacks.inspection && inspected === undefined) || lacks.values.some((text) => !this.values.has(text))
   }

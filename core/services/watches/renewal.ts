@@ -4,16 +4,17 @@ import type { DerivedMonitor } from "./state.ts"
 import type { Version } from "./versions.ts"
 
 /**
- * Chooses the inspection that a derived monitor follows from now on. A newer one may have missed something, so it is
- * followed only if it gives the same monitor, or is to replace it. Undefined if none that is kept generates it.
+ * Chooses the inspection that a derived monitor follows from now on. It prefers the newest inspection that gives the
+ * stored monitor, then the monitor's own inspection, then the newest. A newer inspection is not trusted by default,
+ * because it may have missed something. Returns undefined if no stored inspection generates the monitor.
  *
  * @param versions the newest first
  */
 export const versionToFollow = (
-  made: DerivedMonitor | undefined,
+  derived: DerivedMonitor | undefined,
   stored: MonitorDefinition,
   versions: ReadonlyArray<Version>,
 ): Version | undefined =>
-  versions.find(({ monitor }) => !made?.isStale && matchesAlike(stored, monitor.definition)) ??
-  versions.find(({ from }) => from === made?.from) ??
+  versions.find(({ monitor }) => !derived?.isStale && matchesAlike(stored, monitor.definition)) ??
+  versions.find(({ from }) => from === derived?.from) ??
   versions[0]

@@ -12,9 +12,9 @@ export type DerivedMonitor = {
   /** The time of the inspection that it is made from. */
   readonly from: number
   readonly title: string
-  /** The stored monitor is to be replaced as soon as it has no open alert. */
+  /** Set if the stored monitor is to be replaced as soon as it has no open alert. */
   readonly isStale?: true
-  /** Its choices have other values, which it has not taken yet. */
+  /** Set while the choices have other values than the stored monitor. */
   readonly wait?: Wait
   readonly reveals?: NonNullable<Upkeep["reveals"]>
   readonly covers?: ReadonlyArray<string>
@@ -29,30 +29,36 @@ export type DerivedMonitor = {
 
 /** Up to where the matches and values of an address's monitors were read before its last inspection. */
 export type Marks = {
-  /** In its network's feed. */
+  /** The position in the network's feed up to which matches were read. */
   readonly position: number
-  /** The time of a sample, which unlike its primary does not come again after a reorganisation. */
+  /**
+   * The time of the last sample that was read. Unlike its primary, a time does not come again after a reorganisation.
+   */
   readonly fellAt: number
 }
 
+/** Why a monitor is left out as noise. */
 type LeftOut = {
-  /** A sentence. */
+  /** The reason, as a sentence. */
   readonly reason: string
-  /** If its past matches could not be counted, they are counted again after the next inspection. */
+  /** Whether its past matches could be counted. If not, they are counted again after the next inspection. */
   readonly isCounted: boolean
 }
 
 /** The `state` of a derivation. */
 export type State = {
-  /** The revision of the choices that it was derived with. */
+  /** The revision of the choices that the address was derived with. */
   readonly choices: string
   /** The presets that those choices asked for. */
   readonly asked: ReadonlyArray<string>
-  /** The presets that it gets without a choice. */
+  /** The presets that the address gets without a choice. */
   readonly usual: ReadonlyArray<string>
   /** The addresses that its titles may name, by their canonical form, with the names that watches gave them. */
   readonly labels: Readonly<Record<string, string | null>>
-  /** By id. One that the derivation does not list belongs to a seed file or to the API, and is left alone. */
+  /**
+   * How each monitor was generated, by its id. One that the derivation does not list belongs to a seed file or to the
+   * API, and is left alone.
+   */
   readonly monitors: Readonly<Record<string, DerivedMonitor>>
   /** The presets with monitors that wait for a backtest, because they may be noise. */
   readonly uncounted: ReadonlyArray<string>
@@ -60,9 +66,9 @@ export type State = {
   readonly widened: Readonly<Record<string, PresetValues>>
   /** By id, the monitors that would fire all the time. */
   readonly leftOut: Readonly<Record<string, LeftOut>>
-  /** See `packInspections`. */
+  /** The stored inspections, as `packInspections` writes them. */
   readonly findings: string | null
-  /** That of the last inspection. */
+  /** The `memory` of the last inspection, which the next one is given. */
   readonly memory: Json
   readonly marks: Marks | null
   /** When an inspection that has changed or missed something is checked by another. */

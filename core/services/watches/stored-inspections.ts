@@ -7,9 +7,14 @@ import type { MonitorGenerator } from "./monitor-generator.ts"
 
 /** What was read from the chain for an address. With it, its monitors can be generated again without a node. */
 export interface StoredInspections {
-  /** By their time, the newest first. An older one is kept as long as a monitor is made from it. */
+  /**
+   * The inspections of the address by their time, the newest first. An older one is kept as long as a monitor is made
+   * from it.
+   */
   readonly inspections: ReadonlyMap<number, Inspection>
-  /** The addresses that its choices name, such as further tokens, as they are written there. */
+  /**
+   * The inspections of the addresses that its choices name, such as further tokens, by the text that is written there.
+   */
   readonly values: ReadonlyMap<string, Inspection>
 }
 
@@ -17,8 +22,11 @@ const NO_INSPECTIONS: StoredInspections = { inspections: new Map(), values: new 
 
 const QUICKLY = { params: { [constants.BROTLI_PARAM_QUALITY]: 4 } }
 
-/** Identifies what today's presets make of some findings. Facts have no version, so this shows whether they still fit. */
-const readingOf = Effect.fnUntraced(function* (
+/**
+ * A hash of what today's presets make of some inspections. Their facts have no version, so this shows whether they
+ * still fit.
+ */
+const fingerprintOf = Effect.fnUntraced(function* (
   generator: MonitorGenerator,
   { inspections, values }: StoredInspections,
 ) {
@@ -27,19 +35,25 @@ const readingOf = Effect.fnUntraced(function* (
   return revisionOf(suggestions.map(({ preset, monitors }) => [preset.name, monitors.map((one) => one.definition)]))
 })
 
-type Packed = readonly [reading: string, StoredInspections]
+type Packed = readonly [fingerprint: string, StoredInspections]
 
-/** Facts hold bytes and big integers, and repeat their bytecode. Null if they hold more than data. */
-export const packInspections = Effect.fnUntraced(function* (generator: MonitorGenerator, findings: StoredInspections) {
-  const packed: Packed = [yield* readingOf(generator, findings), findings]
+/**
+ * Turns inspections into text for storage. Facts hold bytes and big integers, and repeat their bytecode, so they are
+ * serialized and compressed. Returns null if they hold more than data.
+ */
+export const packInspections = Effect.fnUntraced(function* (generator: MonitorGenerator, stored: StoredInspections) {
+  const packed: Packed = [yield* fingerprintOf(generator, stored), stored]
   return Result.getOrNull(Result.try(() => brotliCompressSync(serialize(packed), QUICKLY).toString("base64")))
 })
 
-/** What cannot be read, as on an older Node.js, or what a changed plugin reads otherwise, is inspected again. */
+/**
+ * Reads packed inspections. It returns none if they cannot be read, as on an older Node.js, or if a changed plugin
+ * reads them otherwise. The address is then inspected again.
+ */
 export const unpackInspections = Effect.fnUntraced(function* (generator: MonitorGenerator, packed: string | null) {
-  const [reading, findings] = Result.getOrElse(
+  const [fingerprint, stored] = Result.getOrElse(
     Result.try(() => deserialize(brotliDecompressSync(Buffer.from(packed ?? "", "base64"))) as Packed),
     (): Packed => ["", NO_INSPECTIONS],
   )
-  return reading === (yield* readingOf(generator, findings)) ? findings : NO_INSPECTIONS
+  return fingerprint === (yield* fingerprintOf(generator, stored)) ? stored : NO_INSPECTIONS
 })

@@ -3,17 +3,17 @@ import { revisionOf } from "../../model/canonical.ts"
 import { type Choices, choicesOf } from "./choices.ts"
 
 /** A watched address, with all that its watch says about it. */
-export interface Target extends WatchEntry {
+export interface WatchTarget extends WatchEntry {
   /** Its `addressKey`. */
   readonly key: string
   readonly choices: Choices
-  /** Of `choices`. */
+  /** The revision of `choices`. */
   readonly revision: string
   /** The names that watches give to the addresses of its network, by their canonical form. */
   readonly labels: Readonly<Record<string, string>>
 }
 
-const targetsIn = ({ addresses, all }: WatchTable): ReadonlyMap<string, ReadonlyArray<Target>> =>
+const targetsIn = ({ addresses, all }: WatchTable): ReadonlyMap<string, ReadonlyArray<WatchTarget>> =>
   new Map(
     Array.from(
       Map.groupBy(addresses, ([, { network }]) => network),

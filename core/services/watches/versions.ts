@@ -6,7 +6,7 @@ import type { Candidate } from "../presets/offers/offers.ts"
 import { candidatesOf, usualSuggestions, valuesFor, type Widened } from "./candidates.ts"
 import type { StoredInspections } from "./stored-inspections.ts"
 import type { State } from "./state.ts"
-import type { Target } from "./targets.ts"
+import type { WatchTarget } from "./targets.ts"
 import type { MonitorGenerator } from "./monitor-generator.ts"
 
 /** A monitor as one inspection and the current choices generate it. */
@@ -19,12 +19,14 @@ export interface Version {
 
 export const areSameValues = (a: PresetValues, b: PresetValues): boolean => canonicalJson(a) === canonicalJson(b)
 
-/** Generates from each inspection that is kept. The versions of an id are ordered by inspection, the newest first. */
+/**
+ * Generates the monitors of each stored inspection. The versions of an id are ordered by inspection, the newest first.
+ */
 export const generateVersions = Effect.fnUntraced(function* (
   generator: MonitorGenerator,
-  { choices, labels }: Target,
+  { choices, labels }: WatchTarget,
   { inspections, values }: StoredInspections,
-  { monitors: made, widened }: { readonly monitors: State["monitors"]; readonly widened: Widened },
+  { monitors: derived, widened }: { readonly monitors: State["monitors"]; readonly widened: Widened },
   stored: Existing,
 ) {
   const versions = new Map<string, Array<Version>>()
@@ -33,7 +35,7 @@ export const generateVersions = Effect.fnUntraced(function* (
   for (const [from, found] of inspections) {
     // With an origin, the generator knows that a monitor is about to be replaced.
     const existing = new Map(stored)
-    for (const [id, { preset, values: old }] of Object.entries(made)) {
+    for (const [id, { preset, values: old }] of Object.entries(derived)) {
       if (!stored.has(id) || areSameValues(old, valuesFor(preset, choices, widened))) continue
       const origin = { preset, address: found.address, values: old, revision: "", isEdited: false }
       existing.set(id, { ...stored.get(id)!, origin })

@@ -14,13 +14,16 @@ import type { Wait } from "./state.ts"
 const windowOf = ({ selector }: { readonly selector: unknown }): number =>
   (Predicate.hasProperty(selector, "window") && periodMs(`${selector.window}`)) || 0
 
+/** Whether a monitor's new values have waited long enough. */
 export const isOver = Effect.fnUntraced(function* (network: string, id: string, wait: Wait, now: number) {
   return now >= wait.atMost || (now >= wait.atLeast && !(yield* hasOpenAlert(network, id)))
 })
 
 /**
- * Null if a monitor can take new values now. An alert without a window ends only when the chain changes, so it holds
- * nothing up. One that further changes keep open does so only until what it had reported has left both windows.
+ * How long the new values of a monitor must wait, or null if it can take them now. An alert without a window ends only
+ * when the chain changes, so it holds nothing up. An alert that further changes keep open holds the values up only
+ * until what it had reported has left both windows. For example, with a window of an hour, an edit at 10:00 applies
+ * when the alert resolves, and at 12:00 at the latest.
  *
  * @param begun its wait so far
  */

@@ -274,7 +274,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     }, Effect.provideContext(services)),
 
     /** Folds and commits late observations. Returns the hits of `edge` gates that came too late to fire. */
-    late: Effect.fnUntraced(function* (
+    commitLate: Effect.fnUntraced(function* (
       all: Monitors,
       observations: ReadonlyArray<Observation>,
       anchors: ReadonlyArray<Anchor>,

@@ -3,7 +3,7 @@
  * monitor as it is defined now. A match replaces its dead letters, and those of an event that does not match are removed.
  *
  * Invariants:
- * - The dead letters of an event go in the transaction that stores its verdict.
+ * - The dead letters of an event go in the transaction that stores its reevaluation.
  * - An event that the source does not return keeps its dead letters, also after an edit of the monitor: the node may omit it.
  */
 import { Effect, Result, Stream } from "effect"
@@ -11,7 +11,7 @@ import { OwnedNetwork } from "../../../flow/ownership/owned-network.ts"
 import { withAnswers } from "../../../flow/pipeline/answers.ts"
 import { type ActiveMonitor, interestOf } from "../../../flow/pipeline/interest-versions.ts"
 import { matchEvents } from "../../../flow/pipeline/matcher.ts"
-import type { Verdict } from "../../../flow/pipeline/reevaluation.ts"
+import type { Reevaluation } from "../../../flow/pipeline/reevaluation.ts"
 import type { Judge, Judgement, Unjudged } from "../../../history/replays/replay-all.ts"
 import { compareCursors, isAfter } from "../../../model/cursor.ts"
 import { SourceUnavailable } from "../../../plugin/contract/error.ts"
@@ -26,7 +26,7 @@ import { SupervisedNetwork } from "../supervised-network.ts"
 /** The most blocks of one read. */
 const STEP = 50
 
-/** More groups of dead letters than a monitor's failures make. */
+/** The most groups of dead letters that are read, which is more than a monitor's failures make. */
 const GROUPS = 1000
 
 const OTHERWISE = "or check the events yourself, and replay them by id or discard them"
@@ -112,15 +112,15 @@ const judgeRun = Effect.fnUntraced(function* (letters: ReadonlyArray<Unjudged>, 
       continue
     }
     const [[match = null], [observation]] = [report.matches, report.observations]
-    const verdict: Verdict = { id, cursor, match, observation, monitor: compiled, isEdited, anchors }
-    if ((yield* running.pipeline.judge(verdict)) === null) return stopped
+    const reevaluation: Reevaluation = { id, cursor, match, observation, monitor: compiled, isEdited, anchors }
+    if ((yield* running.pipeline.judge(reevaluation)) === null) return stopped
     const isHit = match !== null || observation?.signal === "fire"
     outcomes.set(id, match?.failure !== undefined ? "failed" : isHit ? "matched" : "unmatched")
   }
   return null
 })
 
-/** The monitor's error says that it has failed on an event, which is over once none of them is left. */
+/** Ends a monitor's error about events that it has failed on, once none of their dead letters is left. */
 const endError = Effect.fnUntraced(function* (monitor: string) {
   const { network, catalog, sinks, interests } = yield* SupervisedNetwork
   const groups = yield* (yield* OwnedNetwork).storage.letterGroups({ network, monitor, ended: false }, GROUPS)

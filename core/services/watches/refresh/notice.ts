@@ -2,7 +2,7 @@ import { defang } from "../../../base/defang.ts"
 import { firstFew } from "../../../base/text.ts"
 import type { Notice } from "../../../model/notice.ts"
 import type { State } from "../state.ts"
-import type { Target } from "../targets.ts"
+import type { WatchTarget } from "../targets.ts"
 
 /** The most items that one sentence of the notice lists. */
 const SHOWN = 4
@@ -27,7 +27,7 @@ const onlyIn = (ids: ReadonlyArray<string>, monitors: Monitors, others: Monitors
  * is not among them, so that the new owner of twenty contracts is one message.
  */
 export const refreshNotice = (
-  { network, written: { address, name } }: Target,
+  { network, written: { address, name } }: WatchTarget,
   before: Monitors,
   after: Monitors,
   changed: ReadonlyArray<string>,

@@ -5,7 +5,7 @@ import { Engine } from "../../../runtime/engine/engine.ts"
 import { IDLE_MONITOR } from "../../../storage/operations/monitor-activity.ts"
 import { Storage } from "../../../storage/storage.ts"
 import { type Marks, stateOf } from "../state.ts"
-import type { Target } from "../targets.ts"
+import type { WatchTarget } from "../targets.ts"
 import type { MonitorGenerator } from "../monitor-generator.ts"
 import { Allowances, needsInspection, scheduledAt } from "./pace.ts"
 import { makeTriggerReader, type Revealing, type RefreshTrigger } from "./triggers.ts"
@@ -83,7 +83,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     return after < upTo ? Map.groupBy(yield* storage.feedPage(page), ({ monitor }) => monitor) : new Map<never, never>()
   })
 
-  const poll = Effect.fnUntraced(function* (targets: ReadonlyArray<Target>, now: number) {
+  const poll = Effect.fnUntraced(function* (targets: ReadonlyArray<WatchTarget>, now: number) {
     for (const key of all.keys()) if (!catalog.watches.addresses.has(key)) all.delete(key)
     const isRecent = now >= polledAt && now < polledAt + POLL_MS
     if (isRecent && targets.every(({ key }) => all.has(key))) return
@@ -112,7 +112,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     polledAt = now
   })
 
-  const dueOf = ({ key }: Target, last: Derivation | undefined, now: number): Due | null => {
+  const dueOf = ({ key }: WatchTarget, last: Derivation | undefined, now: number): Due | null => {
     const followed = all.get(key)
     if (followed === undefined) return null
     if (last?.inspectedAt == null) return "first"
@@ -126,7 +126,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
   /** Inspects an address with the clues that it has gathered. Returns the inspection, and the marks to store with it. */
   const inspect = Effect.fnUntraced(function* (
     generator: MonitorGenerator,
-    { key, address }: Target,
+    { key, address }: WatchTarget,
     last: Derivation | undefined,
   ) {
     const followed = all.get(key)!
@@ -152,7 +152,11 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
   })
 
   /** Follows the clues alone, and asks for an inspection only if they show something new. */
-  const look = Effect.fnUntraced(function* (generator: MonitorGenerator, { key, address }: Target, last: Derivation) {
+  const look = Effect.fnUntraced(function* (
+    generator: MonitorGenerator,
+    { key, address }: WatchTarget,
+    last: Derivation,
+  ) {
     const followed = all.get(key)!
     const triggers = followed.triggers.filter(({ cause }) => !needsInspection(cause))
     const hasAcquired = yield* generator.hasAcquired(address, refreshOf(last, triggers))

@@ -6,14 +6,18 @@ import { allReadsOf } from "../selectors/state.ts"
 import type { Fork } from "./fork.ts"
 import type { SampleReader, Wanted } from "./sample-reader.ts"
 
-/** The network waits meanwhile. Without a baseline, a monitor compares from its first sample on. */
+/** How long the network waits for baselines. Without a baseline, a monitor compares from its first sample on. */
 const TIMEOUT = "10 seconds"
 
 const watchesChanges = ({ watched }: StateRoute): boolean =>
   (watched.window !== null || watched.includesTransaction || watched.includesMinted) &&
   allReadsOf(watched).every(isDirect)
 
-/** @param numberOf gives the block to sample for a route */
+/**
+ * Samples each route at an earlier block.
+ *
+ * @param numberOf gives the block to sample for a route
+ */
 const readAt = Effect.fnUntraced(function* (
   reader: SampleReader,
   fork: Fork,

@@ -51,7 +51,7 @@ export class ForkProof {
     const { blockAt } = this.source
     if (blockAt === undefined || anchors.length === 0) return anchors
 
-    /** Fails with the reason why it is not known. */
+    /** The hash of a primary on the network's fork. It fails with the reason if that is not known. */
     const hashOnFork = Effect.fnUntraced({ self: this }, function* (primary: number) {
       const [newest] = yield* storage.anchors(network, Number.MAX_SAFE_INTEGER, 1)
       if (newest === undefined || newest.primary < this.#to.primary) {

@@ -24,7 +24,10 @@ import { forgetBackfilled } from "./repaired.ts"
 import { makeStepper, type Reach, type Stepper, untilRunning } from "./stepper.ts"
 import { emitLive, isLeftOut, withStored } from "./stored-matches.ts"
 
-/** The monitor as the backfill runs it. This process may not have applied the change that stored it. */
+/**
+ * Compiles the monitor as the backfill runs it. It fails if this process has not yet applied the change that stored the
+ * monitor.
+ */
 const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }: Backfill, { effectiveFrom }: Reach) {
   const { catalog } = yield* SupervisedNetwork
   const network = catalog.networks.get(id)?.definition
@@ -151,7 +154,10 @@ const readRest = Effect.fnUntraced(function* (job: Backfill, reach: Reach, stepp
   yield* Effect.logInfo("the backfill is done")
 })
 
-/** Unless it has a `to`, it leaves no gap before the live matches. It never passes the network. */
+/**
+ * The cursor at which a backfill ends. Without a requested `to`, it leaves no gap before the live matches. It never
+ * passes the network.
+ */
 const endOfBackfill = ({ request }: Backfill, effectiveFrom: Cursor, minted: Cursor): Cursor => {
   const wanted = request?.to == null ? maxCursor(request?.position ?? effectiveFrom, effectiveFrom) : endOf(request.to)
   return minCursor(wanted, maxCursor(minted, effectiveFrom))

@@ -12,7 +12,7 @@ type Emissions = BackfillStep["emissions"]
 /** Pieces grow while the sinks take one within this time, and shrink otherwise. */
 const PIECE_MS = 250
 
-/** Beyond this, the last range of unread blocks includes the readable ones in between. */
+/** The most ranges of unread blocks. Beyond it, the last range includes the readable blocks in between. */
 const MAX_SKIPPED = 100
 
 const MAX_PROBLEMS = 10
@@ -47,7 +47,7 @@ export class Pieces {
     return { skipped: this.#skipped, problems: this.#problems }
   }
 
-  /** If a piece is full, returns the primary with which the next one begins. Call `take` then. */
+  /** Adds a match. If that fills a piece, it returns the primary with which the next one begins. Call `take` then. */
   add(member: BackfilledMatch, emission: string | null): number | null {
     if (emission !== null && emission === this.#open?.id) {
       this.#open.members.push(member)
@@ -58,7 +58,7 @@ export class Pieces {
     return next
   }
 
-  /** All that was added is complete. */
+  /** Closes the open emission, because all that was added is complete, and notes the problems so far. */
   pass(problems: ReadonlyArray<string>): void {
     this.#close(false)
     this.#problems = [...new Set([...this.#job.findings.problems, ...problems])].slice(0, MAX_PROBLEMS)
@@ -82,7 +82,11 @@ export class Pieces {
     return piece
   }
 
-  /** @param waitedMs for the sinks to take the last piece */
+  /**
+   * Doubles or halves the size of the next piece.
+   *
+   * @param waitedMs how long the sinks needed to take the last piece
+   */
   adapt(waitedMs: number): void {
     this.#size = waitedMs < PIECE_MS ? Math.min(COMMIT_SIZE, 2 * this.#size) : Math.ceil(this.#size / 2)
   }

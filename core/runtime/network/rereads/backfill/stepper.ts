@@ -16,7 +16,7 @@ const BUSY = 64
 /** The most rows of a backfill that may wait in an open digest. */
 const MAX_DIGEST = 128
 
-/** A shorter wait is not shown. */
+/** How long a wait must last before it is shown. */
 const SHOW_AFTER_MS = 2_000
 
 const pollMs = (polls: number): number => backoff(2, 250, polls, 1.5)
@@ -64,7 +64,10 @@ export const makeStepper = Effect.fnUntraced(function* (job: Backfill, { to, eff
     }
   })
 
-  /** A sink has room once it has taken the last piece. Live matches then never wait behind more than one. */
+  /**
+   * Says why a sink cannot take the next piece, or returns null. A sink has room once it has taken the last piece, so
+   * live matches never wait behind more than one.
+   */
   const whyNoRoom = Effect.fnUntraced(function* (sink: string): Effect.fn.Return<string | null, StorageError> {
     const { paused, error, runtime } = sinkHandle(sink)
     // Its matches could become dead letters.

@@ -12,7 +12,10 @@ import type { Backfill, BackfilledMatch, CanonicalMatch, MatchPlace } from "../.
 
 type Stored = CanonicalMatch & Pick<Match, "event" | "alert">
 
-/** A backfill sends no reminders and no updates. Without its escalation, a theft would only warn. */
+/**
+ * Whether a match is a reminder or an update, which a backfill does not send. It does send an escalation, without which
+ * a theft would only warn.
+ */
 export const isLeftOut = (match: Pick<Match, "id" | "alert">): boolean =>
   match.alert?.reminder !== undefined && !isEscalation(match)
 
@@ -47,7 +50,10 @@ class StoredBlocks {
   })
 }
 
-/** Without `alert`, because the backfill has not opened it and must not resolve it. */
+/**
+ * A stored match as a backfill sends it. It has no `alert`, because the backfill has not opened that and must not
+ * resolve it.
+ */
 const asBackfilled = ({ id, cursor, time, payload, event }: Stored): BackfilledMatch => ({
   id,
   cursor,
@@ -98,13 +104,13 @@ type Emit<E, R> = (match: BackfilledMatch, emission: string | null) => Effect.Ef
 /** For a monitor that judges each event alone: passes on the found matches and the stored ones, in order. */
 export const withStored = <E, R>(job: Backfill, to: Cursor, { fingerprint }: Source<unknown>, emit: Emit<E, R>) => {
   const blocks = new StoredBlocks(job, startOf(job.next), to)
-  /** All in one primary. */
+  /** The matches that were found in the current primary. */
   const found: Array<BackfilledMatch> = []
 
   const emitAll = (matches: ReadonlyArray<BackfilledMatch>, stored: ReadonlyArray<Stored>) =>
     Effect.forEach(join(job, matches, stored, fingerprint), (match) => emit(match, null), { discard: true })
 
-  /** Nothing more will be found before this primary. */
+  /** Passes on all matches before a primary, because nothing more will be found there. */
   const reach = Effect.fnUntraced(function* (next: number) {
     const primary = found[0]?.cursor.primary
     if (primary !== undefined && primary >= next) return

@@ -21,6 +21,7 @@ const SPENT = `not read: the budget of ${formatCount(SPARE_CALLS)} calls is spen
 /** The first primary that may be checked, by monitor. */
 type Bounds = Map<string, number>
 
+/** Takes each monitor out of the events that are before its bound. */
 const within = (bounds: Bounds, batch: LateBatch): LateBatch => ({
   ...batch,
   events: batch.events.map((event) => ({
@@ -102,8 +103,8 @@ const dropUnwatched = Effect.fnUntraced(function* (bounds: Bounds, progress: Rec
 })
 
 /**
- * Any server can cancel the job, which ends its stored hold on pruning. The rows that show what was delivered must stay
- * until the pipeline has committed the last block that it was given.
+ * Keeps the rows that show what was delivered from being pruned, until the pipeline has committed the last block that
+ * it was given. The stored hold is not enough, because any server can cancel the job, which ends that hold.
  */
 const holdRows = Effect.fnUntraced(function* ({ pipeline }: RunningSource, progress: RecheckProgress) {
   const { holds } = (yield* SupervisedNetwork).condition

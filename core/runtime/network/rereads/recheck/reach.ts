@@ -27,7 +27,8 @@ export const watchedFromOf = ({ effectiveFrom }: MonitorEntry): number =>
   effectiveFrom === null ? Infinity : nextOf(effectiveFrom)
 
 /**
- * A match's row stays while the journal or the feed holds it. What a gate held or discarded is known only within the journal.
+ * Works out how far back a monitor can be rechecked. A match's row stays while the journal or the feed holds it. What a
+ * gate held or discarded is known only within the journal.
  *
  * @param journalFrom nothing was pruned from this primary on
  */

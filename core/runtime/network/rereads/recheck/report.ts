@@ -11,7 +11,7 @@ export interface UncheckedRange {
   readonly reason: string
 }
 
-/** A monitor is never checked in the blocks before its revision took effect. */
+/** A monitor of a recheck. It is never checked in the blocks before its revision took effect. */
 export interface RecheckedMonitor {
   readonly id: string
   /** The first primary that was read for it; null if none was. */
@@ -76,7 +76,10 @@ export class RecheckProgress {
     }
   }
 
-  /** Adjacent ranges become one if their reasons differ only in numbers, as in "no block 7" and "no block 8". */
+  /**
+   * Notes a range as unchecked. Adjacent ranges become one if their reasons differ only in numbers, as in "no block 7"
+   * and "no block 8".
+   */
   addUnchecked(range: UnreadRange): void {
     if (range.from > range.to) return
     const at = this.#unchecked.findLastIndex(({ monitor }) => monitor === range.monitor)
