@@ -149,7 +149,15 @@ export interface Lookups<Selector> {
    */
   readonly inspect?: (
     address: string,
-    options?: { readonly brief: boolean; readonly refresh?: Refresh | undefined },
+    options?: {
+      readonly brief: boolean
+      readonly refresh?: Refresh | undefined
+      /**
+       * For the first inspection of a watched address: the newest primary when the address was added. Also report what it
+       * has held at any time since, even if that is gone, because its monitors judge those primaries too.
+       */
+      readonly since?: number | undefined
+    },
   ) => Effect.Effect<Inspection, SourceError>
   /** Whether the address may have got something that its last inspection lacks. It should cost far less than `inspect`. */
   readonly hasAcquired?: (address: string, refresh: Refresh) => Effect.Effect<boolean, SourceError>

@@ -134,6 +134,7 @@ const tooSlow = () =>
 export interface InspectOptions {
   readonly brief?: boolean
   readonly refresh?: Refresh
+  readonly since?: number | undefined
 }
 
 /** @param path names the address in a refusal */
@@ -142,7 +143,7 @@ export const inspect = Effect.fnUntraced(function* (
   network: NetworkDefinition,
   written: string,
   path: string,
-  { brief = false, refresh }: InspectOptions = {},
+  { brief = false, refresh, since }: InspectOptions = {},
 ) {
   const source = yield* sourceBeside(network)
   const refuse = (message: string) => new Refused({ resource: "the address", problems: [{ path, message }] })
@@ -158,7 +159,8 @@ export const inspect = Effect.fnUntraced(function* (
   const doubt = chainDoubt(plugins, network, written)
   // Earlier releases took any explorer's link.
   if (doubt?.isOther && !doubt.isLink) return yield* refuse(doubt.text)
-  const inspection = yield* Effect.timeoutOrElse(source.inspect(address, { brief, ...(refresh && { refresh }) }), {
+  const options = { brief, ...(refresh && { refresh }), ...(since !== undefined && { since }) }
+  const inspection = yield* Effect.timeoutOrElse(source.inspect(address, options), {
     duration: TIMEOUT_S * 1000,
     orElse: tooSlow,
   })
