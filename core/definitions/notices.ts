@@ -4,7 +4,7 @@ import { sinksOfRoutes } from "../model/routing.ts"
 import type { Catalog } from "./catalog.ts"
 
 /** Those that get faults, or else those of any route. Whoever asks only for what is critical is not disturbed. */
-const noticeDestinations = (catalog: Catalog): ReadonlyArray<string> => {
+export const noticeDestinations = (catalog: Catalog): ReadonlyArray<string> => {
   const routes = Array.from(catalog.routes.all.values(), ({ definition }) => definition).filter(
     ({ match }) => match.severity?.some((severity) => severity !== "critical") ?? true,
   )

@@ -1,10 +1,14 @@
 import { Schema } from "effect"
+import { Severity } from "./message.ts"
 
-/** A one-off message of the severity `info` about a change. It opens no alert, and so nothing follows it. */
+/** A one-off message about a change, or about the end of a silence. It opens no alert, and so nothing follows it. */
 export const Notice = Schema.Struct({
   title: Schema.String,
   /** It is cut to the 1,000 characters of a message's sentence. */
   text: Schema.String,
+  /** `info` by default. Only a critical notice is sent to a pager. */
+  severity: Schema.optionalKey(Severity),
+  fields: Schema.optionalKey(Schema.Array(Schema.Struct({ name: Schema.String, value: Schema.String }))),
 })
 export type Notice = typeof Notice.Type
 

@@ -3,6 +3,7 @@ import type { Emission, NewMatch, OpenedMatch } from "../rules/gates/emission.ts
 import { type EventTerms, goesToOutbox, type NewEvent } from "./events.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { DeliveryRow } from "./operations/deliveries.ts"
+import type { SilencedDelivery } from "./operations/held-matches.ts"
 
 export interface CommittedMatch extends OpenedMatch {
   readonly pk: number
@@ -56,7 +57,7 @@ export interface CommittedRows {
   readonly matches: ReadonlyArray<CommittedMatch>
   readonly deliveries: ReadonlyArray<NewDelivery>
   readonly undelivered: ReadonlyArray<DeliveryRow>
-  readonly silenced: ReadonlyArray<Pick<DeliveryRow, "sink" | "monitor" | "matchId" | "life">>
+  readonly silenced: ReadonlyArray<SilencedDelivery>
   readonly events: ReadonlyArray<NewEvent>
 }
 
@@ -82,7 +83,7 @@ export const rowsOf = (
   const matches: Array<CommittedMatch> = []
   const deliveries: Array<NewDelivery> = []
   const undelivered: Array<DeliveryRow> = []
-  const silenced: Array<CommittedRows["silenced"][number]> = []
+  const silenced: Array<SilencedDelivery> = []
   const events: Array<NewEvent> = []
   const offers = new Map(terms.offer)
   for (const { members, sinks, emission, kept, slot } of emissions) {
@@ -93,11 +94,13 @@ export const rowsOf = (
       matches.push({ match, life, pk: next.match(), position, emission, kept })
     }
     for (const sink of members[0]!.match.silenced ?? NONE) {
+      // The members that a gate had stored have no `gate`.
+      const gateKey = members.findLast(({ match }) => match.gate !== undefined)?.match.gate?.key
       for (const { match, life, pk } of matches.slice(first)) {
         const cursor = kept ?? match.cursor
         const seq = next.delivery()
         deliveries.push({ seq, sink, pk, cursor, state: "silenced", slot: false, digest: emission, dead: null })
-        silenced.push({ sink, monitor: match.monitor, matchId: match.id, life })
+        silenced.push({ seq, sink, pk, cursor, match, life, gateKey })
       }
     }
     for (const sink of sinks) {

@@ -19,7 +19,7 @@ import { decodeConfig } from "../plugin/config/decode-config.ts"
 import { logChange, readLog, stampOf } from "./change-log.ts"
 import { endSeries } from "./operations/alerts.ts"
 import { putAuditRows } from "./operations/audit.ts"
-import { NOTICE_SLOT } from "./operations/fault-alerts.ts"
+import { noticeRow } from "./operations/fault-alerts.ts"
 import { FaultAlertEntity } from "./entities/alerts.ts"
 import { keepRevision, severityIn } from "./operations/former-revisions.ts"
 import { pinSeverity } from "./operations/match-counts.ts"
@@ -280,9 +280,7 @@ const apply = async <Manager extends EntityManager>(
   for (const job of changes.cancelRereads ?? []) await cancelReread(em, job)
   for (const job of changes.startRereads ?? []) await startReread(em, job, now)
   await changeWatches(em, changes)
-  // No process holds them, so the first that can send one takes it over.
-  for (const notice of changes.notices ?? [])
-    await em.insert(FaultAlertEntity, { slot: `${NOTICE_SLOT}${notice.id}`, holder: "", state: JSON.stringify(notice) })
+  for (const notice of changes.notices ?? []) await em.insert(FaultAlertEntity, noticeRow(notice))
   await changeLists(em, changes)
   for (const kind of RESOURCE_KINDS) {
     await inBatches(deletedIds(changes, kind), async (ids) => {

@@ -4,6 +4,7 @@ import { answerOperations } from "./operations/answers.ts"
 import { auditOperations } from "./operations/audit.ts"
 import { commitOperations } from "./operations/commit.ts"
 import { faultAlertOperations } from "./operations/fault-alerts.ts"
+import { heldMatchOperations } from "./operations/held-matches.ts"
 import { incidentOperations } from "./operations/incidents.ts"
 import { deadLetterOperations } from "./operations/dead-letters.ts"
 import { deliveryOperations } from "./operations/deliveries.ts"
@@ -38,6 +39,7 @@ export const sharedOperations = (database: Database) => ({
   ...answerOperations(database),
   ...auditOperations(database),
   ...faultAlertOperations(database),
+  ...heldMatchOperations(database),
   ...incidentOperations(database),
   ...rereadOperations(database),
   ...deliveryOperations(database),

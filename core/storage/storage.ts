@@ -7,6 +7,7 @@ import type { Failover, Identity } from "./generation.ts"
 import type { AnswerOperations } from "./operations/answers.ts"
 import type { AuditOperations } from "./operations/audit.ts"
 import type { FaultAlertOperations } from "./operations/fault-alerts.ts"
+import type { HeldMatchOperations } from "./operations/held-matches.ts"
 import type { IncidentOperations } from "./operations/incidents.ts"
 import type { ClusterStorage } from "./operations/cluster.ts"
 import type { DeadLetterOperations } from "./operations/dead-letters.ts"
@@ -62,6 +63,7 @@ export interface StorageOperations
     AnswerOperations,
     AuditOperations,
     FaultAlertOperations,
+    HeldMatchOperations,
     IncidentOperations,
     RereadOperations,
     DeliveryOperations,

@@ -24,7 +24,7 @@ import { Life } from "./life.ts"
 import type { Providers } from "./providers.ts"
 import { type Content, readBody } from "./receivers.ts"
 import { GUIDE, SHORT_FEED } from "./repair/setup.ts"
-import { checkArrival } from "./routing/checks.ts"
+import { checkArrival, checkList } from "./routing/checks.ts"
 import { PAGER, ROUTED_MONITORS, ROUTED_SINKS } from "./routing/setup.ts"
 import { LISTS, ruleDefinition } from "./rules/monitors.ts"
 import {
@@ -96,6 +96,10 @@ const attempt = (life: Life, world: World, sink: string, send?: Sink["deliver"])
   return Effect.fnUntraced(function* (event: SinkEvent, delivery: Delivery) {
     const { id, body, nonce } = delivery
     yield* entitled
+    if (event.type === "match" && event.event["kind"] === "notice") {
+      checkList(world, sink, id)
+      return yield* send === undefined ? Effect.void : Effect.uninterruptible(send(event, delivery))
+    }
     yield* pass("deliver:before")
     const isRetraction = event.type === "retracted"
     if (isRetraction) receiver.beginOrder()

@@ -14,6 +14,7 @@ import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { inSpan, type SpanOptions, traceparentOf } from "../../plugin/tracing.ts"
 import type { Changes } from "../../rules/gates/fold.ts"
 import { withSilences } from "../../rules/gates/silences.ts"
+import type { Hold } from "../../storage/operations/held-matches.ts"
 import type { LateMintInput, NewMatch } from "../../storage/storage.ts"
 import type { ActivityCounter } from "./activity.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
@@ -65,10 +66,11 @@ export const makeCommitter = Effect.fnUntraced(function* (
   options: CommitterOptions,
   pending: PendingProgress,
   activity: ActivityCounter,
+  onHeld: (holds: ReadonlyArray<Hold>) => void,
 ): Effect.fn.Return<Committer, never, OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints, values } = options
   const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
-  const { interests, silencesAt, isEffective, onEffective } = yield* NetworkMonitors
+  const { interests, silencesAt, isCritical, isEffective, onEffective } = yield* NetworkMonitors
   const clock = yield* Clock.Clock
   let listRevision: number | undefined
 
@@ -139,6 +141,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
       durable,
       checkpoint,
       listRevision,
+      isCritical,
       onInsert,
       activity: activity.takeForCommit(now),
       traceparent: traceparentOf(span),
@@ -155,6 +158,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
     status.waitingEvents.forget(forget.filter((record) => !isAmong(records, record)))
     if (matches.length > 0) metrics.committed(matches, committed, yield* Clock.currentTimeMillis)
     metrics.silenced(committed)
+    if (committed.holds !== undefined) onHeld(committed.holds)
     for (const { monitor, from } of effective) onEffective(monitor, from)
     if (committed.shown > 0) yield* onShown(committed.feedPosition)
     const items = toWorkItems(committed.rows, tracker, span)
@@ -170,8 +174,9 @@ export const makeCommitter = Effect.fnUntraced(function* (
       () => committing(input.alerts?.matches ?? input.matches),
       Effect.fnUntraced(function* (span) {
         const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), input.matches)
-        const late = yield* storage.mintLate(owner, { ...input, matches, traceparent: traceparentOf(span) })
+        const late = yield* storage.mintLate(owner, { ...input, matches, isCritical, traceparent: traceparentOf(span) })
         metrics.silenced(late)
+        if (late.holds !== undefined) onHeld(late.holds)
         onFound?.(late.shown)
         if (late.shown > 0) yield* onShown(late.feedPosition)
         return { items: toWorkItems(late.rows, tracker, span, "beginLate"), isRefused: late.isRefused }

@@ -14,6 +14,14 @@ export class NetworkMonitors extends Context.Service<
     readonly currentOf: (monitor: string) => CompiledMonitor | undefined
     /** The enabled monitors that wait for an extension, and so are not among the interests. */
     readonly suspended?: () => ReadonlyArray<TrackedMonitor>
+    /** The sinks for people. A pipeline that delivers nothing, such as that of a backtest, has none. */
+    readonly destinations?: {
+      readonly all: () => ReadonlyArray<string>
+      /** Those that get notices. */
+      readonly ofNotices: () => ReadonlyArray<string>
+      /** Reports that notices were stored, so that they are sent. */
+      readonly onNotices: () => void
+    }
     /** The interval of a monitor's reminders in ms; null if it has none. It changes without a new revision. */
     readonly repeatOf: (monitor: string) => number | null
     /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */

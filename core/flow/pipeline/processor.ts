@@ -1,7 +1,8 @@
 /*
  * Turns a source's batches into stored matches and deliveries. One fiber takes batches (live-batches.ts), late batches
  * (late-batches.ts), backfill steps and verdicts from one queue, so their commits (committer.ts) never overlap.
- * While the queue is empty, it commits the progress that is due, and what waits for no batch: activity and resolutions.
+ * While the queue is empty, it commits the progress that is due, and what waits for no batch: activity, resolutions, and
+ * what a silence has held back.
  */
 import { type Cause, Clock, Context, Deferred, Effect, Latch, Option, Queue, type Scope, type Tracer } from "effect"
 import { type Cursor, formatCursor } from "../../model/cursor.ts"
@@ -15,6 +16,7 @@ import { BlockTimes } from "./alerts/block-times.ts"
 import { LARGE_BATCH } from "./chunks.ts"
 import { type CommitterOptions, makeCommitter, type OnFound } from "./committer.ts"
 import { makeFailureReporter } from "./failures.ts"
+import { makeHeld } from "./held/held.ts"
 import { makeLateBatches } from "./late-batches.ts"
 import { makeLiveBatches } from "./live-batches.ts"
 import { NetworkMonitors } from "./monitors.ts"
@@ -84,7 +86,8 @@ export const makeProcessor = Effect.fnUntraced(function* (
   const queue = yield* Queue.bounded<Message, Cause.Done>(CAPACITY)
   const pending = new PendingProgress()
   const activity = new ActivityCounter(options.values)
-  const committer = yield* makeCommitter(options, pending, activity)
+  const held = yield* makeHeld
+  const committer = yield* makeCommitter(options, pending, activity, held.wait)
   const { flush, commitLate } = committer
   const blocks = new BlockTimes(status)
   const alerts = yield* makeAlerts(blocks, commitLate)
@@ -94,7 +97,8 @@ export const makeProcessor = Effect.fnUntraced(function* (
 
   const next = Effect.suspend(() => {
     const { dueAt } = pending
-    if (dueAt === null && !alerts.isAnyWaiting() && !activity.isDue) return Effect.asSome(Queue.take(queue))
+    const isAnyWaiting = alerts.isAnyWaiting() || held.isAnyWaiting()
+    if (dueAt === null && !isAnyWaiting && !activity.isDue) return Effect.asSome(Queue.take(queue))
     return Effect.flatMap(Clock.currentTimeMillis, (now) => {
       const rest = dueAt === null ? WAITING_MS : dueAt - now
       if (rest <= 0) return Effect.succeedNone
@@ -131,14 +135,19 @@ export const makeProcessor = Effect.fnUntraced(function* (
   const storeSomeActivity = Effect.suspend(() =>
     activity.isDue ? storage.mintLate(owner, { anchors: [], matches: [], activity: activity.take() }) : Effect.void,
   )
+  const releaseHeld = Effect.suspend(() =>
+    Effect.andThen(alerts.isUsed() ? alerts.resolveEnded : Effect.void, held.release(commitLate)),
+  )
   const idle = flush.pipe(
     Effect.andThen(storeSomeActivity),
-    Effect.andThen(() => (alerts.mayBeDue() ? alerts.resolveEnded : Effect.void)),
+    Effect.andThen(() => (held.mayBeDue() ? releaseHeld : alerts.mayBeDue() ? alerts.resolveEnded : Effect.void)),
   )
   const { betweenBatches = Latch.makeUnsafe() } = options
   const handleWhole = (message: Message) => {
     betweenBatches.closeUnsafe()
-    return Effect.tap(handle(message), betweenBatches.open)
+    // What was held back comes before the matches of this message, which are newer.
+    const handled = held.mayBeDue() ? Effect.andThen(releaseHeld, () => handle(message)) : handle(message)
+    return Effect.tap(handled, betweenBatches.open)
   }
   const step = Effect.flatMap(next, Option.match({ onNone: () => idle, onSome: handleWhole }))
   const accept = (message: Message) => Effect.asVoid(Queue.offer(queue, message))
@@ -170,8 +179,8 @@ export const makeProcessor = Effect.fnUntraced(function* (
     },
     // If the queue is full, the batches in it do the same.
     resolveEndedAlerts: () => void (alerts.isUsed() && Queue.offerUnsafe(queue, { _tag: "Resolve" })),
-    run: step.pipe(
-      Effect.forever({ disableYield: true }),
+    run: held.load.pipe(
+      Effect.andThen(Effect.forever(step, { disableYield: true })),
       Effect.catchTag("Done", () => flush),
     ),
     end: Effect.asVoid(Queue.end(queue)),

@@ -24,6 +24,9 @@ export interface SinkRuntime {
   readonly turns: Turns
 }
 
+/** Whether a sink is a pager, as opposed to a chat or a sink for programs. It is false while the sink has no runtime. */
+export const opensIncidents = ({ runtime }: SinkHandle): boolean => runtime?.receivers !== undefined
+
 /**
  * Holds a sink's current runtime, which is replaced when its config changes. Workers notice a change or a pause at
  * once, even during a backoff or an attempt. They wait while there is no runtime.

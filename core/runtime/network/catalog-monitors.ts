@@ -1,5 +1,6 @@
 import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
 import { trackedOf } from "../../definitions/monitor-table.ts"
+import { noticeDestinations } from "../../definitions/notices.ts"
 import type { SinkRegistry } from "../../definitions/sink-registry.ts"
 import { repeatOf } from "../../model/gate.ts"
 import { atLevel } from "../../model/resource.ts"
@@ -41,6 +42,11 @@ export const catalogMonitors = (
     repeatOf: (monitor) => repeatOf(catalog.monitors.get(monitor)?.stored.definition.gate),
     isCritical: (monitor) => catalog.monitors.get(monitor)?.stored.definition.severity === "critical",
     isDestination: catalog.isDestination,
+    destinations: {
+      all: () => Array.from(sinks.all(), ({ definition }) => definition.id).filter(catalog.isDestination),
+      ofNotices: () => noticeDestinations(catalog),
+      onNotices: () => void catalog.silenceNotices++,
+    },
     silencesAt: (now) => (catalog.silences.all.size === 0 ? null : silencedAt(now)),
     hasSink: (sink) => sinks.get(sink) !== undefined,
     isEffective: (monitor) => entryOf(monitor)?.effectiveFrom !== null,

@@ -24,13 +24,14 @@ import { storeStates } from "./alerts.ts"
 import { completeBackfilled } from "./backfill-recipients.ts"
 import { advanceBackfill } from "./backfill-step.ts"
 import { passGates } from "./commit-gates.ts"
+import { noteHeld } from "./held-matches.ts"
 import { replaceJudged } from "./judged.ts"
 import { refuseOvertaken } from "./list-fence.ts"
 import type { LateMintInput, Minted, MintInput, CommitOperations } from "./committing.ts"
 import { type ActivityTerms, countActivity } from "./monitor-activity.ts"
 import { keepRecords } from "./networks.ts"
 import { newestLives } from "./newest-lives.ts"
-import { unsilence } from "./silenced.ts"
+import { storeRelease, unsilence } from "./silenced.ts"
 
 export const commitSql = {
   anyInRange: sql`SELECT 1 FROM matches WHERE network = $1 AND primary_pos >= $2 AND primary_pos <= $3
@@ -46,7 +47,7 @@ export const commitSql = {
   },
 }
 
-interface Terms extends RowTerms, ActivityTerms, Pick<MintInput, "onInsert"> {
+interface Terms extends RowTerms, ActivityTerms, Pick<MintInput, "onInsert" | "isCritical"> {
   /** Whether matches may be stored already, so that each must be looked up. */
   readonly mayExist: boolean
   readonly holdsCheckpoint: boolean
@@ -109,7 +110,15 @@ function* insert(network: NetworkRow, emissions: ReadonlyArray<Emission>, terms:
   if (emissions.length > 0) yield* bulk("addMatches", rows, latenessOf(terms), now)
   if (rows.events.length > 0) yield* bulk("addEvents", rows.events, terms, now)
   const left = yield* countActivity(network.id, terms, rows, now)
-  return { rows: rows.undelivered, silenced: rows.silenced, feedPosition: network.feedPosition, shown, ...left }
+  const silenced = rows.silenced.map(({ sink, match, life }) => ({
+    sink,
+    monitor: match.monitor,
+    matchId: match.id,
+    life,
+  }))
+  const holds = yield* noteHeld(network.id, rows.silenced, terms.isCritical ?? (() => false))
+  const { feedPosition } = network
+  return { rows: rows.undelivered, silenced, feedPosition, shown, ...left, ...(holds.length > 0 && { holds }) }
 }
 
 function* commit(network: NetworkRow, input: MintInput, now: number): Writes<Minted> {
@@ -157,6 +166,7 @@ function* commitLate(network: NetworkRow, input: LateMintInput, now: number): Wr
   const judged = yield* replaceJudged(network.id, input.judged)
   const alerts = input.alerts === undefined ? [] : yield* storeStates(network.id, input.alerts)
   const { others, unsilenced } = yield* unsilence(network, alerts)
+  if (input.release !== undefined) yield* storeRelease(network.id, input.release)
   const proven = matches.filter(isProven)
   const completed = yield* completeBackfilled(network.id, proven)
   const emissions = yield* toCommit(network, [...proven, ...judged.matches, ...others], terms)

@@ -8,8 +8,10 @@ import { amongJson, sql } from "../sql.ts"
 import type { StateChanges } from "../../rules/gates/alert-state.ts"
 import type { BackfillStep } from "./backfill-step.ts"
 import type { DeliveryRow } from "./deliveries.ts"
+import type { Hold } from "./held-matches.ts"
 import type { JudgedEvent } from "./judged.ts"
 import type { Tallies } from "./monitor-activity.ts"
+import type { Release } from "./silenced.ts"
 
 export interface MintInput extends Partial<EventTerms> {
   /** The end of the batch. */
@@ -33,11 +35,13 @@ export interface MintInput extends Partial<EventTerms> {
   /** Source records to remove, unless they are also in `records`. */
   readonly forget?: ReadonlyArray<RecordId>
   readonly activity?: Tallies
+  /** @internal Whether all matches of a monitor are critical. Their silenced deliveries are then noted as held. */
+  readonly isCritical?: (monitor: string) => boolean
   /** Is called just before the rows are inserted, which takes longest. The transaction may still fail. */
   readonly onInsert?: (() => void) | undefined
 }
 
-export interface LateMintInput extends Partial<EventTerms> {
+export interface LateMintInput extends Partial<EventTerms>, Pick<MintInput, "isCritical"> {
   /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
   readonly matches: ReadonlyArray<NewMatch & { readonly hash: string }>
@@ -51,6 +55,8 @@ export interface LateMintInput extends Partial<EventTerms> {
   readonly durable?: ReadonlySet<string> | undefined
   /** @internal An event whose dead letters give way to its verdict. */
   readonly judged?: JudgedEvent | undefined
+  /** @internal What the end of a silence stores. */
+  readonly release?: Release
   readonly activity?: Tallies
 }
 
@@ -59,6 +65,8 @@ export interface Minted {
   readonly rows: ReadonlyArray<DeliveryRow>
   /** The new deliveries with the outcome `silenced`. */
   readonly silenced: ReadonlyArray<Pick<DeliveryRow, "sink" | "monitor" | "matchId" | "life">>
+  /** @internal What holds those of them that matter when their silence ends, if there are any. */
+  readonly holds?: ReadonlyArray<Hold>
   /** The feed position after the commit. `shown` is the number of new feed items. */
   readonly feedPosition: number
   readonly shown: number

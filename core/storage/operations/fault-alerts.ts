@@ -1,3 +1,4 @@
+import type { OwedNotice } from "../../model/notice.ts"
 import { columnsOf, rowOf } from "../columns.ts"
 import { FaultAlertEntity } from "../entities/alerts.ts"
 import { type Database, type Read, run } from "../queries.ts"
@@ -14,6 +15,13 @@ export interface FaultRow {
   /** As JSON. */
   readonly state: string
 }
+
+/** The row of a new notice. No process holds it, so the first that can send it takes it over. */
+export const noticeRow = (notice: OwedNotice): FaultRow => ({
+  slot: `${NOTICE_SLOT}${notice.id}`,
+  holder: "",
+  state: JSON.stringify(notice),
+})
 
 /** Each write returns false, and changes nothing, if the row has another holder. */
 export interface FaultAlertOperations {

@@ -3,6 +3,7 @@ import { alertIdIn, INCIDENT_PREFIX } from "../../model/incident.ts"
 import { columnsOf, rowOf, type RowOf } from "../columns.ts"
 import { ReceiptEntity } from "../entities/alerts.ts"
 import { keysOfAlert, type ParseAddress, readSeries, statesWithAlerts } from "./alerts.ts"
+import { HELD } from "./held-matches.ts"
 import { type IncidentChange, putIncidents } from "./incidents.ts"
 import { all, type Database, type Queries, type Read, run } from "../queries.ts"
 import { among, FENCE, indexedBy, ROW_ID, sql } from "../sql.ts"
@@ -66,13 +67,16 @@ const FIELDS = {
 const RECEIPT = rowOf(FIELDS)
 const FIRING = rowOf({ ...FIELDS, monitor: stored.monitor })
 
-/** A receipt as pruning scans it. It is over if the last match that changed it has no undelivered row or dead letter. */
+/**
+ * A receipt as pruning scans it. It is over if the last match that changed it has no undelivered row or dead letter.
+ * The note of a held match is over when its silenced delivery is pruned.
+ */
 export const SWEPT_RECEIPT = rowOf({
   ...sweptAt(
     [stored.primaryPos, stored.matchPk, stored.seq],
     sql`(SELECT 1 FROM deliveries d ${indexedBy("deliveries_journal")}
     WHERE d.network = $1 AND d.primary_pos = r.primary_pos AND d.match_pk = r.match_pk AND d.sink = r.sink
-    AND d.state IN ('pending', 'offered', 'dead') ORDER BY d.seq LIMIT 1) IS NULL`,
+    AND (d.state IN ('pending', 'offered', 'dead') OR (d.state = 'silenced' AND r.status = '${HELD}')) ORDER BY d.seq LIMIT 1) IS NULL`,
   ),
   ...Struct.omit(FIELDS, ["life", "value"]),
   ...Struct.pick(stored, ["monitor", "lastsUntil"]),

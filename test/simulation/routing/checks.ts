@@ -55,6 +55,12 @@ export const checkArrival = (world: World, sink: string, content: Content): void
   world.violation(`${sink}: got the ${content.kind} ${id} of ${match.monitor} ${match.block}, which was not for it`)
 }
 
+/** Checks the list of the critical matches that a silence has held back, as it arrives. */
+export const checkList = (world: World, sink: string, id: string): void => {
+  if (DESTINATIONS.includes(sink)) world.routing!.lists.add(id)
+  else world.violation(`${sink}: got the list of a silence, although it is no destination`)
+}
+
 interface Canonical extends Placed {
   readonly id: string
   readonly key: string
@@ -134,7 +140,7 @@ function* wrongAt(world: World, sink: string, canonical: ReadonlyArray<Canonical
   const ids = new Set(canonical.map(({ id }) => id))
   for (const { id, monitor, key } of held.values()) if (!ids.has(id)) yield `not retracted: ${monitor} ${key}`
   if (sink !== PAGER) return
-  const incidents = new Set(routing.pagerDuty.open.keys())
+  const incidents = new Set(routing.pagerDuty.open.keys()).difference(routing.lists)
   for (const id of open.difference(incidents)) yield `PagerDuty has no open incident ${id}`
   for (const id of incidents.difference(open)) yield `PagerDuty has an incident that should not be open: ${id}`
   yield* routing.pagerDuty.violations

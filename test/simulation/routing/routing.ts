@@ -55,6 +55,8 @@ export class Routing {
   readonly stored = new Map<number, ReadonlyArray<Period>>()
   /** By id, including retracted matches. */
   readonly matches = new Map<string, Placed>()
+  /** The ids of the lists that the ends of silences have sent. At PagerDuty, each opens an incident. */
+  readonly lists = new Set<string>()
   /** When each runtime's source first emitted a block since the last rollback. */
   readonly #emitted = new Map<Life, Array<{ readonly upTo: number; readonly at: number }>>()
 

@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { LateMintInput } from "../../../storage/storage.ts"
 import { COMMIT_SIZE } from "../chunks.ts"
+import { withoutNeedless } from "../held/announcements.ts"
 import { type AlertOfKey, alertOfKey, type Fold, type OpenSeries } from "../../../rules/gates/fold.ts"
 
 /** Whether a silence may have ended for an alert of the series. It does not ask the database. */
@@ -52,6 +53,9 @@ export const sendUnsilenced = Effect.fnUntraced(function* (
       return
     }
     for (const state of free) fold.unsilence(series, state)
-    yield* commitLate({ anchors: [], matches: [], alerts: fold.take() })
+    const { matches, states } = fold.take()
+    const reopened = new Set(free.flatMap(({ firing }) => (firing!.isReopened === true ? [firing!.alert.id] : [])))
+    const alerts = { matches: yield* withoutNeedless(matches, reopened), states }
+    yield* commitLate({ anchors: [], matches: [], alerts })
   }
 })

@@ -45,7 +45,7 @@ export const alertOfNotice = ({ id, sink, time, notice }: OwedNotice): FaultAler
   sink,
   group: id,
   since: time,
-  report: { ...notice, severity: "info", cause: "notice", network: null, remedy: "", fields: [] },
+  report: { severity: "info", fields: [], ...notice, cause: "notice", network: null, remedy: "" },
   faults: [],
   isDelivered: false,
   end: { at: time, how: "notice" },

@@ -50,7 +50,7 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
   const timeline = new Timeline()
   const storing = yield* Semaphore.make(1)
   const sending = yield* FiberMap.make<string>()
-  /** The changes of watches at the last read. */
+  /** The count of the changes that store notices, at the last read. */
   let readAt = -1
   let hasJoined = false
   let isStorageFailing = false
@@ -202,8 +202,8 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
   )
 
   const step = Effect.gen(function* () {
-    // Without any route for faults, alerts may still be open, and a change of watches may have left a notice.
-    const { changes } = catalog.watches
+    // Without any route for faults, alerts may still be open, and a watch or a silence may have left a notice.
+    const changes = catalog.watches.changes + catalog.silenceNotices
     if (readAt !== changes && (yield* tryStorage(Effect.flatMap(Clock.currentTimeMillis, store.read)))) readAt = changes
     if (faultDestinations(catalog).length + store.held.size + store.others().length === 0) {
       timeline.clear()

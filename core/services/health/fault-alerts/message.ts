@@ -35,13 +35,18 @@ const titleOf = (roots: Array.NonEmptyReadonlyArray<RootFault>): string => {
   return `${name} ${fault.kind === "sink" && part !== null && severity === "critical" ? "is not delivering" : "needs attention"}`
 }
 
+const safeField = ({ name, value }: Report["fields"][number]) => ({
+  name: oneLine(name, LIMITS.name),
+  value: defang(value, LIMITS.value) || "(empty)",
+})
+
 const fieldsOf = (others: ReadonlyArray<Fault>): Report["fields"] => {
   const rest = others.slice(SHOWN).map(nameOf)
   return [
     ...others.slice(0, SHOWN).map((fault) => ({ name: `Also ${nameOf(fault)}`, value: fault.text })),
     ...(rest.length === 0 ? [] : [{ name: counted(rest.length, "more fault"), value: firstFew(rest, SHOWN) }]),
     { name: "Reported by", value: hostname() },
-  ].map(({ name, value }) => ({ name: oneLine(name, LIMITS.name), value: defang(value, LIMITS.value) || "(empty)" }))
+  ].map(safeField)
 }
 
 export const reportOf = (roots: Array.NonEmptyReadonlyArray<RootFault>): Report => {
@@ -83,11 +88,12 @@ const headingOf = ({ end, report }: FaultAlert): string => {
 
 export const messageOf = (alert: FaultAlert, publicUrl: string | undefined): Message => {
   const { report, since, end } = alert
+  const fields = isNotice(alert) ? report.fields.map(safeField) : end === undefined ? report.fields : []
   return {
     title: headingOf(alert),
     severity: report.severity,
     text: oneLine(sentenceOf(alert), LIMITS.text),
-    fields: end === undefined ? report.fields.map((field) => ({ ...field, url: null })) : [],
+    fields: fields.map((field) => ({ ...field, url: null })),
     links: publicUrl === undefined ? [] : [{ name: "Console", url: `${publicUrl}/` }],
     time: end?.at ?? since,
     status: isNotice(alert) ? "match" : end === undefined ? "firing" : "resolved",

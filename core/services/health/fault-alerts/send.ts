@@ -70,8 +70,9 @@ export const makeSend = (held: Set<Held>, { sinks, publicUrl }: Engine["Service"
   ) {
     const now = yield* Clock.currentTimeMillis
     for (const one of alerts.toSorted((a, b) => urgencyOf(b) - urgencyOf(a))) {
-      // A pager would open an incident that nothing ends.
-      if (isNotice(one.alert) && runtime.receivers !== undefined) held.delete(one)
+      // A pager would open an incident that nothing ends, so it gets only a notice that is meant to wake somebody.
+      const isForChats = isNotice(one.alert) && one.alert.report.severity !== "critical"
+      if (isForChats && runtime.receivers !== undefined) held.delete(one)
       // An attempt without an answer may have opened an incident, so every alert is resolved.
       const hasNews = one.alert.end !== undefined || (!one.alert.isDelivered && isWanted(one.alert))
       if (hasNews && held.has(one) && one.nextAttemptAt <= now && !(yield* attempt(one, runtime))) return

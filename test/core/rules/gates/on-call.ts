@@ -86,6 +86,12 @@ export const startOnCall = Effect.fnUntraced(function* (feedRetention = 1000) {
       yield* time.run(Scope.close(life.scope, Exit.void))
       life = yield* run
     }),
+    /** Stops the runtime, and starts it again when these seconds have passed. */
+    stayDown: Effect.fnUntraced(function* (seconds: number) {
+      yield* time.run(Scope.close(life.scope, Exit.void))
+      yield* time.run(Effect.sleep(seconds * 1000))
+      life = yield* run
+    }),
     /** The number of incidents that a fault would name if the pager got another key. */
     stranded: Effect.gen(function* () {
       const put = (config: object) => time.run(resources().putSink({ id: "pager", module: "pagerduty", config }))

@@ -1,0 +1,137 @@
+/*
+ * The silenced deliveries that must be looked at again when their silence ends: those of critical matches, and of the
+ * matches that fire or update an alert. No index of `deliveries` finds them, so each has a note in `receipts`, which is
+ * stored with its match. Like a receipt, a note is backed up, and goes with its sink or network. Releases up to 0.5.0
+ * ignore the notes, and prune them.
+ */
+import { Struct } from "effect"
+import { isFollowUp } from "../../model/acknowledgement.ts"
+import type { Cursor } from "../../model/cursor.ts"
+import { gateFieldsOf, type Match } from "../../model/sink-event.ts"
+import type { NewMatch, OpenedMatch } from "../../rules/gates/emission.ts"
+import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
+import { ReceiptEntity } from "../entities/alerts.ts"
+import { MatchEntity } from "../entities/rows.ts"
+import { type Database, type Queries, type Read, run } from "../queries.ts"
+import { insertedRows, MATCH_OF, sql } from "../sql.ts"
+
+/** A new delivery with the outcome `silenced`. */
+export interface SilencedDelivery extends Required<OpenedMatch> {
+  readonly seq: number
+  readonly sink: string
+  readonly cursor: Cursor
+  /** The key of its emission in a gate that makes no alerts. */
+  readonly gateKey: string | undefined
+}
+
+/** What decides whether a silence still holds a match back from a sink. */
+export interface Hold {
+  readonly sink: string
+  readonly monitor: string
+  /** The key of the match in its monitor's gate. An alert has it in the form that it shows. */
+  readonly key: string | null
+  readonly isCritical: boolean
+}
+
+/** Where the note of a silenced delivery is stored. */
+export interface HeldPlace {
+  /** These three are those of the delivery. */
+  readonly seq: number
+  readonly keptAt: number
+  readonly pk: number
+}
+
+/** A match that a silence has kept from one sink, and that is still stored. */
+export interface HeldMatch
+  extends Hold, HeldPlace, Pick<NewMatch, "id" | "revision" | "cursor" | "time">, Pick<Match, "alert" | "incident"> {
+  /** The id of its alert, or else its own. */
+  readonly subject: string
+  /** Empty unless it has an `alert` or an `incident`. */
+  readonly payload: string
+  readonly isRetracted: boolean
+  readonly isAcknowledged: boolean
+}
+
+export interface HeldMatchOperations {
+  /** A page of a sink's held matches, ordered by `subject` and then by `seq`. With `subject`, only those that have it. */
+  readonly heldMatches: (
+    network: string,
+    sink: string,
+    page: {
+      readonly subject?: string | undefined
+      readonly after: Pick<HeldMatch, "subject" | "seq"> | undefined
+      readonly limit: number
+    },
+  ) => Read<ReadonlyArray<HeldMatch>>
+}
+
+/** The `status` of a note. Its `life` is the delivery's `seq`, and its `value` says whether the match is critical. */
+export const HELD = "held"
+
+/** Starts the key of a note. No id of a match and no key of an incident starts with it. */
+const PREFIX = "held-"
+
+/** Sorts after the id of every match. */
+const LAST_SUBJECT = "z"
+
+const [d, m] = [columnsOf(ReceiptEntity, "d"), columnsOf(MatchEntity, "m")]
+
+const HELD_MATCH = rowOf({
+  ...Struct.pick(d, ["sink", "seq"]),
+  ...Struct.pick(m, ["pk", "id", "monitor", "revision"]),
+  subject: d.receiptKey.map((key) => key.slice(PREFIX.length)),
+  key: d.alertKey,
+  keptAt: d.primaryPos,
+  isCritical: d.value.map((value) => value === "true"),
+  cursor: cursorIn(m),
+  time: m.eventTime,
+  isRetracted: m.ended.map(Boolean),
+  isAcknowledged: m.acknowledgement.map((json) => json !== null),
+  payload: computed<string>(
+    `CASE WHEN m.payload LIKE '%},"alert":%' OR m.payload LIKE '%"incident":%' THEN m.payload ELSE '' END`,
+  ),
+}).map((row): HeldMatch => ({ ...row, ...Struct.pick(gateFieldsOf(row.payload), ["alert", "incident"]) }))
+
+export const heldSql = {
+  heldMatches: sql`SELECT ${HELD_MATCH} FROM receipts d ${MATCH_OF}
+    WHERE d.network = $1 AND d.sink = $2 AND (d.receipt_key, d.life) > ($3, $4) AND d.receipt_key <= $5
+    ORDER BY d.receipt_key, d.life LIMIT $6`,
+  noteHeld: sql`INSERT INTO receipts
+    (network, sink, receipt_key, life, status, alert_key, value, monitor, primary_pos, match_pk, seq)
+    ${insertedRows("text", "text", "bigint", "text", "text", "text", "text", "bigint", "bigint", "bigint")}`,
+}
+
+/**
+ * Notes those of a commit's silenced deliveries that matter when their silence ends, and returns what holds them.
+ * @param isCritical whether all matches of a monitor are critical
+ */
+export function* noteHeld(
+  network: string,
+  silenced: ReadonlyArray<SilencedDelivery>,
+  isCritical: (monitor: string) => boolean,
+): Queries<ReadonlyArray<Hold>> {
+  const notes = silenced.flatMap(({ sink, seq, pk, cursor, match: { id, monitor, payload }, gateKey }) => {
+    const { alert } = gateFieldsOf(payload)
+    const hold: Hold = {
+      sink,
+      monitor,
+      key: alert?.key ?? gateKey ?? null,
+      isCritical: alert?.severity === "critical" || isCritical(monitor),
+    }
+    const matters = alert === undefined ? hold.isCritical : !isFollowUp(alert)
+    const row = [sink, `${PREFIX}${alert?.id ?? id}`, seq, HELD, hold.key, `${hold.isCritical}`, monitor]
+    return matters ? [{ hold, row: [...row, cursor.primary, pk, seq] }] : []
+  })
+  if (notes.length === 0) return []
+  const columns = notes[0]!.row.map((_, i) => notes.map(({ row }) => row[i]!))
+  yield* run(heldSql.noteHeld, network, ...columns)
+  return notes.map(({ hold }) => hold)
+}
+
+export const heldMatchOperations = ({ read }: Database): HeldMatchOperations => ({
+  heldMatches: (network, sink, { subject, after, limit }) =>
+    read("heldMatches", () => {
+      const [first, last] = [after?.subject ?? subject ?? "", subject ?? LAST_SUBJECT]
+      return HELD_MATCH.all(heldSql.heldMatches, network, sink, PREFIX + first, after?.seq ?? 0, PREFIX + last, limit)
+    }),
+})
