@@ -72,8 +72,8 @@ const flags = {
 const startReal = Effect.gen(function* () {
   const { startDevnet } = yield* Effect.promise(() => import("../devnet/devnet.ts"))
   const { makeTrial } = yield* Effect.promise(() => import("./devnet-trial.ts"))
-  const { url, token, chainId, protocol } = yield* startDevnet
-  return { urls: [url], token, trial: yield* makeTrial(url, chainId, protocol) } satisfies Demo
+  const chain = yield* startDevnet
+  return { urls: [chain.url], token: chain.token, trial: yield* makeTrial(chain) } satisfies Demo
 })
 
 const startSimulated = Effect.fnUntraced(function* (
@@ -154,4 +154,4 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
     Effect.provide(withoutServersDotEnv),
     untilSignal,
   ),
-).pipe(withHelp({ summary: "Runs the demo: a local chain, example monitors and the server.", examples: ["devnet"] }))
+).pipe(withHelp({ summary: "Runs the demo: a local chain, a watch, monitors and the server.", examples: ["devnet"] }))

@@ -122,6 +122,8 @@ export const runServer = <E>(
       const { url, consoleUrl } = yield* GraphqlServer
       if (environment.seedsDir !== null) yield* followSeeds(environment.seedsDir)
       yield* Deferred.succeed(ready, undefined)
+      // The demo's banner offers a theft, which must not come before the watch can see it.
+      if (devnet?.trial !== undefined) yield* devnet.trial.untilReady
       yield* printText(banner({ url, consoleUrl, environment, ...(devnet === undefined ? {} : { devnet }) }))
       if (devnet !== undefined) yield* StatusLine.use((pin) => pin(`open ${consoleUrl} in a browser; Ctrl-C stops`))
       return yield* devnet?.trial?.follow ?? Effect.never

@@ -16,6 +16,8 @@ export interface Devnet extends Anvil {
   readonly chainId: 31337
   readonly token: Address
   readonly protocol: Protocol
+  /** When it was started, in ms since 1970. Only the blocks of its made-up past are older. */
+  readonly startedAt: number
 }
 
 const HOLDERS = 5
@@ -29,8 +31,8 @@ const REORG_PERIOD: ReorgPeriod = { least: 18_000, most: 22_000 }
 /** Like `startDevnet`, with a custom time between reorganisations. */
 export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<Devnet, DevnetError, Scope.Scope> =
   Effect.fn("devnet.start")(function* (period) {
-    const genesis = Math.floor((yield* Clock.currentTimeMillis) / 1000) - HISTORY_SECONDS
-    const args = [...ARGS, "--timestamp", String(genesis)]
+    const nowSeconds = Math.floor((yield* Clock.currentTimeMillis) / 1000)
+    const args = [...ARGS, "--timestamp", String(nowSeconds - HISTORY_SECONDS)]
     const anvil = yield* startAnvil({ port: USUAL_PORT, args }).pipe(
       Effect.catchTag("DevnetError", () => startAnvil({ port: 0, args })),
     )
@@ -45,7 +47,7 @@ export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<
     const { protocol, last } = yield* startProtocol(wallet, [first, second], holders)
     yield* Effect.forkScoped(keepMoving(wallet, holders))
     yield* Effect.forkScoped(keepReorganising(wallet, holders, last, period))
-    return { ...anvil, chainId: CHAIN_ID, token: TOKEN_ADDRESS, protocol } satisfies Devnet
+    return { ...anvil, chainId: CHAIN_ID, token: TOKEN_ADDRESS, protocol, startedAt: nowSeconds * 1000 } satisfies Devnet
   })
 
 /**

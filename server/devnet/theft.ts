@@ -72,5 +72,6 @@ export const stageTheft = Effect.fnUntraced(function* (port: number) {
   const withdrawal = encodeFunctionData({ abi: RESERVE_ABI, functionName: "withdraw", args: [PERCENT] })
   const loot = yield* sendForGood(wallet, RESERVE_ADDRESS, withdrawal)
   yield* Console.log(`${THIEF} took ${(loot / 10n ** 6n).toLocaleString("en-US")} DEVD, ${PERCENT}% of the reserve.`)
-  yield* Console.log(`If you have added ${RESERVE_ADDRESS}, the alarm comes within 30 seconds.`)
+  yield* Console.log("The alarm comes within 30 seconds, in the demo's terminal and in the console.")
+  yield* Console.log(`If the demo runs on seeds of your own, they must watch ${RESERVE_ADDRESS}.`)
 })

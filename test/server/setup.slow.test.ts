@@ -293,14 +293,13 @@ describe("at a terminal", () => {
 })
 
 describe("the demo", () => {
-  it.live("prints commands that work, and runs the monitors that they write", () =>
+  it.live("runs the monitors that add writes to its temporary seeds", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
       const { output, waitUntil, stop } = yield* launchNode([BIN, "devnet"], { cwd, env: ENV })
       yield* waitUntil("it is up", () => output.stdout.includes("to stop"))
-      const [add, backtest] = Array.from(output.stdout.matchAll(/npx blockwatcher (.+)/g), ([, command]) => command!)
-      assert.match(yield* succeeds(cwd, `${add} --yes`), /proxy-upgraded +[1-9]/)
-      assert.match(yield* succeeds(cwd, backtest!), /Newest messages/)
+      const [, addressAndSeeds] = /npx blockwatcher watch (.+)/.exec(output.stdout)!
+      assert.match(yield* succeeds(cwd, `add ${addressAndSeeds} --yes`), /proxy-upgraded +[1-9]/)
       yield* waitUntil("a new monitor runs", () => /monitor \S+-paused now runs/.test(output.stdout))
       assert.strictEqual(yield* stop, 0)
     }),

@@ -15,7 +15,7 @@ import { startConsole } from "./start.ts"
 
 const MIXER = `0x${"77".repeat(20)}` as const
 
-/** The demo's theft, watched by the preset that the tutorial adds. The thief then passes a part on. */
+/** The demo's theft, watched by the preset that pages in the demo. The thief then passes a part on. */
 export const theftWorld = Effect.gen(function* () {
   const chain = yield* anvil()
   const { client } = chain

@@ -2,59 +2,142 @@ import { readFileSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { deployReserve } from "../../../server/devnet/reserve.ts"
+import { stageTheft } from "../../../server/devnet/theft.ts"
 import { deployToken } from "../../../server/devnet/token.ts"
 import { makeWallet } from "../../../server/devnet/wallet.ts"
 import { ACCOUNT, anvil } from "../../support/anvil.ts"
 import { freePort } from "../../support/free-port.ts"
-import { launchNode, temporaryFolder } from "../../support/process.ts"
+import { graphql } from "../../support/graphql.ts"
+import { launchNode, temporaryFolder, writeFiles } from "../../support/process.ts"
 import { BIN, ENV, run } from "../../support/setup.ts"
+import { waitFor } from "../../support/wait.ts"
 
 const TUTORIAL = readFileSync(new URL("../../../docs/tutorial.md", import.meta.url), "utf8")
 
 const withoutDuration = (line: string) => line.replace(/ in \d[^,]*,/, ",")
 
-describe("the demo's theft", () => {
-  it.live("gives the tutorial's alarm each time, and there is none before", () =>
+const ALARM = withoutDuration(/^\[critical\] .+/m.exec(TUTORIAL)![0])
+
+const WATCHES = "{ watches { addresses { address inspectedAt error } } }"
+
+/** Starts the demo, and returns as soon as it has printed its banner. */
+const startDemo = Effect.fnUntraced(function* (cwd: string, variables: Readonly<Record<string, string>> = {}) {
+  const port = yield* Effect.promise(freePort)
+  const demo = yield* launchNode([BIN, "devnet"], { cwd, env: { ...ENV, BLOCKWATCHER_PORT: `${port}`, ...variables } })
+  const { output } = demo
+  yield* demo.waitUntil("it is up", () => /npx blockwatcher backtest.*\n/.test(output.stdout))
+  assert.include(output.stdout, `in messages lead to http://127.0.0.1:${port}/`)
+  const commands = Array.from(output.stdout.matchAll(/^ +npx blockwatcher (.+)/gm), ([, command]) => command!)
+  return {
+    ...demo,
+    commands,
+    /** The theft, without the time that a command takes to start. */
+    rob: stageTheft(Number(/devnet-theft --port (\d+)/.exec(output.stdout)![1])),
+    messages: () => [...(output.stdout.match(/^\[\w+\] .*Devnet Reserve.*/gm) ?? [])],
+    query: (text: string) => Effect.promise(async () => (await graphql(`http://127.0.0.1:${port}/graphql`, text)).data),
+    runPrinted: Effect.fnUntraced(function* (name: string) {
+      const { code, text } = yield* run(cwd, ...commands.find((line) => line.startsWith(`${name} `))!.split(" "))
+      assert.strictEqual(code, 0, text)
+      return text
+    }),
+  }
+})
+
+type Demo = Effect.Success<ReturnType<typeof startDemo>>
+
+/** Waits for the tutorial's alarm, after the message `from`. It must be in the terminal, and open in the console. */
+const assertPages = Effect.fnUntraced(function* (demo: Demo, from: () => number = () => 0) {
+  const alarm = () =>
+    from() < 0
+      ? undefined
+      : demo
+          .messages()
+          .slice(from())
+          .find((line) => !/Resolved|reorganisation/.test(line))
+  yield* demo.waitUntil("the alarm is printed", () => alarm() !== undefined)
+  assert.strictEqual(withoutDuration(alarm()!), ALARM)
+  const alerts = demo.query("{ alerts(first: 20) { edges { node { message { severity title } } } } }")
+  yield* waitFor("the alert is open", alerts, (open) =>
+    JSON.stringify(open).includes('{"severity":"CRITICAL","title":"DEVD is leaving Devnet Reserve"}'),
+  )
+})
+
+describe("the demo", () => {
+  it.live("watches its contracts, and pages for a theft right after its banner and for the next one", () =>
+    Effect.gen(function* () {
+      const demo = yield* startDemo(yield* temporaryFolder)
+      assert.deepStrictEqual(demo.messages(), [])
+      yield* demo.rob
+      yield* assertPages(demo)
+
+      const addresses = yield* waitFor(
+        "every address is inspected",
+        Effect.map(demo.query(WATCHES), ({ watches }) => watches[0].addresses as Array<Record<string, unknown>>),
+        (all) => all.every(({ inspectedAt }) => inspectedAt !== null),
+      )
+      const printed = demo.output.stdout.matchAll(/^ {2}(?:token|vault|feed|reserve) .*?(0x\w{40})/gm)
+      assert.sameDeepMembers(
+        addresses.map(({ address, error }) => ({ address, error })),
+        Array.from(printed, ([, address]) => ({ address, error: null })),
+      )
+
+      // The second alarm counts only after the first has ended.
+      const known = demo.messages().length
+      yield* demo.runPrinted("devnet-theft")
+      yield* assertPages(demo, () => demo.messages().findIndex((line, i) => i >= known && line.includes("Resolved")))
+    }),
+  )
+
+  it.live("pages again when it is started a second time on the same database", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
-      const port = yield* Effect.promise(freePort)
-      const { output, waitUntil } = yield* launchNode([BIN, "devnet"], {
-        cwd,
-        env: { ...ENV, BLOCKWATCHER_PORT: `${port}` },
-      })
-      yield* waitUntil("it is up", () => output.stdout.includes("to stop"))
-      assert.include(output.stdout, `in messages lead to http://127.0.0.1:${port}/`)
-      const runPrinted = Effect.fnUntraced(function* (command: RegExp) {
-        const [line] = command.exec(output.stdout)!
-        assert.include(TUTORIAL, `npx blockwatcher ${line.replace(/ --(seeds|port).*/, "")}`)
-        const { code, text } = yield* run(cwd, ...line.split(" "))
-        assert.strictEqual(code, 0, text)
-      })
-      const messages = () => output.stdout.match(/^\[\w+\] .*Devnet Reserve.*/gm) ?? []
-
-      yield* runPrinted(/add \w+ --yes .+/)
-      yield* waitUntil("the monitor outlasts a reorganisation", () =>
-        /leaving\S* now runs[^]*reorganised/.test(output.stdout),
-      )
-      assert.deepStrictEqual([...messages()], [])
-
-      const expected = withoutDuration(/^\[critical\] .+/m.exec(TUTORIAL)![0])
-      for (const round of [1, 2]) {
-        const known = messages().length
-        // The second alarm counts only after the first has ended.
-        const alarm = () => {
-          const lines = messages().slice(known)
-          const from = round === 1 ? 0 : lines.findIndex((line) => line.includes("Resolved"))
-          return from < 0 ? undefined : lines.slice(from).find((line) => !/Resolved|reorganisation/.test(line))
-        }
-        yield* runPrinted(/(?<=npx blockwatcher )devnet-theft.*/)
-        yield* waitUntil(`alarm ${round} is printed`, () => alarm() !== undefined)
-        console.log(messages().join("\n"))
-        assert.strictEqual(withoutDuration(alarm()!), expected)
+      for (let start = 0; start < 2; start++) {
+        const demo = yield* startDemo(cwd, { BLOCKWATCHER_DATABASE_URL: "sqlite:demo.db" })
+        yield* demo.rob
+        yield* assertPages(demo)
+        assert.strictEqual(yield* demo.stop, 0)
       }
     }),
   )
 
+  it.live("prints the tutorial's commands, watch before add, and runs what they write", () =>
+    Effect.gen(function* () {
+      const demo = yield* startDemo(yield* temporaryFolder)
+      const taught = demo.commands.slice(0, 3).map((line) => line.replace(/ --(seeds|port).*/, ""))
+      assert.deepStrictEqual(
+        taught.map((line) => line.split(" ")[0]),
+        ["devnet-theft", "watch", "add"],
+      )
+      for (const line of taught) assert.include(TUTORIAL, `npx blockwatcher ${line} --`)
+
+      yield* demo.runPrinted("watch")
+      assert.match(yield* demo.runPrinted("add"), /large-mint/)
+      assert.match(yield* demo.runPrinted("backtest"), /Newest messages/)
+      yield* demo.waitUntil("the added monitor runs", () => /monitor \S+-large-mint now runs/.test(demo.output.stdout))
+      yield* demo.waitUntil("GOLD pages", () => /^\[critical\] (\w+ of GOLD changed|GOLD paused)/m.test(demo.output.stdout))
+      assert.deepStrictEqual(demo.messages(), [])
+      assert.notMatch(demo.output.stdout + demo.output.stderr, /level=WARN.*message="devnet: /)
+      assert.strictEqual(yield* demo.stop, 0)
+    }),
+  )
+
+  it.live("runs only the seeds that it is given", () =>
+    Effect.gen(function* () {
+      const cwd = yield* temporaryFolder
+      const network = readFileSync(new URL("../../../seeds/networks/devnet.json", import.meta.url), "utf8")
+      yield* writeFiles(cwd, { "mine/networks/devnet.json": network })
+      const demo = yield* startDemo(cwd, { BLOCKWATCHER_SEEDS_DIR: "mine" })
+      assert.deepStrictEqual(yield* demo.query("{ networks { id } watches { id } monitors { id } routes { id } }"), {
+        networks: [{ id: "devnet" }],
+        watches: [],
+        monitors: [],
+        routes: [],
+      })
+    }),
+  )
+})
+
+describe("the demo's theft", () => {
   it.live("refuses another local chain, and the demo's contracts under another chain id", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
