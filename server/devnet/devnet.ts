@@ -47,7 +47,13 @@ export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<
     const { protocol, last } = yield* startProtocol(wallet, [first, second], holders)
     yield* Effect.forkScoped(keepMoving(wallet, holders))
     yield* Effect.forkScoped(keepReorganising(wallet, holders, last, period))
-    return { ...anvil, chainId: CHAIN_ID, token: TOKEN_ADDRESS, protocol, startedAt: nowSeconds * 1000 } satisfies Devnet
+    return {
+      ...anvil,
+      chainId: CHAIN_ID,
+      token: TOKEN_ADDRESS,
+      protocol,
+      startedAt: nowSeconds * 1000,
+    } satisfies Devnet
   })
 
 /**

@@ -18,6 +18,8 @@ const companions = (effect: string, viem: string) => [
   `@effect/platform-node-shared@${effect}`,
   `@mikro-orm/core@${manifest.dependencies["@mikro-orm/core"]}`,
   `viem@${viem}`,
+  `graphql@${manifest.dependencies.graphql}`,
+  `graphql-ws@${manifest.dependencies["graphql-ws"]}`,
 ]
 
 /** A repository with the files of the checkout, including changes that are not committed. */

@@ -1,6 +1,7 @@
 import { globSync, readFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { delimiter, join } from "node:path"
+import { pathToFileURL } from "node:url"
 import { it } from "@effect/vitest"
 import { Effect } from "effect"
 import { API } from "typescript/unstable/async"
@@ -12,6 +13,7 @@ import { codeBlocks } from "../support/code-blocks.ts"
 import { assertServesConsole } from "../support/console-files.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
+import { installAsPrinted, printed, tryFourWays } from "./four-ways.ts"
 import { clone, installFromGit, installTarball, installWithPnpm, OLDEST_EFFECT, pack } from "./install.ts"
 import { PATH, Project, root } from "./project.ts"
 
@@ -46,23 +48,18 @@ const PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, 
 const forTestChain = (code: string) =>
   code.replaceAll(/(?<=\b(port|confirmations)"?: )\d+/g, "0").replace(/(?<=chain_id"?: )1,/, "31337,")
 
-/** As a user might write it. */
+/** The embedding guide's `tsconfig.json`, or the same for a bundler. Node's types are those of the checkout. */
 const tsconfigOf = (include: ReadonlyArray<string>, moduleResolution = "nodenext") => {
   const compilerOptions = {
-    module: moduleResolution === "bundler" ? "preserve" : "nodenext",
-    moduleResolution,
-    target: "esnext",
-    strict: true,
-    noEmit: true,
-    skipLibCheck: true,
-    allowImportingTsExtensions: true,
-    types: ["node"],
+    ...JSON.parse(printed("docs/guides/embedding.md", "json", "compilerOptions")).compilerOptions,
+    ...(moduleResolution === "bundler" && { module: "preserve", moduleResolution }),
     typeRoots: [join(root, "node_modules/@types")],
   }
   return JSON.stringify({ compilerOptions, include })
 }
 
 let repository: Project
+let packed: Promise<string>
 let anvil: Anvil
 let emitter: Address
 
@@ -71,7 +68,7 @@ const installs = new Map<Project, Promise<unknown>>()
 // The installs run in parallel, and the tests of the faster ones do not wait for the slowest.
 beforeAll(async () => {
   repository = await clone("repository")
-  const packed = pack()
+  packed = pack()
   installs.set(
     tarball,
     packed.then((file) => installTarball(tarball, file)),
@@ -235,8 +232,9 @@ describe("the documented program", () => {
   // The exchanges need PostgreSQL and a bank, so test/examples/small-exchange.test.ts runs them.
   // The subscriber needs a server, so test/client/follow/follow.test.ts runs it.
   // The deposit service prints nothing, so test/examples/deposit-service.slow.test.ts runs it.
+  // The clients of graphql-ws need the demo, so four-ways.ts runs them.
   const standalone = PROGRAMS.filter(
-    ({ code, file }) => file !== "subscriber.ts" && !/BANK_URL = ""|export const addCustomer/.test(code),
+    ({ code, file }) => file !== "subscriber.ts" && !/BANK_URL = ""|export const addCustomer|"graphql-ws"/.test(code),
   )
 
   it.concurrent.for(standalone)("at $place runs", async ({ file, code }) => {
@@ -251,6 +249,27 @@ describe("the documented program", () => {
     // A plain HTTP server has no handler for the signal, and so no exit code.
     assert.oneOf(await program.stop(), code.includes("runMain") ? [0, 130, 143] : [0, 130, 143, null])
   })
+})
+
+describe("in an empty project, the README's four ways", () => {
+  const sources = [
+    ["a tarball", () => packed],
+    ["a git URL", async () => `git+${pathToFileURL(repository.folder)}`],
+  ] as const
+
+  it.concurrent.for(sources.slice(0, IS_TARBALL_ONLY ? 1 : 2))(
+    "work as printed from %s, and compile as the embedding guide says",
+    { timeout: 900_000 },
+    async ([name, source]) => {
+      const project = new Project(`newcomer with ${name}`.replaceAll(" ", "-"))
+      await installAsPrinted(project, await source())
+      await tryFourWays(project)
+      const guide = "docs/guides/embedding.md"
+      await project.run(["sh", "-c", /^npm install --save-dev .+/m.exec(printed(guide, "sh", "npm init"))![0]])
+      project.write("tsconfig.json", printed(guide, "json", "compilerOptions"))
+      assert.strictEqual(await project.run(["npx", "tsc"]), "")
+    },
+  )
 })
 
 const WAYS = [

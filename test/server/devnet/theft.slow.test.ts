@@ -114,7 +114,9 @@ describe("the demo", () => {
       assert.match(yield* demo.runPrinted("add"), /large-mint/)
       assert.match(yield* demo.runPrinted("backtest"), /Newest messages/)
       yield* demo.waitUntil("the added monitor runs", () => /monitor \S+-large-mint now runs/.test(demo.output.stdout))
-      yield* demo.waitUntil("GOLD pages", () => /^\[critical\] (\w+ of GOLD changed|GOLD paused)/m.test(demo.output.stdout))
+      yield* demo.waitUntil("GOLD pages", () =>
+        /^\[critical\] (\w+ of GOLD changed|GOLD paused)/m.test(demo.output.stdout),
+      )
       assert.deepStrictEqual(demo.messages(), [])
       assert.notMatch(demo.output.stdout + demo.output.stderr, /level=WARN.*message="devnet: /)
       assert.strictEqual(yield* demo.stop, 0)

@@ -1,0 +1,67 @@
+/* Follows the README's section "Four ways to use it", and the API's example of graphql-ws, as they are printed. */
+import { assert, vi } from "vitest"
+import { codeBlocks } from "../support/code-blocks.ts"
+import { graphql } from "../support/graphql.ts"
+import type { Project } from "./project.ts"
+
+/** The only block of a page that contains a text. */
+export const printed = (page: string, language: string, text: string): string => {
+  const found = codeBlocks(language).filter(({ place, code }) => place.startsWith(`${page}:`) && code.includes(text))
+  assert.lengthOf(found, 1, `the blocks of ${page} with ${text}`)
+  return found[0]!.code
+}
+
+const SET_UP = printed("README.md", "sh", "npm init").trim().split("\n")
+
+/** Runs the README's commands that install packages, with a tarball or a git URL in place of its path. */
+export const installAsPrinted = (project: Project, source: string) => {
+  const script = SET_UP.filter((line) => line.startsWith("npm ")).join("\n")
+  return project.run(["sh", "-ec", `rm package.json\n${script.replace(/\/path\/to\/\S+/, source)}`], {
+    npm_config_audit: "false",
+  })
+}
+
+const PATIENCE = { timeout: 100_000, interval: 250 }
+
+/** Starts the demo in a project that has the packages, and tries each way on it. Only the ports are changed. */
+export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {}): Promise<void> => {
+  // npx would not pass on the signal that stops the demo.
+  const script = SET_UP.filter((line) => !line.startsWith("npm "))
+    .join("\n")
+    .replace("npx ", "exec node_modules/.bin/")
+  const demo = project.start(["bash", "-ec", script], env)
+  const url = await demo.until(/http:\S+\/graphql/)
+  const nodeUrl = await demo.until(/(?<=devnet +)http:\S+(?=\n)/)
+
+  const save = (page: string, file: string) =>
+    project.write(file, printed(page, "ts", `// ${file}\n`).replace("127.0.0.1:4000", new URL(url).host))
+  const assertPrints = async (page: string, file: string, output: RegExp) => {
+    save(page, file)
+    const program = project.start(["node", file], { ...env, RPC_URL: nodeUrl })
+    await program.until(output)
+    await program.stop()
+  }
+  const send = async (query: string) => {
+    const { data, errors } = await graphql(url, query)
+    assert.deepStrictEqual(errors, [])
+    return data
+  }
+
+  assert.include(await (await fetch(url, { headers: { accept: "text/html" } })).text(), "GraphiQL")
+  await vi.waitFor(async () => {
+    const { matches } = await send(printed("README.md", "graphql", "matches("))
+    assert.match(matches.edges[2]?.node.message.text ?? "", /DEVD/)
+  }, PATIENCE)
+
+  await assertPrints("README.md", "live.ts", /"text":"[^"]*DEVD/)
+  await assertPrints("docs/reference/api.md", "feed.ts", /MatchEmitted[^]*large-transfers[^]*MatchRetracted/)
+  await assertPrints("README.md", "layer.ts", /Transfer[^]*value/)
+
+  save("README.md", "my-plugins/hello.ts")
+  await vi.waitFor(async () => {
+    assert.deepInclude((await send("{ plugins { name error } }")).plugins, { name: "hello", error: null })
+  }, PATIENCE)
+  await send(printed("README.md", "graphql", "mutation"))
+  await demo.until(/hello, match/)
+  assert.strictEqual(await demo.stop(), 0)
+}
