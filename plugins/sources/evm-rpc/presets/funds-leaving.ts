@@ -11,6 +11,7 @@ import type { Sample } from "../wording/event.ts"
 import { cashLevels, type Holding, holdingLevels, type Levels } from "./fall-levels.ts"
 import { GATE_COMMENT, OFTEN, watchingWindow } from "./moves.ts"
 import { COIN_DECIMALS, type Draft, idPart, is, labelOf, preset, unitOf } from "./preset.ts"
+import { totalAssetsMonitors } from "./total-assets.ts"
 
 /** A hundredth of a coin, which covers the fees of a wallet that is nearly empty. */
 const COIN_DUST = 10n ** 16n
@@ -113,7 +114,7 @@ export const fundsLeaving = preset({
         ? cashLevels(holder.address, pooled!, asset, scope)
         : holdingLevels(asset, assets, scope)
     }
-    return assets.map((asset): Draft => {
+    const balances = assets.map((asset): Draft => {
       const { variant, label, read, decimals, dust, token } = asset
       const least = `units('${formatAmount(dust, decimals)}', ${decimals})`
       const levels = values.text("percent") === undefined && !token?.warnsOnly ? levelsOf(asset, least) : null
@@ -149,5 +150,10 @@ export const fundsLeaving = preset({
         },
       }
     })
+    const cash = assets.find(({ token }) => token !== undefined && token.address.toLowerCase() === pooled?.asset)
+    const withTrusted = cash && { ...cash, read: { ...cash.read, ...(trusted.length > 0 && { trusted }) } }
+    const hasLongWindow = values.text("percent") === undefined && windowMs < LONG_WINDOW.ms
+    const limits = { shown, isReachedBy, within, maxReads, draftOf, hasLongWindow }
+    return [...balances, ...totalAssetsMonitors(holder, limits, withTrusted)]
   },
 })
