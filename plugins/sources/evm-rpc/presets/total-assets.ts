@@ -36,12 +36,13 @@ export const totalAssetsMonitors = (vault: Inspected, limits: Limits, cash: Cash
   const least = cash?.dust ?? dustOf({ ...asset, address, totalSupply: null })
   const dust = `units('${formatAmount(least, decimals)}', ${decimals})`
   const readsCash = cash !== undefined && maxReads > 1
+  const hasTrusted = readsCash && "trusted" in cash.read
 
   const hasFallen = [
     `${FALL} > ${dust} && ${isReachedBy(FALL, HIGHEST)}`,
     ...(hasLongWindow ? [`peaks.total.exists(p, p.fall > ${dust} && ${passesBy(FALL)(isCritical)})`] : []),
   ].join(" || ")
-  const loss = `previous.reads.total - reads.total${readsCash && "trusted" in cash.read ? " - trusted.cash" : ""}`
+  const loss = `previous.reads.total - reads.total${hasTrusted ? " - trusted.cash" : ""}`
   const isLossOfCash = [
     "has(highest.cash)",
     isReachedBy("highest.cash.fall", HIGHEST),
@@ -49,7 +50,8 @@ export const totalAssetsMonitors = (vault: Inspected, limits: Limits, cash: Cash
   ].join(" && ")
   const { selector, ...shared } = draftOf({
     total: { address, function: "function totalAssets() view returns (uint256)", decimals, unit },
-    ...(readsCash && { cash: { ...cash.read, optional: true } }),
+    // A read with trusted receivers cannot be optional.
+    ...(readsCash && { cash: { ...cash.read, ...(!hasTrusted && { optional: true }) } }),
   })
   const step = { loss, before: "previous.reads.total", after: "reads.total", highest: HIGHEST, dust }
   return [

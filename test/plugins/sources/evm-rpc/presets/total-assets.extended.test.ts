@@ -41,6 +41,12 @@ describe("a vault with cash", () => {
 
   it.live("reports a loss of cash once", () => expectLevels(vault([1000, 900], [400, 300], [399, 299]), "page USDC 1"))
 
+  it.live("is guarded if it has trusted receivers too", () =>
+    Effect.map(levelsOf(vault([1000, 100], [750, 100]), "funds-leaving", { trusted: `0x${"c0".repeat(20)}` }), (told) =>
+      assert.deepStrictEqual(told, ["page Assets 1"]),
+    ),
+  )
+
   it.live("pages for what it has lent, also after its cash has paged", () =>
     Effect.gen(function* () {
       yield* expectLevels(vault([1000, 100], [750, 100]), "page Assets 1")
