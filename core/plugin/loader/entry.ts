@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs"
 import { basename, dirname, extname, join } from "node:path"
+import { isDevelopmentFile, isDevelopmentFolderName, mayExportDefault } from "./development-files.ts"
 
 /** A file or folder of a plugin directory that should hold a plugin. */
 export interface PluginEntry {
@@ -16,7 +17,7 @@ const otherModules = new Set([".mts", ".cts", ".cjs", ".tsx", ".jsx"])
 
 /**
  * Lists a directory's plugins, sorted by name. Skips names that start with `.` or `_`, `node_modules`, declaration
- * files and files that are not modules. Throws if the directory cannot be read.
+ * files, files that are not modules, and tests with their tools' files. Throws if the directory cannot be read.
  */
 export const listEntries = (directory: string): ReadonlyArray<PluginEntry> =>
   readdirSync(directory)
@@ -28,7 +29,14 @@ const entryOf = (path: string): ReadonlyArray<PluginEntry> => {
   const extension = extname(path)
   try {
     const real = realpathSync(path)
-    if (statSync(real).isDirectory()) return [{ path, name: basename(path), module: folderModule(real) }]
+    if (statSync(real).isDirectory()) {
+      const module = folderModule(real)
+      const isSkipped =
+        isDevelopmentFolderName(basename(path)) &&
+        (module === NO_ENTRY || ("file" in module && !mayExportDefault(module.file)))
+      return isSkipped ? [] : [{ path, name: basename(path), module }]
+    }
+    if ((modules.has(extension) || otherModules.has(extension)) && isDevelopmentFile(path)) return []
   } catch (error) {
     return [
       { path, name: basename(path, extension), module: { reason: `cannot be read: ${(error as Error).message}` } },
@@ -46,6 +54,12 @@ const entryOf = (path: string): ReadonlyArray<PluginEntry> => {
 
 const indexes = ["index.ts", "index.js", "index.mjs"]
 
+const NO_ENTRY = {
+  reason:
+    `the folder has no ${indexes.join(", ")} and no package.json with "exports" or "main"; ` +
+    "if it is not a plugin, begin its name with '_'",
+}
+
 const folderModule = (folder: string): PluginEntry["module"] => {
   const named = packageEntry(folder)
   if (typeof named === "object") return named
@@ -56,13 +70,7 @@ const folderModule = (folder: string): PluginEntry["module"] => {
       : { reason: `package.json names ${JSON.stringify(named)} as its entry, but there is no such file` }
   }
   const index = indexes.map((file) => join(folder, file)).find((file) => existsSync(file))
-  return index === undefined
-    ? {
-        reason:
-          `the folder has no ${indexes.join(", ")} and no package.json with "exports" or "main"; ` +
-          "if it is not a plugin, begin its name with '_'",
-      }
-    : { file: realpathSync(index), folder }
+  return index === undefined ? NO_ENTRY : { file: realpathSync(index), folder }
 }
 
 /** The entry file that a package.json declares, if any. */

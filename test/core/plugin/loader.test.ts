@@ -88,6 +88,65 @@ describe("a plugin directory", () => {
     }),
   )
 
+  it.live("neither runs nor lists tests and the configs of development tools", () =>
+    Effect.gen(function* () {
+      const runs = `throw new Error("it ran")`
+      const test = `import { test } from "node:test"\n${runs}`
+      const root = yield* directory({
+        "mine.ts": sink("mine"),
+        "mine.test.ts": test,
+        "mine.integration.test.js": runs,
+        "mine.spec.mjs": runs,
+        "mine.test.mts": test,
+        "mine.spec.cjs": runs,
+        "mine.test-d.ts": runs,
+        "mine.bench.ts": runs,
+        "mine_test.ts": test,
+        "mine-test.js": `const { it } = require("mocha")\n${runs}`,
+        "test-mine.ts": `import { it } from "@effect/vitest"\n${runs}`,
+        "test.ts": test,
+        "fixture.test.ts": `${test}\nconst fixture = "export default {}"`,
+        "__tests__/mine.ts": test,
+        "test/mine.ts": test,
+        "tests/index.ts": `import "./mine.ts"`,
+        "tests/mine.ts": test,
+        "coverage/index.html": "",
+        "vitest.config.ts": `import { defineConfig } from "vitest/config"\nexport default defineConfig({})`,
+        "vitest.e2e.config.mts": "export default {}",
+        "vitest.setup.ts": runs,
+        "jest.config.cjs": "module.exports = {}",
+        "eslint.config.js": "export default []",
+      })
+      assert.deepStrictEqual((yield* load(root)).map(outcome), ["mine"])
+    }),
+  )
+
+  it.live("loads a plugin whose name only looks like that of a test or a config, and reports a broken one", () =>
+    Effect.gen(function* () {
+      const root = yield* directory({
+        "_shared/sink.ts": sink("re-exported"),
+        "a.test.ts": sink("a"),
+        "b.spec.js": sink("b").replace("export default", "const b =") + ";export{b as default};",
+        "c.test.mjs": `export { default } from "./_shared/sink.ts"`,
+        "d.test/index.ts": sink("d"),
+        "d.test/index.test.ts": `import "node:test"`,
+        "e.config.ts": plain("e"),
+        "test/package.json": JSON.stringify({ main: "entry.cjs" }),
+        "test/entry.cjs": `module.exports = require("../_shared/sink.ts").default`,
+        "test-sink.ts": sink("f").replace("export default", ""),
+        "tests/index.ts": `import name from "./missing.ts"\n${sink("g")}`,
+        "vite.config.ts": sink("h"),
+      })
+      const entries = yield* load(root)
+      assert.deepStrictEqual(
+        entries.flatMap(({ name, plugin }) => ("reason" in plugin ? [] : [name])),
+        ["a", "b", "re-exported", "d", "e", "re-exported", "h"],
+      )
+      assert.include(reasonOf(entries, "test-sink.ts"), "no default export")
+      assert.include(reasonOf(entries, "tests"), "missing.ts")
+    }),
+  )
+
   it.live("gives plugins the runtime's own modules, whatever copies they bring", () =>
     Effect.gen(function* () {
       const same = `
