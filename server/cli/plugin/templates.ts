@@ -62,6 +62,7 @@ import { endOf, type InterestSet, type SourceBatch, type SourceEvent, SourcePlug
 //   { "id": "${name}", "module": "${name}", "config": {} }
 //   { "id": "ticks", "network": "${name}", "selector": { "every": 5 }, "sinks": [] }
 
+const Config = Schema.Struct({ poll_interval_ms: Schema.optionalKey(Schema.Int.check(Schema.isGreaterThan(0))) })
 const Selector = Schema.Struct({ every: Schema.Int.check(Schema.isGreaterThan(0)) })
 
 /** The most positions in one batch. */
@@ -83,9 +84,10 @@ const read = (from: number, to: number, set: InterestSet<typeof Selector.Type>) 
     return { events, upTo: endOf(to), resume: [], interests: set.version }
   })
 
-export default SourcePlugin.make({
+// With these type arguments, the hooks know the type of the selector however you write them.
+export default SourcePlugin.make<typeof Config.Type, typeof Selector.Type>({
   name: "${name}",
-  config: Schema.Struct({ poll_interval_ms: Schema.optionalKey(Schema.Int.check(Schema.isGreaterThan(0))) }),
+  config: Config,
   selector: Selector,
   // The fields that predicates can read, and those that identify an event.
   describe: () => ({ fields: { kind: "record", fields: { tick: { kind: "number" } } }, identity: ["tick"] }),
