@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { sinkConformance, sourceConformance } from "../../core/plugin/index.ts"
-import { denyAll } from "../../core/plugin/conformance/check.ts"
+import { denyAll } from "../support/deny-all.ts"
 import { Plugins } from "../../core/plugin/registry.ts"
 import type { Sink } from "../../core/plugin/contract/sink.ts"
 

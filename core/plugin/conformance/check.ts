@@ -1,9 +1,10 @@
 import { Effect, Fiber, Layer, Result, Schema, type Scope } from "effect"
+import { layerCurrentVariables } from "../../base/variables.ts"
 import type { Problem } from "../../model/problem.ts"
 import { decodeConfig } from "../config/decode-config.ts"
-import { Egress, HttpFailure } from "../egress.ts"
+import { Egress } from "../egress.ts"
 import type { PluginRefused } from "../contract/error.ts"
-import { Secrets, SecretUnavailable } from "../secrets.ts"
+import { Secrets } from "../secrets.ts"
 import type { Plugin } from "../contract/sink.ts"
 
 /** A plugin breaks its contract; `reason` says how. */
@@ -25,18 +26,20 @@ export interface ConformanceCheck {
   readonly effect: Effect.Effect<void, ConformanceFailure>
 }
 
-/** The services that the plugin gets during checks. By default, every request and secret is refused. */
+/** The services that the plugin gets during checks. */
 export type ConformanceEnvironment = Layer.Layer<Egress | Secrets, unknown>
 
-const notGiven = new HttpFailure({ kind: "denied", reason: "the suite was given no environment" })
-
-export const denyAll: ConformanceEnvironment = Layer.merge(
-  Layer.succeed(Egress, { request: () => Effect.fail(notGiven), openSocket: () => Effect.fail(notGiven) }),
-  Layer.succeed(Secrets, {
-    resolve: (reference) =>
-      Effect.fail(new SecretUnavailable({ reference, reason: "the suite was given no environment" })),
-  }),
-)
+/**
+ * What an embedded runtime gives a plugin by default: connections to public and loopback addresses, and secrets from
+ * variables and files. The file system is imported on demand, because every plugin loads this module.
+ */
+export const defaultEnvironment: ConformanceEnvironment = Layer.merge(
+  Egress.layer({ loopback: true, allow: [] }),
+  Layer.provide(
+    Secrets.layer,
+    Layer.unwrap(Effect.promise(async () => (await import("@effect/platform-node/NodeFileSystem")).layer)),
+  ),
+).pipe(Layer.provide(layerCurrentVariables))
 
 /** The timeout of one check. */
 const LIMIT = "30 seconds"

@@ -8,7 +8,7 @@ import {
   check,
   type ConformanceCheck,
   type ConformanceEnvironment,
-  denyAll,
+  defaultEnvironment,
   describe,
   interruptPromptly,
   must,
@@ -22,14 +22,17 @@ import { MAX_RECEIPT_BYTES, type Sink, type SinkPlugin, type Waiting } from "../
 
 export interface SinkConformance {
   readonly plugin: SinkPlugin
-  /** Provides `Egress` and `Secrets`, if the plugin needs connections or secrets. */
+  /**
+   * Provides `Egress` and `Secrets`. By default, the plugin reaches public and loopback addresses, and its secrets come
+   * from variables and files.
+   */
   readonly environment?: ConformanceEnvironment
   /** The JSON of a config whose receiver accepts everything. */
   readonly config: unknown
   /** Configs that the schema or `make` must refuse. */
-  readonly refusedConfigs: ReadonlyArray<unknown>
+  readonly refusedConfigs?: ReadonlyArray<unknown>
   /** Configs whose receivers fail in a known way, each with the error that `deliver` must fail with. */
-  readonly failures: ReadonlyArray<{
+  readonly failures?: ReadonlyArray<{
     readonly name: string
     readonly config: unknown
     readonly expected: DeliveryError["_tag"]
@@ -48,7 +51,8 @@ export interface SinkConformance {
  * optional hooks. A sink must also cope with another plugin's receipt, which it gets if a user changes its `module`.
  */
 export const sinkConformance = (options: SinkConformance): ReadonlyArray<ConformanceCheck> => {
-  const { plugin, environment = denyAll, config, refusedConfigs, failures, stalled, secrets = [] } = options
+  const { plugin, environment = defaultEnvironment, config, stalled } = options
+  const { refusedConfigs = [], failures = [], secrets = [] } = options
 
   const build = (json: unknown) =>
     accepted("the config", plugin.config, json, plugin.sensitive).pipe(

@@ -8,7 +8,7 @@ import {
   check,
   type ConformanceCheck,
   type ConformanceEnvironment,
-  denyAll,
+  defaultEnvironment,
   must,
   problemsWith,
   promptly,
@@ -34,16 +34,19 @@ import type { InterestSet, Source, SourcePlugin } from "../contract/source.ts"
 
 export interface SourceConformance {
   readonly plugin: SourcePlugin
-  /** Provides `Egress` and `Secrets`, if the plugin needs connections or secrets. */
+  /**
+   * Provides `Egress` and `Secrets`. By default, the plugin reaches public and loopback addresses, and its secrets come
+   * from variables and files.
+   */
   readonly environment?: ConformanceEnvironment
   /** The JSON of a working config. */
   readonly config: unknown
   /** Configs that the schema or `make` must refuse. */
-  readonly refusedConfigs: ReadonlyArray<unknown>
+  readonly refusedConfigs?: ReadonlyArray<unknown>
   /** JSON of selectors that yield events: in the range, or while the checks run if the source is not resumable. */
   readonly selectors: ReadonlyArray<unknown>
   /** Selectors that the schema or `describe` must refuse. */
-  readonly refusedSelectors: ReadonlyArray<unknown>
+  readonly refusedSelectors?: ReadonlyArray<unknown>
   /**
    * An inclusive range of at least two primaries that never change and that a run reaches. Each half needs an event.
    * Required unless the source has `resumable: false`. If the chain skips numbers or its timestamps go back, choose a
@@ -60,7 +63,8 @@ export interface SourceConformance {
  * must resume exactly after its cursor, wait while `emit` waits, and stop promptly.
  */
 export const sourceConformance = (options: SourceConformance): ReadonlyArray<ConformanceCheck> => {
-  const { plugin, environment = denyAll, config, refusedConfigs, selectors, refusedSelectors, range, grow } = options
+  const { plugin, environment = defaultEnvironment, config, selectors, range, grow } = options
+  const { refusedConfigs = [], refusedSelectors = [] } = options
 
   const build = accepted("the config", plugin.config, config, plugin.sensitive).pipe(
     Effect.flatMap((value): ReturnType<SourcePlugin["make"]> => makeGuarded(plugin, value, guardSource)),

@@ -6,7 +6,7 @@ import {
   sinkConformance,
   sourceConformance,
 } from "../../../core/plugin/index.ts"
-import { denyAll } from "../../../core/plugin/conformance/check.ts"
+import { denyAll } from "../../support/deny-all.ts"
 import { Egress } from "../../../core/plugin/egress.ts"
 import { Permanent, PluginRefused, SourceUnavailable, Transient } from "../../../core/plugin/contract/error.ts"
 import { type Sink, SinkPlugin } from "../../../core/plugin/contract/sink.ts"

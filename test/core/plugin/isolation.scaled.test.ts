@@ -5,7 +5,7 @@ import { DeadLetters, endOf, type Plugin, type Resources } from "../../../core/i
 import { wordsOf } from "../../../core/flow/message/words.ts"
 import { COMMIT_SIZE } from "../../../core/flow/pipeline/chunks.ts"
 import { makeSink, makeSource } from "../../../core/plugin/build.ts"
-import { denyAll } from "../../../core/plugin/conformance/check.ts"
+import { denyAll } from "../../support/deny-all.ts"
 import { guardDefinition } from "../../../core/plugin/guard/definition.ts"
 import { recorder } from "../../support/host-sinks.ts"
 import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
