@@ -1,4 +1,5 @@
-// Compiles the package and its console into dist/, and writes the schemas of seeds.
+// Compiles the package and its console into dist/, and writes the schemas of seeds. After `npm ci` in a checkout, it
+// only writes the types of the API.
 // JavaScript, because it can run before Node 24 is installed.
 import { spawnSync } from "node:child_process"
 import { existsSync, realpathSync, rmSync } from "node:fs"
@@ -6,11 +7,26 @@ import { resolve } from "node:path"
 
 const TSC = "node_modules/typescript/bin/tsc"
 const VITE = "node_modules/vite/bin/vite.js"
+const GQL_TADA = "node_modules/gql.tada/bin/cli.js"
+
+/**
+ * Writes server/schema.d.ts, without which `tsc` and editors show errors. Nothing needs that file to run, so an install
+ * succeeds without it, as it must with `--omit=dev`.
+ */
+const writeApiTypes = () => {
+  if (!existsSync(GQL_TADA)) return
+  const args = [GQL_TADA, "generate", "output", "--tsconfig", "server/console/app/tsconfig.json"]
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" })
+  if (status !== 0) console.error(`${stdout}${stderr}The types of the API were not written. Run \`npm run types\`.`)
+}
 
 // `prepare` is the only script that npm runs for a git dependency. It also runs after `npm ci` in a checkout, which
 // runs the sources and needs no build.
 const { npm_lifecycle_event: script, npm_config_local_prefix: project = "." } = process.env
-if (script === "prepare" && existsSync(project) && realpathSync(project) === realpathSync(".")) process.exit(0)
+if (script === "prepare" && existsSync(project) && realpathSync(project) === realpathSync(".")) {
+  writeApiTypes()
+  process.exit(0)
+}
 
 if (!existsSync(TSC) || !existsSync(VITE)) {
   console.error("blockwatcher cannot be built without its development dependencies. Run `npm ci` first.")

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process"
-import { readFileSync } from "node:fs"
+import { cpSync, readFileSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -30,6 +30,18 @@ describe("npm ci", () => {
       const cwd = yield* temporaryFolder
       const env = { npm_lifecycle_event: "prepare", npm_config_local_prefix: cwd }
       assert.strictEqual(spawnSync(process.execPath, [join(root, "tools/build.js")], { cwd, env }).status, 0)
+    }),
+  )
+
+  it.live("writes the types of the API, which the sources import", () =>
+    Effect.gen(function* () {
+      const cwd = yield* temporaryFolder
+      for (const file of ["schema.graphql", "tsconfig.json", "server/console/app/tsconfig.json"])
+        cpSync(join(root, file), join(cwd, file))
+      symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"))
+      const env = { npm_lifecycle_event: "prepare", npm_config_local_prefix: cwd }
+      assert.strictEqual(spawnSync(process.execPath, [join(root, "tools/build.js")], { cwd, env }).status, 0)
+      assert.include(readFileSync(join(cwd, "server/schema.d.ts"), "utf8"), "putMonitor")
     }),
   )
 })

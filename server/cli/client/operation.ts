@@ -6,8 +6,8 @@ export type { ResultOf } from "gql.tada"
 export type Operation<Result, Variables> = TadaDocumentNode<Result, Variables>
 
 /**
- * Types an operation from schema.graphql, by the declarations that `npm run types` generates. At run time the operation
- * stays text, because the published package does not depend on gql.tada.
+ * Types an operation from schema.graphql, by the declarations that `npm ci` and `npm run types` generate. At run time
+ * the operation stays text, because the published package does not depend on gql.tada.
  */
 export const operation = ((text: string) => text) as unknown as initGraphQLTada<{
   introspection: introspection
