@@ -43,13 +43,14 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
 }
 
 export interface GraphqlServerOptions extends AccessOptions {
-  readonly host: string
-  /** 0 picks a free port. */
-  readonly port: number
+  /** The address to listen on. Default: 127.0.0.1, which only this machine can reach. */
+  readonly host?: string | undefined
+  /** 0 picks a free port. Default: 4000. */
+  readonly port?: number | undefined
   /** The origins whose pages may call the API, such as `https://app.example.com`, or `*`. Needs a token. */
   readonly allowedOrigins?: ReadonlyArray<string>
-  /** How long in-flight requests may continue once the server closes. */
-  readonly closeTimeoutMs: number
+  /** How long in-flight requests may continue once the server closes. Default: 5000. */
+  readonly closeTimeoutMs?: number | undefined
 }
 
 /** The GraphQL control plane, listening: HTTP, WebSocket, the console, GraphiQL and health. */
@@ -81,6 +82,7 @@ export class GraphqlServer extends Context.Service<
 }
 
 const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
+  const { host = "127.0.0.1", port = 4000, allowedOrigins = [], closeTimeoutMs = 5000 } = options
   const services = yield* Effect.context<Services>()
   const blockwatcher = yield* Blockwatcher
   yield* watchEventLoop
@@ -88,8 +90,7 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   const { hasToken } = access
   const yoga = makeYoga(services)
   const uploads = makeYoga(services, MAX_UPLOAD_BYTES)
-  const { allowedOrigins = [] } = options
-  const guardOptions = { loopback: isLoopback(options.host), hasToken, allowedOrigins }
+  const guardOptions = { loopback: isLoopback(host), hasToken, allowedOrigins }
   const webSocket = makeWebSocketEndpoint({ yoga, services, access, guard: guardOptions })
   const graphiql = yield* makeGraphiql(hasToken)
   const serveConsole = yield* makeConsole(packageRoot)
@@ -157,20 +158,20 @@ const make = Effect.fnUntraced(function* (options: GraphqlServerOptions) {
   })
 
   const deadLetters = yield* DeadLetters
-  yield* Effect.acquireRelease(listen(server, options), () =>
+  yield* Effect.acquireRelease(listen(server, host, port), () =>
     // A bulk replay can take long, so it stops now and returns its counts so far.
-    Effect.andThen(deadLetters.endReplays, close(server, webSocket, open, options.closeTimeoutMs)),
+    Effect.andThen(deadLetters.endReplays, close(server, webSocket, open, closeTimeoutMs)),
   )
-  const { port } = server.address() as AddressInfo
-  const origin = originOf(options.host, port)
+  const address = { host, port: (server.address() as AddressInfo).port }
+  const origin = originOf(host, address.port)
   return GraphqlServer.of({
-    address: { host: options.host, port },
+    address,
     url: origin + GRAPHQL_PATH,
     consoleUrl: `${origin}/`,
   })
 })
 
-const listen = (server: Server, { host, port }: GraphqlServerOptions): Effect.Effect<void, ListenError> =>
+const listen = (server: Server, host: string, port: number): Effect.Effect<void, ListenError> =>
   Effect.callback((resume) => {
     const failed = (error: NodeJS.ErrnoException) =>
       resume(Effect.fail(new ListenError({ host, port, code: error.code ?? error.message, cause: error })))

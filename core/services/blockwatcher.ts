@@ -80,7 +80,8 @@ export class Blockwatcher extends Context.Service<
 >()("blockwatcher/Blockwatcher") {
   /**
    * A whole runtime: loads what is stored, applies `resources` and `seeds`, starts every network. Closing its scope
-   * drains them. Several runtimes can live in one process.
+   * drains them. Services that are given the same layer share one runtime. Call this again for another runtime in the
+   * same process, which shares nothing with the first.
    */
   static readonly layer = <E, A extends Action = never, E2 = never, R2 = never, S = never>(
     options: RuntimeOptions<E, A, E2, R2, S>,

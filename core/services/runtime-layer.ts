@@ -150,9 +150,10 @@ export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never
     Layer.provide(foundation),
     Layer.provide(layerCurrentVariables),
   )
-  // Fresh, so that two runtimes in one program share nothing. The cast is needed because TypeScript cannot tell that
-  // Storage is the only runtime service in the generic R2.
-  return Layer.fresh(closingWithin(Layer.fresh(runtime), settings.drainTimeoutMs)) as Layer.Layer<
+  // The parts are fresh, so that two runtimes in one program share nothing. The whole is not, so that all services that
+  // are given this layer get the same runtime. The cast is needed because TypeScript cannot tell that Storage is the
+  // only runtime service in the generic R2.
+  return closingWithin(Layer.fresh(runtime), settings.drainTimeoutMs) as Layer.Layer<
     Layer.Success<typeof runtime>,
     Layer.Error<typeof runtime>,
     Requirements<A> | SinkServices<S> | Exclude<R2, Storage>

@@ -205,16 +205,14 @@ export class FakeEngine {
       open: (request) =>
         Effect.suspend((): ReturnType<Feed["Service"]["open"]> => {
           this.calls.push({ name: "open", input: request })
-          const { after } = request
+          const { after = null, kinds = ["MatchEmitted", "MatchRetracted"] } = request
           if (after === "trimmed") return Effect.fail(new StalePosition({ oldest: "p1" }))
           const index = this.items.findIndex((item) => item.position === after)
           if (after !== null && after !== "0" && index < 0) {
             return Effect.fail(new InvalidPosition({ reason: "this feed did not make that position" }))
           }
           const start = after === null ? this.items.length : index + 1
-          return Effect.succeed(
-            Stream.filter(this.#follow(this.items, start), (item) => request.kinds.includes(item._tag)),
-          )
+          return Effect.succeed(Stream.filter(this.#follow(this.items, start), (item) => kinds.includes(item._tag)))
         }),
       alerts: () => Effect.succeed({ items: [], hasNextPage: false, endCursor: null, totalCount: 0 }),
       checkpoints: (id) =>

@@ -31,14 +31,13 @@ it.live("every template of `plugin new` compiles, with its test", () =>
     })
     mkdirSync(join(cwd, "node_modules"))
     symlinkSync(root, join(cwd, "node_modules/blockwatcher"))
-    for (const name of ["effect", "viem"]) symlinkSync(join(root, "node_modules", name), join(cwd, "node_modules", name))
+    for (const name of ["effect", "viem"])
+      symlinkSync(join(root, "node_modules", name), join(cwd, "node_modules", name))
     const tsc = [process.execPath, join(root, "node_modules/typescript/bin/tsc")]
     const { ended, output } = yield* launchProgram(tsc, { cwd, env: {} })
     yield* ended
     // Users get declarations instead of the sources outside this folder, which need stricter settings.
     const errors = output.stdout.split("\n").filter((line) => /^\w.*error TS/.test(line))
-    assert.deepStrictEqual(errors, [
-      "wrong.mts(1,14): error TS2322: Type 'string' is not assignable to type 'number'.",
-    ])
+    assert.deepStrictEqual(errors, ["wrong.mts(1,14): error TS2322: Type 'string' is not assignable to type 'number'."])
   }),
 )

@@ -42,9 +42,10 @@ export interface FeedRequest {
   readonly monitor?: string
   /** Only items of matches with one of these severities. */
   readonly severity?: ReadonlyArray<Severity>
-  readonly kinds: ReadonlyArray<FeedItem["_tag"]>
-  /** Where to start: null for now, `"0"` for the oldest retained item, or an item's `position`. */
-  readonly after: string | null
+  /** The kinds of items to follow. The default is `MatchEmitted` and `MatchRetracted`. */
+  readonly kinds?: ReadonlyArray<FeedItem["_tag"]> | undefined
+  /** Where to start: `"0"` for the oldest retained item, or an item's `position`. The default, null, starts now. */
+  readonly after?: string | null | undefined
   /** Also fails if items were trimmed in a network that the position does not name, such as one created since. */
   readonly strict?: boolean
 }

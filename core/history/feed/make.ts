@@ -115,18 +115,19 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
   })
 
   const open = Effect.fn("Feed.open")(function* (request: FeedRequest, listener: FeedListener = {}) {
+    const { kinds: wanted = ["MatchEmitted", "MatchRetracted"], after = null } = request
     yield* syncFor(request)
     const kinds = [
-      ...(request.kinds.includes("MatchEmitted") ? (["match"] as const) : []),
-      ...(request.kinds.includes("MatchRetracted") ? (["retracted"] as const) : []),
+      ...(wanted.includes("MatchEmitted") ? (["match"] as const) : []),
+      ...(wanted.includes("MatchRetracted") ? (["retracted"] as const) : []),
     ]
     const filter = {
       ...itemFilter({ ...request, database: storage.databaseId }, kinds, catalog.monitors),
       strict: request.strict === true,
     }
     const accepted: Acceptance = {
-      checkpointsAfter: request.kinds.includes("CheckpointAdvanced") ? announcements.version : null,
-      ...(yield* startOf(request.after, filter)),
+      checkpointsAfter: wanted.includes("CheckpointAdvanced") ? announcements.version : null,
+      ...(yield* startOf(after, filter)),
     }
     listener.onStart?.(accepted.token)
     return Stream.unwrap(

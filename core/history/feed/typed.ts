@@ -39,8 +39,9 @@ type Refusal = StalePosition | InvalidPosition | StorageError
 
 export interface JsonReads {
   /**
-   * The items after `after`, then live ones. The start is fixed when this effect succeeds, so nothing is missed if
-   * the stream is pulled later. The stream fails with StalePosition if items are trimmed before it reaches them.
+   * The items after `after`, then live ones; by default, the matches and retractions from now on. The start is fixed
+   * when this effect succeeds, so nothing is missed if the stream is pulled later. The stream fails with StalePosition
+   * if items are trimmed before it reaches them.
    */
   readonly open: (
     request: FeedRequest,

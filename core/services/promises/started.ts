@@ -34,17 +34,15 @@ interface Emitting {
   ) => Promise<string>
 }
 
-const CHANGES: FeedRequest["kinds"] = ["MatchEmitted", "MatchRetracted"]
-
 interface Opening {
   /** By default, the matches and retractions from now on. Nothing that follows is missed, however late it is read. */
-  readonly open: (request?: Partial<FeedRequest>, listener?: FeedListener) => Promise<AsyncIterableIterator<FeedItem>>
+  readonly open: (request?: FeedRequest, listener?: FeedListener) => Promise<AsyncIterableIterator<FeedItem>>
 }
 
 /** The overloads for a typed monitor, as in `Feed.typed`. */
 interface TypedFeed {
   readonly open: <A>(
-    request: TypedRequest<Partial<FeedRequest>, A>,
+    request: TypedRequest<FeedRequest, A>,
     listener?: FeedListener,
   ) => Promise<AsyncIterableIterator<FeedItem<A>>>
   readonly matches: <A>(request: TypedRequest<Argument<MatchesRequest>, A>) => Promise<MatchPage<A>>
@@ -104,8 +102,7 @@ const servicesFor = (caller: Caller<Provided>, { health, conditions }: StatusSer
     promisedService(caller, name, Context.getUnsafe(services, SERVICE_KEYS[name])),
   ]
   const derived: Derived = Object.fromEntries(SERVICE_NAMES.map(entryOf))
-  const open: Opening["open"] = ({ kinds = CHANGES, after = null, ...filter } = {}, listener) =>
-    derived.feed.open({ ...filter, kinds, after }, listener)
+  const open: Opening["open"] = (request = {}, listener) => derived.feed.open(request, listener)
   return {
     ...derived,
     feed: { ...derived.feed, open } as StartedServices["feed"],

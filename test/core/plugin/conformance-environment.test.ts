@@ -58,7 +58,10 @@ const sink = SinkPlugin.make({
   make: async (given) => {
     const { secret, request } = pluginTools()
     const url = await secret(given.url)
-    return { timeoutMs: 15_000, deliver: async (_event, { body }) => void (await request({ method: "POST", url, body })) }
+    return {
+      timeoutMs: 15_000,
+      deliver: async (_event, { body }) => void (await request({ method: "POST", url, body })),
+    }
   },
 })
 

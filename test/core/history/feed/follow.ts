@@ -27,13 +27,16 @@ export const pause = (random: Generator, limit: number) =>
 const isEnd = (item: FeedItem): boolean =>
   item._tag !== "CheckpointAdvanced" && (item._tag === "MatchEmitted" ? item.match.id : item.matchId).startsWith(END)
 
-const wants = (request: Omit<FeedRequest, "after">, item: StoredFeedItem): boolean =>
+/** A request that names its kinds, and leaves the start to the follower. */
+type Request = Omit<FeedRequest, "after"> & { readonly kinds: ReadonlyArray<FeedItem["_tag"]> }
+
+const wants = (request: Request, item: StoredFeedItem): boolean =>
   (request.network === undefined || request.network === item.network) &&
   (request.monitor === undefined || request.monitor === item.monitor) &&
   request.kinds.includes(item.kind === "match" ? "MatchEmitted" : "MatchRetracted")
 
 /** Reads until the end of all that it asked for was shown, with rests and reconnects at any item. */
-const follow = (log: Written, random: Generator, request: Omit<FeedRequest, "after">, from: string | null) =>
+const follow = (log: Written, random: Generator, request: Request, from: string | null) =>
   Effect.gen(function* () {
     const feed = yield* Feed
     const seen: Array<FeedItem> = []
@@ -119,7 +122,7 @@ const checkFollowed = (log: Written, { request, from, before, accepted, seen }: 
 }
 
 /** A random request that shows at least one of the kinds that have an end. */
-const anyRequest = (log: Written, random: Generator): Omit<FeedRequest, "after"> => {
+const anyRequest = (log: Written, random: Generator): Request => {
   const sure = log.kinds[random.below(log.kinds.length)]
   const kinds = [
     ...(sure === "match" || random.below(4) > 0 ? (["MatchEmitted"] as const) : []),
