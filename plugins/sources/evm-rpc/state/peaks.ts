@@ -1,10 +1,11 @@
 import type { Fields } from "../../../../core/plugin/index.ts"
 import { carryPeaks, type Peak, type Point } from "../../../shared/extremes.ts"
 import type { Member } from "../reading/state/read-check.ts"
+import type { StateRequest } from "../selectors/reads/request.ts"
 import { hasPeaks } from "../selectors/state-window.ts"
 import type { WatchedState } from "../selectors/state.ts"
-import { totalHeld, internalTransfersIn } from "./internal-transfers/stored.ts"
-import type { Sample, SampleBlock } from "./sample.ts"
+import { carriedLossesIn, totalHeld, internalTransfersIn } from "./internal-transfers/stored.ts"
+import type { MemberAnswers, Sample, SampleBlock } from "./sample.ts"
 import { checksumOf, NOBODY, readingsIn, Step, valueIn } from "./step.ts"
 
 /*
@@ -31,6 +32,19 @@ const decode = (text: string): Peaks =>
   (JSON.parse(text) as Stored).map(([value, trusted, block, time]) =>
     peakAt(BigInt(value), BigInt(trusted), block, time),
   )
+
+/**
+ * Returns the losses that a wallet shares with other wallets of its watch, as peaks. A wallet that holds 810 and has taken
+ * over a loss of 190 has a peak of 1,000.
+ */
+const carriedPeaks = ({ longWindow }: WatchedState, reading: MemberAnswers, request: StateRequest, now: bigint) => {
+  const carried = carriedLossesIn(reading, request)
+  if (carried?.movedAt == null || carried.movedAt < (reading.block.timestamp ?? 0) - longWindow!) return []
+  const sent = BigInt(carried.sent)
+  return carried.losses.map(({ amount, block, time }) =>
+    peakField(peakAt(now + sent + BigInt(amount), sent, block, time), now),
+  )
+}
 
 /**
  * Returns the peaks of one read, and notes them in the newest reading. It continues from the newest reading that has
@@ -64,7 +78,7 @@ const peaksOfRead = (watched: WatchedState, member: Member, index: number, windo
     const trusted = peak.trusted + totalHeld(transfers.filter(({ block }) => block.number >= peak.point.block.number))
     return peak.point.value - trusted > valueAt(last) ? [peakField({ ...peak, trusted }, valueAt(last))] : []
   })
-  return { peaks: fields, isNew }
+  return { peaks: [...fields, ...carriedPeaks(watched, readings[last]!.reading, request, valueAt(last))], isNew }
 }
 
 export const peakField = ({ point: { value, block }, trusted }: Peaks[number], now: bigint): Fields => ({

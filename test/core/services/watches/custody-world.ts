@@ -40,8 +40,18 @@ export const startCustodyWorld = Effect.fnUntraced(function* (plan?: PlanName) {
   const levelsOf = (title: string) =>
     messages.filter((one) => unmarked(one.title) === title).map(({ severity }) => severity)
 
+  /** The messages that say that funds are leaving, once the chat has all that are due. */
+  const alarms = Effect.gen(function* () {
+    const told = Effect.sync(() => messages.filter(({ title }) => title.includes(" is leaving ")))
+    yield* world.sampled
+    const { items } = yield* Context.get(world.runtime(), Feed).matches({ first: 1000 })
+    const stored = items.filter(({ match }) => match.monitor.includes("funds-leaving")).length
+    return yield* waitFor("the chat has them all", told, ({ length }) => length >= stored)
+  })
+
   return {
     ...world,
+    alarms,
     a,
     b,
     names,
@@ -82,13 +92,8 @@ export const startCustodyWorld = Effect.fnUntraced(function* (plan?: PlanName) {
       }),
     /** Waits for these alarms, by title and level, and checks that no other says that funds are leaving. */
     expectAlarms: Effect.fnUntraced(function* (expected: Readonly<Record<string, string>>) {
-      const alarms = () => messages.filter(({ title }) => title.includes(" is leaving "))
-      yield* world.sampled
-      const { items } = yield* Context.get(world.runtime(), Feed).matches({ first: 1000 })
-      const stored = items.filter(({ match }) => match.monitor.includes("funds-leaving")).length
-      yield* waitFor("the chat has them all", Effect.sync(alarms), ({ length }) => length >= stored)
       assert.deepStrictEqual(
-        Object.fromEntries(alarms().map(({ title, severity }) => [unmarked(title), severity])),
+        Object.fromEntries((yield* alarms).map(({ title, severity }) => [unmarked(title), severity])),
         expected,
       )
     }),

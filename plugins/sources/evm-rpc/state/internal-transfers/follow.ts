@@ -21,6 +21,7 @@ import {
 import { encodeSample } from "../sample.ts"
 import { readingsIn, Step, valueIn } from "../step.ts"
 import { AT_ONCE } from "../causes/changed-blocks.ts"
+import { carryLosses, type WalletStep } from "./carried-losses.ts"
 import { type Holding, holdingOf, WatchWallets, keyOf, type Payment } from "./wallets.ts"
 import { totalOf } from "../causes/outflows.ts"
 import { makeSearchRunner, withRetries } from "../causes/searches.ts"
@@ -137,9 +138,26 @@ const newTransfers = Effect.fnUntraced(function* (wallets: WatchWallets, own: Ho
   return transfers
 })
 
+/** Returns the steps that end in a monitor's new samples, or none if the monitor watches no balance. */
+const walletStepsOf = ({ history, due }: Series): ReadonlyArray<WalletStep> => {
+  const route = due[0]?.route
+  const own = route && holdingOf(route)
+  const member = due.flatMap(({ complete }) => complete)[0]
+  if (!own || member === undefined) return []
+  const first = due[0]!.sample.block.number
+  const samples = [...history.before(first), ...due.map(({ sample }) => sample)]
+  const readings = readingsIn(samples, member.key, route.watched.reads[own.index]!, own.request)
+  const windowFrom = samples[0]!.block.number
+  return readings.slice(1).flatMap(({ sample, reading }, i) => {
+    if (sample.block.number < first) return []
+    const step = new Step(route.watched, member, own.index, readings[i]!.reading, reading)
+    return [{ route, own, sample, step, windowFrom }]
+  })
+}
+
 /**
- * Follows the internal transfers of each monitor that belongs to a watch, and stores them with its new samples. It
- * fails in an outage or after a reorganisation, so that those cause no false alarm.
+ * Follows the internal transfers of each monitor that belongs to a watch, carries its losses along, and stores both
+ * with its new samples. It fails in an outage or after a reorganisation, so that those cause no false alarm.
  */
 export const followInternalTransfers = (
   chain: Chain,
@@ -174,23 +192,21 @@ export const followInternalTransfers = (
     return transfers.filter((transfer) => totalHeld([transfer]) + transfer.left > 0n).slice(-MAX_TRANSFERS)
   })
 
-  const followAll = Effect.fnUntraced(function* ({ history, due }: Series) {
-    const route = due[0]?.route
-    const own = route && holdingOf(route)
-    const member = due.flatMap(({ complete }) => complete)[0]
-    if (!own || member === undefined) return
-    const first = due[0]!.sample.block.number
-    const samples = [...history.before(first), ...due.map(({ sample }) => sample)]
-    const readings = readingsIn(samples, member.key, route.watched.reads[own.index]!, own.request)
-    for (const [i, { sample, reading }] of readings.slice(1).entries()) {
-      if (sample.block.number < first) continue
-      const step = new Step(route.watched, member, own.index, readings[i]!.reading, reading)
+  const followAll = Effect.fnUntraced(function* (steps: ReadonlyArray<WalletStep>) {
+    for (const { route, own, sample, step } of steps) {
       const hasEarlier = internalTransfersIn(step.before, own.request, step.trusted).length > 0
-      if (hasInternalTransfers(reading, own.request) || !(hasEarlier || (step.fall > 0n && route.custody?.()))) continue
-      noteInternalTransfers(reading, own.request, yield* follow(route, own, step))
+      if (hasInternalTransfers(step.after, own.request) || !(hasEarlier || (step.fall > 0n && route.custody?.())))
+        continue
+      noteInternalTransfers(step.after, own.request, yield* follow(route, own, step))
       yield* chain.answers.put([encodeSample(sample)])
     }
   })
 
-  return Effect.forEach(all, followAll, { ...AT_ONCE, discard: true })
+  return Effect.gen(function* () {
+    const byMonitor = all.map(walletStepsOf)
+    yield* Effect.forEach(byMonitor, followAll, { ...AT_ONCE, discard: true })
+    const ofWatches = byMonitor.flat().filter(({ route }) => route.custody?.() !== undefined)
+    const byAsset = Map.groupBy(ofWatches, ({ route, own }) => walletsOf(route.custody?.()?.watch, own.asset))
+    for (const [wallets, steps] of byAsset) yield* carryLosses(chain, fork, wallets, steps)
+  })
 }

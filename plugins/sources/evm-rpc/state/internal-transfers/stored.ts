@@ -95,3 +95,33 @@ export const withInternalTransfers = <P extends Point & { readonly block: Sample
   const trusted = BigInts.max(0n, value - first.value - totalLost(lostInWindow))
   return [{ ...first, value, block }, { ...first, trusted }, ...adjusted]
 }
+
+/** How much of a wallet's funds has left the watch since a sample, less what was deposited from outside since. */
+export interface Loss {
+  /** A decimal integer, so that the loss can be stored as it is. */
+  readonly amount: string
+  /** The sample before the loss, which may be that of another wallet, and the time of the sample after it. */
+  readonly block: SampleBlock
+  readonly time: number
+}
+
+/** The losses that belong to a wallet's funds at one reading. `carried-losses.ts` explains how they move. */
+export interface CarriedLosses {
+  /** The losses of the balance together with `sent`, oldest first. */
+  readonly losses: ReadonlyArray<Loss>
+  /** What went to the watch's wallets and to trusted receivers in the last step. It takes its share of the losses along. */
+  readonly sent: string
+  /** The times of the handovers that the wallet has taken within its window, by their ids. */
+  readonly taken: Readonly<Record<string, number>>
+  /** The time of the wallet's last internal transfer, in or out. Until it has one, these losses repeat its own peaks. */
+  readonly movedAt: number | null
+}
+
+const lossesKeyOf = ({ key }: StateRequest): string => `losses ${key}`
+
+export const carriedLossesIn = ({ answers }: MemberAnswers, request: StateRequest): CarriedLosses | null =>
+  JSON.parse(answers[lossesKeyOf(request)] ?? "null")
+
+export const noteCarriedLosses = ({ answers }: MemberAnswers, request: StateRequest, carried: CarriedLosses): void => {
+  answers[lossesKeyOf(request)] = JSON.stringify(carried)
+}

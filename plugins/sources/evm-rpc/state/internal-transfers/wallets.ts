@@ -93,6 +93,16 @@ export class WatchWallets {
     return this.#all.has(key)
   }
 
+  /** The ids of the monitors that watch these holdings. */
+  get monitors(): ReadonlyArray<string> {
+    return Array.from(this.#all.values(), ({ monitor }) => monitor)
+  }
+
+  /** Whether a holding is among these, and is not the only one. */
+  isOneOfSeveral(own: Holding): boolean {
+    return this.#all.size > 1 && this.has(keyOf(own))
+  }
+
   /**
    * Whether a holding other than `own` has grown between two samples. The monitors' stored samples usually answer this
    * without a call.

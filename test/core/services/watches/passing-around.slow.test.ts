@@ -81,7 +81,7 @@ it.live("neither wrapping nor a pause between the theft and the move hides a slo
       left -= stolen
       yield* later(() =>
         isWrapped
-          ? contracts.execute(a, WETH, callData("transfer(address,uint256)", THIEF, stolen))
+          ? contracts.send(WETH, "move(address,address,uint256,uint256)", a, THIEF, stolen, stolen)
           : contracts.execute(a, THIEF, "0x", stolen),
       )
       yield* later(() =>
@@ -93,5 +93,23 @@ it.live("neither wrapping nor a pause between the theft and the move hides a slo
     assert.deepStrictEqual(yield* pagesOf(world), ["WETH is leaving A"])
     const { text } = (yield* world.alarms).find(({ severity }) => severity === "critical")!
     assert.match(text, /In all, it fell 56\.95 % in 12 h.*, from 1,000 WETH to 430\.\d+ WETH/)
+  }),
+)
+
+it.live("payments from a Safe that another one refills page only when half of both is gone", () =>
+  Effect.gen(function* () {
+    const world = yield* startCustodyWorld()
+    const { a, b } = world
+    const tokens = [yield* world.ledger("RICH", 100_000), yield* world.ledger("POOR", 1300)]
+    const presets = { "funds-leaving": { tokens: tokens.map(({ token }) => token).join() } }
+    yield* world.declare([a, b].map((address) => ({ address, presets })))
+    for (let round = 0; round < 4; round++) {
+      assert.isEmpty(yield* pagesOf(world))
+      for (const { move } of tokens) yield* wait(() => move(a, THIEF, 300))
+      yield* Effect.all([world.sampled, world.pass(2 * HOUR), world.sampled])
+      for (const { move } of tokens) yield* wait(() => move(b, a, 300))
+      yield* Effect.all([world.sampled, world.pass(2 * HOUR)])
+    }
+    assert.deepStrictEqual(yield* pagesOf(world), ["POOR is leaving A"])
   }),
 )
