@@ -2,6 +2,7 @@ import { availableParallelism, totalmem } from "node:os"
 import { defineConfig, type TestUserConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 import { postgresTests, programTests, sourcesIn } from "./test/support/suites/files.ts"
+import type { SuiteName } from "./test/support/suites/names.ts"
 import type { Selection } from "./test/support/suites/selection.ts"
 
 // Tests connect only to this machine, and compare errors that would mention a proxy of the developer's.
@@ -12,13 +13,16 @@ process.env["no_proxy"] = `127.0.0.1,localhost,::1,${process.env["no_proxy"] ?? 
 
 const ALL = "test/**/*.test.ts"
 
-/** Left out of `npm test`. */
+/** They need no other program, but would make `npm test` take more than a few minutes. */
+const EXTENDED = "test/**/*.extended{,.scaled}.test.ts"
+
+/** Only the suite `slow` runs all of them. */
 const SLOW = "test/**/*.slow.test.ts"
 
 /** Every test in them needs a program that `npm ci` does not install. */
 const INTEGRATION = "test/**/*.integration.test.ts"
 
-/** Small in `npm test`, and larger or with further cases in `test:slow`. */
+/** Small by default, and larger or with further cases in the suite `slow`. */
 const SCALED = "test/**/*.scaled.test.ts"
 
 const INSTALLS = "test/installs/*.test.ts"
@@ -28,12 +32,6 @@ const MUTANTS = "test/simulation/mutants.test.ts"
 const GUARANTEES = [
   "test/{simulation,incidents,released}/**/*.{slow,scaled}.test.ts",
   "test/**/{*kill*,failpoints}.slow.test.ts",
-]
-
-/** The folders whose tests need no other program, and take little time. */
-const QUICK = [
-  "test/core/{base,definitions,flow/{delivery,pipeline,sinks},history/feed,model,rules/predicate,runtime/network/rollback}/*.test.ts",
-  "test/plugins/sources/evm-rpc/{forks,head,wire}/*.test.ts",
 ]
 
 /**
@@ -102,12 +100,15 @@ const selecting = (suite: Selection["suite"], include: Array<string>, exclude: A
   provide: { selection: { suite, ...files } },
 })
 
-/** By `--mode`. */
+const ON_POSTGRES = { ...WITH_PROGRAMS, ...selecting("postgres", files.postgresTests, []) }
+
+/** The suites by `--mode`. `npm test` runs `main`. */
 const SUITES: Readonly<Record<string, TestUserConfig>> = {
-  quick: { ...selecting("main", QUICK, [SLOW, INTEGRATION]), env: NO_PROGRAMS },
-  main: { ...SHORTCUTS, ...selecting("main", [ALL], [SLOW, INTEGRATION]), env: NO_PROGRAMS },
+  main: { ...SHORTCUTS, ...selecting("main", [ALL], [EXTENDED, SLOW, INTEGRATION]), env: NO_PROGRAMS },
+  extended: { ...SHORTCUTS, ...selecting("main", [EXTENDED], []), env: NO_PROGRAMS },
   integration: { ...WITH_PROGRAMS, ...selecting("integration", [INTEGRATION, ...files.programTests], [SLOW]) },
-  postgres: { ...WITH_PROGRAMS, ...selecting("postgres", files.postgresTests, []) },
+  "postgres-15": ON_POSTGRES,
+  "postgres-18": ON_POSTGRES,
   slow: { ...WITH_PROGRAMS, projects: [apart(MUTANTS), long(SLOW, SCALED)] },
   guarantees: { ...WITH_PROGRAMS, projects: [long(...GUARANTEES)] },
   // They start dozens of programs at once, which would time out next to other tests.
@@ -119,7 +120,7 @@ const SUITES: Readonly<Record<string, TestUserConfig>> = {
     projects: [apart(INSTALLS, MUTANTS), short()],
     env: { BLOCKWATCHER_TEST_SOAK: "1" },
   },
-}
+} satisfies Record<"main" | SuiteName, TestUserConfig>
 
 /** `npx vitest run FILE` runs all tests of any file, and a scaled one at its small size. */
 const ANY_FILE: TestUserConfig = {

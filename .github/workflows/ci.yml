@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        scripts: [lint types, test, test:integration, test:installs, test:slow, test:postgres-15, test:postgres-18]
+        checks: [lint types, test extended, integration, installs, slow, postgres-15, postgres-18]
     runs-on: ubuntu-latest
     # `npm run test:setup` installs Debian's packages, which needs root.
     container:
@@ -30,4 +30,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run ${{ matrix.scripts }}
+      - run: .ci/run ${{ matrix.checks }}

@@ -26,7 +26,7 @@ const tarball = new Project("tarball")
 const git = new Project("git")
 const pnpm = new Project("pnpm")
 
-/** Set by `npm run test:tarball`. */
+/** Set by `npm run test:suite tarball`. */
 const IS_TARBALL_ONLY = process.env["BLOCKWATCHER_TEST_TARBALL_ONLY"] === "1"
 
 /** Programs that the manual links to instead of printing them. */

@@ -4,7 +4,6 @@ import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { assert, beforeEach, describe, it, vi } from "vitest"
 import { parse } from "yaml"
-import manifest from "../../package.json" with { type: "json" }
 import { installPrograms } from "../support/install-programs.ts"
 import { choosePostgres, findProgram, INSTALL_FOLDER, programPath } from "../support/programs.ts"
 import { requirePrograms } from "../support/require-programs.ts"
@@ -86,7 +85,7 @@ describe("a program that tests need", () => {
 
   it("is refused to npm test even if it is installed", () => {
     vi.stubEnv("BLOCKWATCHER_TEST_NO_PROGRAMS", "1").stubEnv("BLOCKWATCHER_TEST_KCAT", script("kcat"))
-    assert.throws(() => programPath("kcat"), 'needs kcat, so it belongs in "npm run test:integration"')
+    assert.throws(() => programPath("kcat"), 'needs kcat, so it belongs in "npm run test:suite integration"')
   })
 })
 
@@ -113,6 +112,13 @@ describe("the suite of a test", () => {
     assert.deepStrictEqual(selected("both.test.ts"), ["from SQLite to PostgreSQL"])
     assert.deepStrictEqual(selected("both.slow.test.ts"), ["from SQLite to PostgreSQL", "in a cluster"])
   })
+})
+
+it("npm run test:suite refuses an unknown suite, and lists the known ones", () => {
+  const program = join(import.meta.dirname, "../support/suites/run.ts")
+  const { status, stderr } = spawnSync(process.execPath, [program, "quick"], { encoding: "utf8" })
+  assert.strictEqual(status, 2)
+  assert.match(stderr, /^ {2}integration +the tests that need PostgreSQL/m)
 })
 
 describe("PostgreSQL", () => {
@@ -157,23 +163,23 @@ describe("PostgreSQL", () => {
         NODE_OPTIONS: `--import="${standIn}"`,
         BLOCKWATCHER_TEST_POSTGRES: script("postgres", `echo ${own}.1`),
       }
-      const program = join(import.meta.dirname, "../support/postgres-tests.ts")
-      const { status, stdout } = spawnSync(process.execPath, [program, "18", "a.test.ts"], { env, encoding: "utf8" })
+      const program = join(import.meta.dirname, "../support/suites/run.ts")
+      const { status, stdout } = spawnSync(process.execPath, [program, "postgres-18", "a.test.ts"], { env, encoding: "utf8" })
       return [status, stdout.trim()]
     }
     assert.deepStrictEqual(runOn18(18), [0, "Nothing to do: the other suites run on PostgreSQL 18."])
-    assert.deepStrictEqual(runOn18(17), [3, "18 run --mode postgres a.test.ts"])
+    assert.deepStrictEqual(runOn18(17), [3, "18 run --mode postgres-18 a.test.ts"])
   })
 })
 
 describe(".ci/run", () => {
-  /** Returns the exit code and the runs of tests, each with its variables. The script `failing` fails. */
+  /** Returns the exit code and the runs of tests, each with its variables. The script or suite `failing` fails. */
   const runCi = (failing = "none", ...args: Array<string>) => {
     const log = script("log")
     script(
       "npm",
       `echo $(env | grep ^BLOCKWATCHER_TEST_ | cut -c19- | sort) "$@" >> "${log}"
-      [ "$2" != ${failing} ] || { echo a.test.ts > "\${RERUN_LIST:-/dev/null}"; exit 1; }`,
+      [ "\${3:-$2}" != ${failing} ] || { echo a.test.ts > "\${RERUN_LIST:-/dev/null}"; exit 1; }`,
     )
     const env = {
       PATH: `${folder}:${PATH}`,
@@ -183,37 +189,36 @@ describe(".ci/run", () => {
     const { status, stdout } = spawnSync(join(import.meta.dirname, "../../.ci/run"), args, { env, encoding: "utf8" })
     return { status, stdout, runs: [...(readFileSync(log, "utf8").match(/^.*run test.*$/gm) ?? [])] }
   }
-  const PARTS = [
-    "test",
-    "test:integration",
-    "test:installs",
-    "test:slow",
-    "test:postgres-15",
-    "test:postgres-18",
-  ] as const
+  const runsOf = (...suites: Array<string>) => [
+    "run test",
+    "run test:suite extended",
+    "run test:setup",
+    ...suites.map((suite) => `run test:suite ${suite}`),
+  ]
 
   it("runs npm test as a newcomer does, then what every change must pass, and prints the time of each", () => {
-    const parts = ["test", "test:setup", "test:integration", "test:tarball", "test:guarantees"]
+    const suites = ["integration", "tarball", "guarantees"]
     const { stdout, ...result } = runCi()
-    assert.deepStrictEqual(result, { status: 0, runs: parts.map((part) => `run ${part}`) })
-    assert.deepStrictEqual([...stdout.match(/(?<=^ +\d+ s {2}).*/gm)!], ["npm ci", "lint", "types", ...parts, "in all"])
+    assert.deepStrictEqual(result, { status: 0, runs: runsOf(...suites) })
+    assert.deepStrictEqual(
+      [...stdout.match(/(?<=^ +\d+ s {2}).*/gm)!],
+      ["npm ci", "lint", "types", "test", "extended", "test:setup", ...suites, "in all"],
+    )
   })
 
   it("runs every suite with --all, and so do the jobs of the hosted workflow", () => {
+    const suites = ["integration", "installs", "slow", "postgres-15", "postgres-18"]
     const { jobs } = parse(readFileSync(join(import.meta.dirname, "../../.github/workflows/ci.yml"), "utf8"))
-    assert.deepStrictEqual(jobs.ci.strategy.matrix.scripts, ["lint types", ...PARTS])
-    assert.deepInclude(runCi("none", "--all"), {
-      status: 0,
-      runs: ["test", "test:setup", ...PARTS.slice(1)].map((part) => `run ${part}`),
-    })
-    assert.strictEqual(manifest.scripts["test:all"], PARTS.map((part) => manifest.scripts[part]).join(" && "))
+    assert.deepStrictEqual(jobs.ci.strategy.matrix.checks, ["lint types", "test extended", ...suites])
+    assert.deepInclude(runCi("none", "--all"), { status: 0, runs: runsOf(...suites) })
   })
 
-  it("gives npm test no second chance", () => {
+  it("gives npm test and the extended suite no second chance", () => {
     assert.deepInclude(runCi("test"), { status: 1, runs: ["run test"] })
+    assert.deepInclude(runCi("extended"), { status: 1, runs: ["run test", "run test:suite extended"] })
   })
 
   it.each(["15", "18"])("fails if the tests fail only on PostgreSQL %s", (version) => {
-    assert.strictEqual(runCi(`test:postgres-${version}`, "--all").status, 1)
+    assert.strictEqual(runCi(`postgres-${version}`, "--all").status, 1)
   })
 })

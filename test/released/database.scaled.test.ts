@@ -62,7 +62,7 @@ const cases = RELEASES.flatMap((release) => [
   ...(isSince(release, "b9a265b") ? [["sqlite backup", release] as const] : []),
 ])
 
-/** `npm test` opens the newest release's database. `test:slow` opens the other SQLite files. */
+/** `npm test` opens the newest release's database. The suite `slow` opens the other SQLite files. */
 const isFirst = ([name, release]: (typeof cases)[number]) =>
   name === "postgres database" || (name === "sqlite database" && release === RELEASES.at(-1))
 const further = cases.filter((one) => !isFirst(one))

@@ -17,10 +17,13 @@ const asToday = (line: string) => line.replace(/^(\/ \w+ token:) 302 \/graphql$/
 /** Effect adds this cache to a reference at its first use, so it depends on what the process has run before. */
 const isOurs = (line: string) => !line.endsWith(".~effect/Context/defaultValue")
 
+/** The scripts that run our own test suites are for contributors, and change with those suites. */
+const isForUsers = (line: string) => !line.startsWith("npm run test:")
+
 const assertKept = (release: Release, part: string, today: ReadonlyArray<string>) => {
   const released: ReadonlyArray<string> = JSON.parse(readFileSync(recorded(release, "surface.json"), "utf8"))[part]
   assert.isNotEmpty(released)
-  assert.deepStrictEqual(missing(released.filter(isOurs).map(asToday), today), [], release)
+  assert.deepStrictEqual(missing(released.filter(isOurs).filter(isForUsers).map(asToday), today), [], release)
 }
 
 describe("the package keeps every release's", () => {

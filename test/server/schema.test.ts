@@ -11,7 +11,7 @@ import { readDirectory } from "../../server/seeds/directory.ts"
 import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { validatorOf } from "../support/seed-schemas.ts"
 
-// package/code-blocks.test.ts runs the command, and validates the manual's seeds.
+// package/code-blocks.extended.test.ts runs the command, and validates the manual's seeds.
 
 const pair = { ...webhook, name: "pair", config: Schema.Struct({ at: Schema.Tuple([Schema.String, Schema.Int]) }) }
 const schemas = seedSchemas([evmRpc, httpJson, webhook, pair])

@@ -1,6 +1,6 @@
 /*
  * Follows a long chain with the monitors of `add`, through forks, edits, backtests and subscribers, and checks that the heap
- * and every table level off. That takes the soak's 100,000 blocks. `test:slow` only checks that the run works.
+ * and every table level off. That takes the soak's 100,000 blocks. The suite `slow` only checks that the run works.
  */
 import { DatabaseSync } from "node:sqlite"
 import { setFlagsFromString } from "node:v8"

@@ -148,7 +148,7 @@ export const isMissing = (name: ProgramName): boolean =>
 export const programPath = (name: ProgramName): string => {
   if (!areProgramsAllowed())
     throw new Error(
-      `This test needs ${name}, so it belongs in "npm run test:integration". ` +
+      `This test needs ${name}, so it belongs in "npm run test:suite integration". ` +
         'Give it the option { tags: ["integration"] }, or name its file *.integration.test.ts.',
     )
   const path = findProgram(name, PROGRAMS[name])

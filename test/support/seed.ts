@@ -1,10 +1,10 @@
-/** Whether this is `test:soak`, which takes as long as it needs. */
+/** Whether this is the suite `soak`, which takes as long as it needs. */
 export const isSoak = process.env["BLOCKWATCHER_TEST_SOAK"] !== undefined
 
-/** Whether this is `test:slow` or the soak. Only `*.scaled.test.ts` and `*.slow.test.ts` run in `test:slow`. */
+/** Whether this is the soak, or the suite `slow`, which runs only `*.scaled.test.ts` and `*.slow.test.ts`. */
 export const isLong = isSoak || process.env["BLOCKWATCHER_TEST_LONG"] !== undefined
 
-/** The cases of a scaled file: the `first` in `npm test`, the `further` ones in `test:slow`, and all in the soak. */
+/** The cases of a scaled file: the `first` by default, the `further` ones in the suite `slow`, and all in the soak. */
 export const casesOf = <A>(first: ReadonlyArray<A>, further: ReadonlyArray<A>): ReadonlyArray<A> =>
   isSoak ? [...first, ...further] : isLong ? further : first
 

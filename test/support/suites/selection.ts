@@ -1,7 +1,7 @@
 /** Many files run the same tests on SQLite and PostgreSQL, so these suites each take a part of a file. */
 export interface Selection {
   readonly suite: "main" | "integration" | "postgres"
-  /** The files that `test:integration` loads. `npm test` runs all tests of other files, so none is left out of both. */
+  /** The files that `integration` loads. All tests of other files count as `main`, so none is left out of both. */
   readonly programTests: ReadonlyArray<string>
   readonly postgresTests: ReadonlyArray<string>
 }

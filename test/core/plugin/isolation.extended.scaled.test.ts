@@ -208,7 +208,7 @@ const namesCause = (told: unknown, hook: string, { name, cause }: Wrong) =>
 
 const random = choices(43)
 
-/** All in `test:slow`. */
+/** All in the suite `slow`. */
 const someOf = (wrongs: ReadonlyArray<Wrong>) =>
   isLong ? wrongs : [0, 1].map(() => wrongs[random.between(0, wrongs.length - 1)]!)
 
