@@ -164,7 +164,10 @@ describe("PostgreSQL", () => {
         BLOCKWATCHER_TEST_POSTGRES: script("postgres", `echo ${own}.1`),
       }
       const program = join(import.meta.dirname, "../support/suites/run.ts")
-      const { status, stdout } = spawnSync(process.execPath, [program, "postgres-18", "a.test.ts"], { env, encoding: "utf8" })
+      const { status, stdout } = spawnSync(process.execPath, [program, "postgres-18", "a.test.ts"], {
+        env,
+        encoding: "utf8",
+      })
       return [status, stdout.trim()]
     }
     assert.deepStrictEqual(runOn18(18), [0, "Nothing to do: the other suites run on PostgreSQL 18."])

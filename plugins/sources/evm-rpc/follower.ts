@@ -6,7 +6,7 @@
  *   deep       the next block is far below the head     emits ranges that `RangesAhead` reads in parallel
  *   near       the next block is near it and confirmed  reads the new blocks, each with its header unless `trust_logs`
  *   waiting    every confirmed block is emitted         says what it waits for
- *   skipping   `head_first` gives up catching up        emits a gap up to the head, with a sample of its last block
+ *   skipping   `head_first` gives up catching up        emits a gap to near the head, with a sample of its last block
  *
  * While the earlier children of a factory are unknown, a step also scans a piece of the past for them.
  *
@@ -39,6 +39,7 @@ import type { HeadAnnouncements } from "./head/announcements.ts"
 import { Confirmations, KNOWN_TAGS } from "./head/confirmations.ts"
 import { earlyReads } from "./head/early-reads.ts"
 import { FirstSeen } from "./head/first-seen.ts"
+import { chooseGapEnd } from "./head/gap-end.ts"
 import { gapBatch, HeadFirst, withAdvice } from "./head/head-first.ts"
 import type { LagWatch } from "./head/lag-watch.ts"
 import { HeadPoller, type Poll } from "./head/poller.ts"
@@ -434,7 +435,10 @@ export class Follower {
     return (yield* this.#forks.check) ?? (yield* Effect.as(prove, idle))
   })
 
-  /** Emits blocks near the head as a range. Returns false if they do not link to the emitted blocks. */
+  /**
+   * Emits blocks near the head as a range, and those whose logs may be late with their headers. Returns false if they do not
+   * link to the emitted blocks.
+   */
   readonly #emitTrusted = Effect.fnUntraced(function* (this: Follower, poll: Poll, range: Range) {
     yield* this.deferrals.awaitCatchUp
     this.#factories.forgetAfter(this.#cursor)
@@ -442,11 +446,12 @@ export class Follower {
     // A monitor that needs the blocks may have been added during the wait.
     if (routing.need !== "nothing") return yield* this.#emitChecked(poll, range)
     const read = yield* readTrustedRange(this.#chain, range, poll.latest, routing)
+    if (read === null) return yield* this.#emitChecked(poll, range)
     if (!this.#continuesEmitted(read.contents.begin)) return false
     this.#isDeep = false
     this.#unlinkedPolls = 0
     yield* this.#emitRange(read, true)
-    return true
+    return this.#next > range.to || (yield* this.#emitChecked(poll, { from: this.#next, to: range.to }))
   })
 
   /** The same with the header of each block, against which its logs are checked. */
@@ -471,11 +476,14 @@ export class Follower {
     return Effect.map(this.#ahead.clear, () => this.#sampler.forgetHistories())
   }
 
-  /** Emits the confirmed blocks as a gap. */
+  /** Emits the blocks that the network cannot catch up with as a gap. */
   readonly #skipTo = Effect.fnUntraced(function* (this: Follower, poll: Poll) {
     const [from, last] = [this.#next, this.#known.newest]
     yield* this.#ahead.clear
-    const end = (yield* this.#poller.headers(poll, poll.target, poll.target))[0]!
+    const unread = this.#headFirst.giveUp()
+    const chosen = unread && (yield* chooseGapEnd(this.#chain, this.#config, yield* this.#routing, unread, poll.latest))
+    const to = Math.min(poll.target, chosen ?? Infinity)
+    const end = (yield* this.#poller.headers(poll, to, to))[0]!
     // No link ties the end of a gap to the emitted blocks, so one node must have both.
     const ours = last && (yield* new Fork(this.#chain, [end]).earlier(last.primary))
     if (ours != null && ours.hash !== last!.hash) return yield* this.#checkUnlinked(poll.by)
@@ -484,6 +492,7 @@ export class Follower {
     const routing = yield* this.#routing
     const deferred = this.deferrals.forBatch({ from: end.number, to: end.number }, routing, true)
     yield* this.#emitRead(gapBatch(routing, from, end), [end], deferred)
+    this.#headFirst.skipped()
     this.#isDeep = false
     yield* Effect.logWarning(`the network cannot catch up in time, and skips blocks ${from} to ${end.number} for now`)
     return advanced

@@ -6,7 +6,7 @@ import { readConfirmedHead } from "./head/confirmations.ts"
 import { fetchLatestHeader } from "./reading/block-reads.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import type { Chain } from "./reading/chain.ts"
-import { logsUpTo, rangeLimitOf } from "./reading/logs/head-ranges.ts"
+import { logsNearHead, rangeLimitOf } from "./reading/logs/head-ranges.ts"
 import { refusesAny } from "./reading/logs/refused.ts"
 import { learnedOf, type Traits } from "./reading/state/learned.ts"
 import { readOnNode } from "./reading/state/node-reader.ts"
@@ -49,7 +49,9 @@ const tryNode = Effect.fnUntraced(function* ({ nodes }: Chain, { logs, states }:
       [
         logs.filters.length === 0
           ? Effect.void
-          : Effect.ignore(logsUpTo(node, Math.max(0, latest.number - blocks + 1), latest, logs.filters)),
+          : Effect.ignore(
+              logsNearHead(node, Math.max(0, latest.number - blocks + 1), latest.number, latest, logs.filters),
+            ),
         readOnNode(node, latest, requestsOf(states).filter(isSlot).slice(0, 1)),
       ],
       { concurrency: 2 },

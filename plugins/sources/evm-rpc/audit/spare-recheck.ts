@@ -3,7 +3,7 @@ import { Clock, Effect, Option, Stream } from "effect"
 import type { RecheckedPiece, RecheckRequest, SourceError } from "../../../../core/plugin/index.ts"
 import { startOf } from "../../../../core/plugin/index.ts"
 import { type Meter, sparingly } from "../../../shared/json-rpc/index.ts"
-import { type Config, nearBlocks } from "../config.ts"
+import { type Config, NEAR_BLOCKS, nearBlocks } from "../config.ts"
 import { deepBatch, nearBatch } from "../reading/batches.ts"
 import { chainChanged } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
@@ -74,6 +74,8 @@ export const spareRecheck = (
     return Stream.make({ to: request.to, batch: null, problem: null, pending })
   const isAudited = config.audit !== undefined
   const pace = new Pace()
+  /** The last blocks of a gap are read with their headers, because a node may not have their logs yet. */
+  const nearFrom = request.to - NEAR_BLOCKS + 1
 
   /** Fails unless the next block that the network has recorded descends from `end`. */
   const verify = Effect.fnUntraced(function* (end: Header) {
@@ -86,10 +88,10 @@ export const spareRecheck = (
 
   const readBlocks = Effect.fnUntraced(function* ({ from, to }: Range, problems: Map<number, string>) {
     const routing = chain.unserved.partOf(routingNow())
-    if (isAudited) {
+    if (isAudited || from >= nearFrom) {
       const headers = yield* chain.headers(from, to)
       return {
-        ...(yield* nearBatch(withAudit(chain, problems), headers, routing, startOf(from))),
+        ...(yield* nearBatch(isAudited ? withAudit(chain, problems) : chain, headers, routing, startOf(from))),
         end: headers.at(-1)!,
       }
     }
@@ -113,7 +115,8 @@ export const spareRecheck = (
   /** Shortens a piece that is refused, so that one unserved block does not hide the others. */
   const readPiece = Effect.fnUntraced(function* (from: number): Effect.fn.Return<RecheckedPiece, SourceError> {
     const { range } = yield* chain.nodes.preferred
-    const most = isAudited || routing.need !== "nothing" ? BLOCKS : range.blocks
+    const needsEachBlock = isAudited || routing.need !== "nothing" || from >= nearFrom
+    const most = Math.min(needsEachBlock ? BLOCKS : range.blocks, from < nearFrom ? nearFrom - from : Infinity)
     for (let blocks = Math.min(most, request.to - from + 1); ; blocks = Math.ceil(blocks / 8)) {
       const piece = yield* orRefusal(read({ from, to: from + blocks - 1 }))
       if (!(piece instanceof RpcFailure)) return piece

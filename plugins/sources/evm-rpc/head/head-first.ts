@@ -2,7 +2,8 @@
  * Decides when a network with `head_first` gives up catching up, and goes on at the head.
  *
  * An attempt begins with a poll that finds unread blocks, and ends when they are read. Once it is overdue, its read is
- * interrupted, and the next poll's newest confirmed block ends the gap.
+ * interrupted, and the next poll skips blocks. The first gap ends where gap-end.ts says. If the network cannot catch up from
+ * there either, the next gap ends with the newest confirmed block.
  *
  * Invariants:
  * - Without `head_first`, no attempt begins, so nothing is skipped.
@@ -11,7 +12,7 @@
  * Only the last block of a gap gets an anchor. A fork at or below it therefore rolls back to before the gap, where the
  * stored samples are those that events have shown.
  */
-import { Clock, Effect, Semaphore } from "effect"
+import { Clock, Effect, Exit, Option, Semaphore } from "effect"
 import { endOf, type SourceBatch, type SourceRefused, type SourceRun } from "../../../../core/plugin/index.ts"
 import { type Config, NEAR_BLOCKS } from "../config.ts"
 import type { ReadBatch } from "../reading/batches.ts"
@@ -27,6 +28,9 @@ const PATIENCE_MS = 30_000
 /** A long gap is given up sooner, if so small a part of it is read by then. That leaves time to compare the state. */
 const HOPELESS = { afterMs: 12_000, part: 1 / 5 }
 
+/** An attempt is given up at once when the nodes have refused its old blocks this often in a row. */
+const REFUSALS = 2
+
 /** Retries come sooner. After such a pause the nodes were down or the process was asleep, so the attempt begins anew. */
 const PAUSE_MS = 20_000
 
@@ -34,11 +38,17 @@ interface Attempt extends Range {
   readonly since: number
   /** A node that keeps asking for long pauses must not keep the network from the head. */
   readonly isRepeated: boolean
+  /** How many reads in a row have failed because no node serves their blocks. */
+  refusals: number
 }
 
-const isOverdue = ({ from, to, since }: Attempt, next: number, now: number): boolean => {
+/** Whether a read failed because the nodes answer, but do not serve blocks that lie far below the head. */
+const lacksOldBlocks = (failure: RpcFailure, next: number, head: number): boolean =>
+  head - next >= NEAR_BLOCKS && (failure.kind === "missing" || failure.kind === "refused")
+
+const isOverdue = ({ from, to, since, refusals }: Attempt, next: number, now: number): boolean => {
   const isHopeless = to - from >= NEAR_BLOCKS && next - from < HOPELESS.part * (to - from)
-  return next <= to && now - since >= (isHopeless ? HOPELESS.afterMs : PATIENCE_MS)
+  return next <= to && (refusals >= REFUSALS || now - since >= (isHopeless ? HOPELESS.afterMs : PATIENCE_MS))
 }
 
 export class HeadFirst {
@@ -48,6 +58,8 @@ export class HeadFirst {
   /** When the last read ended, or should have. */
   #readAt = 0
   #emitting = Semaphore.makeUnsafe(1)
+  /** Whether blocks were skipped since the network last reached the head. */
+  #hasSkipped = false
 
   /** @param next gives the first block that is not emitted */
   constructor({ head_first = false }: Config, next: () => number) {
@@ -61,13 +73,26 @@ export class HeadFirst {
     const isOpen = last !== null && from <= last.to
     if (!this.#isOn || from > target) this.#attempt = null
     else if (!isOpen || (!last.isRepeated && now - this.#readAt > PAUSE_MS))
-      this.#attempt = { from, to: target, since: now, isRepeated: isOpen }
+      this.#attempt = { from, to: target, since: now, isRepeated: isOpen, refusals: 0 }
     return this.#attempt !== null && isOverdue(this.#attempt, from, now)
+  }
+
+  /** Gives up the overdue attempt. Returns the blocks that it has left, or null if the gap must reach the head. */
+  giveUp(): Range | null {
+    const unread = this.#hasSkipped ? null : { from: this.#next(), to: this.#attempt!.to }
+    this.#hasSkipped = true
+    return unread
+  }
+
+  /** Notes that a gap was emitted. The blocks after it get an attempt of their own. */
+  skipped(): void {
+    this.#attempt = null
   }
 
   /** Notes that the follower has nothing more to read before its next poll. */
   rest(): void {
     this.#attempt = null
+    this.#hasSkipped = false
   }
 
   /** Runs a read of the attempt, or interrupts it and runs `orElse`. */
@@ -79,8 +104,19 @@ export class HeadFirst {
       yield* this.#emitting.take(1)
       return null
     })
+    const counted = Effect.onExit(read, (exit) =>
+      Effect.sync(() => {
+        const isRefused = Option.exists(
+          Exit.findErrorOption(exit),
+          (failure) => failure._tag === "RpcFailure" && lacksOldBlocks(failure, this.#next(), attempt.to),
+        )
+        attempt.refusals = isRefused ? attempt.refusals + 1 : 0
+      }),
+    )
     return Effect.ensuring(
-      Effect.flatMap(Effect.raceFirst(read, overdue), (result) => (result === null ? orElse : Effect.succeed(result))),
+      Effect.flatMap(Effect.raceFirst(counted, overdue), (result) =>
+        result === null ? orElse : Effect.succeed(result),
+      ),
       Effect.map(Clock.currentTimeMillis, (now) => {
         this.#readAt = Math.min(now, attempt.since + PATIENCE_MS)
         this.#emitting = Semaphore.makeUnsafe(1)
@@ -128,8 +164,7 @@ export const withAdvice = (
   { head_first }: Config,
   { mayKeepLedger }: SourceRun<unknown>,
 ): RpcFailure | SourceRefused => {
-  if (failure._tag !== "RpcFailure" || head_first === true || head - next < NEAR_BLOCKS) return failure
-  if (failure.kind !== "missing" && failure.kind !== "refused") return failure
+  if (failure._tag !== "RpcFailure" || head_first === true || !lacksOldBlocks(failure, next, head)) return failure
   const skipping = mayKeepLedger?.() === false ? ", or set head_first: true to go on at the head without it" : ""
   const advice = `the network waits for block ${next}: add a node that serves it to urls${skipping}`
   return new RpcFailure({ ...failure, reason: `${failure.reason}; ${advice}` })

@@ -149,6 +149,17 @@ export const lateBackend = (seed: number, routes: "request" | "call"): NodeFault
 }
 
 /**
+ * A gateway that serves logs from a replica which is some blocks behind, and all else from a node that is not.
+ * Response: Near the head, an empty answer counts only up to the newest log of any contract that the replica has shown.
+ */
+export const laggingLogs = (blocks: number): NodeFault => ({
+  name: "lagging-logs",
+  says: `sends eth_getLogs to a replica that is ${blocks} blocks behind`,
+  answer: (call, view, given) =>
+    onLogs((logs) => logs.filter(({ blockNumber }) => Number(blockNumber) <= headOf(view) - blocks))(call, view, given),
+})
+
+/**
  * Sets 70 % of the bits in every bloom that is not empty, as busy blocks of mainnet have.
  * Response: New blocks are read without a filter.
  */

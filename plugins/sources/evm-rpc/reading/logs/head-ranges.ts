@@ -29,10 +29,10 @@ interface RangeLogs {
   readonly lasts: ReadonlyArray<Log>
 }
 
-/** The ranges for one request. Only those of a size that the node has served share one, as many as are `fitting`. */
-const rangesOf = (limit: RangeLimit, from: number, to: number, most: number, fitting: number) => {
+/** Returns the block ranges for one batched request: up to `maxRanges` if the node has served their size, and otherwise one. */
+const rangesOf = (limit: RangeLimit, from: number, to: number, most: number, maxRanges: number) => {
   const size = limit.take(Math.min(to - from + 1, most))
-  const length = limit.hasServed(size) ? Math.min(Math.max(1, fitting), Math.ceil((to - from + 1) / size)) : 1
+  const length = limit.hasServed(size) ? Math.min(Math.max(1, maxRanges), Math.ceil((to - from + 1) / size)) : 1
   return Array.from({ length }, (_, i) => ({
     from: from + i * size,
     to: Math.min(to, from + (i + 1) * size - 1),
@@ -40,35 +40,37 @@ const rangesOf = (limit: RangeLimit, from: number, to: number, most: number, fit
 }
 
 /**
- * The logs from `from` to a block that is already known, in ranges as large as the node allows. Each request shows that the
- * node has that block.
+ * Reads the logs of the blocks `from` to `last`, in ranges as large as the node allows.
  *
+ * @param proof a known block, no older than `last`, which each request must show that the node has
  * @param extra calls for the first request
  */
-export const logsUpTo = Effect.fnUntraced(function* (
+export const logsNearHead = Effect.fnUntraced(function* (
   node: RpcNode,
   from: number,
-  end: Header,
+  last: number,
+  proof: Header | null,
   filters: ReadonlyArray<LogFilter>,
   extra: ReadonlyArray<Call> = [],
 ): Effect.fn.Return<RangeLogs & { readonly extra: ReadonlyArray<Answer> }, RpcFailure> {
   const limit = rangeLimitOf(node, filters)
   const read: Array<RangeLogs> = []
   let extraAnswers: ReadonlyArray<Answer> = []
+  const proofCalls = proof === null ? [] : [blockByNumber(proof.number)]
   let retry = null as Retry | null
-  for (let at = from; at <= end.number;) {
-    const first = [blockByNumber(end.number), ...(at === from ? extra : [])]
+  for (let at = from; at <= last;) {
+    const first = [...proofCalls, ...(at === from ? extra : [])]
     const fitting = Math.floor((node.client.batchSize - first.length) / filters.length)
-    const ranges = rangesOf(limit, at, end.number, retry?.blocks ?? Infinity, fitting)
+    const ranges = rangesOf(limit, at, last, retry?.blocks ?? Infinity, fitting)
     const calls = ranges.flatMap(({ from, to }) =>
       filters.map((filter) => getLogs(filter, { fromBlock: toQuantity(from), toBlock: toQuantity(to) })),
     )
     const response = yield* Effect.result(node.client.batch([...first, ...calls]))
-    if (Result.isSuccess(response)) yield* checkHasBlock(node, response.success[0]!, end)
+    if (proof !== null && Result.isSuccess(response)) yield* checkHasBlock(node, response.success[0]!, proof)
     const answers = Result.getOrElse(response, (failure) =>
       [...first, ...calls].map((): Answer => Result.fail(failure)),
     )
-    if (at === from) extraAnswers = answers.slice(1, first.length)
+    if (at === from) extraAnswers = answers.slice(proofCalls.length, first.length)
     for (const [i, { to }] of ranges.entries()) {
       const blocks = to - at + 1
       const own = answers.slice(first.length + i * filters.length).slice(0, filters.length)

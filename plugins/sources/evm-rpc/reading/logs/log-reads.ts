@@ -10,7 +10,7 @@ import { toQuantity } from "../../wire/values.ts"
 import { blockByNumber, lacks } from "../block-reads.ts"
 import { heightReader } from "../gaps.ts"
 import { getLogs, readAnswers, readEachAnswer } from "./get-logs.ts"
-import { checkHasBlock, logsUpTo, rangeLimitOf } from "./head-ranges.ts"
+import { checkHasBlock, logsNearHead, rangeLimitOf } from "./head-ranges.ts"
 import { renumber } from "./numbering.ts"
 import { checkNotPruned, probeLogCheck } from "./pruned.ts"
 import { type BlockOfLog, checkHash, logsToVerify, verifyBlocks } from "./same-fork.ts"
@@ -162,7 +162,7 @@ const logsByRange = Effect.fnUntraced(function* (
   filters: ReadonlyArray<LogFilter>,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   const wanted = new Map(blocks.map((block) => [block.number, block]))
-  const { logs } = yield* logsUpTo(node, blocks[0]!.number, blocks.at(-1)!, filters)
+  const { logs } = yield* logsNearHead(node, blocks[0]!.number, blocks.at(-1)!.number, blocks.at(-1)!, filters)
   const kept: Array<Log> = []
   for (const log of logs) {
     const block = wanted.get(log.block)

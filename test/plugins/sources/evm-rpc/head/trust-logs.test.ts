@@ -102,7 +102,7 @@ describe("trust_logs", () => {
       node.fault = (method, [block]) => void (method === "eth_getBlockByNumber" && asked.push(Number(block)))
       chain.mine(50)
       yield* firesIn13
-      assert.notInclude(asked, 45)
+      assert.notInclude(asked, 35)
       chain.reorg(41, { length: 42 })
       yield* firesIn13
     }),
@@ -120,14 +120,14 @@ describe("trust_logs", () => {
 
   for (const trusts of [false, true])
     live(
-      trusts ? "finds an omitted log only in a range's last block" : "is off, and so every omitted log is found",
+      trusts ? "finds omitted logs if the newest blocks lack theirs too" : "is off, and so every omitted log is found",
       Effect.gen(function* () {
         const faults = [hidesOnce((block) => block > 100)]
         const { pass, driven } = yield* fastChain(trusts, { faults, logs: () => [watched] })
         yield* pass(35_000)
         const all = Array.from({ length: driven.upTo - 99 }, (_, i) => 100 + i)
         assert.isAbove(all.length, 100)
-        assert.deepStrictEqual(blocksOf(driven), trusts ? driven.batches.map(({ upTo }) => upTo.primary) : all)
+        assert.deepStrictEqual(blocksOf(driven), all)
       }),
     )
 
