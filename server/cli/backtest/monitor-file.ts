@@ -2,9 +2,9 @@ import { Effect, FileSystem, Path } from "effect"
 import { seedProblem } from "../../../core/definitions/seeds/keys.ts"
 import { readSeedFiles, type Seed, sizeProblem } from "../../../core/definitions/seeds/read.ts"
 import { type Problem, problemText } from "../../../core/model/problem.ts"
-import { decodeText } from "../../../core/base/decode-text.ts"
 import { withAbiFiles } from "../../seeds/abi-files.ts"
 import { CommandFailed } from "../client/command-failed.ts"
+import { readInput } from "../read-input.ts"
 
 export const refused = (problems: ReadonlyArray<Problem>) =>
   new CommandFailed({ reason: problems.map(problemText).join("\n  ") })
@@ -26,7 +26,7 @@ export const readMonitorFile = Effect.fnUntraced(function* (argument: string, se
   const file = { kind: "monitor", path } as const
   const large = sizeProblem(file, Number((yield* Effect.mapError(files.stat(path), unreadable)).size))
   if (large !== null) return yield* refused([large])
-  const text = decodeText(yield* Effect.mapError(files.readFile(path), unreadable))
+  const text = yield* readInput(path)
   const folder = resolve(path, "..")
   const directory = seedsDir ?? (basename(folder) === "monitors" ? resolve(folder, "..") : folder)
   const { seeds, problems } = yield* readSeedFiles((yield* withAbiFiles(directory, [{ ...file, text }])).files)

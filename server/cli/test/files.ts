@@ -3,8 +3,7 @@ import { join, resolve, sep } from "node:path"
 import { Effect, FileSystem, type PlatformError } from "effect"
 import { readTestFile } from "../../../core/history/tests/file.ts"
 import { TESTS_FOLDER } from "../../../core/model/monitor-test.ts"
-import { MAX_DEFINITION_BYTES, tooLarge } from "../../../core/model/resource.ts"
-import { decodeText } from "../../../core/base/decode-text.ts"
+import { readInput } from "../read-input.ts"
 
 /** Links can make a circle. */
 const MAX_DEPTH = 8
@@ -34,9 +33,5 @@ export const filesAt = Effect.fnUntraced(function* (
 })
 
 export const readTests = Effect.fnUntraced(function* (path: string) {
-  const files = yield* FileSystem.FileSystem
-  const unreadable = ({ message }: PlatformError.PlatformError) => [`${path} cannot be read: ${message}`]
-  if ((yield* Effect.mapError(files.stat(path), unreadable)).size > MAX_DEFINITION_BYTES)
-    return yield* Effect.fail([`${path} ${tooLarge(MAX_DEFINITION_BYTES)}`])
-  return yield* readTestFile(path, decodeText(yield* Effect.mapError(files.readFile(path), unreadable)))
+  return yield* readTestFile(path, yield* Effect.mapError(readInput(path), ({ reason }) => [reason]))
 })

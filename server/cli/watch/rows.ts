@@ -1,15 +1,13 @@
-import { createReadStream } from "node:fs"
-import { buffer } from "node:stream/consumers"
 import { Effect } from "effect"
-import { decodeText } from "../../../core/base/decode-text.ts"
 import { oneLine } from "../../../core/base/defang.ts"
 import { readExplorerLink } from "../../../core/base/explorer-link.ts"
 import { isJson } from "../../../core/base/list-text/json.ts"
 import { readListText } from "../../../core/base/list-text/read.ts"
 import { bare, rowsOf } from "../../../core/base/list-text/table.ts"
-import { MAX_DEFINITION_BYTES, tooLarge } from "../../../core/model/resource.ts"
 import { MAX_NAME_LENGTH } from "../../../core/model/wording.ts"
 import { failed } from "../client/command-failed.ts"
+import { readInput } from "../read-input.ts"
+import { makeSizeCheck } from "./table-size.ts"
 
 /** An address as the user gave it. */
 export interface Row {
@@ -29,8 +27,12 @@ const withBareAddresses = (text: string) => {
   const written = new Map<number, string>()
   const lines = text.split(/\r*\n|\r/).map((line, i) => {
     if (/^[\s,;"]*$/.test(line)) return ""
-    const links = (line.match(/[^\s,;"'|]+/g) ?? []).filter((word) => readExplorerLink(word)?.kind === "address")
-    const rest = links.reduce((left, link) => left.replace(link, ""), line)
+    const links: Array<string> = []
+    const rest = line.replaceAll(/[^\s,;"'|]+/g, (word) => {
+      if (readExplorerLink(word)?.kind !== "address") return word
+      links.push(word)
+      return ""
+    })
     if (links.length === 0 || /[\da-z]{25}/i.test(rest)) return line
     written.set(i + 1, links[0]!)
     return line.replace(links[0]!, readExplorerLink(links[0]!)!.id)
@@ -101,17 +103,8 @@ export const readRows = (
   return garbled ? refuse(`is not UTF-8; save the file as UTF-8 (line ${garbled.line})`) : { rows, problems: [] }
 }
 
-/** The file may be a pipe, whose size nobody knows. */
 export const readRowsFile = Effect.fnUntraced(function* (path: string, isChain: IsChain) {
-  const bytes = yield* Effect.tryPromise({
-    try: () => buffer(createReadStream(path, { end: MAX_DEFINITION_BYTES })),
-    catch: (error) => {
-      const { code, message } = error as NodeJS.ErrnoException
-      return failed(code === "ENOENT" ? `there is no file ${path}` : `${path} cannot be read: ${message}`)
-    },
-  })
-  if (bytes.length > MAX_DEFINITION_BYTES) return yield* failed(`${path} ${tooLarge(MAX_DEFINITION_BYTES)}`)
-  const { rows, problems } = readRows(decodeText(bytes), isChain)
+  const { rows, problems } = readRows(yield* readInput(path, makeSizeCheck()), isChain)
   if (problems.length === 0) return rows
   return yield* failed([`${path} was refused, and nothing was written:`, ...problems].join("\n  "))
 })
