@@ -1,3 +1,4 @@
+import { levelsOf } from "../model/resource.ts"
 import type { Catalog } from "./catalog.ts"
 import type { CheckedSet } from "./check-definitions.ts"
 import { makeRoutes } from "./routing.ts"
@@ -20,7 +21,7 @@ export const lostSinks = (
   for (const [id, monitor] of new Map(concerned.map((one) => [one.id, one]))) {
     const before = catalog.monitors.get(id)?.stored.definition
     if (before === undefined || deleted.monitor?.has(id)) continue
-    const remaining = new Set(future.of(monitor))
+    const remaining = new Set(levelsOf(monitor).flatMap((level) => future.of(level)))
     const lost = catalog.effectiveSinks(before).filter((sink) => !remaining.has(sink))
     // Whoever removes one of a monitor's own sinks, or writes `sinks: []`, means that.
     const routed = lost.filter((sink) => !before.sinks?.includes(sink))
