@@ -1,9 +1,9 @@
 import { Result } from "effect"
 import type { AbiEvent, AbiParameter } from "viem"
-import { parseAbiItem, toEventSelector, toEventSignature } from "viem/utils"
-import { firstFew, type JsonObject } from "../../../../core/plugin/index.ts"
+import { keccak256, parseAbiItem, toEventSelector, toEventSignature, toHex } from "viem/utils"
+import { firstFew, type JsonObject, oncePerObject } from "../../../../core/plugin/index.ts"
 import type { Contract } from "../inspection/contract.ts"
-import { holdsHash } from "../wire/code.ts"
+import { holdsHash, lackingHashes } from "../wire/code.ts"
 
 /* Chooses the events to watch. Each is given as signatures, one for each known way of indexing it. */
 
@@ -15,11 +15,22 @@ export const signatureOf = (form: string): string => toEventSignature(parse(form
 
 const indexedIn = ({ inputs }: AbiEvent): number => inputs.filter(({ indexed }) => indexed).length
 
+/**
+ * The events of a contract's ABI that it can emit. An ABI also declares the inherited events whose code the compiler has
+ * dropped as unreachable, such as `RoleAdminChanged` in OpenZeppelin 5's timelock. A monitor of one would have a warning.
+ */
+const declaredEvents = oncePerObject(({ abi, codes: [own] }: Contract["facts"]) => {
+  const events = abi.flatMap(({ item, signature }) =>
+    item.type === "event" && !item.anonymous ? [{ item, signature, topic: keccak256(toHex(signature)) }] : [],
+  )
+  if (own === undefined || events.length === 0) return events
+  const dropped = lackingHashes(`0x${own.toString("hex")}`, new Set(events.map(({ topic }) => topic)))
+  return events.filter(({ topic }) => !dropped.has(topic))
+})
+
 const declarations = ({ facts }: Contract, event: AbiEvent): ReadonlyArray<AbiEvent> => {
   const wanted = toEventSignature(event)
-  return facts.abi.flatMap(({ item, signature }) =>
-    item.type === "event" && !item.anonymous && signature === wanted ? [item] : [],
-  )
+  return declaredEvents(facts).flatMap(({ item, signature }) => (signature === wanted ? [item] : []))
 }
 
 /** Whether its ABI has one of these. Bytecode is no such proof: a factory's holds the events of what it creates. */
@@ -64,11 +75,7 @@ const namesakes = (subject: Contract, forms: ReadonlyArray<string>) =>
   [...Map.groupBy(forms, nameOf)].flatMap(([name, own]) =>
     mayEmit(subject, own)
       ? []
-      : subject.facts.abi.flatMap(({ item }) =>
-          item.type === "event" && !item.anonymous && item.name === name
-            ? [{ event: item, usual: parse(own[0]!) }]
-            : [],
-        ),
+      : declaredEvents(subject.facts).flatMap(({ item }) => (item.name === name ? [{ event: item, usual: parse(own[0]!) }] : [])),
   )
 
 const familyOf = ({ type }: AbiParameter): string => type.replace(/^uint\d+/, "uint")
