@@ -92,12 +92,13 @@ export const ruleWarnings = (catalog: Catalog, rules: ReadonlyArray<Rule>): Read
 export const isUnrouted = (catalog: Catalog, monitor: MonitorDefinition): boolean =>
   monitor.sinks === undefined && catalog.effectiveSinks(monitor).length === 0
 
-export const unroutedWarning = (catalog: Catalog, monitor: MonitorDefinition): ReadonlyArray<string> =>
-  isUnrouted(catalog, monitor)
-    ? [
-        "it reaches no sink, so its matches are only in the feed; give it sinks or a route, or write sinks: [] if that is meant",
-      ]
-    : []
+export const unroutedWarning = (catalog: Catalog, monitor: MonitorDefinition): ReadonlyArray<string> => {
+  if (!isUnrouted(catalog, monitor)) return []
+  const advice = catalog.watches.isDerived(monitor.id)
+    ? "add a route that selects it"
+    : "give it sinks or a route, or write sinks: [] if that is meant"
+  return [`it reaches no sink, so its matches are only in the feed; ${advice}`]
+}
 
 /** Says until when which of a monitor's sinks and keys are silenced. */
 export const silenceWarnings = (catalog: Catalog, monitor: MonitorDefinition, now: number): ReadonlyArray<string> => {

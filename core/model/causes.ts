@@ -15,6 +15,8 @@ export interface About {
   readonly count?: number
   readonly blocks?: { readonly from: number; readonly to?: number }
   readonly sinks?: ReadonlyArray<string>
+  /** The watch that derives a monitor. */
+  readonly watch?: string
 }
 
 export interface CauseRow {
@@ -30,6 +32,8 @@ export interface CauseRow {
   readonly remedy: string | ((about: About) => string)
   /** The remedy for a reader who has buttons. */
   readonly withoutCommands?: string
+  /** The remedy for a monitor that a watch derives, if the usual one would change the monitor. The API refuses that. */
+  readonly ifDerived?: (about: About) => string
   /** The part that does not do its work. Its faults share an alert, because they take turns as its retries go on. */
   readonly fails?: Part
   /** The part whose failure would explain it, so that it needs no alert of its own. */
@@ -74,6 +78,17 @@ const byRetrying =
     const flags = `--action ${resource} --state ${state}`
     return `Read why with \`blockwatcher actions list ${flags}\`. Once it is safe to repeat them, run \`blockwatcher actions retry ${flags}\`, ${otherwise}.`
   }
+
+/** A derived monitor changes only with its watch. */
+const changePresets = ({ watch }: About): string => `change its preset's values in the watch ${watch}, or leave that preset out`
+
+/** Does for a derived monitor what disabling and enabling does for another. */
+const deriveAnew = ({ watch }: About): string =>
+  `leave its preset out in the watch ${watch}, and take it again when the monitor is gone`
+
+const backfillUnread = ({ blocks, ...about }: About): string =>
+  // Without an end, because batches in flight may have skipped further blocks during the edit.
+  `Once a node serves these blocks, run ${backfillRemedy({ ...about, blocks: { from: blocks?.from ?? 0 } })}.`
 
 const SPEED_UP = "Its matches come late, but are not lost. Repair or speed up the nodes and functions that it reads."
 
@@ -237,12 +252,12 @@ export interface SkipRow extends CauseRow {
   readonly automatic?: "thorough" | "spare"
 }
 
+const missesEvents = { cause: "monitor_error", severity: "critical", action: "EDIT", follows: "network" } as const
 const blind = {
-  cause: "monitor_error",
-  severity: "critical",
-  action: "EDIT",
-  follows: "network",
+  ...missesEvents,
   remedy: "It misses events. Correct its definition, or what the error names. A backtest tries a change.",
+  ifDerived: (about: About) =>
+    `It misses events. Remove the cause that the error names. If that is the monitor itself, ${changePresets(about)}.`,
 } as const
 const gap = { cause: "monitor_error", severity: "warning", action: null } as const
 
@@ -276,9 +291,8 @@ const SKIPS = {
   past_unread: {
     ...gap,
     endsBy: "backfill",
-    // Without an end, because batches in flight may have skipped further blocks during the edit.
-    remedy: ({ blocks, ...about }) =>
-      `Once a node serves these blocks, run ${backfillRemedy({ ...about, blocks: { from: blocks?.from ?? 0 } })}. To give them up, disable and enable the monitor.`,
+    remedy: (about) => `${backfillUnread(about)} To give them up, disable and enable the monitor.`,
+    ifDerived: (about) => `${backfillUnread(about)} To give them up, ${deriveAnew(about)}.`,
   },
   children_missed: {
     ...gap,
@@ -296,6 +310,7 @@ const SKIPS = {
     ...gap,
     endsBy: "revision",
     remedy: "Look at these blocks in a backtest. Then disable and enable the monitor.",
+    ifDerived: (about) => `Look at these blocks in a backtest. Then ${deriveAnew(about)}.`,
   },
   gap: {
     cause: "network_gap",
@@ -474,22 +489,28 @@ const FINDINGS = {
   selector_failing: blind,
   list_unread: blind,
   blocks_skipping: {
-    ...blind,
+    ...missesEvents,
     remedy:
       "It misses events. Remove the cause that the error names, and then recheck these blocks. If you edit the monitor instead, this fault ends, so backfill them.",
+    ifDerived: () => "It misses events. Remove the cause that the error names, and then recheck these blocks.",
   },
-  blocks_unserved: { ...blind, remedy: ADD_NODE },
+  blocks_unserved: { ...missesEvents, remedy: ADD_NODE },
   /** An earlier release reports all problems of a monitor as one. */
   monitor_error: blind,
   events_waiting: { ...mistake, cause: "monitor_warning", follows: "network", remedy: SPEED_UP },
-  events_overdue: { ...blind, remedy: SPEED_UP },
+  events_overdue: { ...missesEvents, remedy: SPEED_UP },
   events_unjudged: {
     ...gap,
     action: "EDIT",
     remedy:
       "It has judged later events. Replay the dead letters of those that it failed on, or look at them in a backtest. A replay or any edit ends this.",
+    ifDerived: () => "It has judged later events. Replay the dead letters of those that it failed on, which ends this.",
   },
-  monitor_warning: { ...mistake, remedy: "This is probably a mistake: correct its definition." },
+  monitor_warning: {
+    ...mistake,
+    remedy: "This is probably a mistake: correct its definition.",
+    ifDerived: (about) => `Remove the cause that the warning names. If that is the monitor itself, ${changePresets(about)}.`,
+  },
   message_late: {
     ...warning,
     cause: "monitor_warning",
@@ -543,5 +564,7 @@ export const isSkipCode = (code: string | undefined): code is SkipCode => Object
 
 export const isOfDatabase = ({ cause }: { readonly cause: string }): boolean => knownRow(cause)?.fails === "database"
 
-export const remedyOf = ({ remedy }: CauseRow, about: About): string =>
-  typeof remedy === "string" ? remedy : remedy(about)
+export const remedyOf = ({ remedy, ifDerived }: CauseRow, about: About): string => {
+  if (about.watch !== undefined && ifDerived !== undefined) return ifDerived(about)
+  return typeof remedy === "string" ? remedy : remedy(about)
+}

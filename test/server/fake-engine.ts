@@ -267,6 +267,7 @@ export class FakeEngine {
           monitorProblems: [],
           networkOf: () => undefined,
           sinksOf: () => [],
+          watchOf: () => undefined,
           isComplete: true,
         }),
       }),

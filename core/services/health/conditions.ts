@@ -49,6 +49,8 @@ export interface AllConditions extends Conditions {
   readonly monitorProblems: ReadonlyArray<ReportedProblem>
   readonly networkOf: (monitor: string) => string | undefined
   readonly sinksOf: (monitor: string) => ReadonlyArray<string>
+  /** The watch that derives a monitor, if one does. */
+  readonly watchOf: (monitor: string) => string | undefined
   /** False if a server of the cluster did not answer, or a network is between two owners. */
   readonly isComplete: boolean
 }
@@ -105,6 +107,7 @@ export const allOwnConditions: Effect.Effect<AllConditions, never, Engine | Stor
       const definition = engine.catalog.monitors.get(monitor)?.stored.definition
       return definition === undefined ? [] : engine.catalog.effectiveSinks(definition)
     },
+    watchOf: (monitor: string) => engine.catalog.watches.ownersOf(monitor)[0]?.watch,
     isComplete: true,
   }
 })

@@ -69,7 +69,8 @@ const FaultType = builder.objectRef<Fault>("Fault").implement({
       type: FaultActionType,
       nullable: true,
       description: "Null if only `remedy` can say it.",
-      resolve: (fault) => (fault.resource === null ? null : rowOf(fault).action),
+      // A derived monitor has no editor.
+      resolve: (fault) => (fault.resource === null || fault.watch !== undefined ? null : rowOf(fault).action),
     }),
     sink: t.exposeID("sink", { nullable: true, description: "The sink that holds up a network." }),
     since: t.expose("since", { type: "DateTime", nullable: true, description: "When it began, if that is known." }),

@@ -21,6 +21,8 @@ export interface Fault {
   readonly since: number | null
   /** The network of a monitor, of a watch's addresses, or of a sink's orphaned matches. */
   readonly network?: string
+  /** The watch that derives a monitor. Such a monitor changes only with its watch. */
+  readonly watch?: string
   /** The sink that holds up a network. */
   readonly sink?: string
   /** The one node of a network that it concerns, while others do the work. */

@@ -5,17 +5,18 @@ import { type Fault, faultOf, reportedFault } from "./fault.ts"
 
 /** A normal wait, a silence and a disabled monitor are no faults. */
 export const monitorFaults = (
-  { monitorProblems, networkOf, sinksOf }: AllConditions,
+  { monitorProblems, networkOf, sinksOf, watchOf }: AllConditions,
   backfills: ReadonlyArray<RereadView>,
 ): ReadonlyArray<Fault> => [
   ...monitorProblems.map(({ monitor, code, ...details }) => {
-    const network = networkOf(monitor)
+    const [network, watch] = [networkOf(monitor), watchOf(monitor)]
     const known = knownRow(code) === undefined ? "monitor_error" : code
     return reportedFault(known, {
       kind: "monitor",
       resource: monitor,
       sinks: sinksOf(monitor),
       ...(network && { network }),
+      ...(watch && { watch }),
       ...details,
     })
   }),

@@ -1,0 +1,59 @@
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger } from "effect"
+import { CAUSES } from "../../../../core/model/causes.ts"
+import { reportedFault } from "../../../../core/services/health/faults/fault.ts"
+import { respond, startReceiver } from "../../../support/receiver.ts"
+import { openZeppelin } from "../../../support/standard-contracts.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { networkOf, startWorld } from "./world.ts"
+
+const EDITING = /its definition|edit|disable|give it sinks|sinks: \[\]/i
+
+it.live("a watched timelock has no fault for an event that its compiler dropped, and can be renamed quietly", () => {
+  const log: Array<string> = []
+  return Effect.gen(function* () {
+    const { chain, node, contracts, start } = yield* startWorld
+    const sourcify = yield* startReceiver()
+    sourcify.always(respond(200, { body: JSON.stringify(openZeppelin("TimelockController")) }))
+    const address = yield* Effect.promise(() => contracts.timelock())
+    yield* Effect.promise(() => chain.client.setBalance({ address, value: 10n ** 20n }))
+    const { resources, monitor, faults } = yield* start()
+    const network = networkOf(node.url)
+    const config = { ...network.config, abi_services: { sourcify_url: sourcify.origin } }
+    yield* resources.putNetwork({ ...network, config })
+    yield* resources.putSink({ id: "pager", module: "host:out", config: {} })
+    yield* resources.putRoute({ id: "pages", match: { severity: "critical" }, sinks: ["pager"] })
+    const watch = (name: string) => resources.putWatch({ id: "w", addresses: [{ network: "n", address, name }] })
+    yield* watch("Alpha")
+    yield* monitor("funds-leaving", (json) => json.includes("Alpha"))
+    yield* watch("Beta")
+    yield* monitor("funds-leaving", (json) => json.includes("Beta"))
+    const lost = log.filter((line) => line.includes("no longer reach"))
+
+    // The code is checked for all monitors together, so this warning shows that the check has run.
+    const selector = { kind: "event", address, event: "event Misspelt()" }
+    yield* resources.putMonitor({ id: "own", network: "n", selector })
+    const found = yield* waitFor("the code is checked", faults, (all) => all.some(({ resource }) => resource === "own"))
+    const others = found.flatMap(({ kind, resource, text }) => (kind === "monitor" && resource !== "own" ? [text] : []))
+    assert.deepStrictEqual({ lost, others }, { lost: [], others: [] })
+    assert.include(JSON.stringify(yield* monitor("role-changed")), "RoleGranted")
+    assert.match(found.find(({ resource }) => resource === "own")!.remedy, EDITING)
+
+    for (const route of ["all", "pages"]) yield* resources.deleteRoute(route)
+    const unrouted = (yield* faults).filter(({ kind, resource }) => kind === "monitor" && resource !== "own")
+    assert.isNotEmpty(unrouted)
+    for (const { text, remedy, watch } of unrouted) {
+      assert.notMatch(`${text} ${remedy}`, EDITING)
+      assert.strictEqual(watch, "w")
+    }
+  }).pipe(Effect.provide(Logger.layer([Logger.make(({ message }) => void log.push(String(message)))])))
+})
+
+it("no remedy of a derived monitor advises changing that monitor", () => {
+  const about = { kind: "monitor", resource: "m", text: "", watch: "w", blocks: { from: 1, to: 2 } } as const
+  const ofMonitors = Object.keys(CAUSES)
+    .map((code) => reportedFault(code, about))
+    .filter(({ cause }) => /^(monitor|backfill)_/.test(cause))
+  assert.isAbove(ofMonitors.length, 15)
+  assert.isEmpty(ofMonitors.filter(({ remedy }) => EDITING.test(remedy)).map(({ code, cause }) => code ?? cause))
+})
