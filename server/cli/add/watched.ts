@@ -1,10 +1,15 @@
-import { Effect } from "effect"
-import { canonicalJson } from "../../../core/model/canonical.ts"
+import { Effect, Predicate } from "effect"
 import type { PlacedMonitor } from "../../../core/services/presets/offers/existing.ts"
 import type { Subject } from "../../../core/services/presets/offers/offers.ts"
 import { previewMonitors } from "../../../core/services/watches/candidates.ts"
 import { pastedId } from "../../../core/base/explorer-link.ts"
 import type { WatchSeed } from "../watch/file.ts"
+
+/** All strings within a selector, at any depth. Each source has its own keys for addresses. */
+const stringsIn = (value: unknown): ReadonlyArray<string> => {
+  if (Predicate.isString(value)) return [value]
+  return Predicate.isObjectOrArray(value) ? Object.values(value).flatMap(stringsIn) : []
+}
 
 /**
  * By id, the watch that derives each of these monitors. A file would take such a monitor from it. Only the address itself
@@ -17,12 +22,12 @@ export const derivedBy = Effect.fnUntraced(function* (
 ) {
   const { resources, inspection } = subject
   const controllers = monitors.flatMap(({ upkeep, definition }) => (upkeep?.isOfController ? definition.selector : []))
-  const named = canonicalJson([inspection.address, controllers]).toLowerCase()
+  const named = new Set([inspection.address, ...stringsIn(controllers)].map((text) => text.toLowerCase()))
   const derived = new Map<string, string>()
   for (const watch of watches) {
     for (const entry of watch.addresses.filter(({ network }) => network === inspection.network)) {
       const address = pastedId(entry.address)
-      if (!named.includes(`"${address.toLowerCase()}"`)) continue
+      if (!named.has(address.toLowerCase())) continue
       const isOwn = address.toLowerCase() === inspection.address.toLowerCase()
       const found = isOwn ? inspection : yield* resources.inspectAddress(entry.network, address)
       const preview = yield* previewMonitors({ ...subject, inspection: found }, watch, entry)
