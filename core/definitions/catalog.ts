@@ -31,7 +31,7 @@ export class Catalog {
   readonly seeds = new SeedOrigins()
   /** Set once, when the program starts. */
   subscribers: MonitorSubscribers = new Map()
-  /** Rises when the end of a silence has stored notices, so that the job that sends them reads the database. */
+  /** Rises when the end of a silence may have stored notices, so that the job that sends them reads the database. */
   silenceNotices = 0
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()

@@ -19,7 +19,7 @@ export class NetworkMonitors extends Context.Service<
       readonly all: () => ReadonlyArray<string>
       /** Those that get notices. */
       readonly ofNotices: () => ReadonlyArray<string>
-      /** Reports that notices were stored, so that they are sent. */
+      /** Reports that notices may have been stored, so that they are sent. */
       readonly onNotices: () => void
     }
     /** The interval of a monitor's reminders in ms; null if it has none. It changes without a new revision. */

@@ -143,7 +143,11 @@ export const makeHeld = Effect.gen(function* () {
 
   return {
     /** Reads what earlier runs have held back. Call it before the first batch. */
-    load: Effect.map(readAll, wait),
+    load: Effect.map(readAll, (held) => {
+      wait(held)
+      // The last owner may have stored a list, and ended before it sent that.
+      destinations?.onNotices()
+    }),
     /** Adds the matches that a commit has held back. */
     wait,
     isAnyWaiting: (): boolean => waiting.size > 0,

@@ -120,6 +120,20 @@ describe("when a silence ends, the pager", () => {
     }),
   )
 
+  it.effect("gets a loss whose monitor was edited or deleted meanwhile", () =>
+    Effect.gen(function* () {
+      const { mine, paged, silence, end, resources } = yield* start(LOSS)
+      yield* silence("quiet")
+      yield* mine(["a", 4])
+      yield* resources().putMonitor({ ...LOSS, message: "{{ event.key }}={{ event.value }}", predicate: "value < 9" })
+      yield* mine()
+      yield* mine(["b", 4])
+      yield* resources().deleteMonitor("loss")
+      yield* end("quiet")
+      assert.deepStrictEqual(paged(), ["a=4", "b=4"])
+    }),
+  )
+
   it.effect("gets the newest state that was not retracted", () =>
     Effect.gen(function* () {
       const { mine, fork, paged, silence, end, lists } = yield* start(LOSS, OWNER)

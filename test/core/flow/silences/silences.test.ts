@@ -96,6 +96,25 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
       }),
     )
 
+    it.live("sends a loss that resolved in it after a backup and a restore, and leaves no note of it", () =>
+      Effect.gen(function* () {
+        const database = yield* newDatabase
+        const loss = { ...EDGE, severity: "critical", gate: { ...EDGE.gate, incident: "safe" } }
+        const world = yield* makeWorld(database, loss)
+        yield* world.silence("quiet")
+        yield* world.mine(1)
+        yield* world.mine(calm(1))
+        yield* world.tells({ hook: ["+1", "ok 1"] })
+        yield* world.stop
+        const other = yield* newDatabase
+        yield* restore(other, yield* backUp(database), "move")
+        world.jump(HOUR)
+        yield* world.start(other)
+        yield* world.tells({ pager: ["+1"], chat: ["+1"] })
+        assert.deepStrictEqual(sql(yield* backUp(other), "SELECT sink FROM receipts WHERE status = 'held'"), [])
+      }),
+    )
+
     it.live("survives a backup, and a downgrade leaves its deliveries cancelled", () =>
       Effect.gen(function* () {
         const database = yield* newDatabase

@@ -113,6 +113,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
       "resource = $4) AND (no_effect = $1) AND (COALESCE(seq) < $2)",
     ],
     ["trimAudit", "blockwatcher_audit_actor", "actor = $1) AND (no_effect = 1)"],
+    ["heldMatches", "receipts_pkey", "(sink = $2) AND (ROW(receipt_key, life) > ROW($3, $4))"],
     ["anyReceipt", "receipts_pkey", "network = $1) AND (sink = $2)"],
     ["firingReceipts", "receipts_firing", "network = $1) AND (sink = $2) AND (receipt_key > $3)"],
     ["putReceipts", "deliveries_pkey", "seq = u.seq)"],
