@@ -80,7 +80,8 @@ const byRetrying =
   }
 
 /** A derived monitor changes only with its watch. */
-const changePresets = ({ watch }: About): string => `change its preset's values in the watch ${watch}, or leave that preset out`
+const changePresets = ({ watch }: About): string =>
+  `change its preset's values in the watch ${watch}, or leave that preset out`
 
 /** Does for a derived monitor what disabling and enabling does for another. */
 const deriveAnew = ({ watch }: About): string =>
@@ -509,7 +510,8 @@ const FINDINGS = {
   monitor_warning: {
     ...mistake,
     remedy: "This is probably a mistake: correct its definition.",
-    ifDerived: (about) => `Remove the cause that the warning names. If that is the monitor itself, ${changePresets(about)}.`,
+    ifDerived: (about) =>
+      `Remove the cause that the warning names. If that is the monitor itself, ${changePresets(about)}.`,
   },
   message_late: {
     ...warning,

@@ -175,4 +175,4 @@ export const draftsFrom = (
 
 /** For the gate of a loss. Its alert runs out with the window, while the funds are still gone. */
 export const INCIDENT_COMMENT =
-  "At a pager, the losses of this address in one block are one incident, which stays open until a person acknowledges or closes it."
+  "At a pager, the losses of this address in one block are one incident, which stays open until a person acknowledges its matches in blockwatcher."

@@ -102,6 +102,7 @@ export const PROGRAMS = {
   },
   pgbouncer: { commands: ["pgbouncer"], apt: "pgbouncer" },
   openssl: { commands: ["openssl"], apt: "openssl", conda: "openssl" },
+  jq: { commands: ["jq"], apt: "jq", conda: "jq" },
   script: { commands: ["script"], apt: "bsdutils" },
 } satisfies Record<string, Program>
 

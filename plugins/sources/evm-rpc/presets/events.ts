@@ -75,7 +75,9 @@ const namesakes = (subject: Contract, forms: ReadonlyArray<string>) =>
   [...Map.groupBy(forms, nameOf)].flatMap(([name, own]) =>
     mayEmit(subject, own)
       ? []
-      : declaredEvents(subject.facts).flatMap(({ item }) => (item.name === name ? [{ event: item, usual: parse(own[0]!) }] : [])),
+      : declaredEvents(subject.facts).flatMap(({ item }) =>
+          item.name === name ? [{ event: item, usual: parse(own[0]!) }] : [],
+        ),
   )
 
 const familyOf = ({ type }: AbiParameter): string => type.replace(/^uint\d+/, "uint")

@@ -98,7 +98,8 @@ export const SilenceList = () => {
                       >
                         <p>
                           Destinations get the matches of <MatchInWords match={match} /> again, unless another silence
-                          holds. Alerts that still fire are sent at once. Other silenced matches are never sent.
+                          holds. Losses and alerts that still fire are sent at once. Other critical matches are listed
+                          in one message.
                         </p>
                         <SeedRemains seed={seed} />
                       </ConfirmButton>
