@@ -124,10 +124,12 @@ export {
   type SecretReferences,
 } from "./contract/extension.ts"
 export type {
+  Arrival,
   Clue,
   Forecast,
   InspectedProxy,
   Inspection,
+  InspectOptions,
   MonitorDraft,
   Preset,
   PresetAdvice,
@@ -135,6 +137,7 @@ export type {
   PresetValues,
   Refresh,
   Upkeep,
+  WatchedHolder,
 } from "./contract/preset.ts"
 export type { NetworkPurpose, RecognisedNode } from "./contract/recognised-node.ts"
 export type { Located, Malformed, Subject } from "./contract/locate.ts"

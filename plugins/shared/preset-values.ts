@@ -176,3 +176,11 @@ export const draftsFrom = (
 /** For the gate of a loss. Its alert runs out with the window, while the funds are still gone. */
 export const INCIDENT_COMMENT =
   "At a pager, the losses of this address in one block are one incident, which stays open until a person acknowledges its matches in blockwatcher."
+
+/** The parameter of `funds-leaving` that leaves tokens out. It wins over `tokens`, which a whole watch may share. */
+export const EXCLUDE: PresetParameter = {
+  name: "exclude",
+  description: "tokens that are not to be watched, separated by commas",
+  type: "address",
+  many: true,
+}

@@ -8,7 +8,7 @@ import type { Egress } from "../egress.ts"
 import { type PluginRefused, type SourceError, SourceUnavailable } from "./error.ts"
 import type { Located, Malformed, Subject } from "./locate.ts"
 import type { TransactionContext, TransactionFacts } from "./transaction.ts"
-import type { Forecast, Inspection, Preset, Refresh } from "./preset.ts"
+import type { Arrival, Forecast, Inspection, InspectOptions, Preset, Refresh, WatchedHolder } from "./preset.ts"
 import type { NetworkPurpose, RecognisedNode } from "./recognised-node.ts"
 import type { Secrets } from "../secrets.ts"
 import type { Wording } from "./wording.ts"
@@ -143,24 +143,19 @@ export interface Lookups<Selector> {
     hash: string,
     context: TransactionContext<Selector>,
   ) => Effect.Effect<TransactionFacts | Malformed, SourceError>
-  /**
-   * Finds out what a canonical address is, for the plugin's presets. With `brief`, it is only the value of a parameter, so
-   * its holdings and control are not needed. With `refresh`, a watch inspects it again.
-   */
-  readonly inspect?: (
-    address: string,
-    options?: {
-      readonly brief: boolean
-      readonly refresh?: Refresh | undefined
-      /**
-       * For the first inspection of a watched address: the newest primary when the address was added. Also report what it
-       * has held at any time since, even if that is gone, because its monitors judge those primaries too.
-       */
-      readonly since?: number | undefined
-    },
-  ) => Effect.Effect<Inspection, SourceError>
+  /** Finds out what a canonical address is, for the plugin's presets. */
+  readonly inspect?: (address: string, options?: InspectOptions) => Effect.Effect<Inspection, SourceError>
   /** Whether the address may have got something that its last inspection lacks. It should cost far less than `inspect`. */
   readonly hasAcquired?: (address: string, refresh: Refresh) => Effect.Effect<boolean, SourceError>
+  /**
+   * Finds the watched addresses that must be inspected because an important asset has come to them, up to the primary
+   * `head`. A watch asks once a minute for all addresses of the network, so it should take about one request. It is not
+   * rate-limited, so it must not report again what the inspection has then found.
+   */
+  readonly findArrivals?: (
+    holders: ReadonlyArray<WatchedHolder>,
+    head: number,
+  ) => Effect.Effect<ReadonlyArray<Arrival>, SourceError>
   /** Estimates the cost and the delay of watching these interests, for `add`. */
   readonly forecast?: (interests: ReadonlyArray<Interest<Selector>>) => Effect.Effect<Forecast, SourceError>
 }

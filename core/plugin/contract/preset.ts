@@ -32,6 +32,8 @@ export interface Inspection<Facts = unknown> {
   readonly blindSpots?: ReadonlyArray<string>
   /** The blind spots that an address has only outside a watch, word for word. */
   readonly closedByWatch?: ReadonlyArray<string>
+  /** The holdings for which it had no room, worded as a monitor's `covers`. A watch names them in a note. */
+  readonly unwatched?: ReadonlyArray<string>
   /** What messages could call the addresses that were found, as in a network's `names`. */
   readonly names?: Readonly<Record<string, string>>
   /** Whether it holds funds for its owners alone, as an account or a Safe does. A vault or pool does not. */
@@ -62,6 +64,44 @@ export interface Clue {
   readonly to: number
   /** The event of the match that showed it, if one did. */
   readonly event?: JsonObject
+  /** What `findArrivals` saw the address hold at `to`. The amount is an integer. */
+  readonly holding?: { readonly asset: string; readonly amount: string }
+}
+
+/** What an inspection is for. */
+export interface InspectOptions {
+  /** Whether the address is only the value of a parameter, so that its holdings and control are not needed. */
+  readonly brief: boolean
+  /** Set if a watch inspects the address again. */
+  readonly refresh?: Refresh | undefined
+  /**
+   * For the first inspection of a watched address: the newest primary when the address was added. Also report what it
+   * has held at any time since, even if that is gone, because its monitors judge those primaries too.
+   */
+  readonly since?: number | undefined
+  /**
+   * Set for every inspection of a watch: the canonical addresses for which the operator vouches, such as those of the
+   * watch itself. If one of them is a token, its loss may page.
+   */
+  readonly vouched?: ReadonlyArray<string> | undefined
+}
+
+/** A watched address, as `findArrivals` gets it. */
+export interface WatchedHolder {
+  /** In its canonical form. */
+  readonly address: string
+  /** The memory of its last inspection. */
+  readonly memory: Json
+  /** The primary up to which its arrivals are known. */
+  readonly after: number
+  /** The canonical addresses of its watch. */
+  readonly vouched: ReadonlyArray<string>
+}
+
+/** A reason to inspect a watched address at once. The inspection gets the clue. */
+export interface Arrival {
+  readonly address: string
+  readonly clue?: Clue
 }
 
 /** What a watch knows when it inspects an address again. */
@@ -88,7 +128,7 @@ export interface Upkeep {
   readonly isUnverified?: boolean | undefined
   /** Whether it watches a controller of the address. Its messages then name the address. */
   readonly isOfController?: boolean | undefined
-  /** Whether it was kept from paging. It is replaced when an inspection lifts that. */
+  /** Whether it was kept from paging. It is replaced at once when an inspection lifts that, and then begins at `since`. */
   readonly warnsOnly?: boolean | undefined
   /** The primary with which its first sample is compared, if that is not the inspection's. */
   readonly since?: number | undefined

@@ -161,11 +161,14 @@ export const inspection = struct({
   holdings: optional(texts),
   blindSpots: optional(texts),
   closedByWatch: optional(texts),
+  unwatched: optional(texts),
   doubt: optional(text),
   names: optional(recordOf(text)),
   primary: optional(finite),
   undoneFrom: optional(finite),
 })
+
+export const arrivals = listOf(struct({ address: text, clue: optional(struct({ from: finite, to: finite })) }))
 
 export const forecast = struct({ followingCalls: finite, selectorCalls: finite, delayMs: finite })
 

@@ -71,6 +71,9 @@ export const guardSource = (
     ...(source.hasAcquired && {
       hasAcquired: (...args) => ask("hasAcquired", shapes.boolean, () => source.hasAcquired!(...args)),
     }),
+    ...(source.findArrivals && {
+      findArrivals: (...args) => ask("findArrivals", shapes.arrivals, () => source.findArrivals!(...args)),
+    }),
     ...(source.forecast && {
       forecast: (interests) => ask("forecast", shapes.forecast, () => source.forecast!(interests)),
     }),

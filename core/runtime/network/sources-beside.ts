@@ -16,6 +16,11 @@ export type OwnerSpares = (network: string, node: number, wanted: number) => Eff
 /** Builds sources that read beside a network's own and share its rate limit. The network need not run, or may run elsewhere. */
 export interface SourcesBeside {
   readonly build: (network: NetworkDefinition) => Effect.Effect<Source<unknown>, SourceRefused, Scope.Scope>
+  /** Uses a source that is kept between calls, so that frequent requests need not learn about its nodes again. */
+  readonly useLasting: <A, E, R>(
+    network: string,
+    use: (source: Source<unknown>) => Effect.Effect<A, E, R>,
+  ) => Effect.Effect<A, E | SourceUnavailable, R>
   readonly usePeer: UsePeer
   /** What the networks that run in this process can spare. */
   readonly spareHere: OwnerSpares
@@ -75,30 +80,28 @@ export const makeSourcesBeside = Effect.fnUntraced(function* (
     lookup: Effect.fnUntraced(function* (key: PeerKey) {
       const usesFiles = Latch.makeUnsafe(false)
       const files = trackSecretFiles(secrets, usesFiles)
-      const { peer } = yield* build(key.network, files.secrets)
+      const source = yield* build(key.network, files.secrets)
       const check = Effect.map(files.haveChanged, (haveChanged) => {
         if (haveChanged && key.secretChanges === secretChanges) secretChanges++
       })
       const watch = backgroundJob("check a peer's secret files", check, { before: CHECK_SECRETS_EVERY })
       yield* Effect.forkScoped(Effect.andThen(usesFiles.await, watch))
-      return peer
+      return source
     }),
   })
 
-  const usePeer: UsePeer = Effect.fnUntraced(
-    function* (id, use) {
-      const network = catalog.networks.get(id)?.definition
-      if (network === undefined) return yield* new SourceUnavailable({ reason: "it does not exist" })
-      const key: PeerKey = { network, plugins: plugins.version, secretChanges }
-      const peer = yield* RcMap.get(peers, key).pipe(
-        Effect.tapError(() => RcMap.invalidate(peers, key)),
-        Effect.mapError((cause) => new SourceUnavailable({ reason: cause.reason, cause })),
-      )
-      return yield* use(peer)
-    },
-    Effect.scoped,
-    (used) => unmeasured(used),
-  )
+  const useLasting: SourcesBeside["useLasting"] = Effect.fnUntraced(function* (id, use) {
+    const network = catalog.networks.get(id)?.definition
+    if (network === undefined) return yield* new SourceUnavailable({ reason: "it does not exist" })
+    const key: PeerKey = { network, plugins: plugins.version, secretChanges }
+    const source = yield* RcMap.get(peers, key).pipe(
+      Effect.tapError(() => RcMap.invalidate(peers, key)),
+      Effect.mapError((cause) => new SourceUnavailable({ reason: cause.reason, cause })),
+    )
+    return yield* use(source)
+  }, Effect.scoped)
 
-  return { build: (network) => build(network), usePeer, spareHere, askOwnersWith: (ask) => void (askOwner = ask) }
+  const usePeer: UsePeer = (id, use) => unmeasured(useLasting(id, ({ peer }) => use(peer)))
+
+  return { build: (network) => build(network), useLasting, usePeer, spareHere, askOwnersWith: (ask) => void (askOwner = ask) }
 })

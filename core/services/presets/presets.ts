@@ -13,7 +13,7 @@ import { type SourceError, SourceUnavailable } from "../../plugin/contract/error
 import { RESERVED_NAMES } from "../../plugin/loader/builtin.ts"
 import type { ListViews } from "../../plugin/contract/lists.ts"
 import type {
-  Inspection,
+  Inspection, InspectOptions,
   MonitorDraft,
   Preset,
   PresetParameter,
@@ -131,19 +131,13 @@ const tooSlow = () =>
     reason: `the address could not be read within ${TIMEOUT_S} s: the nodes are slow, or the network needs all of its requests to catch up`,
   })
 
-export interface InspectOptions {
-  readonly brief?: boolean
-  readonly refresh?: Refresh
-  readonly since?: number | undefined
-}
-
 /** @param path names the address in a refusal */
 export const inspect = Effect.fnUntraced(function* (
   { sourceBeside }: Pick<Backtests, "sourceBeside">,
   network: NetworkDefinition,
   written: string,
   path: string,
-  { brief = false, refresh, since }: InspectOptions = {},
+  options: Partial<InspectOptions> = {},
 ) {
   const source = yield* sourceBeside(network)
   const refuse = (message: string) => new Refused({ resource: "the address", problems: [{ path, message }] })
@@ -159,8 +153,7 @@ export const inspect = Effect.fnUntraced(function* (
   const doubt = chainDoubt(plugins, network, written)
   // Earlier releases took any explorer's link.
   if (doubt?.isOther && !doubt.isLink) return yield* refuse(doubt.text)
-  const options = { brief, ...(refresh && { refresh }), ...(since !== undefined && { since }) }
-  const inspection = yield* Effect.timeoutOrElse(source.inspect(address, options), {
+  const inspection = yield* Effect.timeoutOrElse(source.inspect(address, { brief: false, ...options }), {
     duration: TIMEOUT_S * 1000,
     orElse: tooSlow,
   })
@@ -201,8 +194,8 @@ export const withSuggestions = Effect.fnUntraced(function* (
 })
 
 /** Finds out what an address is, within the network's limit on requests, and which presets fit it. */
-export const inspectAddress = (backtests: Backtests, network: NetworkDefinition, address: string) =>
-  Effect.flatMap(inspect(backtests, network, address, "address"), (found) => withSuggestions(network, found))
+export const inspectAddress = (backtests: Backtests, network: NetworkDefinition, address: string, options: Pick<InspectOptions, "vouched"> = {}) =>
+  Effect.flatMap(inspect(backtests, network, address, "address", options), (found) => withSuggestions(network, found))
 
 /** The distinct items of a list, however it was typed: `a, b`, `a b` or `["a", "b"]`. */
 export const itemsOf = (text: string): ReadonlyArray<string> => [...new Set(text.match(/[^\s,;"'[\]]+/g))]

@@ -3,6 +3,7 @@
  *
  * Invariants:
  * - Only a change of the user's choices replaces or removes a monitor that has an open alert, or changes a limit.
+ *   The exception is a monitor that only warned: it is replaced as soon as it may page.
  *   New values wait while they would make it report a change again.
  * - A monitor that is not derived changes in no way, and gets no twin.
  * - A preset that refuses its values keeps the monitors that it had.
@@ -19,7 +20,7 @@ import type { Draft } from "./draft.ts"
 import { type StoredInspections, packInspections } from "./stored-inspections.ts"
 import { decide } from "./noise.ts"
 import { problemsWith } from "./problems.ts"
-import { refreshNotice } from "./refresh/notice.ts"
+import { refreshNotice, unwatchedNote } from "./refresh/notice.ts"
 import { RECHECK_MS } from "./refresh/pace.ts"
 import { revise } from "./refresh/revise.ts"
 import { versionToFollow } from "./renewal.ts"
@@ -131,12 +132,14 @@ export const deriveAddress = Effect.fnUntraced(function* (
     const isChosen = !areSameValues(old.values, fresh.values)
     const { definition } = version.monitor
     const wait = isChosen ? yield* waitOf(stored, definition, old.wait, now) : null
+    const isRaised = old.isStale && old.warnsOnly && !fresh.warnsOnly
     const isDue = isChosen
       ? wait === null
-      : old.isStale && (matchesAlike(stored, definition) || !(yield* draft.hasOpenAlert(id)))
+      : isRaised || (old.isStale && (matchesAlike(stored, definition) || !(yield* draft.hasOpenAlert(id))))
     if (isDue) {
       const isValid = yield* put(version, { ...definition, ...routingOf(stored) })
-      return list(id, isValid ? { ...Struct.pick(old, ["added", "goneAt"]), ...fresh } : withoutPendingChange(old))
+      const kept = { ...Struct.pick(old, ["added", "goneAt"]), ...(isRaised && addedBy(version)) }
+      return list(id, isValid ? { ...kept, ...fresh } : withoutPendingChange(old))
     }
     // A title is no part of what a monitor matches, so it keeps running.
     if (fresh.title !== old.title && isRenamed) yield* put(version, { ...stored, title: fresh.title })
@@ -199,6 +202,10 @@ export const deriveAddress = Effect.fnUntraced(function* (
     ...listed.filter((id) => draft.isChangedFirst(id)),
     ...[...storedIds].filter((id) => !listed.includes(id) && !draft.isShared(id)),
   ]
+  const covered = new Set(Object.values(derivedMonitors).flatMap(({ covers = [] }) => covers))
+  const isGuarded = Object.values(derivedMonitors).some(({ reveals }) => reveals === "outflow")
+  const unwatched = isGuarded ? (newest.unwatched ?? []).filter((one) => !covered.has(one)) : []
+  if (unwatched.length > 0) notes.add(unwatchedNote(unwatched))
   const notice =
     isNew && previous?.inspectedAt != null ? refreshNotice(target, before.monitors, derivedMonitors, changed) : null
   if (notice !== null) draft.notices.push(notice)

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { NetworkDefinition } from "../../model/resource.ts"
-import type { Inspection, Refresh } from "../../plugin/contract/preset.ts"
+import type { Inspection, InspectOptions, Refresh } from "../../plugin/contract/preset.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { SourceRefused } from "../../plugin/contract/error.ts"
@@ -12,7 +12,6 @@ import {
   generateMonitors,
   hasAcquired,
   inspect,
-  type InspectOptions,
   itemsOf,
   listPresets,
   MAX_ADDRESSES,
@@ -43,7 +42,7 @@ export const makeMonitorGenerator = Effect.fnUntraced(function* (backtests: Back
       )
       .filter((text) => plugin.address.parse(pastedId(text)) !== null)
 
-  const inspectAddress = (address: string, options: InspectOptions = {}, path = "address") =>
+  const inspectAddress = (address: string, options: Partial<InspectOptions> = {}, path = "address") =>
     withPlugins(inspect(backtests, network, address, path, options))
 
   /**

@@ -45,7 +45,7 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
   // The deriver has its own backtests, so that it never takes the room of one that somebody asks for.
   const backtests = yield* makeBacktests()
   const attempts = yield* makeAttempts(wake)
-  const refresher = yield* makeRefresher(network)
+  const refresher = yield* makeRefresher(network, targets)
   const currentGenerator = Effect.suspend(() =>
     makeMonitorGenerator(backtests, catalog.networks.get(network)!.definition),
   )
@@ -138,9 +138,11 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     }
     const now = yield* Clock.currentTimeMillis
     for (const key of addresses.keys()) if (!catalog.watches.addresses.has(key)) addresses.delete(key)
-    yield* refresher.poll(targets(), now)
+    yield* refresher.poll(now)
     yield* committer.commitDue(now)
-    return yield* attempts.advance(...(engine.activity(network)?.state === "PAUSED" ? [] : wantedAt(now)))
+    if (engine.activity(network)?.state === "PAUSED") return yield* attempts.advance<never>()
+    yield* refresher.pollArrivals(now)
+    return yield* attempts.advance(...wantedAt(now))
   })
 
   return turn

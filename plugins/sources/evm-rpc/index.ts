@@ -110,6 +110,7 @@ export default SourcePlugin.make({
     // The socket opens with the first run and stays open between runs.
     const subscribe = yield* Effect.cached(Effect.forkIn(listen, yield* Effect.scope))
     const inspecting = Effect.promise(() => import("./inspection/inspect.ts"))
+    const arrivals = Effect.promise(() => import("./inspection/holdings/arrivals.ts"))
     return {
       start: resolveStart(chain, config),
       configuredStart: configuredStart(config),
@@ -146,7 +147,9 @@ export default SourcePlugin.make({
           Effect.provideContext(services),
         ),
       hasAcquired: (address, refresh) =>
-        Effect.flatMap(inspecting, (loaded) => loaded.hasAcquired(nodes, address, refresh)),
+        Effect.flatMap(arrivals, (loaded) => loaded.hasAcquired(nodes, address, refresh)),
+      findArrivals: (holders, head) =>
+        Effect.flatMap(arrivals, (loaded) => loaded.findArrivals(nodes, config.chain_id, holders, head)),
       forecast: (interests) => forecast(chain, config, interests),
       recheck: (request) =>
         rereads.afterDeferrals(request, (part) => {

@@ -99,6 +99,9 @@ export const networksIn = Effect.fnUntraced(function* (seeds: ReadSeeds, flag: s
       if (name === undefined || all.some((network) => network.id === name)) return id === (name ?? id)
       return reading(own, name, reading(all, name).length > 0 ? "yes" : "maybe").length > 0
     },
+    /** Gives the canonical form of an address of a network, or null for another text. */
+    canonical: (network: string, text: string): string | null =>
+      all.find(({ id }) => id === network)?.format.parse(pastedId(text)) ?? null,
     /** The same for each spelling of an address. */
     keyOf: ({ network, address }: Pick<WatchedAddress, "network" | "address">): string =>
       addressKey({

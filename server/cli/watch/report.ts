@@ -52,6 +52,20 @@ const described = (one: Surveyed): ReadonlyArray<string> => {
   return section(oneLine(preview.inspection.summary), [`On ${one.entry.network}, it gets ${presets}.`])
 }
 
+const HOW_TO_LIST =
+  "To let one page, add its address to the watch, or list it there: presets: { funds-leaving: { tokens: [ADDRESS] } }. To leave one out, list it under exclude instead."
+
+/** Names every token whose loss only warns. None is left out, because the one that matters may be the last. */
+const warningTokens = (all: ReadonlyArray<Surveyed>): ReadonlyArray<string> => {
+  const tokens = all.flatMap((one) =>
+    (previewOf(one)?.monitors ?? []).flatMap(({ upkeep }) =>
+      upkeep?.warnsOnly ? (upkeep.covers ?? []).map((text) => [labelOf(one.entry), text] as const) : [],
+    ),
+  )
+  const lines = tokens.length === 0 ? [] : [...saidOnce(tokens, 3), HOW_TO_LIST]
+  return section("The loss of these tokens only warns, because anyone may have sent them", lines)
+}
+
 export const report = Effect.fnUntraced(function* (resources: Resources["Service"], all: ReadonlyArray<Surveyed>) {
   if (all.length === 0) return []
   const networks = yield* Effect.forEach(
@@ -96,6 +110,7 @@ export const report = Effect.fnUntraced(function* (resources: Resources["Service
       `${counted(failed.length, "address", "addresses")} could not be inspected. The server tries again, and reports a fault until it can`,
       firstLines(byText(all, ({ result }) => (Result.isFailure(result) ? [result.failure] : []))),
     ),
+    ...warningTokens(all),
     ...section("Check", firstLines(doubts)),
     ...new Set(networks.flatMap(({ warnings }) => warnings.map((warning) => `Warning: ${oneLine(warning)}`))),
     ...section("Not watched", firstLines(blindSpots, "; the console's page Contracts shows each address's")),

@@ -4,6 +4,7 @@ import { counted } from "../../../core/base/format.ts"
 import type { WatchedAddress } from "../../../core/model/watch.ts"
 import { builtInSources } from "../../../core/plugin/loader/builtin.ts"
 import { previewMonitors } from "../../../core/services/watches/candidates.ts"
+import { namedBeside } from "../../../core/services/watches/vouched.ts"
 import { existingIn } from "../add/existing.ts"
 import { section, unrouted } from "../add/report.ts"
 import { refused } from "../backtest/monitor-file.ts"
@@ -78,7 +79,14 @@ export const runWatch = Effect.fnUntraced(
     const surveyed = yield* survey(
       targets,
       Effect.fnUntraced(function* ({ entry, watch }) {
-        const inspection = yield* resources.inspectAddress(entry.network, entry.address)
+        const { network, address } = entry
+        const parse = (text: string) => networks.canonical(network, text)
+        const added = targets.filter((one) => one.watch === watch).map((one) => one.entry)
+        const inWatch = [...(watch?.addresses ?? []), ...added].filter((one) => one.network === network)
+        const monitors = [...existing.values()].filter(({ definition }) => definition["network"] === network)
+        const selectors = monitors.map(({ definition }) => definition["selector"])
+        const vouched = [...inWatch.flatMap((one) => parse(one.address) ?? []), ...namedBeside(parse(address)!, selectors, parse)]
+        const inspection = yield* resources.inspectAddress(network, address, { vouched })
         const subject = { resources, inspection, existing }
         const plan = yield* planTakeOver(subject, watch ?? {}, entry, tested)
         const presets = { ...entry.presets, ...plan.presets }

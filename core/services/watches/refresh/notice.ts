@@ -54,3 +54,7 @@ export const refreshNotice = (
     text: [`${subject} on ${network} was inspected again.`, ...sentences, ...caveat].join(" "),
   }
 }
+
+/** Writes the note that names the holdings for which an address has no room. */
+export const unwatchedNote = (holdings: ReadonlyArray<string>): string =>
+  `These are not watched, because the address has too many that strangers may have sent: ${holdings.map((one) => defang(one, MAX_LENGTH)).join(", ")}. List those that matter under tokens of the preset funds-leaving.`

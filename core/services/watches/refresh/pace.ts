@@ -26,32 +26,55 @@ export const scheduledAt = (last: Derivation): number => {
 
 /**
  * Each cause may act `burst` times at once, and then once in `everyMs`. They are counted apart, so that what strangers can
- * cause delays nothing else. The first three lead to an inspection, and the others to the cheaper `hasAcquired`.
+ * cause delays nothing else. `clue` and `trifle` lead to the cheap `hasAcquired`, and the others to an
+ * inspection.
  */
 const LIMITS = {
+  /** A change of code or control. */
   control: { burst: 10, everyMs: 6 * HOUR },
+  /** A loss that a monitor has reported. */
   alarm: { burst: 10, everyMs: 6 * HOUR },
-  arrival: { burst: 10, everyMs: 6 * HOUR },
+  /** A new token that `hasAcquired` has found. */
+  acquired: { burst: 10, everyMs: 6 * HOUR },
+  /** What `findArrivals` has found. It has no limit, because each asset is reported once. */
+  arrival: { burst: 1, everyMs: 0 },
+  /** A fall that is no alarm, or a transaction of the address. */
   clue: { burst: 20, everyMs: 3 * HOUR },
+  /** A very small fall. */
   trifle: { burst: 5, everyMs: 6 * HOUR },
 }
 
 export type Cause = keyof typeof LIMITS
+
+/** What is counted against a limit. */
+export interface Counted {
+  readonly cause: Cause
+  /** The monitor that has caused it, if that only warns. A stranger may control such a monitor, so each is counted apart. */
+  readonly suspect?: string | undefined
+}
+
+/** The limit of each cause for a monitor that only warns. */
+const SUSPECT_LIMIT = { burst: 3, everyMs: 24 * HOUR }
+
+export const counterOf = ({ cause, suspect = "" }: Counted): string => `${cause} ${suspect}`
+
+const limitOf = ({ cause, suspect }: Counted) => (suspect === undefined ? LIMITS[cause] : SUSPECT_LIMIT)
 
 export const needsInspection = (cause: Cause): boolean => cause !== "clue" && cause !== "trifle"
 
 /** Counts how often each cause has acted for one address, against `LIMITS`. */
 export class Allowances {
   /** The time at which each cause has its whole burst again. */
-  readonly #wholeAt = new Map<Cause, number>()
+  readonly #wholeAt = new Map<string, number>()
 
-  has(cause: Cause, now: number): boolean {
-    const { burst, everyMs } = LIMITS[cause]
-    return (this.#wholeAt.get(cause) ?? now) - now <= (burst - 1) * everyMs
+  has(counted: Counted, now: number): boolean {
+    const { burst, everyMs } = limitOf(counted)
+    return everyMs === 0 || (this.#wholeAt.get(counterOf(counted)) ?? now) - now <= (burst - 1) * everyMs
   }
 
-  spend(cause: Cause, now: number): void {
-    if (this.has(cause, now))
-      this.#wholeAt.set(cause, Math.max(now, this.#wholeAt.get(cause) ?? now) + LIMITS[cause].everyMs)
+  spend(counted: Counted, now: number): void {
+    const counter = counterOf(counted)
+    if (this.has(counted, now))
+      this.#wholeAt.set(counter, Math.max(now, this.#wholeAt.get(counter) ?? now) + limitOf(counted).everyMs)
   }
 }

@@ -1,4 +1,4 @@
-import { Clock, Effect } from "effect"
+import { Clock, Effect, FiberHandle } from "effect"
 import type { Derivation } from "../../../model/watch.ts"
 import type { Refresh } from "../../../plugin/contract/preset.ts"
 import { Engine } from "../../../runtime/engine/engine.ts"
@@ -7,13 +7,15 @@ import { Storage } from "../../../storage/storage.ts"
 import { type Marks, stateOf } from "../state.ts"
 import type { WatchTarget } from "../targets.ts"
 import type { MonitorGenerator } from "../monitor-generator.ts"
-import { Allowances, needsInspection, scheduledAt } from "./pace.ts"
+import { addressesByWatch, namedBeside, selectorsBeside } from "../vouched.ts"
+import { ARRIVALS_EVERY_MS, makeArrivalFinder } from "./arrivals.ts"
+import { Allowances, type Cause, counterOf, needsInspection, scheduledAt } from "./pace.ts"
 import { makeTriggerReader, type Revealing, type RefreshTrigger } from "./triggers.ts"
 
 const POLL_MS = 5000
 
 /** The most triggers of each cause that an address keeps until they are followed. */
-const MAX_TRIGGERS = { trifle: 2, other: 8 }
+const maxTriggers = (cause: Cause): number => (cause === "arrival" ? Infinity : cause === "trifle" ? 2 : 8)
 
 const MAX_RETRACTIONS = 1000
 
@@ -30,6 +32,8 @@ interface Followed {
   readonly allowances: Allowances
   /** The place up to which triggers were read. */
   marks: Marks
+  /** The primary up to which the source was asked for arrivals, once that is known. */
+  arrivalsTo: number | undefined
   triggers: ReadonlyArray<RefreshTrigger>
   retry?: { readonly count: number; readonly at: number } | undefined
 }
@@ -38,9 +42,7 @@ interface Followed {
 const addTriggers = (followed: Followed, added: ReadonlyArray<RefreshTrigger>): void => {
   if (added.length === 0) return
   const all = [...added.toReversed(), ...followed.triggers].toSorted((a, b) => b.weight - a.weight)
-  const kept = [...Map.groupBy(all, ({ cause }) => cause)].flatMap(([cause, triggers]) =>
-    triggers.slice(0, cause === "trifle" ? MAX_TRIGGERS.trifle : MAX_TRIGGERS.other),
-  )
+  const kept = [...Map.groupBy(all, counterOf).values()].flatMap((same) => same.slice(0, maxTriggers(same[0]!.cause)))
   followed.triggers = kept.toSorted((a, b) => b.weight - a.weight)
 }
 
@@ -51,16 +53,18 @@ const refreshOf = (last: Derivation, triggers: ReadonlyArray<RefreshTrigger>): R
 
 const settle = Effect.fnUntraced(function* (followed: Followed, triggers: ReadonlyArray<RefreshTrigger>) {
   const now = yield* Clock.currentTimeMillis
-  for (const cause of new Set(triggers.map((trigger) => trigger.cause))) followed.allowances.spend(cause, now)
+  for (const [first] of Map.groupBy(triggers, counterOf).values()) followed.allowances.spend(first!, now)
   followed.triggers = followed.triggers.filter((trigger) => !triggers.includes(trigger))
 })
 
 /** Decides when the addresses of one network are inspected again, and with which clues. */
-export const makeRefresher = Effect.fnUntraced(function* (network: string) {
-  const { catalog } = yield* Engine
+export const makeRefresher = Effect.fnUntraced(function* (network: string, targets: () => ReadonlyArray<WatchTarget>) {
+  const { catalog, activity: activityOf } = yield* Engine
   const storage = yield* Storage
   const all = new Map<string, Followed>()
-  let polledAt = -Infinity
+  const findArrivals = yield* makeArrivalFinder(network)
+  const findingArrivals = yield* FiberHandle.make()
+  let [polledAt, arrivalsAskedAt] = [-Infinity, -Infinity]
 
   const revealingOf = (last: Derivation | undefined): ReadonlyArray<Revealing> =>
     (last?.monitors ?? []).flatMap((id) => {
@@ -73,7 +77,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     const stored = stateOf(catalog.watches.derivations.get(key)).marks
     const start = { position: Math.min(stored?.position ?? end, end), fellAt: stored?.fellAt ?? 0 }
     if (!all.has(key))
-      all.set(key, { start, marks: start, readers: new Map(), allowances: new Allowances(), triggers: [] })
+      all.set(key, { start, marks: start, readers: new Map(), allowances: new Allowances(), arrivalsTo: stored?.arrivalsTo, triggers: [] })
     return all.get(key)!
   }
 
@@ -83,11 +87,11 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     return after < upTo ? Map.groupBy(yield* storage.feedPage(page), ({ monitor }) => monitor) : new Map<never, never>()
   })
 
-  const poll = Effect.fnUntraced(function* (targets: ReadonlyArray<WatchTarget>, now: number) {
+  const poll = Effect.fnUntraced(function* (now: number) {
     for (const key of all.keys()) if (!catalog.watches.addresses.has(key)) all.delete(key)
     const isRecent = now >= polledAt && now < polledAt + POLL_MS
-    if (isRecent && targets.every(({ key }) => all.has(key))) return
-    const addresses = targets.map(({ key }) => ({ key, monitors: revealingOf(catalog.watches.derivations.get(key)) }))
+    if (isRecent && targets().every(({ key }) => all.has(key))) return
+    const addresses = targets().map(({ key }) => ({ key, monitors: revealingOf(catalog.watches.derivations.get(key)) }))
     const ids = new Set(addresses.flatMap(({ monitors }) => monitors.map(({ id }) => id)))
     // In this order, every match that is counted is within the end.
     const activities = yield* storage.monitorActivity([...ids])
@@ -99,10 +103,11 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
       for (const monitor of monitors) {
         if (!readers.has(monitor.id)) readers.set(monitor.id, makeTriggerReader(network, followed.start))
         const [reader, activity] = [readers.get(monitor.id)!, activities.get(monitor.id) ?? IDLE_MONITOR]
-        addTriggers(followed, yield* reader.ofMatches(monitor, activity, end))
-        addTriggers(followed, yield* reader.ofFalls(monitor, activity))
+        const found = [...(yield* reader.ofMatches(monitor, activity, end)), ...(yield* reader.ofFalls(monitor, activity))]
         if (retracted.get(monitor.id)?.some(({ position }) => position > marks.position))
-          addTriggers(followed, [{ cause: monitor.reveals === "control" ? "control" : "alarm", weight: 0 }])
+          found.push({ cause: monitor.reveals === "control" ? "control" : "alarm", weight: 0 })
+        const suspect = catalog.watches.onlyWarns(monitor.id) ? monitor.id : undefined
+        addTriggers(followed, found.map((trigger) => ({ ...trigger, suspect })))
       }
       const sampled = monitors.filter(({ reveals }) => reveals === "outflow")
       const times = sampled.map(({ id }) => readers.get(id)!.readTo() ?? activities.get(id)?.lastEventAt ?? Infinity)
@@ -112,12 +117,40 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     polledAt = now
   })
 
+  /** Asks the source in the background what has come to the addresses, if that is due. */
+  const pollArrivals = Effect.fnUntraced(function* (now: number) {
+    const head = activityOf(network)?.head?.primary
+    if (head === undefined || (now >= arrivalsAskedAt && now < arrivalsAskedAt + ARRIVALS_EVERY_MS)) return
+    const addressesOf = addressesByWatch(targets())
+    const holders = targets().flatMap((target) => {
+      const [followed, last] = [all.get(target.key), catalog.watches.derivations.get(target.key)]
+      const { memory, monitors } = stateOf(last)
+      if (followed === undefined || !Object.values(monitors).some(({ reveals }) => reveals === "outflow")) return []
+      const after = (followed.arrivalsTo ??= head)
+      // An arrival that waits for its inspection would be found again.
+      if (after >= head || followed.triggers.some(({ cause }) => cause === "arrival")) return []
+      return [{ followed, holder: { address: target.address, memory, after, vouched: addressesOf(target) } }]
+    })
+    if (holders.length === 0) return
+    arrivalsAskedAt = now
+    const asking = Effect.map(findArrivals(holders.map(({ holder }) => holder), head), (arrivals) => {
+      if (arrivals === null) return
+      const byAddress = Map.groupBy(arrivals, ({ address }) => address)
+      for (const { followed, holder } of holders) {
+        const own = byAddress.get(holder.address) ?? []
+        addTriggers(followed, own.map(({ clue }) => ({ cause: "arrival", weight: 0, ...(clue && { clue }) })))
+        followed.arrivalsTo = head
+      }
+    })
+    yield* FiberHandle.run(findingArrivals, asking, { onlyIfMissing: true })
+  })
+
   const dueOf = ({ key }: WatchTarget, last: Derivation | undefined, now: number): Due | null => {
     const followed = all.get(key)
     if (followed === undefined) return null
     if (last?.inspectedAt == null) return "first"
     const { triggers, allowances, retry } = followed
-    const causes = triggers.map(({ cause }) => cause).filter((cause) => allowances.has(cause, now))
+    const causes = triggers.filter((trigger) => allowances.has(trigger, now)).map(({ cause }) => cause)
     if (causes.some(needsInspection) || now >= (retry?.at ?? Infinity)) return "event"
     if (now >= scheduledAt(last)) return "routine"
     return causes.length > 0 && retry === undefined ? "look" : null
@@ -126,13 +159,20 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
   /** Inspects an address with the clues that it has gathered. Returns the inspection, and the marks to store with it. */
   const inspect = Effect.fnUntraced(function* (
     generator: MonitorGenerator,
-    { key, address }: WatchTarget,
+    target: WatchTarget,
     last: Derivation | undefined,
   ) {
+    const { key, address } = target
     const followed = all.get(key)!
-    const { triggers, marks } = followed
+    const { triggers, marks: read, arrivalsTo = Infinity } = followed
     const isFirst = (last?.inspectedAt ?? null) === null
-    const found = yield* generator.inspect(address, isFirst ? {} : { refresh: refreshOf(last!, triggers) })
+    const selectors = stateOf(last).memory === null ? selectorsBeside(catalog, target) : []
+    const vouched = [...addressesByWatch(targets())(target), ...namedBeside(address, selectors, generator.plugin.address.parse)]
+    const found = yield* generator.inspect(address, { vouched, ...(!isFirst && { refresh: refreshOf(last!, triggers) }) })
+    // The search for arrivals begins at the first inspection, and goes back if the chain has become shorter.
+    const { primary = arrivalsTo } = found
+    if (primary < arrivalsTo) followed.arrivalsTo = primary
+    const marks = { ...read, ...(primary < Infinity && { arrivalsTo: Math.min(primary, arrivalsTo) }) }
     const count = followed.retry?.count ?? 0
     const wait = found.hasUnreadClues === true ? CLUE_RETRIES_MS[count] : undefined
     followed.retry = wait === undefined ? undefined : { count: count + 1, at: (yield* Clock.currentTimeMillis) + wait }
@@ -164,9 +204,9 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string) {
     if (hasAcquired)
       addTriggers(
         followed,
-        triggers.map((trigger) => ({ ...trigger, cause: "arrival" })),
+        triggers.map((trigger) => ({ ...trigger, cause: "acquired" })),
       )
   })
 
-  return { poll, dueOf, inspect, look, forget: () => all.clear() }
+  return { poll, pollArrivals, dueOf, inspect, look, forget: () => all.clear() }
 })

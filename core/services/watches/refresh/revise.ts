@@ -1,14 +1,12 @@
 /* What a new inspection changes about the monitors that an address has. It never changes a limit. */
-import { Predicate, Struct } from "effect"
+import { Struct } from "effect"
 import type { MonitorDefinition } from "../../../model/resource.ts"
 import type { Inspection } from "../../../plugin/contract/preset.ts"
 import { matchesAlike } from "../../presets/offers/existing.ts"
 import type { DerivedMonitor } from "../state.ts"
 import type { Version } from "../versions.ts"
+import { leavesOf } from "../vouched.ts"
 import { RETIRE_AFTER_MS } from "./pace.ts"
-
-const leavesOf = (json: unknown): ReadonlyArray<unknown> =>
-  Array.isArray(json) || Predicate.isObject(json) ? Object.values(json).flatMap(leavesOf) : [json]
 
 const selectsAllOf = (stored: MonitorDefinition, { monitor }: Version): boolean =>
   new Set(leavesOf(monitor.definition.selector)).isSupersetOf(new Set(leavesOf(stored.selector)))

@@ -11,11 +11,10 @@ import type { Clue, Upkeep } from "../../../plugin/contract/preset.ts"
 import type { MonitorActivity } from "../../../storage/operations/monitor-activity.ts"
 import { Storage } from "../../../storage/storage.ts"
 import type { Marks } from "../state.ts"
-import type { Cause } from "./pace.ts"
+import type { Counted } from "./pace.ts"
 
 /** A reason to inspect an address again, or to look at its transfers. */
-export interface RefreshTrigger {
-  readonly cause: Cause
+export interface RefreshTrigger extends Counted {
   readonly clue?: Clue
   /** The trigger's priority, for when not all can be followed. A fall weighs its share of the balance, and a match weighs more. */
   readonly weight: number

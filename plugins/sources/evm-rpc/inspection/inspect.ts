@@ -2,7 +2,7 @@ import { Clock, Effect } from "effect"
 import {
   type Egress,
   type Inspection,
-  type Refresh,
+  type InspectOptions,
   type Secrets,
   shortHex,
   type SourceError,
@@ -15,10 +15,9 @@ import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import { type Contract, examine, neededCodeOf, type OwnFacts } from "./contract.ts"
 import { followControl, NO_CONTROL, LATER_CONTROL } from "./control.ts"
-import { type Arrival, findArrivals } from "./holdings/arrivals.ts"
 import { findHoldings, type Holdings, NO_HOLDINGS, LATER_TOKENS } from "./holdings/holdings.ts"
-import { refreshHoldings } from "./holdings/refresh.ts"
-import { isPartial, readMemory, recall, remember } from "./memory.ts"
+import { describeToken } from "./holdings/tokens.ts"
+import { coverageStart, isPartial, recall, remember } from "./memory.ts"
 import { nameless, namesOf } from "./names.ts"
 import type { Proxy } from "./proxies.ts"
 import { makeReader } from "./reader.ts"
@@ -97,7 +96,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   nodes: Nodes,
   config: Config,
   canonical: string,
-  { brief = false, refresh }: { readonly brief?: boolean; readonly refresh?: Refresh | undefined } = {},
+  { brief, refresh, since, vouched }: InspectOptions = { brief: false },
 ): Effect.fn.Return<Inspected, SourceError, Egress | Secrets> {
   const lookUp = yield* makeLookUp(config)
   const head = brief ? null : yield* headOf(nodes)
@@ -106,19 +105,25 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   const reader = makeReader(nodes, reverts)
   const own = yield* examine(reader, lookUp, canonical)
   const { address } = own
+  const coveredFrom = head && coverageStart(earlier?.memory, since, head)
   const [control, holdings] =
     head === null
       ? ([NO_CONTROL, NO_HOLDINGS] as const)
       : yield* Effect.all(
           [
             followControl(reader, own, (one) => examine(reader, lookUp, one)),
-            earlier === null
-              ? findHoldings(nodes, reader, config.chain_id, canonical, own.facts)
-              : refreshHoldings(nodes, reader, config.chain_id, canonical, head.number, earlier),
+            findHoldings(nodes, reader, {
+              chainId: config.chain_id,
+              holder: { address: canonical, kinds: own.facts.kinds },
+              head: head.number,
+              coveredFrom: coveredFrom!,
+              vouched: vouched ?? null,
+              earlier,
+            }),
           ],
           { concurrency: 2 },
         )
-  const found = { own, control, holdings, reverted: reverts.now, haveServicesFailed: lookUp.hasFailed() }
+  const found = { own, control, holdings, coveredFrom: coveredFrom ?? 0, reverted: reverts.now, haveServicesFailed: lookUp.hasFailed() }
   const memory = head && remember(earlier?.memory, found, head, yield* Clock.currentTimeMillis)
   const { known = [], strangers = [] } = Object.groupBy(control.controllers, (one) =>
     (memory?.named.includes(one.address) ?? true) ? "known" : "strangers",
@@ -132,8 +137,6 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     neededCode: memory?.code.map((one) => one.address) ?? neededCodeOf(own),
     holdings,
   }
-  // Without a memory, the next inspection trusts what it finds as this one would have.
-  const startsOver = refresh === undefined && holdings.isUnsearched === true
   return {
     address,
     summary: summaryOf(address, facts),
@@ -152,26 +155,12 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     blindSpots: [...control.blindSpots, ...holdings.blindSpots],
     closedByWatch: [LATER_CONTROL, LATER_TOKENS],
     names: { ...namesOf(own, known), ...holdings.names },
-    ...(head && { primary: head.number, memory: startsOver ? null : memory }),
+    ...(head && { primary: head.number, memory }),
+    unwatched: (holdings.surplus ?? []).map(describeToken),
     isPartial: isPartial(earlier?.memory, found),
-    isWorthRepeating: startsOver || (refresh === undefined && found.haveServicesFailed),
+    isWorthRepeating: refresh === undefined && (holdings.isUnsearched === true || found.haveServicesFailed),
     hasUnreadClues: holdings.hasUnreadClues === true,
     ...(earlier?.undoneFrom !== undefined && { undoneFrom: earlier.undoneFrom }),
     facts,
   }
-})
-
-/** Whether transfers show a token that the last inspection lacks, or a reason to let one page. */
-export const hasAcquired = Effect.fn("evm-rpc.hasAcquired")(function* (
-  nodes: Nodes,
-  canonical: string,
-  { memory: stored, clues }: Refresh,
-): Effect.fn.Return<boolean, SourceError> {
-  const memory = readMemory(stored)
-  if (memory === null) return true
-  const { number } = yield* headOf(nodes)
-  const { arrivals, executed, hasUnreadClues } = yield* findArrivals(nodes, canonical, number, { memory, clues }, 1)
-  const known = new Set(memory.tokens.map(({ address }) => address.toLowerCase()))
-  const isNew = ({ token, block }: Arrival) => block > memory.searchedTo && !known.has(token)
-  return hasUnreadClues || executed.size > 0 || arrivals.some(isNew)
 })

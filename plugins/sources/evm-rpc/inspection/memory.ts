@@ -17,7 +17,15 @@ const Memory = Schema.Struct({
   heads: Schema.Array(Schema.Struct({ number: Schema.Finite, hash: Schema.String })),
   /** The last block whose transfers need no further search. */
   searchedTo: Schema.Finite,
-  /** As they first described themselves, so that none can move its own limit of dust. */
+  /** The block after which the watch answers for losses. Version 0.5.0 stored neither this nor the next two keys. */
+  coveredFrom: Schema.optionalKey(Schema.Finite),
+  /** What the address was recognised as. */
+  kinds: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** The tokens for which there was no room. */
+  surplus: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ address: Schema.String, symbol: Schema.NullOr(Schema.String) })),
+  ),
+  /** The watched tokens as they first described themselves, so that none can move its own limit of dust. */
   tokens: Schema.Array(
     Schema.Struct({
       address: Schema.String,
@@ -82,7 +90,17 @@ export const recall = Effect.fnUntraced(function* (
   return { memory: { ...memory, heads, searchedTo, code }, clues, undoneFrom }
 })
 
+/**
+ * Returns the block after which a watch answers for the losses of an address. For a memory of version 0.5.0, that is the
+ * end of its last search, so that nothing earlier is reported.
+ */
+export const coverageStart = (memory: Memory | undefined, since: number | undefined, head: Header): number => {
+  const searchedTo = memory !== undefined && memory.searchedTo >= 0 ? memory.searchedTo : undefined
+  return Math.min(memory?.coveredFrom ?? searchedTo ?? since ?? Infinity, head.number)
+}
+
 interface Found {
+  readonly coveredFrom: number
   readonly own: Contract
   readonly control: Control
   readonly holdings: Holdings
@@ -110,6 +128,12 @@ export const remember = (before: Memory | undefined, found: Found, { number, has
   return {
     heads: [{ number, hash }, ...(before?.heads ?? [])].slice(0, KEPT_HEADS),
     searchedTo: holdings.isUnsearched ? (before?.searchedTo ?? -1) : number,
+    // A stored watch of version 0.5.0 searches its past until that has succeeded once.
+    ...((before === undefined || before.coveredFrom !== undefined || !holdings.isUnsearched) && {
+      coveredFrom: found.coveredFrom,
+    }),
+    kinds: own.facts.kinds,
+    surplus: holdings.surplus ?? [],
     tokens: holdings.tokens.map((token) => ({
       address: token.address,
       symbol: token.symbol,

@@ -1,6 +1,6 @@
 import { formatAmount, type Preset, shortHex } from "../../../../core/plugin/index.ts"
 import { isNews, LEVELS, LONG_WINDOW } from "../../../shared/fall-levels.ts"
-import { INCIDENT_COMMENT, levelParameters } from "../../../shared/preset-values.ts"
+import { EXCLUDE, INCIDENT_COMMENT, levelParameters } from "../../../shared/preset-values.ts"
 import { adviseTrusting, cautionAbout, itemsOf, payoutsOf, TRUSTED } from "../../../shared/trusted.ts"
 import { withDeclared } from "../inspection/holdings/holdings.ts"
 import { dustOf, type Token, upkeepOf } from "../inspection/holdings/tokens.ts"
@@ -78,6 +78,7 @@ export const fundsLeaving = preset({
     ...levelParameters("fall", PERCENT, "20 warns and 50 is critical"),
     OFTEN,
     { name: "tokens", description: "further tokens to watch, separated by commas", type: "address", many: true },
+    EXCLUDE,
     { ...TRUSTED, inSelector: ["reads", "balance", "trusted"] },
   ],
   essential: true,
@@ -114,7 +115,9 @@ export const fundsLeaving = preset({
         ? cashLevels(holder.address, pooled!, asset, scope)
         : holdingLevels(asset, assets, scope)
     }
-    const balances = assets.map((asset): Draft => {
+    const excluded = new Set(itemsOf(inspected, EXCLUDE.name).map(({ address }) => address))
+    const wanted = assets.filter(({ token }) => token === undefined || !excluded.has(token.address))
+    const balances = wanted.map((asset): Draft => {
       const { variant, label, read, decimals, dust, token } = asset
       const least = `units('${formatAmount(dust, decimals)}', ${decimals})`
       const levels = values.text("percent") === undefined && !token?.warnsOnly ? levelsOf(asset, least) : null
@@ -150,7 +153,7 @@ export const fundsLeaving = preset({
         },
       }
     })
-    const cash = assets.find(({ token }) => token !== undefined && token.address.toLowerCase() === pooled?.asset)
+    const cash = wanted.find(({ token }) => token !== undefined && token.address.toLowerCase() === pooled?.asset)
     const withTrusted = cash && { ...cash, read: { ...cash.read, ...(trusted.length > 0 && { trusted }) } }
     const hasLongWindow = values.text("percent") === undefined && windowMs < LONG_WINDOW.ms
     const limits = { shown, isReachedBy, within, maxReads, draftOf, hasLongWindow }

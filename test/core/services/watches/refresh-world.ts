@@ -101,6 +101,8 @@ export const startRefreshWorld = Effect.fnUntraced(function* (plan?: PlanName) {
     inspectedAt,
     pass,
     until,
+    /** Waits for a condition while no time passes on the chain. */
+    untilStill: (what: string, holds: () => boolean) => waitFor(what, Effect.sync(holds), Boolean),
     sampled,
     faults: Effect.suspend(() => Effect.provideContext(faults, server.runtime)),
     runtime: () => server.runtime,
@@ -126,6 +128,7 @@ export const startRefreshWorld = Effect.fnUntraced(function* (plan?: PlanName) {
       until(`the chat gets ${pattern}`, () =>
         Effect.sync(() => messages.find(({ severity, title, text }) => pattern.test(`${severity}: ${title}. ${text}`))),
       ),
+    pages: () => messages.filter(({ severity }) => severity === "critical"),
     notices: () => messages.filter(({ title }) => title.startsWith("The watch of")).map(({ text }) => text),
     /** The monitors whose ids name an address. */
     monitorsOf: (address: string) =>

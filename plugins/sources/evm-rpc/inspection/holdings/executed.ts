@@ -5,20 +5,38 @@ import { type Log, readLogs } from "../../wire/logs.ts"
 import { transactionReceipt } from "../../wire/receipt.ts"
 import { addressTopic } from "../../wire/token-transfer.ts"
 import { optionalAddress, readObject } from "../../wire/values.ts"
+import type { Kind } from "../recognise.ts"
 
 /* Tells what an address has done itself from what others have done to it. */
 
-/** What a Safe or a timelock logs after a call that it has made. Only its own logs count. */
-const OWN_CALLS = new Set<string>(
-  [
-    "ExecutionSuccess(bytes32,uint256)",
-    "ExecutionFromModuleSuccess(address)",
-    "CallExecuted(bytes32,uint256,address,uint256,bytes)",
-    "ExecuteTransaction(bytes32,address,uint256,string,bytes,uint256)",
-  ].map((signature) => toEventSelector(signature)),
-)
+/** An address whose holdings are wanted. */
+export interface Holder {
+  /** In lower case. */
+  readonly address: string
+  readonly kinds: ReadonlyArray<string>
+}
 
-/** Of ERC-4337, versions 0.6 to 0.8. */
+const isAny = ({ kinds }: Holder, ...wanted: ReadonlyArray<Kind>) => wanted.some((kind) => kinds.includes(kind))
+
+/** Whether an address executes transactions of its owners. A vault, a bridge or an escrow does not. */
+export const executesTransactions = (holder: Holder): boolean =>
+  isAny(holder, "account", "safe", "smart-account", "timelock")
+
+/** Whether an address logs one of `OWN_CALLS` for each transaction that it executes. */
+export const logsOwnCalls = (holder: Holder): boolean => isAny(holder, "safe", "timelock")
+
+/** The events that a Safe or a timelock logs after a call that it has made. Only its own logs count. */
+export const OWN_CALLS: ReadonlyArray<string> = [
+  "ExecutionSuccess(bytes32,uint256)",
+  "ExecutionFromModuleSuccess(address)",
+  "CallExecuted(bytes32,uint256,address,uint256,bytes)",
+  "ExecuteTransaction(bytes32,address,uint256,string,bytes,uint256)",
+].map((signature) => toEventSelector(signature))
+
+export const isOwnCall = (holder: Holder, { address, topics }: Log): boolean =>
+  address === holder.address && OWN_CALLS.includes(topics[0] ?? "")
+
+/** The entry points of ERC-4337, versions 0.6 to 0.8. */
 const ENTRY_POINTS = new Set([
   "0x5ff137d4b0fdcd49dca30c7cf57e578a026d2789",
   "0x0000000071727de22e5e9d8baf0edac6f37da032",
@@ -28,34 +46,31 @@ const OPERATION = toEventSelector("UserOperationEvent(bytes32,address,address,ui
 
 const endsOperation = ({ address, topics }: Log) => ENTRY_POINTS.has(address) && topics[0] === OPERATION
 
-/** The logs of a transaction that may come from the holder's own calls. Whoever relays those can log more afterwards. */
-const ownLogs = (holder: string, sender: string | null, logs: ReadonlyArray<Log>): ReadonlyArray<Log> => {
-  if (sender === holder) return logs
-  const last = logs.findLastIndex((log) =>
-    endsOperation(log)
-      ? log.topics[2] === addressTopic(holder)
-      : log.address === holder && OWN_CALLS.has(log.topics[0] ?? ""),
-  )
+/** The logs of a relayed transaction that may come from the holder's own calls. The relayer can log more afterwards. */
+const relayedLogs = (holder: Holder, logs: ReadonlyArray<Log>): ReadonlyArray<Log> => {
+  const own = addressTopic(holder.address)
+  const last = logs.findLastIndex((log) => (endsOperation(log) ? log.topics[2] === own : isOwnCall(holder, log)))
   // A bundle also holds the operations of strangers.
-  const first = logs.findLastIndex((log, i) => i < last && endsOperation(log) && log.topics[2] !== addressTopic(holder))
+  const first = logs.findLastIndex((log, i) => i < last && endsOperation(log) && log.topics[2] !== own)
   return logs.slice(first + 1, last + 1)
 }
 
-export interface Outcome {
-  readonly logs: ReadonlyArray<Log>
-  /** Those that the holder has caused by executing the transaction. */
+export interface ReceiptLogs {
+  readonly all: ReadonlyArray<Log>
+  /** The logs that the holder has caused by executing the transaction. */
   readonly own: ReadonlyArray<Log>
 }
 
-/** Null if the node has no receipt: it may be behind, or the transaction has left the chain. */
-export const outcomeOf = (nodes: Nodes, holder: string, hash: string) =>
+/** Reads the logs of a transaction. Gives null if the node has no receipt: it may be behind, or a fork may have undone it. */
+export const readReceiptLogs = (nodes: Nodes, holder: Holder, hash: string) =>
   nodes.use(({ client }) =>
     Effect.flatMap(client.call(transactionReceipt(hash)), (answer) =>
-      client.read((): Outcome | null => {
+      client.read((): ReceiptLogs | null => {
         if (answer === null) return null
-        const receipt = readObject(answer, "a receipt")
-        const { logs } = readLogs(receipt["logs"], 0, Infinity)
-        return { logs, own: ownLogs(holder, optionalAddress(receipt["from"]), logs) }
+        const { logs, from, to } = readObject(answer, "a receipt")
+        const all = readLogs(logs, 0, Infinity).logs
+        const isDirect = [from, isAny(holder, "safe", "smart-account") && to].map(optionalAddress).includes(holder.address)
+        return { all, own: isDirect ? all : relayedLogs(holder, all) }
       }),
     ),
   )

@@ -1,31 +1,39 @@
-import { Effect } from "effect"
-import { firstFew, formatAmount, formatCount, type SourceError } from "../../../../../core/plugin/index.ts"
+import { BigInt as BigInts, Effect } from "effect"
+import { type Clue, firstFew, formatAmount, formatCount, type SourceError } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import type { Payout } from "../../../../shared/trusted.ts"
-import { unavailable } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { CHAINS } from "../../wording/chains.ts"
-import type { Reader } from "../reader.ts"
-import type { Recognised } from "../recognise.ts"
 import { majorTokensOf } from "../../wording/major-tokens.ts"
-import { recentTransfers, sentByItself, type Transfer } from "./recent-transfers.ts"
-import { askHolder, askTokens, type Candidate, dustOf, sortStrange, type Token } from "./tokens.ts"
+import type { Earlier } from "../memory.ts"
+import type { Reader } from "../reader.ts"
+import { withRetries } from "../retry.ts"
+import { findSightings, readBalances, type Sighting } from "./balances.ts"
+import { executesTransactions, type Holder } from "./executed.ts"
+import { gainOf, type Movement, readHistory } from "./history.ts"
+import { type Evidence, type Held, judgeHoldings, ROOM } from "./rule.ts"
+import { askHolder, askTokens, type Candidate, dustOf, type Token } from "./tokens.ts"
 
-/* Finds what an address holds, and tells that from what strangers have sent it to be seen. */
+/* Gathers the evidence about the tokens of an address, and applies the rule for holdings (rule.ts) to it. */
 
 export interface Holdings {
   /** The symbol of the chain's coin, if it is known. */
   readonly coin: string | null
+  /** The tokens that are watched. */
   readonly tokens: ReadonlyArray<Token>
-  /** Whether it has neither coin nor tokens. */
+  /** Whether the address has neither coin nor tokens. */
   readonly isEmpty: boolean
   /** The chain's major tokens that exist, held or not. */
   readonly major: ReadonlyArray<string>
   /** Who has lately got a large part of a token's balance, once for each time. */
   readonly payouts: ReadonlyArray<Payout>
+  /** The balances in words. */
   readonly shown: ReadonlyArray<string>
   readonly blindSpots: ReadonlyArray<string>
+  /** The symbols of the major tokens that are watched, by their addresses. */
   readonly names: Readonly<Record<string, string>>
+  /** The tokens that would be watched if there were room, the newest first. */
+  readonly surplus?: ReadonlyArray<Pick<Token, "address" | "symbol">>
   /** Whether the search of transfers failed. */
   readonly isUnsearched?: boolean
   readonly hasUnreadClues?: boolean
@@ -42,9 +50,14 @@ export const NO_HOLDINGS: Holdings = {
   names: {},
 }
 
-/** The most tokens of recent transfers that are asked for a balance, and the most that are watched. */
-export const MAX_ASKED = 500
-const MAX_TOKENS = 50
+/** The most tokens of transfers that are asked for a balance. */
+const MAX_ASKED = 500
+
+/** The most tokens without a monitor that are remembered and named. */
+const MAX_SURPLUS = 100
+
+/** The most ranges of logs that a refresh reads: a day of the fastest chains. */
+const REFRESH_RANGES = 50
 
 /** The tokens that were found, and those that the user gave. One that a refresh found takes no declared one's place. */
 export const withDeclared = ({ tokens }: Holdings, declared: ReadonlyArray<Token>): ReadonlyArray<Token> => {
@@ -55,56 +68,47 @@ export const withDeclared = ({ tokens }: Holdings, declared: ReadonlyArray<Token
 }
 
 /** Goes back through a token's transfers, newest first. A receiver's occasions are separated by refills of the balance. */
-const payoutsIn = (token: Candidate, holder: string, transfers: ReadonlyArray<Transfer>): ReadonlyArray<Payout> => {
+const payoutsIn = (token: Held, movements: ReadonlyArray<Movement>): ReadonlyArray<Payout> => {
   let [balance, deposited] = [token.balance, 0n]
   const later = new Map<string, { readonly occasion: number; readonly refilledAt: bigint }>()
-  return transfers.flatMap(({ from, to, value }) => {
-    balance += from === holder ? value : -value
-    if (from !== holder) deposited += value
-    if (from !== holder || value <= dustOf(token) || value * 5n < balance) return []
-    const next = later.get(to)
+  return movements.flatMap((movement) => {
+    const { kind, other, value } = movement
+    balance -= gainOf(movement)
+    if (kind === "came") deposited += value
+    if (kind !== "left" || value <= dustOf(token) || value * 5n < balance) return []
+    const next = later.get(other)
     const occasion = next === undefined ? 0 : next.occasion + Number(deposited > next.refilledAt)
-    later.set(to, { occasion, refilledAt: deposited + value / 2n })
-    return [{ receiver: evmAddress.format(to), occasion }]
+    later.set(other, { occasion, refilledAt: deposited + value / 2n })
+    return [{ receiver: evmAddress.format(other), occasion }]
   })
 }
 
-type Held = Token & Pick<Candidate, "balance">
+/** The balances that a token had around its transfers after the block `after`, reckoned back from its present one. */
+const pastBalances = ({ balance }: Candidate, movements: ReadonlyArray<Movement>, after: number) =>
+  [...Map.groupBy(movements, ({ block }) => block)].flatMap(([block, same]) => {
+    if (block <= after) return []
+    const gain = BigInts.sumAll(same.map(gainOf))
+    // The search may have missed a later outflow, but an inflow was there in any case.
+    const amount = BigInts.max(balance, gain)
+    balance = amount - gain
+    return [gain < 0n ? { block: block - 1, amount: balance } : { block, amount }]
+  })
+
+const sightingIn = (holder: string, { to, holding }: Clue): ReadonlyArray<Sighting> =>
+  holding === undefined ? [] : [{ holder, token: holding.asset, block: to, amount: BigInt(holding.amount) }]
 
 const shownOf = (one: Held) =>
   `${formatAmount(one.balance, one.decimals ?? 0)} ${one.symbol ?? "units"} (token ${one.address})`
 
-/** @param asked includes the major tokens that exist */
-export const holdingsOf = (
-  chainId: number,
-  balance: bigint,
-  tokens: ReadonlyArray<Held>,
-  asked: ReadonlyArray<Token>,
-): Omit<Holdings, "payouts" | "blindSpots"> => {
-  const coin = CHAINS.get(chainId)?.coin ?? null
-  const major = majorTokensOf(chainId)
-  const isMajor = ({ address }: Token) => major.includes(address.toLowerCase())
-  return {
-    coin,
-    tokens,
-    isEmpty: balance === 0n && tokens.length === 0,
-    major: asked.filter(isMajor).map(({ address }) => address),
-    shown: [`${formatAmount(balance, 18)} ${coin ?? "of the chain's coin"}`, ...tokens.map(shownOf)],
-    names: Object.fromEntries(
-      tokens.filter(isMajor).flatMap(({ address, symbol }) => (symbol ? [[address, symbol]] : [])),
-    ),
-  }
-}
-
 export const LATER_TOKENS =
   "Unless the address is in a watch, tokens that it acquires later are not watched until you add it again."
 
-export const NEVER_SEEN = [
+const NEVER_SEEN = [
   "Funds that arrive and leave between two readings are not seen, nor is what leaves before its monitors first run. With every=1s, funds-leaving reads each block, up to one a second.",
   "NFTs, and funds that it has lent or staked without getting a token for them, are not watched.",
 ]
 
-export const leftOut = (tokens: ReadonlyArray<Token>, why: string): ReadonlyArray<string> => {
+const leftOut = (tokens: ReadonlyArray<Token>, why: string): ReadonlyArray<string> => {
   const addresses = firstFew(
     tokens.map(({ address }) => address),
     5,
@@ -112,64 +116,120 @@ export const leftOut = (tokens: ReadonlyArray<Token>, why: string): ReadonlyArra
   return tokens.length === 0 ? [] : [`Tokens ${why} are not watched, unless you give them as tokens: ${addresses}.`]
 }
 
-export const unsearched = (blocks: number): string =>
+const unsearched = (blocks: number): string =>
   `${blocks === 0 ? "The node did not serve its transfers" : `Only the transfers of the last ${formatCount(blocks)} blocks were searched`}. If it holds a token that is not listed, its theft gives no alarm until you give its address as the parameter tokens.`
 
+/** What an inspection knows before it looks for holdings. */
+export interface HoldingsQuery {
+  readonly chainId: number
+  readonly holder: Holder
+  readonly head: number
+  /** The block after which the watch answers for losses; the head if there is no watch. */
+  readonly coveredFrom: number
+  /** The addresses for which the watch vouches; null if there is no watch. */
+  readonly vouched: ReadonlyArray<string> | null
+  /** What the last inspection knew; null for the first. */
+  readonly earlier: Earlier | null
+}
+
+/** Finds the tokens of an address, for `add`, for the first inspection of a watch, and for each refresh. */
 export const findHoldings = Effect.fnUntraced(function* (
   nodes: Nodes,
   reader: Reader,
-  chainId: number,
-  holder: string,
-  { kinds }: Pick<Recognised, "kinds">,
+  { chainId, holder, head, coveredFrom, vouched: ofWatch, earlier }: HoldingsQuery,
 ): Effect.fn.Return<Holdings, SourceError> {
-  const { coin: balance, named } = yield* askHolder(reader, holder)
-  const { transfers, searched, hasFailed } = yield* recentTransfers(nodes, holder)
-  const byToken = Map.groupBy(transfers, ({ token }) => token)
+  const { memory, clues = [], undoneFrom = Infinity } = earlier ?? {}
+  const hasSearched = memory !== undefined && memory.searchedTo >= 0
+  // A memory of version 0.5.0 has no `coveredFrom`. Its past is searched again, because it was judged by other rules.
+  const isRefresh = hasSearched && memory.coveredFrom !== undefined
+  const extent = isRefresh ? { first: memory.searchedTo + 1, maxRanges: REFRESH_RANGES } : "past"
+  const { coin: coinBalance, named } = yield* askHolder(reader, holder.address)
+  const history = yield* readHistory(nodes, holder, head, extent, clues)
+
+  const known = new Map(
+    memory?.tokens.map(({ totalSupply, ...token }): [string, Token] => [
+      token.address.toLowerCase(),
+      { ...token, totalSupply: totalSupply === null ? null : BigInt(totalSupply) },
+    ]),
+  )
   const major = majorTokensOf(chainId)
-  const moved = [...byToken.keys()].toSorted((a, b) => byToken.get(b)!.length - byToken.get(a)!.length)
-  const vouched = new Set([...named, ...major])
-  const { assets: all, debts } = yield* askTokens(reader, holder, vouched, moved.slice(0, MAX_ASKED))
-  const lastSent = all.flatMap(({ canonical, lies }) =>
-    vouched.has(canonical) || lies
-      ? []
-      : (byToken.get(canonical)?.find(({ from, transaction }) => from === holder && transaction) ?? []),
+  const pairOf = (token: string) => ({ holder: holder.address, token, after: coveredFrom })
+  const inWatch = new Set(ofWatch)
+  const unknownInWatch = [...inWatch].filter((token) => !known.has(token))
+  const sightings = [
+    ...clues.flatMap((clue) => sightingIn(holder.address, clue)),
+    ...(yield* readBalances(withRetries(nodes), head, unknownInWatch.map(pairOf)).pipe(
+      Effect.map((read) => read.sightings),
+    )),
+    ...(memory === undefined ? yield* findSightings(withRetries(nodes), [...major, ...unknownInWatch].map(pairOf), head) : []),
+  ]
+  const moved = [...history.byToken()].toSorted(([, a], [, b]) => b.length - a.length).map(([token]) => token)
+  const waiting = (memory?.surplus ?? []).map(({ address }) => address.toLowerCase())
+  const others = [...sightings.map(({ token }) => token), ...moved.slice(0, MAX_ASKED), ...waiting]
+  const trusted = new Set([...named, ...major])
+  const { assets, debts } = yield* askTokens(reader, holder.address, new Set([...known.keys(), ...trusted]), others)
+  const answered = new Map(assets.map((token) => [token.canonical, token]))
+  const silent = [...known].flatMap(([canonical, token]) =>
+    answered.has(canonical) ? [] : [{ ...token, canonical, balance: 0n, lies: false }],
   )
-  const sent = yield* Effect.catchTag(
-    sentByItself(
-      nodes,
-      holder,
-      kinds.includes("safe") || kinds.includes("smart-account"),
-      lastSent.slice(0, MAX_TOKENS),
-    ),
-    "RpcFailure",
-    unavailable,
+  const isVouched = ({ canonical }: Candidate) => trusted.has(canonical) || inWatch.has(canonical)
+  const isSettled = ({ canonical }: Candidate) => known.has(canonical) && !known.get(canonical)!.isUnverified
+  const isPlausible = (token: Candidate) => !token.lies && token.balance > dustOf(token)
+  yield* history.findOwnUse(
+    assets
+      .filter((token) => !isVouched(token) && !isSettled(token))
+      .toSorted((a, b) => Number(isPlausible(b)) - Number(isPlausible(a)))
+      .map(({ canonical }) => canonical),
   )
-  for (const { token } of sent) vouched.add(token)
 
-  const { genuine = [], strange = [] } = Object.groupBy(all, (one) =>
-    vouched.has(one.canonical) ? "genuine" : "strange",
-  )
-  const { forged = [], dust = [], plausible = [] } = sortStrange(strange, genuine)
-  // A wallet that was just swept is filled again.
-  const used = genuine.filter((one) => one.balance > 0n || byToken.has(one.canonical) || named.includes(one.canonical))
-  const held = [...used, ...plausible.map((one) => ({ ...one, isUnverified: true }))]
-  const tokens = held.slice(0, MAX_TOKENS)
+  const byToken = history.byToken()
+  const order = [...known.keys()]
+  const placeOf = ({ canonical }: Candidate) => (known.has(canonical) ? order.indexOf(canonical) : order.length)
+  const evidence = [...assets, ...silent]
+    .toSorted((a, b) => placeOf(a) - placeOf(b))
+    .flatMap((token): ReadonlyArray<Evidence> => {
+      const { canonical, balance } = token
+      const [movements, isNamed] = [byToken.get(canonical) ?? [], named.includes(canonical)]
+      const seen = sightings.filter((one) => one.token === canonical)
+      const isGone = balance === 0n && movements.length === 0 && seen.length === 0 && !isNamed
+      if (isGone && (known.get(canonical)?.foundAt ?? -1) >= undoneFrom) return []
+      const [peak] = [...seen, ...pastBalances(token, movements, coveredFrom)]
+        .filter(({ amount }) => amount > 0n && amount >= balance)
+        .toSorted((a, b) => BigInts.Order(b.amount, a.amount) || a.block - b.block)
+      return [{ token, known: known.get(canonical), isVouched: isVouched(token), isNamed, movements, peak }]
+    })
+  const trustsHeld = !hasSearched && (ofWatch === null || !executesTransactions(holder))
+  const circumstances = { head, coveredFrom, isWatch: ofWatch !== null, isFirst: memory === undefined, trustsHeld }
+  const { watched, forged, dust, surplus } = judgeHoldings(evidence, circumstances)
 
+  const coin = CHAINS.get(chainId)?.coin ?? null
+  const isMajor = ({ address }: Token) => major.includes(address.toLowerCase())
+  // A token that was named as unwatched stays so when it is gone, because it may have been stolen.
+  const unwatched = [...surplus, ...(memory?.surplus ?? [])]
+    .filter(({ address }) => !watched.some((token) => token.address === address))
+    .map(({ address, symbol }) => [address, { address, symbol }] as const)
   return {
-    ...holdingsOf(chainId, balance, tokens, all),
-    isUnsearched: hasFailed,
-    payouts: tokens.flatMap((one) => payoutsIn(one, holder, byToken.get(one.canonical) ?? [])),
+    coin,
+    tokens: watched,
+    isEmpty: coinBalance === 0n && watched.length === 0,
+    major: major.flatMap((token) => answered.get(token)?.address ?? []),
+    payouts: watched.flatMap((token) => payoutsIn(token, byToken.get(token.address.toLowerCase()) ?? [])),
+    shown: [`${formatAmount(coinBalance, 18)} ${coin ?? "of the chain's coin"}`, ...watched.map(shownOf)],
+    names: Object.fromEntries(watched.filter(isMajor).flatMap(({ address, symbol }) => (symbol ? [[address, symbol]] : []))),
+    surplus: [...new Map(unwatched).values()].slice(0, MAX_SURPLUS),
     blindSpots: [
-      LATER_TOKENS,
+      ...(ofWatch === null ? [LATER_TOKENS] : []),
       ...NEVER_SEEN,
-      ...(searched === null ? [] : [unsearched(searched)]),
+      ...(history.searchedBlocks === null ? [] : [unsearched(history.searchedBlocks)]),
       ...(moved.length > MAX_ASKED
         ? [`Of the tokens in its transfers, only the ${MAX_ASKED} most frequent were checked.`]
         : []),
       ...leftOut(forged, "that look forged"),
       ...leftOut(debts, "that stand for a debt"),
       ...leftOut(dust, "of which it holds only dust or nothing"),
-      ...leftOut(held.slice(MAX_TOKENS), `beyond the first ${MAX_TOKENS}`),
+      ...leftOut(surplus, `beyond the first ${ofWatch === null ? ROOM.held : `${ROOM.warning} that only warn`}`),
     ],
+    isUnsearched: history.isUnsearched(),
+    hasUnreadClues: history.hasUnreadClues(),
   }
 })

@@ -9,7 +9,7 @@ import type { Recognised } from "../recognise.ts"
 /* Asks a holder and tokens about themselves, and judges the answers. */
 
 export interface Token extends Pick<Recognised, "symbol" | "decimals" | "totalSupply"> {
-  /** As it is shown. */
+  /** The token's address as it is shown. */
   readonly address: string
   /** The block of the refresh that found it; absent if the first inspection did. */
   readonly foundAt?: number
@@ -17,17 +17,19 @@ export interface Token extends Pick<Recognised, "symbol" | "decimals" | "totalSu
   readonly warnsOnly?: boolean
   /** Set while nothing vouches for it, so that its symbol may be forged. */
   readonly isUnverified?: boolean
-  /** The block in which it came, if this refresh has just found it. */
+  /** The block with whose balance its monitor begins, if this inspection has found the token or lets it page. */
   readonly since?: number | undefined
 }
 
-/** For the monitor of its balance. */
-export const upkeepOf = ({ address, symbol, warnsOnly, isUnverified, since }: Token): Upkeep => ({
-  covers: [`the token ${symbol === null ? address : `${symbol} (${address})`}`],
-  warnsOnly,
-  isUnverified,
-  since,
-})
+/** Names a token in a sentence: `the token DAI (0x…)`. */
+export const describeToken = ({ address, symbol }: Pick<Token, "address" | "symbol">): string =>
+  `the token ${symbol === null ? address : `${symbol} (${address})`}`
+
+/** Tells a watch how to keep the monitor of a token's balance current. */
+export const upkeepOf = (token: Token): Upkeep => {
+  const { warnsOnly, isUnverified, since } = token
+  return { covers: [describeToken(token)], warnsOnly, isUnverified, since }
+}
 
 /** How vaults, pools, markets and staking contracts name what they hold. */
 const GETTERS = [
@@ -57,6 +59,7 @@ export const dustOf = ({ decimals, totalSupply }: Token): bigint => {
   return BigInts.clamp((totalSupply ?? 0n) / 10n ** 9n, { minimum: one / 1000n, maximum: one * 10n })
 }
 
+/** A token as it has just answered. */
 export interface Candidate extends Token {
   readonly canonical: string
   readonly balance: bigint
@@ -82,9 +85,9 @@ const debtQuestionsTo = (token: string, holder: string) => ({
 })
 
 /**
- * Those that have balances.
+ * Asks tokens about themselves and the holder's balance. A contract that tells no balance is left out.
  *
- * @param vouched are assets whatever they answer, so that no upgrade can hide them
+ * @param vouched the tokens that are assets whatever they answer, so that no upgrade can hide them
  */
 export const askTokens = Effect.fnUntraced(function* (
   reader: Reader,
@@ -121,7 +124,7 @@ export const askTokens = Effect.fnUntraced(function* (
   return { assets, debts }
 })
 
-/** Its coin, and the addresses that its getters name. */
+/** Reads a holder's balance of the coin, and the addresses that its getters name. */
 export const askHolder = Effect.fnUntraced(function* (reader: Reader, holder: string) {
   const getters = [
     ...GETTERS.map((name) => view(holder, `${name}()`, "address")),
@@ -135,15 +138,9 @@ export const askHolder = Effect.fnUntraced(function* (reader: Reader, holder: st
 /** Letters of other alphabets imitate a symbol, and a link or a sentence advertises. */
 const SUSPECT_SYMBOL = /[^ -~₮]|\[\.\]|:\/\/|\b(?:claim|visit|airdrop)\b/i
 
-/** Whether its symbol is suspect, or is that of another token. */
-export const imitates = ({ address, symbol }: Token, genuine: ReadonlyArray<Token>): boolean =>
-  symbol !== null &&
-  (SUSPECT_SYMBOL.test(symbol) ||
-    genuine.some((other) => other.address !== address && other.symbol?.toUpperCase() === symbol.toUpperCase()))
+/** Whether a token's symbol holds a link, a slogan or letters of another alphabet. */
+export const advertises = ({ symbol }: Token): boolean => symbol !== null && SUSPECT_SYMBOL.test(symbol)
 
-/** Sorts the tokens for which nothing vouches. */
-export const sortStrange = (strange: ReadonlyArray<Candidate>, genuine: ReadonlyArray<Token>) =>
-  Object.groupBy(strange, (one) => {
-    if (one.lies || imitates(one, genuine)) return "forged"
-    return one.balance > dustOf(one) ? "plausible" : "dust"
-  })
+/** Whether a token has the symbol of another one. */
+export const copiesSymbol = (token: Token, other: Token): boolean =>
+  token.symbol !== null && other.address !== token.address && other.symbol?.toUpperCase() === token.symbol.toUpperCase()

@@ -4,7 +4,7 @@ export interface Worth {
   readonly most: bigint
 }
 
-/** By a part of the symbol. The bounds are so wide that no price is needed. */
+/** The bounds in dollars, by a part of the symbol. The bounds are so wide that no price is needed. */
 const BOUNDS: ReadonlyArray<readonly [symbol: RegExp, least: number, most: number]> = [
   [/BTC/, 5000, 500_000],
   [/ETH/, 300, 20_000],
@@ -14,7 +14,7 @@ const BOUNDS: ReadonlyArray<readonly [symbol: RegExp, least: number, most: numbe
   [/USD|DAI|EUR/, 0.5, 2],
 ]
 
-/** Only for a chain's coin and its major tokens, since any other token can claim any symbol. Null if it is not known. */
+/** Estimates the worth of a chain's coin or of a major token; null if it is not known. Any other token could claim any symbol. */
 export const worthOf = (symbol: string | null): Worth | null => {
   const [, least, most] = BOUNDS.find(([pattern]) => pattern.test(symbol ?? "")) ?? []
   return least === undefined ? null : { least: BigInt(least * 100), most: BigInt(most! * 100) }

@@ -1,0 +1,125 @@
+/*
+ * The rule for holdings. It decides which tokens of an address are watched, and which of those can page. The first
+ * inspection and every refresh apply it alike, and it asks no node.
+ *
+ * Anyone can send a token and take it back, so a token pages only for a reason that a stranger cannot supply:
+ * - It is major, is named by a getter, or is itself in the watch. The preset adds those that the user lists.
+ * - It came, left or was approved in a transaction that the address executed.
+ * - The address executes no transactions, and held it when it was added. `add` grants this to every address.
+ *
+ * Other tokens warn. A token that is watched stays watched, and one that pages never goes back to warning.
+ */
+import { gainOf, type Movement } from "./history.ts"
+import { advertises, type Candidate, copiesSymbol, dustOf, type Token } from "./tokens.ts"
+
+/** What an inspection has learned about one token. */
+export interface Evidence {
+  readonly token: Candidate
+  /** How an earlier inspection watched it. */
+  readonly known: Token | undefined
+  /** Whether it is major, is named by a getter, or is in the watch. */
+  readonly isVouched: boolean
+  readonly isNamed: boolean
+  /** Its transfers and approvals, newest first. */
+  readonly movements: ReadonlyArray<Movement>
+  /** Its highest balance since the address was added, with the first block at which that is known. */
+  readonly peak: { readonly block: number; readonly amount: bigint } | undefined
+}
+
+export interface Circumstances {
+  readonly head: number
+  /** The block after which the watch answers for losses. */
+  readonly coveredFrom: number
+  readonly isWatch: boolean
+  readonly isFirst: boolean
+  /** Whether the tokens that the address held at `coveredFrom` page. */
+  readonly trustsHeld: boolean
+}
+
+/** The most tokens of each class. Each has its own room, so that what strangers send displaces nothing. */
+export const ROOM = { used: 150, held: 50, warning: 20 }
+
+export type Held = Token & Pick<Candidate, "balance">
+
+type Class = "vouched" | keyof typeof ROOM | "forged" | "dust" | "unused"
+
+const sum = (movements: ReadonlyArray<Movement>): bigint => movements.reduce((total, one) => total + gainOf(one), 0n)
+
+/** Whether the address has used a token itself. One that only passed through, as in a swap of several steps, does not count. */
+const isUsed = ({ token, movements }: Evidence): boolean => {
+  const own = movements.filter(({ isOwn }) => isOwn)
+  const changes = (same: ReadonlyArray<Movement>) => sum(same) !== 0n || same.some(({ kind }) => kind === "approved")
+  return Map.groupBy(own, ({ transaction }) => transaction)
+    .values()
+    .some((same) => token.balance > 0n || changes(same))
+}
+
+const classOf = (evidence: Evidence, isCopy: boolean, { coveredFrom, isWatch, trustsHeld }: Circumstances): Class => {
+  const { token, known, isVouched, isNamed, movements, peak } = evidence
+  const highest = peak?.amount ?? token.balance
+  // A wallet that was just swept is filled again.
+  if (isVouched) return known || isNamed || highest > 0n || movements.length > 0 ? "vouched" : "unused"
+  if (isUsed(evidence)) return "used"
+  if (token.lies || advertises(token) || (isCopy && !isWatch)) return "forged"
+  const whenAdded = token.balance - sum(movements.filter(({ block }) => block > coveredFrom))
+  if (trustsHeld && !isCopy && whenAdded > dustOf(token)) return "held"
+  return highest > dustOf(token) ? "warning" : "dust"
+}
+
+/**
+ * The block with which a token is compared when it begins to page, if it has been lost since the address used it. For
+ * example, a Safe sends away an airdrop in block 100. That warns, and the refresh then finds the Safe's transaction. The
+ * new monitor begins with the balance of block 99, and so pages for the same loss.
+ */
+const blockBeforeLoss = ({ movements }: Evidence, coveredFrom: number): number | undefined => {
+  const usedAt = movements.findLast(({ isOwn }) => isOwn)?.block ?? Infinity
+  const loss = movements.findLast(({ kind, block }) => kind === "left" && block >= usedAt && block > coveredFrom)
+  return loss && loss.block - 1
+}
+
+/** Sorts tokens into those that are watched and those that are left out. Where room is short, earlier ones are preferred. */
+export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circumstances) => {
+  const { head, coveredFrom, isFirst } = circumstances
+  const models = all.filter((one) => one.isVouched || isUsed(one) || (one.known && !one.known.warnsOnly))
+  const isCopy = ({ token }: Evidence) => models.some((model) => copiesSymbol(token, model.token))
+  const judged = all.map((one) => ({ ...one, class: classOf(one, isCopy(one), circumstances) }))
+  type Judged = (typeof judged)[number]
+  // A thief can hand a forgery back in the address's own transaction.
+  const isVerified = (one: Judged) =>
+    one.class === "vouched" || (one.class === "used" && !one.token.lies && !advertises(one.token) && !isCopy(one))
+
+  const kept = judged.flatMap((one): ReadonlyArray<Held> => {
+    const { known, token } = one
+    if (known === undefined) return []
+    const isRaised = known.warnsOnly === true && ["vouched", "used", "held"].includes(one.class)
+    const isUnverified = known.isUnverified === true && !isVerified(one)
+    const raised = isRaised && { warnsOnly: false, since: blockBeforeLoss(one, coveredFrom) }
+    return [{ ...known, balance: token.balance, isUnverified, ...raised }]
+  })
+  const fresh = Object.groupBy(
+    judged.filter(({ known }) => known === undefined),
+    (one) => one.class,
+  )
+  const { vouched = [], used = [], held = [], warning = [], forged = [], dust = [] } = fresh
+  const warners = kept.filter(({ warnsOnly }) => warnsOnly).length
+  const roomToPage = Math.max(0, ROOM.used - (kept.length - warners))
+  const paging = [...vouched, ...used.slice(0, roomToPage), ...held.slice(0, ROOM.held)]
+  const others = [...used.slice(roomToPage), ...held.slice(ROOM.held), ...warning]
+  const waiting = others.toSorted((a, b) => Number(isCopy(a)) - Number(isCopy(b)))
+  const roomToWarn = circumstances.isWatch ? Math.max(0, ROOM.warning - warners) : 0
+  const added = (warnsOnly: boolean) => (one: Judged) => ({
+    ...one.token,
+    ...(!isFirst && { foundAt: head }),
+    warnsOnly,
+    isUnverified: warnsOnly || !isVerified(one),
+    since: one.peak?.block,
+  })
+  const tokensOf = (some: ReadonlyArray<Judged>) => some.map(({ token }) => token)
+  return {
+    watched: [...kept, ...paging.map(added(false)), ...waiting.slice(0, roomToWarn).map(added(true))],
+    forged: tokensOf(forged),
+    dust: tokensOf(dust),
+    /** The tokens for which there is no room. */
+    surplus: tokensOf(waiting.slice(roomToWarn)),
+  }
+}

@@ -1,0 +1,159 @@
+/* One rule decides which tokens page, whether their history lies before the watch or after it. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import type { Address } from "viem"
+import { ACCOUNT } from "../../../support/anvil.ts"
+import control from "../../../support/contracts/Control.json" with { type: "json" }
+import market from "../../../support/contracts/Market.json" with { type: "json" }
+import { resourcesOf } from "../../../support/runtime.ts"
+import { callData } from "../../../support/standard-contracts.ts"
+import { DAY, startRefreshWorld, THIEF, usd, wait } from "./refresh-world.ts"
+
+const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
+
+/** A real Safe, on a chain that has the major token USDC. */
+const start = Effect.fnUntraced(function* (...plan: Parameters<typeof startRefreshWorld>) {
+  const world = yield* startRefreshWorld(...plan)
+  const { chain, contracts } = world
+  const safe = yield* wait(() => contracts.safe("1.4.1"))
+  yield* wait(async () => {
+    await chain.client.setCode({ address: USDC, bytecode: (await chain.client.getCode({ address: world.token }))! })
+    await contracts.send(USDC, "initialize(string)", "USDC")
+  })
+  return {
+    ...world,
+    safe,
+    newToken: (symbol: string) => wait(() => contracts.token(symbol)),
+    execute: (to: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
+      wait(() => contracts.execute(safe, to, callData(signature, ...args))),
+    /** Takes tokens in a transaction of a stranger. */
+    take: (from: Address, amount: number, token: Address) =>
+      wait(() => contracts.send(token, "burn(address,uint256)", from, usd(amount))),
+    levelOf: (token: string) =>
+      Effect.map(world.monitors, (all) => {
+        const found = all.find(({ id, selector }) => {
+          const { reads } = selector as { reads?: { balance?: { address?: string } } }
+          return id.includes("funds-leaving") && reads?.balance?.address?.toLowerCase() === token.toLowerCase()
+        })
+        return found && (/critical/i.test(JSON.stringify([found.severity, found.gate])) ? "pages" : "warns")
+      }),
+  }
+})
+
+describe("the first deposit of a major token, on a plan with ten blocks of logs", () => {
+  it.live("is guarded within about a minute, for a Safe and a contract", () =>
+    Effect.gen(function* () {
+      const world = yield* start("alchemy")
+      const { chain, contracts, safe } = world
+      const escrow = yield* wait(() => contracts.deploy(control.OwnedWriter))
+      yield* world.watch([escrow, safe])
+      for (const holder of [escrow, safe]) yield* world.mint(holder, 1_000_000, USDC)
+      yield* wait(() => chain.mine(20))
+      yield* Effect.andThen(world.sampled, world.pass(60))
+      yield* world.untilStill("both are guarded", () => world.notices().length === 2)
+      yield* world.pass(540)
+      for (const holder of [escrow, safe]) yield* world.take(holder, 1_000_000, USDC)
+      yield* world.told(/^critical: USDC is leaving Ours/)
+      yield* world.told(/^critical: USDC is leaving Safe/)
+    }),
+  )
+
+  it.live("pages if it came and was stolen while the server was down", () =>
+    Effect.gen(function* () {
+      const world = yield* start("alchemy")
+      yield* Effect.andThen(world.watch([world.safe]), world.stop)
+      yield* Effect.andThen(world.mint(world.safe, 1_000_000, USDC), world.pass(600))
+      yield* world.take(world.safe, 1_000_000, USDC)
+      yield* wait(() => world.chain.mine(20))
+      yield* world.restart
+      yield* world.told(/^critical: USDC is leaving Ours/)
+    }),
+  )
+})
+
+for (const when of ["before", "after"])
+  it.live(`a history ${when} the watch: what the Safe has used pages, and an airdrop warns`, () =>
+    Effect.gen(function* () {
+      const world = yield* start()
+      const { safe, token: former, mint, execute, take } = world
+      const [migrated, airdrop, approved, spent, ours] = yield* Effect.forEach(
+        ["USD", "AIR", "APP", "OUT", "OUR"],
+        world.newToken,
+      )
+      if (when === "after") yield* world.watch([safe, ours!])
+      for (const token of [former, airdrop!, approved!, spent!, ours!]) yield* mint(safe, 1000, token)
+      yield* execute(former, "transfer(address,uint256)", ACCOUNT, usd(10))
+      yield* execute(migrated!, "mint(address,uint256)", safe, usd(1000))
+      yield* execute(approved!, "approve(address,uint256)", ACCOUNT, usd(1))
+      yield* execute(spent!, "transfer(address,uint256)", ACCOUNT, usd(1))
+      yield* when === "after" ? Effect.andThen(world.refreshAfter(DAY), world.sampled) : world.watch([safe, ours!])
+      const levels = yield* Effect.forEach([migrated!, approved!, spent!, ours!, airdrop!], world.levelOf)
+      assert.deepStrictEqual(levels, ["pages", "pages", "pages", "pages", "warns"])
+      yield* Effect.all([take(safe, 1000, airdrop!), take(safe, 1000, migrated!)])
+      yield* world.told(/^critical: USD is leaving Ours/)
+      yield* world.told(/^warning: AIR is leaving Ours/)
+      assert.lengthOf(world.pages(), 1)
+    }),
+  )
+
+it.live("a contract that executes nothing pages for what it held when it was added, and warns of later gifts", () =>
+  Effect.gen(function* () {
+    const world = yield* start()
+    const escrow = yield* wait(() => world.contracts.deploy(control.OwnedWriter))
+    const gift = yield* world.newToken("GIFT")
+    yield* Effect.andThen(world.mint(escrow, 1000), world.watch([escrow]))
+    yield* Effect.andThen(world.mint(escrow, 1000, gift), world.refreshAfter(DAY))
+    assert.deepStrictEqual(yield* Effect.forEach([world.token, gift], world.levelOf), ["pages", "warns"])
+  }),
+)
+
+it.live("what a solver delivered pages once when the Safe sends it all to a stranger", () =>
+  Effect.gen(function* () {
+    const world = yield* start("alchemy")
+    const { contracts, safe, execute } = world
+    const bought = yield* world.newToken("COW")
+    yield* Effect.andThen(world.mint(safe, 1000, USDC), world.watch([safe]))
+    yield* execute(USDC, "approve(address,uint256)", ACCOUNT, usd(1000))
+    yield* wait(() => contracts.send(USDC, "transferFrom(address,address,uint256)", safe, ACCOUNT, usd(1000)))
+    yield* Effect.andThen(world.mint(safe, 500, bought), world.pass(30))
+    yield* world.untilStill("it warns", () => world.notices().some((text) => /warnings only.*COW/.test(text)))
+    yield* world.sampled
+    yield* execute(bought, "transfer(address,uint256)", THIEF, usd(500))
+    yield* world.told(/^critical: COW is leaving Ours.* 500 COW went to 0x90F7…b906/)
+    yield* Effect.andThen(world.refreshAfter(DAY), world.sampled)
+    assert.lengthOf(
+      world.pages().filter(({ title }) => title.includes("COW")),
+      1,
+    )
+  }),
+)
+
+it.live("a grant that comes after twenty tokens of strangers is named, until it is listed", () =>
+  Effect.gen(function* () {
+    const world = yield* start()
+    const { contracts, safe } = world
+    const notes = Effect.map(resourcesOf(world.runtime()).watches, ([watch]) => watch!.addresses[0]!.notes.join())
+    const flood = yield* wait(() => contracts.deploy(market.Flood))
+    const spam = wait(() => contracts.send(flood, "flood(address,uint256)", safe, 20n))
+    yield* Effect.all([world.watch([safe]), spam, world.refreshAfter(DAY)])
+    const grant = yield* world.newToken("GRANT")
+    yield* Effect.all([world.mint(safe, 1000, grant), spam, world.refreshAfter(DAY)])
+    yield* Effect.andThen(world.take(safe, 1000, grant), world.refreshAfter(DAY))
+    assert.match(yield* notes, new RegExp(`not watched.*GRANT \\(${grant}\\)`, "i"))
+    yield* world.watch([safe], { "funds-leaving": { tokens: grant } })
+    yield* world.until("it pages", () => Effect.map(world.levelOf(grant), (level) => level === "pages"))
+    assert.notInclude(yield* notes, "GRANT")
+  }),
+)
+
+it.live("exclude leaves a token out, also after a refresh", () =>
+  Effect.gen(function* () {
+    const world = yield* start()
+    const { safe, token } = world
+    yield* Effect.all([world.mint(safe, 1000, USDC), world.mint(safe, 1000), world.watch([safe])])
+    yield* world.watch([safe], { "funds-leaving": { exclude: USDC } })
+    yield* world.until("it is left out", () => Effect.map(world.levelOf(USDC), (level) => level === undefined))
+    yield* world.refreshAfter(DAY)
+    assert.deepStrictEqual(yield* Effect.forEach([USDC, token], world.levelOf), [undefined, "warns"])
+  }),
+)
