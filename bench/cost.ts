@@ -1,7 +1,8 @@
 /*
- * What a day costs at a provider, with the defaults of `init --for alerts` and `add --yes`, beside viem's `watchEvent`.
+ * What a day costs at a provider, with the defaults of `init --for alerts` and `watch`, beside viem's `watchEvent`.
  * Then what it adds to keep a watch current; the argument `refresh` prints only that.
- * It runs in virtual time, so the counts do not depend on the machine. Arguments choose among the plans and the chains.
+ * It runs in virtual time, so the counts do not depend on the machine. Arguments choose among the plans, the chains,
+ * and the rows `watch` and `viem`. The argument `cost` prints only the first table.
  */
 import { mock } from "node:test"
 import { Context, Effect } from "effect"
@@ -52,9 +53,24 @@ const watchWithViem = (name: ChainName, url: string, { token }: World) =>
     (unwatch) => Effect.sync(() => [unwatch(), mock.reset()]),
   )
 
+/** Waits until each address is inspected and its backtests have ended, so that each of its presets has a monitor. */
+const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
+  for (let waited = 0; waited < 120 * MINUTE; waited += MINUTE) {
+    yield* Effect.sleep(MINUTE)
+    const isSettled = (yield* resources.watches)[0]!.addresses.every(
+      ({ monitors, derivedPresets }) =>
+        monitors.length > 0 &&
+        Object.keys(derivedPresets).every((preset) => monitors.some((id) => id.includes(preset))),
+    )
+    if (isSettled) return
+  }
+  throw new Error("the watch has not settled in two hours")
+})
+
 const measure = Effect.fnUntraced(function* (name: ChainName, world: World, plan: PlanName, isViem: boolean) {
   const { url, meter } = yield* startNode(time, plan, name, world)
-  yield* isViem ? watchWithViem(name, url, world) : Effect.asVoid(serve(time, url))
+  if (isViem) yield* watchWithViem(name, url, world)
+  else yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
   yield* Effect.sleep(WARM_UP_MS)
   meter.reset()
   meter.spent = 0
@@ -73,11 +89,12 @@ const howLong = ({ max, days }: NonNullable<Plan["quota"]>, daily: number) => {
 
 const chosen = <Name extends string>(all: ReadonlyArray<Name>) =>
   all.some((name) => process.argv.includes(name)) ? all.filter((name) => process.argv.includes(name)) : all
-const [plans, chains] = [chosen(PRICED), chosen(Object.keys(PACES))]
+const [plans, chains, kinds] = [chosen(PRICED), chosen(Object.keys(PACES)), chosen(["watch", "viem"])]
+const tables = chosen(["cost", "refresh"])
 const row = (cells: ReadonlyArray<string>) => console.log(`| ${cells.join(" | ")} |`)
 
 const report = Effect.fnUntraced(function* ([name, what, watched]: Case, world: World) {
-  const calls = [...world.safes.map(({ address }) => address), ...world.vaults].map((address) => ["add", address])
+  const calls = [["watch", ...world.safes.map(({ address }) => address), ...world.vaults]]
   if (watched !== "viem") yield* setUp((yield* startNode(time, "alchemy", name, world)).url, calls)
   const meters = yield* Effect.forEach(plans, (plan) => measure(name, world, plan, watched === "viem"))
   const costs = meters.map((meter, i) => {
@@ -88,10 +105,7 @@ const report = Effect.fnUntraced(function* ([name, what, watched]: Case, world: 
   row([`${name}, ${what}`, ...costs, rounded(perDay(meters[0]!.calls())), methods.join(", ")])
 }, Effect.scoped)
 
-/** Backtests of a new watch have ended by then. */
-const SETTLED_MS = 30 * MINUTE
-
-/** Each figure is the calls of ten minutes with its cause, less those of ten calm ones. */
+/** Each figure is the cost of ten minutes with its cause, less those of ten calm ones. */
 const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, world: World, fall: Scene) {
   let skipped = 0
   const ofChain = { now: () => time.now() - skipped, delayRequest: (ms: number) => time.delayRequest(ms) }
@@ -102,26 +116,25 @@ const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, world: Wo
   const network = (yield* resources.networks)[0]!.id
   const addresses = [...world.safes.map(({ address }) => address), ...world.vaults]
   yield* resources.putWatch({ id: "ours", addresses: addresses.map((address) => ({ network, address })) })
-  yield* Effect.sleep(SETTLED_MS)
-  const callsWith = Effect.fnUntraced(function* (cause: Effect.Effect<unknown>) {
+  yield* Effect.andThen(settle(resources), Effect.sleep(WARM_UP_MS))
+  const costWith = Effect.fnUntraced(function* (cause: Effect.Effect<unknown>) {
     meter.reset()
+    meter.spent = 0
     yield* Effect.andThen(cause, Effect.sleep(MEASURED_MS))
-    return meter.calls()
+    return { calls: meter.calls(), units: meter.spent }
   })
-  const calm = yield* callsWith(Effect.void)
-  const ofFall = (yield* callsWith(Effect.sync(() => chain.play(fall)))) - calm
+  const calm = yield* costWith(Effect.void)
+  const withFall = yield* costWith(Effect.sync(() => chain.play(fall)))
   // Only the server's clock skips a day, so there is nothing to catch up. A day's logs would take no more calls.
   time.suspend((skipped = DAY))
   const dueAt = time.now()
-  const daily = (yield* callsWith(Effect.void)) - (yield* callsWith(Effect.void))
+  const withDaily = yield* costWith(Effect.void)
   const inspected = (yield* resources.watches)[0]!.addresses.filter(({ inspectedAt }) => Number(inspectedAt) >= dueAt)
   if (inspected.length < addresses.length) throw new Error("not all addresses were inspected again")
   row([
     `${name}, ${what}`,
-    rounded(perDay(calm)),
-    `${daily}`,
-    `${((100 * daily) / perDay(calm)).toFixed(1)} %`,
-    `${ofFall}`,
+    `${rounded(perDay(calm.calls))} calls, ${rounded(perDay(calm.units))} units`,
+    ...[withDaily, withFall].map(({ calls, units }) => `${calls - calm.calls} calls, ${units - calm.units} units`),
   ])
 }, Effect.scoped)
 
@@ -140,8 +153,10 @@ const table = (title: string, columns: ReadonlyArray<string>) => {
   row(columns.map(() => "---"))
 }
 
-const cases = CASES.filter(([name]) => chains.includes(name))
-if (!process.argv.includes("refresh")) {
+const cases = CASES.filter(
+  ([name, , watched]) => chains.includes(name) && kinds.includes(watched === "viem" ? "viem" : "watch"),
+)
+if (tables.includes("cost")) {
   table("cost: units a day, and how much of its period a free quota lasts", [
     "",
     ...plans,
@@ -151,17 +166,18 @@ if (!process.argv.includes("refresh")) {
   for (const one of cases) await inWorld(one, (world) => time.run(report(one, world)))
 }
 
-table(`refresh: calls of a watch at ${plans[0]}`, [
-  "",
-  "a calm day",
-  "the daily inspections",
-  "share",
-  "a fall that is no alarm",
-])
-for (const one of cases.filter(([name, , watched]) => name === "Ethereum" && watched !== "viem"))
-  await inWorld(one, async (world) => {
-    const fall = await world.stage(
-      call(world.vaults[0]!, "withdraw(uint256,address,address)", 100_000n * USD, ACCOUNT, ACCOUNT),
-    )
-    await time.run(reportRefresh(one, world, fall))
-  })
+if (tables.includes("refresh")) {
+  table(`refresh: the cost of a watch at ${plans[0]}`, [
+    "",
+    "a calm day",
+    "the daily inspections",
+    "a fall that is no alarm",
+  ])
+  for (const one of cases.filter(([name, , watched]) => name === "Ethereum" && watched !== "viem"))
+    await inWorld(one, async (world) => {
+      const fall = await world.stage(
+        call(world.vaults[0]!, "withdraw(uint256,address,address)", 100_000n * USD, ACCOUNT, ACCOUNT),
+      )
+      await time.run(reportRefresh(one, world, fall))
+    })
+}

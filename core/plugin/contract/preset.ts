@@ -128,7 +128,7 @@ export interface Upkeep {
   readonly isUnverified?: boolean | undefined
   /** Whether it watches a controller of the address. Its messages then name the address. */
   readonly isOfController?: boolean | undefined
-  /** Whether it was kept from paging. It is replaced at once when an inspection lifts that, and then begins at `since`. */
+  /** Whether it was kept from paging. It is replaced when an inspection lifts that; with `since`, even while its alert is open. */
   readonly warnsOnly?: boolean | undefined
   /** The primary with which its first sample is compared, if that is not the inspection's. */
   readonly since?: number | undefined

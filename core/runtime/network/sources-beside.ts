@@ -103,5 +103,11 @@ export const makeSourcesBeside = Effect.fnUntraced(function* (
 
   const usePeer: UsePeer = (id, use) => unmeasured(useLasting(id, ({ peer }) => use(peer)))
 
-  return { build: (network) => build(network), useLasting, usePeer, spareHere, askOwnersWith: (ask) => void (askOwner = ask) }
+  return {
+    build: (network) => build(network),
+    useLasting,
+    usePeer,
+    spareHere,
+    askOwnersWith: (ask) => void (askOwner = ask),
+  }
 })

@@ -13,7 +13,8 @@ import { type SourceError, SourceUnavailable } from "../../plugin/contract/error
 import { RESERVED_NAMES } from "../../plugin/loader/builtin.ts"
 import type { ListViews } from "../../plugin/contract/lists.ts"
 import type {
-  Inspection, InspectOptions,
+  Inspection,
+  InspectOptions,
   MonitorDraft,
   Preset,
   PresetParameter,
@@ -194,7 +195,12 @@ export const withSuggestions = Effect.fnUntraced(function* (
 })
 
 /** Finds out what an address is, within the network's limit on requests, and which presets fit it. */
-export const inspectAddress = (backtests: Backtests, network: NetworkDefinition, address: string, options: Pick<InspectOptions, "vouched"> = {}) =>
+export const inspectAddress = (
+  backtests: Backtests,
+  network: NetworkDefinition,
+  address: string,
+  options: Pick<InspectOptions, "vouched"> = {},
+) =>
   Effect.flatMap(inspect(backtests, network, address, "address", options), (found) => withSuggestions(network, found))
 
 /** The distinct items of a list, however it was typed: `a, b`, `a b` or `["a", "b"]`. */

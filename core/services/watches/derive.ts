@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - Only a change of the user's choices replaces or removes a monitor that has an open alert, or changes a limit.
- *   The exception is a monitor that only warned: it is replaced as soon as it may page.
+ *   The exception is a monitor that only warned: it is replaced at once if the loss that it reported must page.
  *   New values wait while they would make it report a change again.
  * - A monitor that is not derived changes in no way, and gets no twin.
  * - A preset that refuses its values keeps the monitors that it had.
@@ -132,7 +132,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
     const isChosen = !areSameValues(old.values, fresh.values)
     const { definition } = version.monitor
     const wait = isChosen ? yield* waitOf(stored, definition, old.wait, now) : null
-    const isRaised = old.isStale && old.warnsOnly && !fresh.warnsOnly
+    const isRaised = old.isStale && old.warnsOnly && !fresh.warnsOnly && version.monitor.upkeep?.since !== undefined
     const isDue = isChosen
       ? wait === null
       : isRaised || (old.isStale && (matchesAlike(stored, definition) || !(yield* draft.hasOpenAlert(id))))

@@ -1,11 +1,11 @@
 import { Effect, Predicate } from "effect"
-import { formatAmount, type Inspection, type Refresh, type SourceError } from "../../../core/plugin/index.ts"
+import { formatAmount, type Inspection, type InspectOptions, type SourceError } from "../../../core/plugin/index.ts"
 import { type Nodes, orUnavailable } from "../../shared/json-rpc/index.ts"
 import { SOL_DECIMALS } from "./address.ts"
 import { canHaveKey, TOKEN_PROGRAMS } from "./associated.ts"
 import { readCount, readObject } from "./block.ts"
 import { findHoldings, type Holdings, readTokenAccount, type Token } from "./funds/holdings.ts"
-import { judgeLater } from "./funds/later.ts"
+import { judgeHoldings } from "./funds/new-tokens.ts"
 import { DOLLARS, WRAPPED_SOL } from "./funds/tokens.ts"
 import { PARSED } from "./rpc.ts"
 
@@ -79,14 +79,15 @@ const shownOf = ({ mint, amount, decimals }: Token): string =>
 export const inspect = Effect.fnUntraced(function* (
   nodes: Nodes,
   address: string,
-  refresh?: Refresh,
+  options: Partial<InspectOptions> = {},
 ): Effect.fn.Return<Inspected, SourceError> {
   const call = { method: "getAccountInfo", params: [address, PARSED] }
   const { what, lamports, ...facts } = yield* orUnavailable(
     nodes.use(({ client }) => client.getWith(call, (answer) => readAccount(answer, address))),
   )
-  const found = facts.kind === "wallet" ? yield* findHoldings(nodes, address) : facts.holdings
-  const { holdings, memory } = judgeLater(found, refresh?.memory)
+  const found =
+    facts.kind === "wallet" ? yield* findHoldings(nodes, address, options.vouched !== undefined) : facts.holdings
+  const { holdings, unwatched, memory } = judgeHoldings(found, facts.kind === "wallet", options)
   const sol = Number.isInteger(lamports) ? [`${formatAmount(BigInt(lamports as number), SOL_DECIMALS)} SOL`] : []
   return {
     address,
@@ -99,6 +100,7 @@ export const inspect = Effect.fnUntraced(function* (
     blindSpots: [...holdings.blindSpots, ...(BLIND_SPOTS[facts.kind] ?? [])],
     closedByWatch: [LATER_TOKENS],
     names: Object.fromEntries([...DOLLARS].filter(([mint]) => holdings.watched.some((token) => token.mint === mint))),
+    unwatched,
     memory,
     facts: { ...facts, holdings },
   }

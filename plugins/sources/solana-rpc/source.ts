@@ -19,6 +19,7 @@ import { type Config, GENESIS_HASHES } from "./config.ts"
 import { forecast } from "./forecast.ts"
 import { watchedFunds } from "./funds/steps.ts"
 import { withProcessed } from "./head.ts"
+import { findArrivals } from "./funds/new-tokens.ts"
 import { inspect } from "./inspect.ts"
 import { locate } from "./locate.ts"
 import { dialect, getChain, getFirstSlot, getSlot, headerUpTo } from "./rpc.ts"
@@ -71,7 +72,8 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     spareRequests: spareRequestsOf(nodes),
     locate: (subject, interest) => locate(nodes, subject, interest),
     transaction: (hash) => describeTransaction(nodes, hash),
-    inspect: (address, options) => inspect(nodes, address, options?.refresh),
+    inspect: (address, options) => inspect(nodes, address, options),
+    findArrivals: (holders) => findArrivals(nodes, holders),
   }
   return source
 })

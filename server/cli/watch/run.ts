@@ -85,7 +85,10 @@ export const runWatch = Effect.fnUntraced(
         const inWatch = [...(watch?.addresses ?? []), ...added].filter((one) => one.network === network)
         const monitors = [...existing.values()].filter(({ definition }) => definition["network"] === network)
         const selectors = monitors.map(({ definition }) => definition["selector"])
-        const vouched = [...inWatch.flatMap((one) => parse(one.address) ?? []), ...namedBeside(parse(address)!, selectors, parse)]
+        const vouched = [
+          ...inWatch.flatMap((one) => parse(one.address) ?? []),
+          ...namedBeside(parse(address)!, selectors, parse),
+        ]
         const inspection = yield* resources.inspectAddress(network, address, { vouched })
         const subject = { resources, inspection, existing }
         const plan = yield* planTakeOver(subject, watch ?? {}, entry, tested)

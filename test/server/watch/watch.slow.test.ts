@@ -57,6 +57,27 @@ const derives = (count: number) => (data: any) =>
   data.watch?.addresses.length === count && data.watch.addresses.every(({ monitors }: any) => monitors.length > 0)
 
 describe("watch", () => {
+  it.live("names the tokens that only warn, and takes over a monitor of add without lowering it", () =>
+    Effect.gen(function* () {
+      const { chains, run, monitorFiles } = yield* startChains({ local: 31_337 })
+      const { contracts } = chains[0]!
+      const safe = yield* Effect.promise(() => contracts.safe("1.4.1"))
+      const give = (symbol: string) =>
+        Effect.promise(async () => {
+          const token = await contracts.token(symbol)
+          await contracts.send(token, "mint(address,uint256)", safe, 10n ** 9n)
+          return token
+        })
+      yield* give("OLD")
+      yield* run(`add ${safe} --yes --preset funds-leaving`)
+      const gift = yield* give("GIFT")
+      const printed = yield* run(`watch ${safe} --yes`)
+      assert.match(printed, new RegExp(`only warns.*\\n.*the token GIFT \\(${gift}\\)\\n.*tokens: \\[ADDRESS\\]`, "i"))
+      assert.notInclude(printed, "OLD")
+      assert.isEmpty(monitorFiles())
+    }),
+  )
+
   it.live("watches 75 contracts on three chains by one command and one file", () =>
     Effect.gen(function* () {
       const { cwd, chains, run, read } = yield* startChains({ ethereum: 1, base: 8453, arbitrum: 42_161 })

@@ -77,7 +77,14 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     const stored = stateOf(catalog.watches.derivations.get(key)).marks
     const start = { position: Math.min(stored?.position ?? end, end), fellAt: stored?.fellAt ?? 0 }
     if (!all.has(key))
-      all.set(key, { start, marks: start, readers: new Map(), allowances: new Allowances(), arrivalsTo: stored?.arrivalsTo, triggers: [] })
+      all.set(key, {
+        start,
+        marks: start,
+        readers: new Map(),
+        allowances: new Allowances(),
+        arrivalsTo: stored?.arrivalsTo,
+        triggers: [],
+      })
     return all.get(key)!
   }
 
@@ -103,11 +110,17 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
       for (const monitor of monitors) {
         if (!readers.has(monitor.id)) readers.set(monitor.id, makeTriggerReader(network, followed.start))
         const [reader, activity] = [readers.get(monitor.id)!, activities.get(monitor.id) ?? IDLE_MONITOR]
-        const found = [...(yield* reader.ofMatches(monitor, activity, end)), ...(yield* reader.ofFalls(monitor, activity))]
+        const found = [
+          ...(yield* reader.ofMatches(monitor, activity, end)),
+          ...(yield* reader.ofFalls(monitor, activity)),
+        ]
         if (retracted.get(monitor.id)?.some(({ position }) => position > marks.position))
           found.push({ cause: monitor.reveals === "control" ? "control" : "alarm", weight: 0 })
         const suspect = catalog.watches.onlyWarns(monitor.id) ? monitor.id : undefined
-        addTriggers(followed, found.map((trigger) => ({ ...trigger, suspect })))
+        addTriggers(
+          followed,
+          found.map((trigger) => ({ ...trigger, suspect })),
+        )
       }
       const sampled = monitors.filter(({ reveals }) => reveals === "outflow")
       const times = sampled.map(({ id }) => readers.get(id)!.readTo() ?? activities.get(id)?.lastEventAt ?? Infinity)
@@ -133,15 +146,24 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     })
     if (holders.length === 0) return
     arrivalsAskedAt = now
-    const asking = Effect.map(findArrivals(holders.map(({ holder }) => holder), head), (arrivals) => {
-      if (arrivals === null) return
-      const byAddress = Map.groupBy(arrivals, ({ address }) => address)
-      for (const { followed, holder } of holders) {
-        const own = byAddress.get(holder.address) ?? []
-        addTriggers(followed, own.map(({ clue }) => ({ cause: "arrival", weight: 0, ...(clue && { clue }) })))
-        followed.arrivalsTo = head
-      }
-    })
+    const asking = Effect.map(
+      findArrivals(
+        holders.map(({ holder }) => holder),
+        head,
+      ),
+      (arrivals) => {
+        if (arrivals === null) return
+        const byAddress = Map.groupBy(arrivals, ({ address }) => address)
+        for (const { followed, holder } of holders) {
+          const own = byAddress.get(holder.address) ?? []
+          addTriggers(
+            followed,
+            own.map(({ clue }) => ({ cause: "arrival", weight: 0, ...(clue && { clue }) })),
+          )
+          followed.arrivalsTo = head
+        }
+      },
+    )
     yield* FiberHandle.run(findingArrivals, asking, { onlyIfMissing: true })
   })
 
@@ -167,8 +189,14 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     const { triggers, marks: read, arrivalsTo = Infinity } = followed
     const isFirst = (last?.inspectedAt ?? null) === null
     const selectors = stateOf(last).memory === null ? selectorsBeside(catalog, target) : []
-    const vouched = [...addressesByWatch(targets())(target), ...namedBeside(address, selectors, generator.plugin.address.parse)]
-    const found = yield* generator.inspect(address, { vouched, ...(!isFirst && { refresh: refreshOf(last!, triggers) }) })
+    const vouched = [
+      ...addressesByWatch(targets())(target),
+      ...namedBeside(address, selectors, generator.plugin.address.parse),
+    ]
+    const found = yield* generator.inspect(address, {
+      vouched,
+      ...(!isFirst && { refresh: refreshOf(last!, triggers) }),
+    })
     // The search for arrivals begins at the first inspection, and goes back if the chain has become shorter.
     const { primary = arrivalsTo } = found
     if (primary < arrivalsTo) followed.arrivalsTo = primary

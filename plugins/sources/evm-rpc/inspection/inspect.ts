@@ -123,7 +123,14 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
           ],
           { concurrency: 2 },
         )
-  const found = { own, control, holdings, coveredFrom: coveredFrom ?? 0, reverted: reverts.now, haveServicesFailed: lookUp.hasFailed() }
+  const found = {
+    own,
+    control,
+    holdings,
+    coveredFrom: coveredFrom ?? 0,
+    reverted: reverts.now,
+    haveServicesFailed: lookUp.hasFailed(),
+  }
   const memory = head && remember(earlier?.memory, found, head, yield* Clock.currentTimeMillis)
   const { known = [], strangers = [] } = Object.groupBy(control.controllers, (one) =>
     (memory?.named.includes(one.address) ?? true) ? "known" : "strangers",

@@ -6,7 +6,7 @@ import type { Nodes } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { type Contract, neededCodeOf } from "./contract.ts"
 import type { Control } from "./control.ts"
-import type { Holdings } from "./holdings/holdings.ts"
+import type { Token } from "./holdings/tokens.ts"
 
 /* What one inspection for a watch tells the next. */
 
@@ -103,7 +103,11 @@ interface Found {
   readonly coveredFrom: number
   readonly own: Contract
   readonly control: Control
-  readonly holdings: Holdings
+  readonly holdings: {
+    readonly tokens: ReadonlyArray<Token>
+    readonly surplus?: NonNullable<Memory["surplus"]>
+    readonly isUnsearched?: boolean
+  }
   readonly reverted: ReadonlySet<string>
   readonly haveServicesFailed: boolean
 }

@@ -31,6 +31,8 @@ export interface Holdings {
   readonly all: ReadonlyArray<Token>
   /** With wrapped SOL. */
   readonly watched: ReadonlyArray<Token>
+  /** The tokens that their makers can take back. Only a watch guards them, with warnings. */
+  readonly revocable?: ReadonlyArray<Token>
   readonly blindSpots: ReadonlyArray<string>
   /** Set if the node did not list them. */
   readonly isUnlisted?: boolean
@@ -96,7 +98,11 @@ const leftOut = (tokens: ReadonlyArray<Token>, why: string, watched = "watched")
 /** An empty account counts too, because a wallet that was swept is filled again. */
 const emptyLast = (a: Token, b: Token) => Number(a.amount === 0n) - Number(b.amount === 0n)
 
-export const findHoldings = Effect.fnUntraced(function* (nodes: Nodes, owner: string): Effect.fn.Return<Holdings> {
+export const findHoldings = Effect.fnUntraced(function* (
+  nodes: Nodes,
+  owner: string,
+  isWatch: boolean,
+): Effect.fn.Return<Holdings> {
   const listed = yield* Effect.result(
     Effect.forEach(TOKEN_PROGRAMS, (program) => nodes.use(({ client }) => getAccounts(client, owner, program))),
   )
@@ -144,15 +150,14 @@ export const findHoldings = Effect.fnUntraced(function* (nodes: Nodes, owner: st
     .filter(({ isRevocable }) => !isRevocable)
     .toSorted((a, b) => emptyLast(a, b) || Number(b.hasDelegate) - Number(a.hasDelegate) || b.activity - a.activity)
   const further = ranked.slice(room).map((token) => ({ ...token, accounts: [] }))
+  const revocable = candidates.filter(({ isRevocable }) => isRevocable)
   return {
     all,
+    revocable,
     watched: [...major, ...ranked.slice(0, room), ...further],
     blindSpots: [
       ...leftOut(odd, "that are frozen, NFTs or only dust"),
-      ...leftOut(
-        candidates.filter(({ isRevocable }) => isRevocable),
-        "that their makers can take back",
-      ),
+      ...leftOut(isWatch ? [] : revocable, "that their makers can take back"),
       ...leftOut(further, `beyond the first ${MAX_TOKENS}`, "watched for a delegate's transfers"),
       ...leftOut(other.slice(MAX_CANDIDATES), `beyond the first ${major.length + MAX_CANDIDATES}`),
     ],

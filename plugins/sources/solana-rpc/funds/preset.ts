@@ -1,7 +1,7 @@
 import type { JsonObject, MonitorDraft, Preset } from "../../../../core/plugin/index.ts"
 import { formatAmount, formatDuration } from "../../../../core/plugin/index.ts"
 import { isCritical, isNews, LEVELS, LONG_WINDOW, passesBy } from "../../../shared/fall-levels.ts"
-import { draftsFrom, INCIDENT_COMMENT, levelParameters, type Values } from "../../../shared/preset-values.ts"
+import { draftsFrom, EXCLUDE, INCIDENT_COMMENT, levelParameters, type Values } from "../../../shared/preset-values.ts"
 import { adviseTrusting, cautionAbout, itemsOf, payoutsOf, TRUSTED } from "../../../shared/trusted.ts"
 import { shortAddress } from "../../../shared/worded-values.ts"
 import { SOL_DECIMALS } from "../address.ts"
@@ -9,6 +9,7 @@ import { associatedAccount } from "../associated.ts"
 import { type Facts, idPart, type Inspected, unlessMint } from "../inspect.ts"
 import { MAX_WINDOW_DAYS } from "../selector.ts"
 import type { Token } from "./holdings.ts"
+import { describeToken } from "./new-tokens.ts"
 import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
 import type { FundsEvent } from "./wording.ts"
 
@@ -88,6 +89,7 @@ export const fundsLeaving: Preset<Facts> = {
       type: "address",
       many: true,
     },
+    EXCLUDE,
     { ...TRUSTED, inSelector: ["trusted"] },
   ],
   essential: true,
@@ -106,7 +108,10 @@ export const fundsLeaving: Preset<Facts> = {
       const { shown, isReachedBy } = values.percent("percent", 100, PERCENT)
       const window = values.duration("window", MAX_WINDOW_DAYS)
       const trusted = itemsOf(inspected, "trusted").map(({ address }) => address)
-      const assets = assetsOf(holder, itemsOf(inspected, "tokens"), values)
+      const excluded = new Set(itemsOf(inspected, EXCLUDE.name).map(({ address }) => address))
+      const assets = assetsOf(holder, itemsOf(inspected, "tokens"), values).filter(
+        ({ token }) => token === undefined || !excluded.has(token.mint),
+      )
       return assets.map(({ variant, label, keys, decimals, dust, token }): MonitorDraft => {
         const least = `units('${formatAmount(dust, decimals)}', ${decimals})`
         const isLarge = (loss: string) => `${loss} > ${least} && ${isReachedBy(loss, "highest.value")}`
@@ -131,7 +136,7 @@ export const fundsLeaving: Preset<Facts> = {
           title: `${label} is leaving ${holder.labels?.[holder.address] ?? shortAddress(holder.address)}`,
           caution: cautionAbout(itemsOf(inspected, "trusted"), isWallet),
           severity: hasLevels || token?.warnsOnly ? "warning" : "critical",
-          upkeep: { reveals: "outflow", covers: token && [`the token ${token.mint}`], warnsOnly: token?.warnsOnly },
+          upkeep: { reveals: "outflow", covers: token && [describeToken(token)], warnsOnly: token?.warnsOnly },
           message: "{{ message.text }}",
           selector: {
             kind: "funds",

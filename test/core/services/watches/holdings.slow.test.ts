@@ -1,7 +1,9 @@
 /* One rule decides which tokens page, whether their history lies before the watch or after it. */
+import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Address } from "viem"
+import { majorTokensOf } from "../../../../plugins/sources/evm-rpc/wording/major-tokens.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
 import market from "../../../support/contracts/Market.json" with { type: "json" }
@@ -55,6 +57,22 @@ describe("the first deposit of a major token, on a plan with ten blocks of logs"
       for (const holder of [escrow, safe]) yield* world.take(holder, 1_000_000, USDC)
       yield* world.told(/^critical: USDC is leaving Ours/)
       yield* world.told(/^critical: USDC is leaving Safe/)
+    }),
+  )
+
+  it.live("is not held back by a stranger who sends one major token after another", () =>
+    Effect.gen(function* () {
+      const world = yield* start("alchemy")
+      const { chain, safe } = world
+      const bytecode = (yield* wait(() => chain.client.getCode({ address: world.token })))!
+      const others = majorTokensOf(1).filter((token) => token !== USDC.toLowerCase()) as Array<Address>
+      for (const address of others.slice(0, 11)) yield* wait(() => chain.client.setCode({ address, bytecode }))
+      yield* world.watch([safe])
+      for (const [i, token] of [...others.slice(0, 11), USDC as Address].entries()) {
+        yield* Effect.andThen(world.mint(safe, 1, token), world.pass(60))
+        yield* world.until("it is watched", () => Effect.succeed(world.notices().length > i))
+      }
+      assert.strictEqual(yield* world.levelOf(USDC), "pages")
     }),
   )
 
@@ -119,10 +137,10 @@ it.live("what a solver delivered pages once when the Safe sends it all to a stra
     yield* world.untilStill("it warns", () => world.notices().some((text) => /warnings only.*COW/.test(text)))
     yield* world.sampled
     yield* execute(bought, "transfer(address,uint256)", THIEF, usd(500))
-    yield* world.told(/^critical: COW is leaving Ours.* 500 COW went to 0x90F7…b906/)
+    yield* world.told(/^critical: COW is leaving Ours.* from 500 COW to 0 COW/)
     yield* Effect.andThen(world.refreshAfter(DAY), world.sampled)
     assert.lengthOf(
-      world.pages().filter(({ title }) => title.includes("COW")),
+      world.pages().filter(({ title, text }) => title.includes("COW") && !text.includes("the alert ends")),
       1,
     )
   }),
@@ -155,5 +173,41 @@ it.live("exclude leaves a token out, also after a refresh", () =>
     yield* world.until("it is left out", () => Effect.map(world.levelOf(USDC), (level) => level === undefined))
     yield* world.refreshAfter(DAY)
     assert.deepStrictEqual(yield* Effect.forEach([USDC, token], world.levelOf), [undefined, "warns"])
+  }),
+)
+
+it.live("a token that only warns pages once it is added to the watch", () =>
+  Effect.gen(function* () {
+    const world = yield* start()
+    const { safe, token } = world
+    yield* Effect.andThen(world.mint(safe, 1000), world.watch([safe]))
+    assert.strictEqual(yield* world.levelOf(token), "warns")
+    yield* Effect.andThen(world.watch([safe, token]), world.pass(60))
+    yield* world.told(/Its loss can now page: the token USD/)
+  }),
+)
+
+it.live("a watch that version 0.5.0 stored gets the rule at its next inspection, and keeps its levels", () =>
+  Effect.gen(function* () {
+    const world = yield* start()
+    const { safe, token: airdrop, mint, execute } = world
+    const approved = yield* world.newToken("APP")
+    yield* Effect.all([mint(safe, 1000, airdrop), mint(safe, 1000, approved), world.watch([safe])])
+    yield* Effect.all([
+      world.stop,
+      execute(approved, "approve(address,uint256)", ACCOUNT, 1n),
+      world.take(safe, 100, approved),
+    ])
+    // That version has searched past the approval without reading it, and let the airdrop page.
+    const searchedTo = Number(yield* wait(() => world.chain.client.getBlockNumber({ cacheTime: 0 })))
+    using database = new DatabaseSync(world.path)
+    const derivation = JSON.parse(database.prepare("select derivation from derivations").get()!["derivation"] as string)
+    const { coveredFrom: _, kinds: __, surplus: ___, ...memory } = derivation.state.memory
+    const tokens = memory.tokens.map((one: { symbol: string }) => ({ ...one, warnsOnly: one.symbol === "APP" }))
+    derivation.state.memory = { ...memory, searchedTo, tokens }
+    database.prepare("update derivations set derivation = ?").run(JSON.stringify(derivation))
+    yield* Effect.all([world.restart, world.refreshAfter(DAY), world.sampled])
+    assert.deepStrictEqual(yield* Effect.forEach([airdrop, approved], world.levelOf), ["pages", "pages"])
+    assert.isEmpty(world.pages())
   }),
 )

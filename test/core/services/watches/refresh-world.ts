@@ -93,6 +93,7 @@ export const startRefreshWorld = Effect.fnUntraced(function* (plan?: PlanName) {
     chain,
     contracts,
     node,
+    path,
     token,
     lender,
     receipt,

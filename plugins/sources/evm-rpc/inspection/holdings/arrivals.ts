@@ -10,8 +10,7 @@ import { readHistory } from "./history.ts"
 
 /* The two cheap checks with which a watch finds out between inspections that an address has new tokens. */
 
-const tokensIn = (memory: Memory | null) =>
-  new Map(memory?.tokens.map((token) => [token.address.toLowerCase(), token]))
+const tokensIn = (memory: Memory | null) => new Map(memory?.tokens.map((token) => [token.address.toLowerCase(), token]))
 
 /** Whether transfers show a token that the last inspection lacks, or a reason to let one page. */
 export const hasAcquired = Effect.fn("evm-rpc.hasAcquired")(function* (
@@ -28,7 +27,9 @@ export const hasAcquired = Effect.fn("evm-rpc.hasAcquired")(function* (
   const open = () => [...history.byToken()].filter(([token]) => known.get(token)?.warnsOnly !== false)
   yield* history.findOwnUse(open().map(([token]) => token))
   const isNews = open().some(([token, movements]) =>
-    movements.some(({ isOwn, kind, block }) => isOwn || (kind === "came" && block > memory.searchedTo && !known.has(token))),
+    movements.some(
+      ({ isOwn, kind, block }) => isOwn || (kind === "came" && block > memory.searchedTo && !known.has(token)),
+    ),
   )
   return isNews || history.hasUnreadClues()
 })

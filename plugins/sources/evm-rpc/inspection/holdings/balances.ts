@@ -54,7 +54,11 @@ const readSurely = Effect.fnUntraced(function* (nodes: Nodes, block: number, req
       return (yield* headerAt(node, answer, block)) ?? (yield* lacks(node, block))
     }),
   )
-  const { answers, unread } = yield* readState(nodes, { ...header, orLater: true, reverted: new Set(requests) }, requests)
+  const { answers, unread } = yield* readState(
+    nodes,
+    { ...header, orLater: true, reverted: new Set(requests) },
+    requests,
+  )
   const failure = unread.values().find(({ exceedsLimits }) => !exceedsLimits)
   if (failure !== undefined) return yield* new SourceUnavailable({ reason: failure.reason })
   return { time: header.timestamp ?? 0, words: requests.map(({ key }) => answers.get(key) ?? null) } satisfies Answers

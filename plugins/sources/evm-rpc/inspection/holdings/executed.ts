@@ -69,7 +69,9 @@ export const readReceiptLogs = (nodes: Nodes, holder: Holder, hash: string) =>
         if (answer === null) return null
         const { logs, from, to } = readObject(answer, "a receipt")
         const all = readLogs(logs, 0, Infinity).logs
-        const isDirect = [from, isAny(holder, "safe", "smart-account") && to].map(optionalAddress).includes(holder.address)
+        const isDirect = [from, isAny(holder, "safe", "smart-account") && to]
+          .map(optionalAddress)
+          .includes(holder.address)
         return { all, own: isDirect ? all : relayedLogs(holder, all) }
       }),
     ),

@@ -141,6 +141,8 @@ export const readHistory = Effect.fnUntraced(function* (
       ({ token }) => token,
     )
 
+  const failed = () => Effect.sync(() => void (lacks.receipts = true))
+
   /** Reads receipts to find out whether the holder has used these tokens itself. Earlier tokens are preferred. */
   const findOwnUse = Effect.fnUntraced(function* (tokens: ReadonlyArray<string>) {
     if (!executesTransactions(holder)) return
@@ -152,7 +154,6 @@ export const readHistory = Effect.fnUntraced(function* (
       return likeliestOwn(isCertain ? certain : own).map((hash, i) => ({ token, hash, rank: isCertain ? i - 9 : i }))
     })
     const most = asked.size + MAX_RECEIPTS[extent === "past" ? "past" : "recent"]
-    const failed = () => Effect.sync(() => void (lacks.receipts = true))
     const check = Effect.fnUntraced(function* ({ token, hash }: (typeof candidates)[number]) {
       if (proven.has(token) || asked.size >= most) return
       // Many nodes have no receipts of old transactions, and asking again would not help.

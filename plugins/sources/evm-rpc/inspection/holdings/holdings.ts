@@ -97,6 +97,8 @@ const pastBalances = ({ balance }: Candidate, movements: ReadonlyArray<Movement>
 const sightingIn = (holder: string, { to, holding }: Clue): ReadonlyArray<Sighting> =>
   holding === undefined ? [] : [{ holder, token: holding.asset, block: to, amount: BigInt(holding.amount) }]
 
+const isPlausible = (token: Candidate) => !token.lies && token.balance > dustOf(token)
+
 const shownOf = (one: Held) =>
   `${formatAmount(one.balance, one.decimals ?? 0)} ${one.symbol ?? "units"} (token ${one.address})`
 
@@ -161,7 +163,9 @@ export const findHoldings = Effect.fnUntraced(function* (
     ...(yield* readBalances(withRetries(nodes), head, unknownInWatch.map(pairOf)).pipe(
       Effect.map((read) => read.sightings),
     )),
-    ...(memory === undefined ? yield* findSightings(withRetries(nodes), [...major, ...unknownInWatch].map(pairOf), head) : []),
+    ...(memory === undefined
+      ? yield* findSightings(withRetries(nodes), [...major, ...unknownInWatch].map(pairOf), head)
+      : []),
   ]
   const moved = [...history.byToken()].toSorted(([, a], [, b]) => b.length - a.length).map(([token]) => token)
   const waiting = (memory?.surplus ?? []).map(({ address }) => address.toLowerCase())
@@ -174,7 +178,6 @@ export const findHoldings = Effect.fnUntraced(function* (
   )
   const isVouched = ({ canonical }: Candidate) => trusted.has(canonical) || inWatch.has(canonical)
   const isSettled = ({ canonical }: Candidate) => known.has(canonical) && !known.get(canonical)!.isUnverified
-  const isPlausible = (token: Candidate) => !token.lies && token.balance > dustOf(token)
   yield* history.findOwnUse(
     assets
       .filter((token) => !isVouched(token) && !isSettled(token))
@@ -215,7 +218,9 @@ export const findHoldings = Effect.fnUntraced(function* (
     major: major.flatMap((token) => answered.get(token)?.address ?? []),
     payouts: watched.flatMap((token) => payoutsIn(token, byToken.get(token.address.toLowerCase()) ?? [])),
     shown: [`${formatAmount(coinBalance, 18)} ${coin ?? "of the chain's coin"}`, ...watched.map(shownOf)],
-    names: Object.fromEntries(watched.filter(isMajor).flatMap(({ address, symbol }) => (symbol ? [[address, symbol]] : []))),
+    names: Object.fromEntries(
+      watched.filter(isMajor).flatMap(({ address, symbol }) => (symbol ? [[address, symbol]] : [])),
+    ),
     surplus: [...new Map(unwatched).values()].slice(0, MAX_SURPLUS),
     blindSpots: [
       ...(ofWatch === null ? [LATER_TOKENS] : []),

@@ -45,13 +45,15 @@ type Class = "vouched" | keyof typeof ROOM | "forged" | "dust" | "unused"
 
 const sum = (movements: ReadonlyArray<Movement>): bigint => movements.reduce((total, one) => total + gainOf(one), 0n)
 
+/** Whether the movements of one transaction leave another balance or allowance. */
+const haveEffect = (same: ReadonlyArray<Movement>) => sum(same) !== 0n || same.some(({ kind }) => kind === "approved")
+
 /** Whether the address has used a token itself. One that only passed through, as in a swap of several steps, does not count. */
 const isUsed = ({ token, movements }: Evidence): boolean => {
   const own = movements.filter(({ isOwn }) => isOwn)
-  const changes = (same: ReadonlyArray<Movement>) => sum(same) !== 0n || same.some(({ kind }) => kind === "approved")
   return Map.groupBy(own, ({ transaction }) => transaction)
     .values()
-    .some((same) => token.balance > 0n || changes(same))
+    .some((same) => token.balance > 0n || haveEffect(same))
 }
 
 const classOf = (evidence: Evidence, isCopy: boolean, { coveredFrom, isWatch, trustsHeld }: Circumstances): Class => {
