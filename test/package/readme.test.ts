@@ -1,5 +1,7 @@
 import { readFileSync } from "node:fs"
 import { assert, describe, it } from "vitest"
+import manifest from "../../package.json" with { type: "json" }
+import { codeBlocks } from "../support/code-blocks.ts"
 
 const README = readFileSync(new URL("../../README.md", import.meta.url), "utf8")
 
@@ -10,4 +12,13 @@ describe("the README", () => {
     "names %s in its first 45 lines",
     (text) => assert.include(README.split("\n").slice(0, 45).join("\n"), text),
   )
+})
+
+describe("the manual", () => {
+  // Beside another version, npm gives the server two copies of graphql, and it does not start.
+  it("installs the server's version of graphql wherever it installs graphql-ws", () => {
+    const installs = codeBlocks("sh").filter(({ code }) => /^npm install .*graphql-ws/m.test(code))
+    assert.isNotEmpty(installs)
+    for (const { place, code } of installs) assert.include(code, ` graphql@${manifest.dependencies.graphql} `, place)
+  })
 })
