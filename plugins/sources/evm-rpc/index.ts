@@ -1,4 +1,4 @@
-import { Context, Effect, Fiber } from "effect"
+import { Context, Effect, Fiber, Stream } from "effect"
 import {
   type Answers,
   backgroundJob,
@@ -43,6 +43,7 @@ import { scanChain } from "./scan.ts"
 import { describeSelector, Selector } from "./selectors/selector.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
 import { resolveStart } from "./start.ts"
+import { withoutRepeatedChanges } from "./state/gap-changes.ts"
 import { missedPayments } from "./traces/dialects.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
@@ -154,7 +155,8 @@ export default SourcePlugin.make({
       recheck: (request) =>
         rereads.afterDeferrals(request, (part) => {
           const reading = { ...chainWith(part.answers), keep: part.keep }
-          return part.isSpare === true ? spareRecheck(reading, config, part) : recheckChain(reading, part)
+          const pieces = part.isSpare === true ? spareRecheck(reading, config, part) : recheckChain(reading, part)
+          return Stream.mapEffect(pieces, (piece) => withoutRepeatedChanges(reading.answers, piece))
         }),
     }
   }),

@@ -4,9 +4,10 @@
  */
 import { Effect } from "effect"
 import type { Answers, StoredAnswer } from "../../../../core/plugin/index.ts"
+import { isBlock } from "../reading/gaps.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { Header } from "../wire/header.ts"
-import type { Step } from "./step.ts"
+import type { Fork } from "./fork.ts"
 
 const KEY = "gap"
 
@@ -44,13 +45,38 @@ export const outsideGaps = Effect.fnUntraced(function* (answers: Answers, block:
   return { ...answers, before, get }
 })
 
-/** Whether some blocks of a step lie in a gap. */
-export const crossesGap = (answers: Answers, { before, after }: Step): Effect.Effect<boolean> =>
-  Effect.map(answers.get([KEY], 0, after.block.number), (gaps) => gaps.some((gap) => endOf(gap) > before.block.number))
+/** A gap, with the block up to which it is remembered. */
+export interface Gap extends Range {
+  readonly keptUntil: number
+}
 
-/** Whether all these blocks lie in a gap. State was compared across it, so samples there would repeat its alarms. */
+/** Returns the gaps that hold some of these blocks, oldest first. */
+export const gapsIn = (answers: Answers, { from, to }: Range): Effect.Effect<ReadonlyArray<Gap>> =>
+  Effect.map(answers.get([KEY], 0, to), (rows) =>
+    rows
+      .filter((row) => endOf(row) >= from)
+      .map((row) => ({ from: row.primary, to: endOf(row), keptUntil: row.keptUntil ?? row.primary }))
+      .toSorted((a, b) => a.from - b.from),
+  )
+
+/** Whether all these blocks lie in a gap, before its last one. Such blocks have no samples. */
 export const isInGap = (answers: Answers, { from, to }: Range): Effect.Effect<boolean> =>
-  Effect.map(answers.get([KEY], 0, from), (gaps) => gaps.some((gap) => endOf(gap) >= to))
+  Effect.map(answers.get([KEY], 0, from), (gaps) => gaps.some((gap) => endOf(gap) > to))
+
+/**
+ * Corrects the blocks of a monitor's interval to those that the network has sampled. Of a gap, that is only the last
+ * block. A recheck must take the same samples, or it would report the gap's changes again.
+ */
+export const sampledDespiteGaps = Effect.fnUntraced(function* (
+  fork: Fork,
+  gaps: ReadonlyArray<Gap>,
+  regular: ReadonlyArray<Header>,
+) {
+  if (gaps.length === 0) return regular
+  const outside = regular.filter(({ number }) => !gaps.some(({ from, to }) => from <= number && number <= to))
+  const ends = yield* fork.headers([...new Set(gaps.map(({ to }) => to))].filter((to) => to <= fork.end.number))
+  return [...outside, ...ends.filter(isBlock)].toSorted((a, b) => a.number - b.number)
+})
 
 /**
  * Takes the blocks from `next` on out of the recorded gaps, because a rollback reads them again. The rollback itself

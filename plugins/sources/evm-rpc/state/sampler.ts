@@ -12,7 +12,7 @@ import type { StateRoute } from "../routing/state-route.ts"
 import { isDirect, type Unread } from "../selectors/reads/request.ts"
 import { reachOf, usualDistance } from "../selectors/state.ts"
 import type { Header } from "../wire/header.ts"
-import { encodeGap } from "./across-gap.ts"
+import { encodeGap, gapsIn, sampledDespiteGaps } from "./across-gap.ts"
 import { readBaselines } from "./baseline.ts"
 import { findAnnouncements } from "./causes/announcements.ts"
 import { findCauses } from "./causes/cause.ts"
@@ -363,6 +363,9 @@ export class Sampler {
     const wanted: Array<Wanted> = []
     const skipped: Array<Skipped> = []
     const gone: Array<Skipped> = []
+    // A live run is past all gaps, and a scan samples them too.
+    const isRecheck = this.#scan === null && this.#report === undefined
+    const gaps = isRecheck ? yield* gapsIn(this.#chain.answers, { from, to }) : []
     const isGone = to - from >= LONG_RANGE && (yield* this.reader.isGone(fork, from, states))
     for (const route of states) {
       const { id: interest, watched } = route
@@ -375,7 +378,8 @@ export class Sampler {
         from === this.#scan?.tested
           ? { headers: yield* testedBlocks(fork, watched), untimed: [] }
           : yield* sampledBlocks(fork, from, watched.every)
-      for (const block of headers) wanted.push({ route, block, members: route.membersAt(block.number) })
+      for (const block of yield* sampledDespiteGaps(fork, gaps, headers))
+        wanted.push({ route, block, members: route.membersAt(block.number) })
       for (const range of untimed)
         skipped.push({ interest, ...range, count: range.to - range.from + 1, reason: UNTIMED })
     }

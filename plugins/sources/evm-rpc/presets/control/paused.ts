@@ -1,5 +1,6 @@
 import type { Contract } from "../../inspection/contract.ts"
 import { hasFunction } from "../../inspection/proxies.ts"
+import { SILENTLY } from "../../state/gap-changes.ts"
 import { alarmsOf, declares, FORMS_COMMENT, mayEmit, nameOf, orUnindexed, signatureOf } from "../events.ts"
 import { DEFAULT_SENTENCE, type Draft, is, labelOf, preset, unless } from "../preset.ts"
 import { ALSO_READ, changed, critical, getter, ifPresent, ONLY_READ, SAMPLED } from "./watch.ts"
@@ -85,7 +86,7 @@ export const paused = preset({
     return [
       ofEvents,
       {
-        variant: "silently",
+        variant: SILENTLY,
         ...critical(`Pause of ${labelOf(subject)} changed`),
         selector: { ...SAMPLED, reads: { paused: { ...read, announced_by: event } } },
         predicate: `${isChanged}\n&& !(${isReported})`,

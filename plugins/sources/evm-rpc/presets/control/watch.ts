@@ -1,5 +1,6 @@
 import type { JsonObject } from "../../../../../core/plugin/index.ts"
 import type { Contract } from "../../inspection/contract.ts"
+import { SILENTLY } from "../../state/gap-changes.ts"
 import { alarmsOf, FORMS_COMMENT, mayEmit, nameOf } from "../events.ts"
 import { DEFAULT_SENTENCE, type Draft } from "../preset.ts"
 
@@ -107,7 +108,7 @@ export const watch = (
     comments: { selector: logs ? ALSO_READ : ONLY_READ },
   }
   const predicateAlone = guarded.map(([name, value]) => changed(name, value)).join("\n|| ")
-  return logs ? [ofEvents, { ...ofValues, predicateAlone, variant: "silently" }] : [ofValues]
+  return logs ? [ofEvents, { ...ofValues, predicateAlone, variant: SILENTLY }] : [ofValues]
 }
 
 /** A message that first says what it means if the read `implementation` has changed. */

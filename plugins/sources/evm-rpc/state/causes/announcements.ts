@@ -6,8 +6,9 @@ import { LogListMatcher } from "../../routing/log-lists.ts"
 import type { LogList } from "../../selectors/other-logs.ts"
 import type { WatchedState } from "../../selectors/state.ts"
 import { leavesOf } from "../../wire/leaves.ts"
-import { crossesGap } from "../across-gap.ts"
+import { gapsIn } from "../across-gap.ts"
 import type { Fork } from "../fork.ts"
+import { encodeGapChanges } from "../gap-changes.ts"
 import { encodeSample } from "../sample.ts"
 import { type Step, valueIn } from "../step.ts"
 import { hasCodeAt } from "./deployments.ts"
@@ -37,11 +38,18 @@ const findingOf = oncePerObject(
     `announced ${hash("sha256", events.map(({ topic0, topics }) => `${topic0} ${topics}`).join()).slice(0, 12)}` as const,
 )
 
+const gapsOf = ({ answers }: Chain, { before, after }: Step) =>
+  gapsIn(answers, { from: before.block.number + 1, to: after.block.number })
+
 const search = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step, list: LogList) {
-  // The monitors of events have not seen these logs, and may never.
-  if (yield* crossesGap(chain.answers, step)) return NONE
+  // Only the logs before a gap count. The monitors of events have not seen those within it, and may never.
+  const [gap] = yield* gapsOf(chain, step)
+  if (gap !== undefined && gap.from <= step.before.block.number + 1) return NONE
+  const last = gap === undefined ? step.after.block : yield* fork.earlier(gap.from - 1)
+  if (last === null) return NONE
+  const blocks = { request: step.request, before: step.before, after: { block: last } }
   const topics = [...new Set(list.events.map(({ topic0 }) => topic0!))]
-  const selected = new LogListMatcher(list).select(yield* logsIn(chain, step, [topics]))
+  const selected = new LogListMatcher(list).select(yield* logsIn(chain, blocks, [topics]))
   if ("problem" in selected || selected.size === 0) return NONE
   // The contract was destroyed and deployed again. Monitors of events take that for a first deployment.
   if ((yield* hasCodeAt(chain, fork, step, [...selected.keys()].at(-1)!.block - 1)) === false) return NONE
@@ -77,6 +85,16 @@ const carryOn = ({ route, steps }: ChangedSample): boolean => {
   return isChanged
 }
 
+/** Returns the record of the changes that a sample reports because a gap may hide their events. */
+const gapChangesOf = Effect.fnUntraced(function* (chain: Chain, { route, unexplained }: ChangedSample) {
+  const changes = unexplained.flatMap(({ step }) => {
+    const list = route.watched.announcers.get(step.read.name)
+    return list !== undefined && decode(step.finding(findingOf(list))).name === null ? [{ step, list }] : []
+  })
+  const gap = changes[0] && (yield* gapsOf(chain, changes[0].step)).at(-1)
+  return gap === undefined ? [] : encodeGapChanges(route.id, changes, gap.keptUntil)
+})
+
 /**
  * Finds and stores the announcements that the events of these samples need. Each monitor's samples must be in order.
  */
@@ -90,9 +108,11 @@ export const findAnnouncements = (chain: Chain, fork: Fork, due: ReadonlyArray<C
         return { sample, step, what: findingOf(list), find }
       }),
   )
-  return Effect.andThen(runSearches(chain, TIMEOUT, searches), () => {
+  return Effect.gen(function* () {
+    yield* runSearches(chain, TIMEOUT, searches)
     const changed = due.filter(carryOn).map(({ sample }) => encodeSample(sample))
-    return changed.length === 0 ? Effect.void : chain.answers.put(changed)
+    for (const one of due) if (one.unexplained.length > 0) changed.push(...(yield* gapChangesOf(chain, one)))
+    if (changed.length > 0) yield* chain.answers.put(changed)
   })
 }
 
