@@ -313,6 +313,26 @@ const SKIPS = {
     remedy: "Look at these blocks in a backtest. Then disable and enable the monitor.",
     ifDerived: (about) => `Look at these blocks in a backtest. Then ${deriveAnew(about)}.`,
   },
+  catching_up: {
+    ...gap,
+    endsBy: "recheck",
+    automatic: "spare",
+    remedy:
+      "A new monitor of a watch reads the blocks since the watch began. This shows only as start_unread, if it fails.",
+  },
+  start_unread: {
+    ...gap,
+    endsBy: "recheck",
+    automatic: "spare",
+    remedy: (about) =>
+      `It has not judged the events between the start of its watch and its first block. Look at the address in a block explorer, or add a node that has these blocks to the network's urls and run ${recheck(about)}. This ends when they are read, or after a day.`,
+  },
+  start_unsampled: {
+    ...gap,
+    endsBy: "revision",
+    remedy:
+      "It has not judged the values between the start of its watch and its first sample. Look in a block explorer at what the address lost or changed in these blocks, or backtest the monitor there with an archive node. This ends after a day.",
+  },
   gap: {
     cause: "network_gap",
     severity: "warning",

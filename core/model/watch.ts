@@ -76,7 +76,18 @@ export interface Derivation {
   /** What was widened or left out against noise, as sentences. */
   readonly notes?: ReadonlyArray<string>
   readonly problems?: ReadonlyArray<AddressProblem>
-  /** For its new monitors, by id: the primary with which the first sample is compared. */
+  /** Set from when the address is stored until its first monitors are derived. */
+  readonly added?: {
+    /** In ms since 1970. */
+    readonly at: number
+    /** The newest primary at that time; null if no node told it. */
+    readonly head: number | null
+    /** For each preset that the watch named at that time, whether it was wanted. */
+    readonly presets: Readonly<Record<string, boolean>>
+  }
+  /** The newest primary when its presets were edited, until that edit is derived. */
+  readonly editedAfter?: number
+  /** For the monitors that had not taken effect when it was derived, by id: the primary after which they judge. */
   readonly since?: Readonly<Record<string, number>>
   /** The ids of its monitors of what a stranger may have sent. They never page, and their errors are no faults. */
   readonly warnsOnly?: ReadonlyArray<string>
@@ -87,6 +98,22 @@ export interface Derivation {
   /** What the next derivation of this address needs to know. */
   readonly state: Json
 }
+
+/** The derivation of an address that was not inspected yet. */
+export const emptyDerivation = ({
+  watch,
+  network,
+  address,
+}: Pick<Derivation, "watch" | "network" | "address">): Derivation => ({
+  watch,
+  network,
+  address,
+  monitors: [],
+  summary: null,
+  names: {},
+  inspectedAt: null,
+  state: null,
+})
 
 /** Identifies a watched address, and its derivation. `address` is in its canonical form. */
 export const addressKey = ({ network, address }: Pick<Derivation, "network" | "address">): string =>

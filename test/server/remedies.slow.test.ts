@@ -27,6 +27,7 @@ type Breakage =
   | "receiver"
   | "retractions"
   | "start"
+  | "watchStart"
   | "action"
   | "schema"
 
@@ -39,6 +40,7 @@ const sourceOf = (feed: ScriptedFeed, broken: ReadonlySet<Breakage>) => {
     if (broken.has("jumps")) return { ...batch, events: [], gap: { from, to, time: to * 1000 } }
     if (broken.has("unserved")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "unserved" }] }
     if (broken.has("children")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "children_missed" }] }
+    if (broken.has("watchStart")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "start_unread" }] }
     if (broken.has("unsent")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "past_unsent" }] }
     return broken.has("skips") ? { ...batch, events: [], skipped } : batch
   }
@@ -225,6 +227,7 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
   past_unsent: remedyAfter(payWhile("unsent")),
   gap: remedyAfter(failedOwnRecheck("jumps")),
   unserved: remedyAfter(failedOwnRecheck("unserved")),
+  start_unread: remedyAfter(failedOwnRecheck("watchStart")),
   children_missed: remedyAfter(failedOwnRecheck("children")),
   past_unread: remedyAfter(
     Effect.fnUntraced(function* (world) {

@@ -35,7 +35,7 @@ export class WatchTable {
   readonly all: ReadonlyMap<string, StoredWatch> = this.#all
   /** The addresses of all watches, by their `addressKey`. */
   readonly addresses: ReadonlyMap<string, WatchEntry> = this.#addresses
-  /** The derivations, by the `addressKey` of their address. An address has none until it was inspected. */
+  /** The derivations, by the `addressKey` of their address. An address that version 0.5.0 stored has none until it is inspected. */
   readonly derivations: ReadonlyMap<string, Derivation> = this.#derivations
   /** Increases whenever a watch or a derivation changes. */
   changes = 0
@@ -55,7 +55,7 @@ export class WatchTable {
     )
   }
 
-  /** The primary with which a new monitor compares its first sample. */
+  /** The primary after which a new monitor must judge. It counts only until the monitor has taken effect. */
   sinceOf(monitor: string): number | undefined {
     for (const key of this.#owners.get(monitor) ?? []) {
       const since = this.#derivations.get(key)!.since?.[monitor]

@@ -3,9 +3,9 @@
  * A skipped range is stored before the batch that passes it, so a crash cannot hide that a monitor was blind.
  */
 import { Effect } from "effect"
-import { type Cursor, maxCursor, nextOf, startOf } from "../../model/cursor.ts"
+import { type Cursor, endOf, maxCursor, nextOf, startOf } from "../../model/cursor.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
-import type { SourceBatch } from "../../plugin/contract/source.ts"
+import type { Skipped, SourceBatch } from "../../plugin/contract/source.ts"
 import { noteDecoding } from "./findings.ts"
 import { skippedInGap } from "./gaps.ts"
 import type { CompiledMonitor } from "./matcher.ts"
@@ -15,12 +15,13 @@ import type { Effective } from "./progress.ts"
 import { makeSkippedReporter } from "./skipped.ts"
 import { gapsIn } from "./suspended.ts"
 import type { ValueBuffer } from "./values/buffer.ts"
+import { rangeToCatchUp } from "./watch-start.ts"
 
 type Monitors = ReadonlyMap<string, CompiledMonitor>
 
 export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgress, values: ValueBuffer | undefined) {
   const { metrics } = yield* OwnedNetwork
-  const { isEffective, onWaiting, suspended } = yield* NetworkMonitors
+  const { isEffective, effectiveFrom, onWaiting, suspended, sinceOf, isDerived } = yield* NetworkMonitors
   const skipped = yield* makeSkippedReporter
   /**
    * The last interests version that was checked, and its monitors that have not taken effect. Later batches check only
@@ -28,13 +29,22 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
    */
   let noted: { readonly version: number; readonly waiting: ReadonlyArray<CompiledMonitor> } | null = null
 
+  /** Marks the samples that a derived monitor lacks from before it took effect. No later sample is compared across them. */
+  const withStartCode = (range: Skipped, monitor: CompiledMonitor | undefined): Skipped =>
+    monitor?.samples === true && isDerived?.(monitor.id) && range.to <= (effectiveFrom(monitor)?.primary ?? Infinity)
+      ? { ...range, code: "start_unsampled" }
+      : range
+
   /** Stores what the source could not decode, or did not read, for the monitors of a batch. */
   const noteUnread = Effect.fnUntraced(function* (batch: SourceBatch, monitors: Monitors, before: Cursor | null) {
     if (batch.decoding !== undefined)
       yield* skipped.store(yield* noteDecoding(monitors, batch.decoding, batch.upTo.primary))
     if (batch.undecodable) metrics.count("undecodable", batch.undecodable)
     if (pending.position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
-    const unread = [...(batch.skipped ?? []), ...skippedInGap(batch, monitors.keys())]
+    const unread = [
+      ...(batch.skipped ?? []).map((range) => withStartCode(range, monitors.get(range.interest))),
+      ...skippedInGap(batch, monitors.keys()),
+    ]
     if (unread.length > 0) yield* skipped.note(monitors, unread)
     for (const { interest, from, to } of unread) values?.skip(monitors.get(interest), from, to)
   })
@@ -74,5 +84,18 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
     return effective
   }
 
-  return { noteUnread, noteSuspended, takingEffect }
+  /** Lets the new monitors of watches take effect at their `since`, and stores the primaries after it for a recheck. */
+  const backdate = Effect.fnUntraced(function* (effective: Effective, monitors: Monitors) {
+    const ranges: Array<Skipped> = []
+    const backdated = effective.map(({ monitor, from }) => {
+      const since = monitors.get(monitor.id)!.samples === true ? undefined : sinceOf?.(monitor.id)
+      if (since === undefined || since >= from.primary) return { monitor, from }
+      ranges.push(rangeToCatchUp(monitor.id, since, from.primary))
+      return { monitor, from: endOf(since) }
+    })
+    yield* skipped.note(monitors, ranges)
+    return backdated
+  })
+
+  return { noteUnread, noteSuspended, takingEffect, backdate }
 })

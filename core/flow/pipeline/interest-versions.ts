@@ -34,7 +34,9 @@ export const interestOf = (
   )
 
 /** What the watch of a monitor adds to its interest. */
-type OfWatch = Pick<Interest<unknown>, "since" | "custody">
+interface OfWatch extends Pick<Interest<unknown>, "custody"> {
+  readonly since?: () => number | undefined
+}
 
 /**
  * The versions of a network's interests. A batch is matched by the monitors of the version that it was fetched for, so
@@ -93,8 +95,8 @@ export class InterestVersions {
     // An unchanged monitor keeps its interest, so that a source can keep what it made of it.
     const kept = new Map(this.#monitors.map((monitor, i) => [monitor, this.#current.interests[i]]))
     const fresh = (monitor: ActiveMonitor) => {
-      const { since, custody } = this.#watchOf(monitor.compiled.id)
-      return Object.defineProperties(interestOf(monitor), { since: { value: since }, custody: { value: custody } })
+      const { since = () => undefined, custody } = this.#watchOf(monitor.compiled.id)
+      return Object.defineProperties(interestOf(monitor), { since: { get: since }, custody: { value: custody } })
     }
     this.#current = { version, interests: monitors.map((monitor) => kept.get(monitor) ?? fresh(monitor)) }
     this.#monitors = monitors

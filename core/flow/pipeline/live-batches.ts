@@ -99,8 +99,9 @@ export const makeLiveBatches = Effect.fnUntraced(function* (
     const begun = yield* coverage.noteSuspended(batch, monitors, from)
     // Before the batch is pending, so that it forgets a deferral only after the absences and reminders that waited for it.
     for (const deferred of batch.deferred ?? []) yield* late.runLateTimers(monitors, deferred)
-    const now = yield* Clock.currentTimeMillis
-    pending.add(batch, [...coverage.takingEffect(batch, monitors, from), ...begun], now)
+    const starting = coverage.takingEffect(batch, monitors, from)
+    const effective = starting.length === 0 ? starting : yield* coverage.backdate(starting, monitors)
+    pending.add(batch, [...effective, ...begun], yield* Clock.currentTimeMillis)
     const match = alerts.isUsed(monitors) ? matchWithAlerts : matchInParts
     const last = yield* match(batch, monitors, before)
     yield* notePastGaps(monitors, batch.upTo.primary)

@@ -22,6 +22,9 @@ export class NetworkMonitors extends Context.Service<
       /** Reports that notices may have been stored, so that they are sent. */
       readonly onNotices: () => void
     }
+    /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
+    readonly sinceOf?: (monitor: string) => number | undefined
+    readonly isDerived?: (monitor: string) => boolean
     /** The interval of a monitor's reminders in ms; null if it has none. It changes without a new revision. */
     readonly repeatOf: (monitor: string) => number | null
     /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */

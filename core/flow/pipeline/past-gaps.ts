@@ -1,9 +1,10 @@
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { CAUSES } from "../../model/causes.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 import type { CompiledMonitor } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { codeOf, makeSkippedReporter } from "./skipped.ts"
+import { agedAt } from "./watch-start.ts"
 
 /** How long a monitor works again before a gap in its samples is forgotten. Its warning is sent meanwhile. */
 const FORGET_AFTER = "2 minutes"
@@ -25,6 +26,12 @@ export const makePastGaps = Effect.gen(function* () {
   return Effect.fnUntraced(function* (monitors: ReadonlyMap<string, CompiledMonitor>, upTo: number) {
     for (const monitor of monitors.values()) {
       const { skipped, samples } = monitor
+      if (skipped.all.length === 0) continue
+      const now = yield* Clock.currentTimeMillis
+      if (skipped.all.some((range) => agedAt(range, now) !== range)) {
+        skipped.narrow((range) => agedAt(range, now))
+        yield* store([monitor])
+      }
       if (skipped.ranges.length === 0) continue
       if (samples !== true) skipped.noteRead(upTo)
       for (const range of skipped.past) {

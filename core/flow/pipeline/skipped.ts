@@ -2,6 +2,7 @@ import { Clock, Effect, Record, Struct } from "effect"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import type { Findings } from "./findings.ts"
+import { isCatchingUp } from "./watch-start.ts"
 import { CAUSES, isSkipCode, type SkipCode, type SkipRow } from "../../model/causes.ts"
 import type { Skipped } from "../../plugin/contract/source.ts"
 import { Storage } from "../../storage/storage.ts"
@@ -92,6 +93,8 @@ interface Streak {
 export class SkippedStatus {
   #ranges: ReadonlyArray<SkippedRange> = []
   #gaps: ReadonlyArray<SkippedRange> = []
+  /** The primaries before a new monitor of a watch, while their recheck is routine and so no problem. */
+  #catchingUp: ReadonlyArray<SkippedRange> = []
   #streak: Streak | null = null
   /** The newest primary that was read for the monitor in this process. */
   #read = -1
@@ -109,12 +112,14 @@ export class SkippedStatus {
   }
 
   get all(): ReadonlyArray<SkippedRange> {
-    return this.#gaps.length === 0 ? this.#ranges : [...this.#ranges, ...this.#gaps]
+    const hasOthers = this.#gaps.length + this.#catchingUp.length > 0
+    return hasOthers ? [...this.#ranges, ...this.#gaps, ...this.#catchingUp] : this.#ranges
   }
 
   set all(all: ReadonlyArray<SkippedRange>) {
     if (all.length + this.all.length > 0) this.onChange?.()
-    this.#ranges = all.filter((range) => !isGap(range))
+    this.#ranges = all.filter((range) => !isGap(range) && !isCatchingUp(range))
+    this.#catchingUp = all.filter(isCatchingUp)
     this.#gaps = all.filter(isGap)
   }
 
@@ -136,6 +141,11 @@ export class SkippedStatus {
   /** Returns a line for the log: for a new range, and whenever its count passes a power of two. */
   note(skipped: SkippedRange, now: number): string | null {
     const range = { ...skipped, since: now, at: now }
+    if (isCatchingUp(range)) {
+      // It replaces the range of a batch that a crash has kept from being committed.
+      this.all = [...this.#ranges, ...this.#gaps, range]
+      return null
+    }
     if (isGap(range)) {
       this.onChange?.()
       const [oldest, next, ...rest] = (this.#gaps = [...this.#gaps, range])
@@ -146,7 +156,7 @@ export class SkippedStatus {
     const before = this.ranges.findLast((old) => continues(old, range, now))
     const total = before === undefined ? range : join(before, range)
     const ranges = [...this.ranges.filter((other) => other !== before), total]
-    this.all = [...(ranges.length > KEPT_RANGES ? fewer(ranges) : ranges), ...this.#gaps]
+    this.all = [...(ranges.length > KEPT_RANGES ? fewer(ranges) : ranges), ...this.#gaps, ...this.#catchingUp]
     if (mayBeStreak(range)) this.#extendStreak(range)
     return Math.clz32(total.count) < Math.clz32(before?.count ?? 0) ? skippedText(total) : null
   }
@@ -227,7 +237,7 @@ export const makeSkippedReporter = Effect.gen(function* () {
         const monitor = monitors.get(interest)
         if (monitor === undefined) continue
         changed.add(monitor)
-        metrics.count("skipped", range.count, { monitor: interest })
+        if (!isCatchingUp(range)) metrics.count("skipped", range.count, { monitor: interest })
         const line = monitor.skipped.note(range, now)
         if (line !== null) yield* Effect.logWarning(`monitor "${interest}": ${line}`)
       }

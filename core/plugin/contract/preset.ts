@@ -130,7 +130,7 @@ export interface Upkeep {
   readonly isOfController?: boolean | undefined
   /** Whether it was kept from paging. It is replaced when an inspection lifts that; with `since`, even while its alert is open. */
   readonly warnsOnly?: boolean | undefined
-  /** The primary with which its first sample is compared, if that is not the inspection's. */
+  /** The primary after which it judges if a refresh adds it, if that is not the inspection's. */
   readonly since?: number | undefined
 }
 

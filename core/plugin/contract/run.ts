@@ -26,7 +26,10 @@ export interface Interest<Selector> {
   readonly revision?: string
   /** True if an event that is held back and emitted late can cause a false alert, as with the gate `absence`, unless its deferral has `holdsClock`. */
   readonly mustBeOnTime?: boolean
-  /** For a new monitor of a watch: the primary with which to compare its first sample, so that it misses no change since. */
+  /**
+   * Set until a new monitor of a watch takes effect: it must judge everything after this primary. The runtime rechecks those
+   * primaries for events. A source that takes samples emits their samples late, or reports them as `skipped`.
+   */
   readonly since?: number | undefined
   /**
    * Where a monitor of a watch stands at this moment. Funds that move between the holdings of one watch have not left

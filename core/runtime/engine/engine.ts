@@ -190,7 +190,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
 
   const storePause = (id: string, paused: string | null) => writer.commit({ pauseSinks: [{ id, paused }] })
   const pauses = makeSinkPauses(sinks, storePause, (pause) => writer.asServer(pause), scope)
-  const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors }
+  const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors, sourcesBeside }
   const writer: Writer = yield* makeWriter(parts)
   const deletions = yield* makeDeletions(parts, writer)
   for (const job of engineJobs(parts, writer, deletions)) yield* Effect.forkIn(job, scope)

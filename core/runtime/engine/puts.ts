@@ -10,6 +10,7 @@ import { unwatchedNotice } from "../../definitions/watches/unwatched.ts"
 import type { StaleResources, StorageError } from "../../storage/error.ts"
 import { deletionsOf, type SeedRecord } from "../../storage/stored.ts"
 import { apply, type EngineParts, reopenedBy } from "./apply.ts"
+import { coverageStartsOf } from "./coverage-starts.ts"
 import type { Writer } from "./writer.ts"
 
 /**
@@ -28,9 +29,10 @@ export const put = Effect.fnUntraced(function* <E>(
   ) => Effect.Effect<ReadonlyArray<string>, E>,
 ) {
   const { catalog, supervisors } = parts
+  const starts = yield* coverageStartsOf(parts, given)
   const { derivations, deleteDerivations, orphans, unwatched, ...derived } = consequencesOf(
     catalog,
-    given,
+    { ...given, derivations: [...(given.derivations ?? []), ...starts] },
     named.watch,
     seeds,
   )

@@ -2,6 +2,7 @@ import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
 import { trackedOf } from "../../definitions/monitor-table.ts"
 import { noticeDestinations } from "../../definitions/notices.ts"
 import type { SinkRegistry } from "../../definitions/sink-registry.ts"
+import { sinceOf } from "../../definitions/watches/coverage.ts"
 import { repeatOf } from "../../model/gate.ts"
 import { atLevel } from "../../model/resource.ts"
 import type { InterestVersions } from "../../flow/pipeline/interest-versions.ts"
@@ -39,6 +40,8 @@ export const catalogMonitors = (
     sinksOf: (monitor, severity) => catalog.sinksOf(network, monitor, severity),
     ownSinksOf: (monitor) =>
       catalog.sinksOf(network, monitor) === null ? [] : (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []),
+    sinceOf: (monitor) => sinceOf(catalog, monitor),
+    isDerived: (monitor) => catalog.watches.isDerived(monitor),
     repeatOf: (monitor) => repeatOf(catalog.monitors.get(monitor)?.stored.definition.gate),
     isCritical: (monitor) => catalog.monitors.get(monitor)?.stored.definition.severity === "critical",
     isDestination: catalog.isDestination,

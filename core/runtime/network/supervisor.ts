@@ -5,6 +5,7 @@ import { Conflict } from "../../definitions/error.ts"
 import type { FeedHub } from "../../history/feed/hub.ts"
 import { exposeGauges, NetworkMetrics } from "../../flow/ownership/metrics.ts"
 import type { WaitingEvents } from "../../flow/ownership/waiting-events.ts"
+import { sinceOf } from "../../definitions/watches/coverage.ts"
 import { custodyOf } from "../../definitions/watches/custody.ts"
 import { InterestVersions } from "../../flow/pipeline/interest-versions.ts"
 import type { Egress } from "../../plugin/egress.ts"
@@ -74,7 +75,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const mailbox = yield* makeMailbox
   const interests = new InterestVersions((monitor) => ({
-    since: catalog.watches.sinceOf(monitor),
+    since: () => sinceOf(catalog, monitor),
     custody: () => custodyOf(catalog, monitor),
   }))
   const condition = new NetworkCondition()

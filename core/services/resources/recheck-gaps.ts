@@ -3,6 +3,7 @@ import { backoff } from "../../base/backoff.ts"
 import type { Conflict } from "../../definitions/error.ts"
 import { isCurrent } from "../../flow/pipeline/gaps.ts"
 import { automaticRecheckOf, type TrackedMonitor } from "../../flow/pipeline/skipped.ts"
+import { asUnread } from "../../flow/pipeline/watch-start.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Engine } from "../../runtime/engine/engine.ts"
 import type { RunningSource } from "../../runtime/network/network-condition.ts"
@@ -39,7 +40,7 @@ interface Try {
 
 const isSpare = ({ range }: Skip): boolean => automaticRecheckOf(range) === "spare"
 
-const keyOf = (skip: Skip): string => `${skip.range.code} ${isSpare(skip) ? skip.range.to : ""}`
+const keyOf = (skip: Skip): string => `${asUnread(skip.range).code} ${isSpare(skip) ? skip.range.to : ""}`
 
 /**
  * Rechecks the skipped ranges whose code asks for it. A thorough recheck is tried at once, and again when the network has
@@ -54,8 +55,8 @@ export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Eff
     const { monitor, range } = skip
     const tried = tries.get(monitor)?.get(keyOf(skip))
     if (!isSpare(skip)) return tried?.wasPassed !== last > range.to
-    // Unlike a gap, any other range may grow with the next block.
-    const hasEnded = last > range.to || (range.code === "gap" && last === range.to)
+    // A gap and the past of a watch are complete. Any other range may grow with the next block.
+    const hasEnded = last > range.to || (range.time !== undefined && last === range.to)
     if (!hasEnded || !isCurrent(range, now) || (range.calls ?? 0) >= SPARE_CALLS) return false
     return tried?.source !== source || now >= tried.againAt
   }
@@ -71,8 +72,9 @@ export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Eff
 
   const startDue = Effect.gen(function* () {
     const all: Array<Skip> = []
-    for (const { active, stored } of engine.catalog.monitors.withSkipped()) {
-      if (Result.isFailure(active) || !stored.definition.enabled) continue
+    for (const { active, stored, effectiveFrom } of engine.catalog.monitors.withSkipped()) {
+      // A range is stored before the batch with which its monitor takes effect, and no recheck reads for it until then.
+      if (Result.isFailure(active) || !stored.definition.enabled || effectiveFrom === null) continue
       const monitor = active.success.compiled
       for (const range of monitor.skipped.all)
         if (automaticRecheckOf(range) !== undefined) all.push({ network: stored.definition.network, monitor, range })

@@ -3,6 +3,7 @@ import { backoff } from "../../base/backoff.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { endOf, nextOf } from "../../model/cursor.ts"
 import type { Problem } from "../../model/problem.ts"
+import { watchedFromOf } from "../../runtime/network/rereads/recheck/reach.ts"
 import { RecheckProgress, type RecheckReport } from "../../runtime/network/rereads/recheck/report.ts"
 import { awaitSource, lastRead, whyStopped } from "../../runtime/network/rereads/recheck/source.ts"
 import type { NotOwner, StorageError } from "../../storage/error.ts"
@@ -111,7 +112,10 @@ export const makeRecheckCommands = Effect.gen(function* () {
       return yield* refuse(id, `another recheck is running, ${blocks}; wait until it ends, or cancel it`)
     }
     const start = (yield* storage.pipeline(id))?.start ?? null
-    const first = start === null ? 0 : nextOf(start)
+    // The monitors of a watch may be in effect from before the network's start.
+    const first = catalog
+      .enabledMonitorsOf(id)
+      .reduce((least, entry) => Math.min(least, watchedFromOf(entry)), start === null ? 0 : nextOf(start))
     if (last < first) return yield* refuse(id, "it has read nothing yet")
     const from = Math.max(first, range.from ?? last - range.last! + 1)
     const to = Math.min(last, range.to ?? last)

@@ -83,7 +83,7 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
     const code = isWatched ? "address_outdated" : "address_uninspected"
     if (failure !== undefined && failure.count >= (isWatched ? OUTDATED_AFTER : 1) && !hasProblem(derivation, code))
       return { code, text: `it cannot be inspected: ${failure.reason}`, since: now }
-    if (derivation !== undefined || now < pending.since + OVERDUE_MS) return null
+    if (isWatched || derivation?.problems !== undefined || now < pending.since + OVERDUE_MS) return null
     return { code: "address_waiting", text: "it still waits for its first inspection", since: pending.since }
   }
 
@@ -109,6 +109,7 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
           previous: derivation,
           offers: pending.offers ?? [],
           marks: pending.inspected && pending.marks,
+          headWhenAdded: pending.headWhenAdded,
           now,
         }
         if (inspected !== null) used.push([pending, { ...pending }])

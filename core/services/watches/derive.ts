@@ -8,7 +8,7 @@
  * - A monitor that is not derived changes in no way, and gets no twin.
  * - A preset that refuses its values keeps the monitors that it had.
  */
-import { Effect, Record, Result, Struct } from "effect"
+import { Effect, Record, Struct } from "effect"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { Derivation } from "../../model/watch.ts"
 import { textsWatchedBy } from "../contracts/watched.ts"
@@ -16,6 +16,7 @@ import { matchesAlike } from "../presets/offers/existing.ts"
 import { newNames } from "../presets/offers/names.ts"
 import { mayBeNoise, type Offer, valuesText } from "../presets/offers/offers.ts"
 import { refusalText, valuesFor } from "./candidates.ts"
+import { owedSince } from "./coverage.ts"
 import type { Draft } from "./draft.ts"
 import { type StoredInspections, packInspections } from "./stored-inspections.ts"
 import { decide } from "./noise.ts"
@@ -40,14 +41,13 @@ export interface DerivationInputs {
   readonly offers: ReadonlyArray<Offer>
   /** The marks to store with a new inspection. Undefined if there is none. */
   readonly marks: Marks | undefined
+  /** The newest primary when the address was added, if this is its first inspection and that is known. */
+  readonly headWhenAdded: number | undefined
   readonly now: number
 }
 
-/**
- * How long a new monitor may look back for its first sample. One that loses its samples later must not look back so
- * far.
- */
-const NEW_FOR_MS = 43_200_000
+const knownPrimaries = (primaries: Iterable<readonly [string, number | undefined]>): Record<string, number> =>
+  Object.fromEntries([...primaries].flatMap(([key, primary]) => (primary === undefined ? [] : [[key, primary]])))
 
 const derivedMonitorOf = ({ monitor: { definition, upkeep = {} }, candidate, from }: Version): DerivedMonitor => ({
   preset: candidate.preset.name,
@@ -76,7 +76,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
   draft: Draft,
   inputs: DerivationInputs,
 ) {
-  const { target, previous, inspected, offers, marks, now } = inputs
+  const { target, previous, inspected, offers, marks, headWhenAdded, now } = inputs
   const { choices, labels } = target
   const before = stateOf(previous)
   const [inspectedAt, newest] = inspected.inspections.entries().next().value!
@@ -91,7 +91,12 @@ export const deriveAddress = Effect.fnUntraced(function* (
   )
   const derivedMonitors: Record<string, DerivedMonitor> = {}
   const listed: Array<string> = []
-  const uncounted = new Set<string>()
+  /** The presets that wait for a backtest, each with the primary after which its monitors will judge. */
+  const uncounted = new Map<string, number | undefined>()
+  // A monitor that has taken effect has begun to judge its past. An edit must not make it do that again.
+  const since = new Map<string, number | undefined>(
+    Object.entries(previous?.since ?? {}).filter(([id]) => draft.awaitsEffect(id)),
+  )
   const notes = new Set<string>()
 
   const list = (id: string, derived: DerivedMonitor | undefined) => {
@@ -157,11 +162,18 @@ export const deriveAddress = Effect.fnUntraced(function* (
     if (revised !== null || (yield* draft.hasOpenAlert(id))) yield* keep(id, stored, revised ?? old)
   })
 
-  const addedBy = ({ monitor }: Version): Pick<DerivedMonitor, "added"> => {
-    const { primary } = newest
-    if (!isNew || primary === undefined) return {}
-    return { added: { at: inspectedAt, primary, since: monitor.upkeep?.since ?? primary } }
-  }
+  const addition = isNew && newest.primary !== undefined ? { added: { primary: newest.primary } } : {}
+
+  /** The primary after which a new monitor judges: from when the user asked for it, or else from when a refresh found it. */
+  const sinceOf = ({ candidate: { preset }, monitor }: Version): number | undefined =>
+    owedSince(previous, headWhenAdded, preset.name, usual.includes(preset.name)) ??
+    (isNew ? (monitor.upkeep?.since ?? newest.primary) : undefined)
+
+  const create = Effect.fnUntraced(function* (id: string, version: Version) {
+    if (!(yield* put(version, version.monitor.definition))) return
+    list(id, { ...derivedMonitorOf(version), ...addition })
+    since.set(id, sinceOf(version))
+  })
 
   /**
    * Takes over a stored monitor as it is. It is replaced later if the watch has other values or a folder has handed it
@@ -181,13 +193,13 @@ export const deriveAddress = Effect.fnUntraced(function* (
    * alone.
    */
   const add = Effect.fnUntraced(function* (id: string, version: Version) {
-    const { candidate, monitor } = version
+    const { candidate } = version
     const stored = draft.stored(id)
     if (stored === undefined) {
       if (isNoise(version)) notes.add(leftOut[id]!.reason)
-      else if (mayBeNoise(candidate) && !quiet.has(id)) uncounted.add(candidate.preset.name)
-      else if (yield* put(version, monitor.definition)) list(id, { ...derivedMonitorOf(version), ...addedBy(version) })
-    } else if (draft.isDerived(id)) list(id, { ...derivedMonitorOf(version), ...addedBy(version) })
+      else if (mayBeNoise(candidate) && !quiet.has(id)) uncounted.set(candidate.preset.name, sinceOf(version))
+      else yield* create(id, version)
+    } else if (draft.isDerived(id)) list(id, { ...derivedMonitorOf(version), ...addition })
     else if (draft.isAdoptable(id)) yield* adopt(id, stored, version)
     else derivedMonitors[id] = derivedMonitorOf(version)
   })
@@ -221,7 +233,8 @@ export const deriveAddress = Effect.fnUntraced(function* (
     usual,
     labels: Object.fromEntries([target.address, ...mentioned].map((address) => [address, labels[address] ?? null])),
     monitors: derivedMonitors,
-    uncounted: [...uncounted],
+    uncounted: [...uncounted.keys()],
+    uncountedSince: knownPrimaries(uncounted),
     widened,
     leftOut,
     findings: yield* packInspections(generator, {
@@ -255,9 +268,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
       choices_refused: Array.from(refusals, refusalText).join("; "),
       address_doubtful: newest.doubt,
     }),
-    since: Record.filterMap(derivedMonitors, ({ added }) =>
-      added !== undefined && now - added.at < NEW_FOR_MS ? Result.succeed(added.since) : Result.failVoid,
-    ),
+    since: knownPrimaries(since.entries().filter(([id]) => listed.includes(id))),
     warnsOnly: listed.filter((id) => derivedMonitors[id]?.warnsOnly).toSorted(),
     ofControllers: listed
       .filter((id) => derivedMonitors[id]?.isOfController && derivedMonitors[id].goneAt === undefined)

@@ -45,6 +45,7 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
     stored: (id: string): MonitorDefinition | undefined =>
       (changed.get(id) ?? catalog.monitors.get(id))?.stored.definition,
     derive: (ids: ReadonlyArray<string>) => ids.forEach((id) => derived.add(id)),
+    awaitsEffect: (id: string) => catalog.monitors.get(id)?.effectiveFrom === null,
     isDerived: (id: string) => derived.has(id) || catalog.watches.isDerived(id),
     /** Whether a monitor changes in this commit, and no address before the present one has it. */
     isChangedFirst: (id: string) => changed.has(id) && !derived.has(id),

@@ -19,6 +19,7 @@ import {
 } from "../presets/presets.ts"
 import type { Backtests } from "../trials/backtests.ts"
 import type { Choices } from "./choices.ts"
+import { headAtTime } from "./coverage.ts"
 
 /** The generator of `add` for one network, working from stored inspections instead of the node. */
 export const makeMonitorGenerator = Effect.fnUntraced(function* (backtests: Backtests, network: NetworkDefinition) {
@@ -74,6 +75,11 @@ export const makeMonitorGenerator = Effect.fnUntraced(function* (backtests: Back
     valueAddresses,
     inspect: inspectAddress,
     hasAcquired: (address: string, refresh: Refresh) => hasAcquired(backtests, network, address, refresh),
+    /** The newest primary at a past time, in ms since 1970. */
+    headAt: (time: number) =>
+      Effect.scoped(
+        Effect.flatMap(backtests.sourceBeside(network), (source) => headAtTime(source, time, plugin.sinceMargin ?? 0)),
+      ),
     subjectOf,
   }
 })

@@ -78,7 +78,9 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     for (const text of needed) if (!values.has(text)) values.set(text, yield* generator.inspect(text, { brief: true }))
     if (!isDue && !pending.lacks?.inspection) return
     const startedAt = yield* Clock.currentTimeMillis
-    const { found, marks } = yield* refresher.inspect(generator, target, derivation)
+    const { added } = derivation ?? {}
+    pending.headWhenAdded = added && (added.head ?? (yield* generator.headAt(added.at)))
+    const { found, marks } = yield* refresher.inspect(generator, target, derivation, pending.headWhenAdded)
     pending.marks = marks
     // Inspections are told apart by their time.
     pending.inspected = [Math.max(startedAt, (derivationOf(target)?.inspectedAt ?? 0) + 1), found]

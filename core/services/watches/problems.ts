@@ -1,4 +1,4 @@
-import type { AddressProblem, Derivation } from "../../model/watch.ts"
+import { type AddressProblem, type Derivation, emptyDerivation } from "../../model/watch.ts"
 import type { WatchTarget } from "./targets.ts"
 
 /* Problems are stored with the derivation, so that every server shows them, also after a restart. */
@@ -21,19 +21,10 @@ export const hasProblem = (derivation: Derivation | undefined, code: AddressProb
 
 /** The last derivation with one more problem, which takes the place of a mere wait. */
 export const withProblem = (
-  { watch, network, address }: WatchTarget,
+  target: WatchTarget,
   derivation: Derivation | undefined,
   problem: AddressProblem,
 ): Derivation => ({
-  ...(derivation ?? {
-    watch,
-    network,
-    address,
-    monitors: [],
-    summary: null,
-    names: {},
-    inspectedAt: null,
-    state: null,
-  }),
+  ...(derivation ?? emptyDerivation(target)),
   problems: [problem, ...(derivation?.problems ?? []).filter(({ code }) => code !== "address_waiting")],
 })

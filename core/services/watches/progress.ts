@@ -11,6 +11,8 @@ export interface AddressProgress {
   inspected?: readonly [at: number, Inspection] | undefined
   /** How far the address's matches and falls had been read when `inspected` began. It is stored with that inspection. */
   marks?: Marks
+  /** The newest primary when the address was added. It is found with the first inspection. */
+  headWhenAdded?: number | undefined
   /** The results of backtests that wait for the next commit. */
   offers?: ReadonlyArray<Offer> | undefined
   /** What the stored inspections lacked when the address was last due. */

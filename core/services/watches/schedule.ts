@@ -23,7 +23,7 @@ export const isDerivationDue = Effect.fnUntraced(function* (
   derivation: Derivation,
 ) {
   const { choices, labels, monitors } = stateOf(derivation)
-  if (choices !== target.revision) return true
+  if (choices !== target.revision || derivation.editedAfter !== undefined) return true
   if (Object.entries(labels).some(([address, name]) => (target.labels[address] ?? null) !== name)) return true
   const isFree = (id: string) => !catalog.monitors.has(id) || catalog.watches.isDerived(id)
   if (leftAlone(derivation).some(isFree) || isAdoptionDue(catalog, derivation)) return true

@@ -21,8 +21,8 @@ export type DerivedMonitor = {
   readonly isOfController?: true
   readonly warnsOnly?: true
   readonly isUnverified?: true
-  /** The time and the primary of the inspection that added it, and the primary with which its first sample is compared. */
-  readonly added?: { readonly at: number; readonly primary: number; readonly since: number }
+  /** The primary of the inspection that added it. A reorganisation of that primary may undo the monitor. */
+  readonly added?: { readonly primary: number }
   /** The time from which inspections have no longer found what it watches. */
   readonly goneAt?: number
 }
@@ -64,6 +64,8 @@ export type State = {
   readonly monitors: Readonly<Record<string, DerivedMonitor>>
   /** The presets with monitors that wait for a backtest, because they may be noise. */
   readonly uncounted: ReadonlyArray<string>
+  /** For each of those presets, the primary after which its monitors will judge. */
+  readonly uncountedSince: Readonly<Record<string, number>>
   /** By preset, the wider limits that were chosen against noise. */
   readonly widened: Readonly<Record<string, PresetValues>>
   /** By id, the monitors that would fire all the time. */
@@ -84,6 +86,7 @@ const NOTHING: State = {
   labels: {},
   monitors: {},
   uncounted: [],
+  uncountedSince: {},
   widened: {},
   leftOut: {},
   findings: null,

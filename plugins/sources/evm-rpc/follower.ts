@@ -128,6 +128,8 @@ export class Follower {
   #unlinkedPolls = 0
   /** Whether every confirmed block was read, and the node has them all. */
   #isCaughtUp = false
+  /** The last version of the interests that `#emitForPast` has handled. */
+  #versionWithoutPast = -1
 
   constructor({ chain, config, announcements, watch, ahead, background, code, run }: FollowerParts) {
     this.#chain = chain
@@ -216,7 +218,10 @@ export class Follower {
     if (this.deferrals.hasChanges && !this.#isDeep) yield* this.#emitRecords([])
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
     if (this.#headFirst.polled(target, yield* Clock.currentTimeMillis)) return yield* this.#skipTo(poll)
-    if (this.#next > target && this.#ahead.isEmpty) yield* this.#emitForAwaited()
+    if (this.#next > target && this.#ahead.isEmpty) {
+      yield* this.#emitForPast()
+      yield* this.#emitForAwaited()
+    }
     const routing = yield* this.#routing
     const { deepEnd, to, isPrompt } = strideOf(this.#config, poll, routing, {
       next: this.#next,
@@ -282,6 +287,20 @@ export class Follower {
     this.#sampler.track(routing)
     const { version, pending } = routing
     yield* this.#emit({ events: [], upTo: this.#cursor, resume: [], interests: version, pending, records }, "all")
+  })
+
+  /** Puts the new monitors of watches into effect that have a past to judge, so that this does not wait for the next block. */
+  readonly #emitForPast = Effect.fnUntraced(function* (this: Follower) {
+    const [routing, from] = [yield* this.#routing, this.#next]
+    if (routing.version === this.#versionWithoutPast) return
+    if (routing.interests.values().some(({ since = from }) => since < from - 1)) {
+      const deferred = this.deferrals.forBatch({ from, to: from }, routing, true)
+      const skipped = yield* this.#sampler.deferPast(routing, from, deferred)
+      const { version: interests, pending } = routing
+      const batch = { events: [], upTo: this.#cursor, resume: [], interests, pending, skipped }
+      yield* this.deferrals.emit(batch, deferred, routing, (whole) => this.#emit(whole, "all"))
+    }
+    this.#versionWithoutPast = routing.version
   })
 
   /** Puts the monitors into effect whose backfill would otherwise wait for the next block. */

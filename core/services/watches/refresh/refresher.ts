@@ -183,6 +183,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     generator: MonitorGenerator,
     target: WatchTarget,
     last: Derivation | undefined,
+    since: number | undefined,
   ) {
     const { key, address } = target
     const followed = all.get(key)!
@@ -195,7 +196,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     ]
     const found = yield* generator.inspect(address, {
       vouched,
-      ...(!isFirst && { refresh: refreshOf(last!, triggers) }),
+      ...(isFirst ? { since } : { refresh: refreshOf(last!, triggers) }),
     })
     // The search for arrivals begins at the first inspection, and goes back if the chain has become shorter.
     const { primary = arrivalsTo } = found

@@ -135,7 +135,9 @@ export class Deferrals {
 
   /** The last block of a batch that begins with `from`. A batch that must defer has to fit the journal. */
   limitFor(from: number, routing: Routing): number {
-    return routing.indirect.size + this.#queues.size === 0 ? Number.POSITIVE_INFINITY : from + this.#run.resume.depth
+    const hasPast = routing.states.some(({ id }) => routing.interests.get(id)?.since !== undefined)
+    const mustDefer = hasPast || routing.indirect.size + this.#queues.size > 0
+    return mustDefer ? from + this.#run.resume.depth : Number.POSITIVE_INFINITY
   }
 
   /** Follows the edits and removals of monitors, and shows how far behind each one is. */
@@ -154,7 +156,7 @@ export class Deferrals {
         yield* queue.edited.release
       }
       const oldestBlock = queue.first!.cursor.primary
-      const isOld = this.#emitted.primary > oldestBlock + this.#run.resume.depth
+      const isOld = this.#emitted.primary > Math.max(oldestBlock, queue.pastUpTo) + this.#run.resume.depth
       const lag = {
         size: queue.size,
         oldestBlock,
@@ -235,11 +237,12 @@ export class Deferrals {
     routing: Routing,
     emit: (batch: SourceBatch) => Effect.Effect<void>,
   ) {
+    const pastUpTo = this.#emitted.primary
     this.#emitted = batch.upTo
     const samples = deferred.samples.map(({ interest, block }) => ({
       deferral: deferralIn(routing, interest, block, sampleCursor(block), 1),
     }))
-    return this.#emitWith(batch, [...deferEvents(deferred.drafts, routing), ...samples], emit)
+    return this.#emitWith(batch, [...deferEvents(deferred.drafts, routing), ...samples], emit, pastUpTo)
   }
 
   /** Adds the details to what the audit found, and emits it. The events of monitors that have to wait are deferred. */
@@ -257,12 +260,13 @@ export class Deferrals {
     batch: Batch,
     added: ReadonlyArray<Added>,
     emit: (batch: Batch) => Effect.Effect<void>,
+    pastUpTo?: number,
   ): Effect.Effect<void> {
     if (added.length === 0) return emit(batch)
     return Effect.gen({ self: this }, function* () {
       const deferrals = added.map(({ deferral }) => deferral)
       // Before the batch, so that `passed` knows every deferral whose record is stored.
-      const queues = this.#enqueue(deferrals)
+      const queues = this.#enqueue(deferrals, pastUpTo)
       yield* this.#chain.answers.put(added.flatMap(({ answer }) => answer ?? []))
       yield* emit({ ...batch, records: [...(batch.records ?? []), ...deferrals.map(recordOf)] })
       const fresh = new Set(deferrals)
@@ -271,11 +275,12 @@ export class Deferrals {
   }
 
   /** Returns the queues that have grown. */
-  #enqueue(deferrals: ReadonlyArray<Deferral>): ReadonlyArray<DeferralQueue> {
+  #enqueue(deferrals: ReadonlyArray<Deferral>, pastUpTo = -1): ReadonlyArray<DeferralQueue> {
     return Array.from(
       Map.groupBy(deferrals, ({ interest }) => interest),
       ([id, own]) => {
-        const queue = this.#queues.get(id) ?? new DeferralQueue(new Backlog(this.#chain.answers, this.#changes))
+        const queue =
+          this.#queues.get(id) ?? new DeferralQueue(new Backlog(this.#chain.answers, this.#changes), pastUpTo)
         this.#queues.set(id, queue)
         queue.backlog.add(own)
         return queue

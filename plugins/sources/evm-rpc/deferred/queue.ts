@@ -19,6 +19,8 @@ export class DeferralQueue {
   /** In the order in which they are emitted. The backlog follows them. */
   readonly entries: Array<Entry> = []
   readonly backlog: Backlog
+  /** The last block that was emitted before the queue began. Older deferrals are the past of a new monitor, and no lag. */
+  readonly pastUpTo: number
   /** The last entry that was started. */
   last: Entry | undefined
   /** The monitor as the follower last saw it, and what that one says about its lag. */
@@ -31,7 +33,8 @@ export class DeferralQueue {
   /** Opening a latch ends that read. Oldest first. */
   readonly #ahead = new Map<Deferral, Latch.Latch>()
 
-  constructor(backlog: Backlog) {
+  constructor(backlog: Backlog, pastUpTo: number) {
+    this.pastUpTo = pastUpTo
     this.backlog = backlog
   }
 

@@ -22,6 +22,7 @@ import { findTrusted } from "./causes/trusted.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { Fork } from "./fork.ts"
 import { History, type Linked } from "./history.ts"
+import { type PastSamples, planPastSamples } from "./past-samples.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
 import { countSampled, sampledBlocks, testedBlocks } from "./sampled-blocks.ts"
@@ -157,6 +158,34 @@ export class Sampler {
     return this.#sample(read, after, this.forkOf(nextOf(after), headers), deferred)
   }
 
+  /** Defers the past samples of new monitors while no block is to be read. Returns what those leave unjudged. */
+  readonly deferPast = Effect.fnUntraced(function* (
+    this: Sampler,
+    routing: Routing,
+    from: number,
+    deferred: BatchDeferrals,
+  ) {
+    this.track(routing)
+    const routes = this.#withPast(routing, from)
+    if (routes.length === 0) return []
+    const fork = new Fork(this.#chain, yield* this.#chain.headers(from - 1, from - 1))
+    return this.#beginWith(yield* planPastSamples(this.#chain, fork, routes, from), deferred)
+  })
+
+  /** The new routes that must judge blocks before `from`, for which the baseline at the last of them is not enough. */
+  #withPast({ states }: Routing, from: number): ReadonlyArray<StateRoute> {
+    return states.filter(({ id, since = from }) => since < from - 1 && this.#progress.get(id)!.isPending)
+  }
+
+  /** Defers past samples, which puts their monitors into effect. Returns what they leave unjudged. */
+  #beginWith(pasts: ReadonlyArray<PastSamples>, deferred: BatchDeferrals): ReadonlyArray<Skipped> {
+    for (const { interest, blocks } of pasts) {
+      deferred.samples.push(...blocks.map((block) => ({ interest, block })))
+      this.#progress.get(interest)!.isPending = false
+    }
+    return pasts.flatMap(({ skipped }) => skipped)
+  }
+
   /**
    * Reads a deferred sample. The returned step gives it its `previous`, so it must run after those of the
    * monitor's earlier samples.
@@ -241,6 +270,8 @@ export class Sampler {
   ) {
     const from = nextOf(after)
     const { answers } = this.#chain
+    const pasts = deferred ? yield* planPastSamples(this.#chain, fork, this.#withPast(routing, from), from) : []
+    for (const { interest } of pasts) deferred!.defer(interest)
     // Deferred samples come before the interest's new ones.
     const beginning = new Map<StateRoute, History>()
     for (const route of routing.states) {
@@ -264,6 +295,7 @@ export class Sampler {
     )
     yield* findTrusted(this.#chain, fork, prepared)
     yield* followInternalTransfers(this.#chain, fork, routing.states, prepared)
+    const unjudged = deferred ? this.#beginWith(pasts, deferred) : []
     const begins = new Map<string, number>()
     /** Notes a sample that puts a pending interest into effect. */
     const begin = (id: string, block: number) => {
@@ -325,7 +357,7 @@ export class Sampler {
       ...batch,
       resume: Array.from(hashes, ([primary, hash]) => ({ primary, hash })).toSorted((a, b) => a.primary - b.primary),
       events: [...batch.events, ...samples].toSorted((a, b) => compareCursors(a.cursor, b.cursor)),
-      skipped: [...(batch.skipped ?? []), ...skipped],
+      skipped: [...(batch.skipped ?? []), ...unjudged, ...skipped],
       begins,
       caveats,
     } satisfies SourceBatch

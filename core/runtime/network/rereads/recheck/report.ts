@@ -1,3 +1,4 @@
+import { asUnread } from "../../../../flow/pipeline/watch-start.ts"
 import type { SpareRecheck } from "../../../../storage/operations/rereads.ts"
 import type { Recheck, RecheckPlan, UnreadRange } from "../../../../storage/storage.ts"
 import type { SkippedRange } from "../../../../storage/stored.ts"
@@ -141,8 +142,8 @@ export class RecheckProgress {
       to - from + 1,
     )
     // Other ranges are added up by their reasons.
-    const { reason } = range.code === "gap" ? parts.at(-1)! : range
-    return { ...range, from, to, count, reason, ...(this.spare && { calls: this.spare.calls }) }
+    const { reason } = range.time === undefined ? range : parts.at(-1)!
+    return { ...asUnread(range), from, to, count, reason, ...(this.spare && { calls: this.spare.calls }) }
   }
 
   get report(): RecheckReport {

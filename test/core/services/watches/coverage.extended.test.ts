@@ -1,0 +1,167 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { type Address, zeroAddress } from "viem"
+import control from "../../../support/contracts/Control.json" with { type: "json" }
+import { resourcesOf } from "../../../support/runtime.ts"
+import { callData } from "../../../support/standard-contracts.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { HOUR, startRefreshWorld, THIEF, usd, wait } from "./refresh-world.ts"
+import { isInspection } from "./world.ts"
+
+/** A world in which the first inspections wait until `inspect` lets them through. */
+const startLateWorld = Effect.gen(function* () {
+  const world = yield* startRefreshWorld()
+  const { chain, contracts, node, token, messages } = world
+  const safe = yield* wait(() => contracts.safe("1.3.0"))
+  const owned = yield* wait(() => contracts.deploy(control.OwnedWriter))
+  yield* world.mint(safe, 1000)
+  yield* wait(() => chain.client.setBalance({ address: safe, value: 10n ** 20n }))
+  yield* world.pass(30)
+  const lines = () => messages.map(({ severity, title, text }) => `${severity}: ${title}. ${text}`)
+  const put = (addresses: ReadonlyArray<Address>, presets: object = {}) =>
+    resourcesOf(world.runtime()).putWatch({
+      id: "w",
+      addresses: addresses.map((address) => ({ network: "n", address })),
+      presets: { "safe-executed": false, "funds-leaving": { tokens: token }, ...presets },
+    })
+  return {
+    ...world,
+    safe,
+    owned,
+    lines,
+    put,
+    add: (...addresses: ReadonlyArray<Address>) =>
+      Effect.suspend(() => {
+        node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+        return put(addresses)
+      }),
+    inspect: Effect.andThen(
+      wait(() => chain.mine(3)),
+      Effect.sync(() => void (node.mood.of = () => "answer")),
+    ),
+    steal: (amount: number) =>
+      wait(() => contracts.execute(safe, token, callData("transfer(address,uint256)", THIEF, usd(amount)))),
+    giveAway: (to: Address) => wait(() => contracts.send(owned, "transferOwnership(address)", to)),
+    /** Waits for a message while blocks are mined. */
+    told: (pattern: RegExp) =>
+      waitFor(`the chat gets ${pattern}`, Effect.delay(Effect.map(world.pass(5), lines), 100), (all) =>
+        all.some((line) => pattern.test(line)),
+      ),
+    alarms: (pattern: RegExp) => lines().filter((line) => line.startsWith("critical") && pattern.test(line)),
+  }
+})
+
+describe("coverage begins when a watch is stored", () => {
+  it.live("for losses and takeovers before the first inspection, across a restart, and for nothing earlier", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { contracts, safe, owned } = world
+      const [silent, earlier] = [
+        yield* wait(() => contracts.deploy("Silent")),
+        yield* wait(() => contracts.deploy(control.OwnedWriter)),
+      ]
+      yield* wait(() => contracts.send(silent, "set(address,bool)", safe, false))
+      yield* wait(() => contracts.send(earlier, "transferOwnership(address)", safe))
+      yield* world.add(safe, owned, silent, earlier)
+      yield* world.steal(900)
+      yield* world.giveAway(THIEF)
+      yield* wait(() => contracts.send(silent, "set(address,bool)", THIEF, false))
+      yield* Effect.all([world.stop, world.inspect, world.restart])
+
+      const about = (address: string) => new RegExp(`^critical: Owner[^.]*${address.slice(-4)}`, "i")
+      for (const pattern of [/^critical: USD is leaving/, about(owned), about(silent)]) yield* world.told(pattern)
+      yield* Effect.all([world.sampled, world.stop, world.restart, world.sampled])
+      assert.lengthOf(world.alarms(/USD is leaving/), 1)
+      assert.deepStrictEqual(
+        [owned, silent, earlier].map((address) => world.alarms(about(address)).length),
+        [1, 1, 0],
+      )
+      assert.deepStrictEqual(yield* world.faults, [])
+    }),
+  )
+
+  it.live("for what was undone before the inspection, for a controller, and for an owner that is gone", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { contracts, safe, owned } = world
+      const [feed, renounced] = [
+        yield* wait(() => contracts.deploy("Feed")),
+        yield* wait(() => contracts.deploy("Silent")),
+      ]
+      yield* wait(() => contracts.send(feed, "update(int256)", 1000n))
+      yield* wait(() => contracts.send(renounced, "set(address,bool)", THIEF, false))
+      yield* world.giveAway(safe)
+      yield* world.add(owned, feed, renounced)
+      for (const price of [700n, 1000n]) {
+        yield* wait(() => contracts.send(feed, "update(int256)", price))
+        yield* Effect.all([world.pass(70), world.pass(70)])
+      }
+      yield* wait(() => contracts.execute(safe, safe, callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)))
+      yield* wait(() => contracts.send(renounced, "set(address,bool)", zeroAddress, false))
+      yield* world.inspect
+      yield* world.told(/ETH \/ USD.* 30(\.0+)? %/)
+      yield* world.told(new RegExp(`^critical: .*Safe.*${THIEF.slice(-4)}`, "is"))
+      yield* world.told(new RegExp(`^critical: Owner[^.]*${renounced.slice(-4)}`, "i"))
+    }),
+  )
+
+  it.live("although the node was down at that time, and the chain makes no further block", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      yield* world.giveAway(world.safe)
+      yield* world.pass(30)
+      yield* world.pass(30)
+      world.node.mood.of = () => "fail"
+      yield* world.put([world.safe, world.owned])
+      yield* world.pass(30)
+      yield* world.steal(1000)
+      yield* wait(() => world.contracts.execute(world.safe, world.safe, callData("enableModule(address)", THIEF)))
+      world.node.mood.of = () => "answer"
+      const count = Effect.sync(() => [/USD is leaving/, /module/i].map((one) => world.alarms(one).length))
+      yield* waitFor("both page", count, (counts) => counts.every((one) => one > 0))
+      assert.isEmpty(world.alarms(/^critical: Owner of/))
+    }),
+  )
+
+  it.live("and a fault names what the node no longer serves, for a day", () =>
+    Effect.gen(function* () {
+      const world = yield* startRefreshWorld("publicnode")
+      const owned = yield* wait(() => world.contracts.deploy(control.OwnedWriter))
+      world.node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      yield* resourcesOf(world.runtime()).putWatch({ id: "w", addresses: [{ network: "n", address: owned }] })
+      yield* wait(() => world.contracts.send(owned, "transferOwnership(address)", THIEF))
+      yield* wait(() => world.chain.mine(300))
+      world.node.mood.of = () => "answer"
+      const remedies = Effect.delay(
+        Effect.andThen(
+          world.pass(5),
+          Effect.map(world.faults, (all) => JSON.stringify(all)),
+        ),
+        100,
+      )
+      const isUnjudged = (faults: string) => faults.includes("between the start of its watch and its first")
+      yield* waitFor("the fault shows", remedies, isUnjudged)
+      yield* world.pass(25 * HOUR)
+      yield* waitFor("the fault ends", remedies, (faults) => !isUnjudged(faults))
+    }),
+  )
+
+  it.live("but a preset that an edit adds begins with that edit", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { safe, owned, contracts } = world
+      world.node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      yield* world.put([safe, owned], { "funds-leaving": false, "owner-changed": false })
+      yield* world.steal(900)
+      yield* world.giveAway(safe)
+      yield* world.put([safe, owned], { "owner-changed": false })
+      yield* Effect.all([world.inspect, world.sampled])
+      yield* world.put([safe, owned])
+      yield* wait(() => contracts.execute(safe, owned, callData("transferOwnership(address)", THIEF)))
+      yield* world.told(new RegExp(`^critical: Owner.*${THIEF.slice(-4)}`, "is"))
+      yield* world.sampled
+      assert.lengthOf(world.alarms(/^critical: Owner/), 1)
+      assert.isEmpty(world.alarms(/USD is leaving/))
+    }),
+  )
+})
