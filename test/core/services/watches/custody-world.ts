@@ -5,6 +5,7 @@ import { Feed } from "../../../../core/index.ts"
 import custody from "../../../support/contracts/Custody.json" with { type: "json" }
 import type { PlanName } from "../../../support/plans.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
+import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { startRefreshWorld, usd, wait } from "./refresh-world.ts"
 
@@ -58,14 +59,16 @@ export const startCustodyWorld = Effect.fnUntraced(function* (plan?: PlanName) {
     resources,
     declare,
     levelsOf,
-    /** A holds 1,000 of it, and B this many. */
+    /** A holds 1,000 of it, and B this many. Each has acquired it itself, so that its loss pages. */
     ledger: (symbol: string, ofB = 10) =>
       wait(async () => {
         const token = await contracts.deploy(custody.Ledger)
         await contracts.send(token, "initialize(string,uint8)", symbol, 6)
         const mint = (to: Address, amount: number) => contracts.send(token, "mint(address,uint256)", to, usd(amount))
-        await mint(a, 1000)
-        if (ofB > 0) await mint(b, ofB)
+        const acquire = (safe: Address, amount: number) =>
+          contracts.execute(safe, token, callData("mint(address,uint256)", safe, usd(amount)))
+        await acquire(a, 1000)
+        if (ofB > 0) await acquire(b, ofB)
         const move = (from: Address, to: Address, amount: number, arriving = amount) =>
           contracts.send(token, "move(address,address,uint256,uint256)", from, to, usd(amount), usd(arriving))
         return { token, mint, move }

@@ -30,7 +30,11 @@ it.live("only what provably stays in a watched wallet has not left", () =>
     )
     const unwatched = yield* ledger("UNWATCHED", 0)
     yield* wait(async () => {
-      await onward!.mint(WALLET, 10)
+      await contracts.transact({
+        account: WALLET,
+        to: onward!.token,
+        data: callData("mint(address,uint256)", WALLET, usd(10)),
+      })
       await pooled!.mint(pool, 10)
       await vaulted!.mint(vault, 10)
     })

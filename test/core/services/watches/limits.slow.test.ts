@@ -1,11 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { resourcesOf } from "../../../support/runtime.ts"
+import { callData } from "../../../support/standard-contracts.ts"
 import { HOUR, startRefreshWorld, usd, wait, WALLET } from "./refresh-world.ts"
 
 const startRobbed = Effect.gen(function* () {
   const world = yield* startRefreshWorld()
-  yield* world.mint(WALLET, 1_000_000)
+  const data = callData("mint(address,uint256)", WALLET, usd(1_000_000))
+  yield* wait(() => world.contracts.transact({ account: WALLET, to: world.token, data }))
   yield* world.watch([WALLET])
   const lose = (amount: number) =>
     Effect.andThen(

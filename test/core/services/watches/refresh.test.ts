@@ -9,9 +9,9 @@ it.live("a Safe lends its funds, and the theft of the receipts an hour later pag
     const { chain, contracts, token, lender, receipt, told } = world
     const safe = yield* wait(() => contracts.safe("1.4.1"))
     yield* world.mint(safe, 1000)
+    yield* wait(() => contracts.execute(safe, token, callData("approve(address,uint256)", lender, usd(900))))
     yield* world.watch([safe])
     yield* wait(async () => {
-      await contracts.execute(safe, token, callData("approve(address,uint256)", lender, usd(900)))
       await contracts.execute(safe, lender, callData("supply(uint256)", usd(900)))
       // This node serves no search so far back.
       await chain.mine(20)

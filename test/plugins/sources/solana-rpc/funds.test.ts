@@ -69,23 +69,6 @@ const byId = (monitors: ReadonlyArray<{ readonly id: string }>) =>
   Object.fromEntries(monitors.map((monitor) => [monitor.id, { ...monitor, sinks: ["out"] }]))
 
 describe("funds-leaving on Solana", () => {
-  it.live("a watch guards a wallet's first stablecoin without waiting for its daily inspection", () =>
-    Effect.gen(function* () {
-      const { ledger, node, give } = yield* start
-      const wallet = addressOf("new wallet")
-      ledger.setBalance(wallet, SOL)
-      const { resources } = yield* watch({ ...node.config, poll_interval_ms: 50 }, {})
-      yield* resources.putWatch({ id: "w", addresses: [{ network: "sol", address: wallet }] })
-      yield* waitFor("it is inspected", resources.monitors, ({ length }) => length > 0)
-      yield* give(wallet, 1000n * USD)
-      const mining = Effect.andThen(
-        Effect.sync(() => ledger.mine()),
-        resources.monitors,
-      )
-      yield* waitFor("USDC is watched", mining, (all) => all.some(({ title }) => title?.startsWith("USDC is leaving")))
-    }),
-  )
-
   it.live("reports each theft alike by signatures across a restart, by whole blocks and in a backtest", () =>
     Effect.gen(function* () {
       const { ledger, node, accounts, generate, after, pay, backtest, resources } = yield* start

@@ -286,7 +286,12 @@ it.live("holdings come from transfers, getters and major tokens, without dust an
     const titles = (yield* generate(vault, "funds-leaving", { tokens: `${others[1]} ${token}` })).map(
       (one) => one.definition.title,
     )
-    assert.deepStrictEqual(titles, ["ETH is leaving vUSD", "USD is leaving vUSD", "DUST is leaving vUSD"])
+    assert.deepStrictEqual(titles, [
+      "ETH is leaving vUSD",
+      "USD is leaving vUSD",
+      "DUST is leaving vUSD",
+      "Assets are leaving vUSD",
+    ])
     const { message } = yield* Effect.flip(generate(vault, "funds-leaving", { tokens: COLD, percent: "120" }))
     assert.match(message, /percent.*at most 100.*tokens.*is no token/s)
   }),
