@@ -1,7 +1,7 @@
 import { type Deferred, Effect, Semaphore } from "effect"
 import { type Answers, noAnswers, type SourceRefused, type UsePeer } from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
-import type { LogRouting } from "../routing/log-routing.ts"
+import type { LogRouting, WantedLogs } from "../routing/log-routing.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import { type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
@@ -64,7 +64,7 @@ export interface Chain {
   /** The logs of exactly these blocks, read again where some may be missing. `known` logs replace the first request. */
   readonly logsOf: (
     headers: ReadonlyArray<Header>,
-    routing: LogRouting,
+    routing: WantedLogs,
     known: AnsweredLogs | null,
   ) => Reading<BlockLogs>
   /**

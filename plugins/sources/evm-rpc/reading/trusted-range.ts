@@ -23,6 +23,7 @@ import { heightReader } from "./gaps.ts"
 import { refusalOf } from "./logs/get-logs.ts"
 import { logsNearHead } from "./logs/head-ranges.ts"
 import { logsOfRange } from "./logs/log-reads.ts"
+import { NEWEST_BLOCKS } from "./logs/near-head.ts"
 import { renumber } from "./logs/numbering.ts"
 import { isRefusal, NO_FILTER } from "./logs/whole-blocks.ts"
 import { logsToVerify, verifyBlocks } from "./logs/same-fork.ts"
@@ -35,9 +36,6 @@ const TRUSTED_FROM = 3
 /** Whether so many blocks are read without the headers between their ends. */
 export const isTrusted = ({ trust_logs }: Config, { need }: Routing, blocks: number): boolean =>
   trust_logs === true && need === "nothing" && blocks >= TRUSTED_FROM
-
-/** The newest blocks of a range are read without a filter. So many fit into one call on most plans. */
-const NEWEST_BLOCKS = 10
 
 /** Reads the logs of all contracts in the blocks `from` to `to`. Returns null if the node insists on a filter. */
 const readUnfiltered = Effect.fnUntraced(function* (by: RpcNode, from: number, to: number, extra: ReadonlyArray<Call>) {

@@ -10,7 +10,7 @@ import type { Log } from "../../wire/logs.ts"
 import { blockByNumber, headerOrNull, lacks } from "../block-reads.ts"
 import { servedHeader } from "../details/retries.ts"
 import { logsOfRange } from "../logs/log-reads.ts"
-import { logsOfHeaders } from "../logs/near-head.ts"
+import { logsOfHeaders, wantedBy } from "../logs/near-head.ts"
 import type { Range } from "../range-reads.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import { readState } from "../state/reader.ts"
@@ -138,10 +138,9 @@ export class Session {
       from > last ? [] : (yield* this.#onFork((node) => logsOfRange(node, from, last, filters, null))).logs
     if (last === to) return earlier
     // A node may have the header of a new block before its logs.
-    const wanted = { filters, expectedValues: 0, misses: () => false }
     const { logs } = yield* orUnread(
       Effect.flatMap(servedHeader(this.#nodes, this.block), (header) =>
-        logsOfHeaders(this.#nodes, [header], wanted, null),
+        logsOfHeaders(this.#nodes, [header], wantedBy(filter), null),
       ),
     )
     return [...earlier, ...logs]

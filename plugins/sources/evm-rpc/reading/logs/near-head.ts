@@ -45,6 +45,16 @@ const WAITS = { long: [50, 100, 200, 400, 800, 1600], short: [50, 150, 300] } as
 /** Logs that are missing this far below a node's head are not late but pruned. */
 const LATE_BLOCKS = 16
 
+/** How many blocks at the end of a range are checked for logs that are late. So many fit into one call on most plans. */
+export const NEWEST_BLOCKS = 10
+
+/** The logs that a single filter wants. A bloom is then the only evidence that some are missing. */
+export const wantedBy = (filter: LogFilter): WantedLogs => ({
+  filters: [filter],
+  expectedValues: 0,
+  misses: () => false,
+})
+
 /** The filters with which to ask this node for new blocks. */
 export const filtersAtHead = (node: RpcNode, { filters }: WantedLogs): ReadonlyArray<LogFilter> => {
   const asked = filters.length > 0 && node.logs.readsWhole ? UNFILTERED : filters

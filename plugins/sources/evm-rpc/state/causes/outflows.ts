@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import { chainChanged } from "../../reading/block-reads.ts"
 import type { Chain, Reading } from "../../reading/chain.ts"
 import { logsOfRange } from "../../reading/logs/log-reads.ts"
+import { NEWEST_BLOCKS, wantedBy } from "../../reading/logs/near-head.ts"
 import { refusesAny } from "../../reading/logs/refused.ts"
 import { readState } from "../../reading/state/reader.ts"
 import { type LogFilter, passes } from "../../routing/log-filter.ts"
@@ -44,22 +45,30 @@ interface Blocks extends Pick<Span, "request"> {
 
 /** Returns the logs of some contracts in a step's blocks, by default of the contract that the step reads. */
 export const logsIn = Effect.fnUntraced(function* (
-  { nodes }: Chain,
+  chain: Chain,
   step: Blocks,
   topics: LogFilter["topics"],
   address: ReadonlyArray<string> = [step.request.address.toLowerCase()],
 ) {
   const [from, { number: to, hash }] = [step.before.block.number + 1, step.after.block]
   const filter = { address, topics }
+  // A node may not have the logs of the newest blocks yet, which only their headers reveal.
+  const head = Math.max(to, ...chain.nodes.list.map((node) => node.head))
+  const newestFrom = Math.max(from, head - NEWEST_BLOCKS + 1)
+  const newest = newestFrom > to ? [] : yield* chain.headers(newestFrom, to)
+  if ((newest.at(-1)?.hash ?? hash) !== hash) return yield* chainChanged(`the node has another block ${to}`)
+  const newestLogs = (yield* chain.logsOf(newest, wantedBy(filter), null)).logs
+  const last = to - newest.length
+  if (last < from) return newestLogs
   const read = (node: RpcNode) =>
     to - from >= MOST_RECEIPTS && refusesAny(node, [filter])
       ? Effect.fail(
           node.client.failure("unsupported", `it refuses eth_getLogs, and ${to - from + 1} blocks have passed`),
         )
-      : logsOfRange(node, from, to, [filter], null)
-  const { logs, end } = yield* nodes.use(read, { from })
-  if (end.hash !== hash) return yield* chainChanged(`the node has another block ${to}`)
-  return logs.filter((log) => passes(filter, log))
+      : logsOfRange(node, from, last, [filter], null)
+  const { logs, end } = yield* chain.nodes.use(read, { from })
+  if (end.hash !== (newest[0]?.parentHash ?? hash)) return yield* chainChanged(`the node has another block ${last}`)
+  return [...logs.filter((log) => passes(filter, log)), ...newestLogs]
 })
 
 /** What the token that a step reads has logged as sent by an address. */

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { crowdedBlooms, laggingLogs } from "../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { transfer } from "../../../../../server/devnet/simulated/transfer.ts"
-import { funds, HOUR, ownMetrics, startWorld, transfers } from "./world.ts"
+import { funds, HOUR, owner, ownMetrics, startWorld, transfers } from "./world.ts"
 
 /** The keys that `init --for alerts` writes for Arbitrum. */
 const FOR_ALERTS = { poll_interval_ms: 15_000, trust_logs: true }
@@ -68,3 +68,14 @@ describe("behind a gateway whose logs lag, every event arrives", () => {
     }).pipe(ownMetrics),
   )
 })
+
+it.effect("behind a gateway whose logs lag, a change of state still counts as announced by its event", () =>
+  Effect.gen(function* () {
+    const world = yield* startWorld({ monitors: [owner, funds] })
+    world.node.misbehave(laggingLogs(4))
+    world.rob()
+    yield* world.until("the theft's alarm", () => world.receiver.of("funds").length === 1, 60)
+    yield* world.pass(60)
+    assert.isEmpty(world.receiver.of("owner"))
+  }).pipe(ownMetrics),
+)
