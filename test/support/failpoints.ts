@@ -63,6 +63,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   unsentKeys: [],
   silencedSinks: [],
   silencedKeys: [],
+  heldMatches: [],
   settle: ["offer", "settle"],
   checkpoint: ["checkpoint"],
   pause: ["pause"],
