@@ -143,8 +143,8 @@ export const deriveAddress = Effect.fnUntraced(function* (
       : isRaised || (old.isStale && (matchesAlike(stored, definition) || !(yield* draft.hasOpenAlert(id))))
     if (isDue) {
       const isValid = yield* put(version, { ...definition, ...routingOf(stored) })
-      const kept = { ...Struct.pick(old, ["added", "goneAt"]), ...(isRaised && addedBy(version)) }
-      return list(id, isValid ? { ...kept, ...fresh } : withoutPendingChange(old))
+      if (isValid && isRaised) since.set(id, version.monitor.upkeep!.since)
+      return list(id, isValid ? { ...Struct.pick(old, ["added", "goneAt"]), ...fresh } : withoutPendingChange(old))
     }
     // A title is no part of what a monitor matches, so it keeps running.
     if (fresh.title !== old.title && isRenamed) yield* put(version, { ...stored, title: fresh.title })
