@@ -111,15 +111,19 @@ export const downgrade = Command.make(
     const unsupported = yield* unsupportedAt(migration, file)
     if (unsupported.length > 0) {
       const warning =
-        "Warning: that release does not know the following. Each keeps its sink or its whole network FAILED until you remove it there:"
+        "Warning: that release does not know the following. Remove each from its seed file first, or that release will not start. " +
+ "A network, monitor or sink that no file corrects keeps its sink or its whole network FAILED until you remove it there:"
       yield* Console.log([warning, ...unsupported].join("\n  "))
     }
-    yield* Console.log("Start the previous release now: this version would upgrade the database again.")
+    yield* Console.log(
+      "Start the previous release now: this version would upgrade the database again. " +
+        "If you have seed files, the `blockwatcher check` of that release names those that it would not start with.",
+    )
   }),
 ).pipe(
   withHelp({
     summary: "Returns the database to the previous release's format.",
-    details: "It writes a backup before that. Stop the server first.",
+    details: "It writes a backup before that, and refuses if that release would not start. Stop the server first.",
     examples: ["downgrade before-downgrade.db"],
   }),
 )

@@ -15,7 +15,7 @@ export interface Database {
   ) => Effect.Effect<ReadonlyArray<string>, MaintenanceError>
   /**
    * Writes a backup, and then goes back one release in one transaction. Returns the last migration that remains. Fails if a
-   * server is running.
+   * server is running, or if that release would not start with the stored definitions.
    */
   readonly downgrade: (file: string) => Effect.Effect<string, MaintenanceError>
   /** Rewrites the tables without free space. Returns their sizes in bytes. */

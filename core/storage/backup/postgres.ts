@@ -4,7 +4,7 @@ import { shownAddress } from "../postgres/address.ts"
 import type { NativeClient } from "../postgres/native.ts"
 import { openEndpoint } from "../postgres/endpoint.ts"
 import { connect, MIGRATING } from "../postgres/open.ts"
-import { MARKED_SESSIONS, ONLY_OWN_SCHEMA, SCHEMA_OID } from "../postgres/schema.ts"
+import { ONLY_OWN_SCHEMA, SERVER_SESSIONS } from "../postgres/schema.ts"
 import { unusable } from "../postgres/unusable.ts"
 import type { Database, MaintenanceError, Target } from "./database.ts"
 import { downgradeTarget } from "./downgrade.ts"
@@ -16,14 +16,7 @@ import { checkPrivileges } from "./postgres-privileges.ts"
 import { exportRows, importRows } from "./postgres-rows.ts"
 import { tablesOf as tablesOfFile, useFile } from "./sqlite-file.ts"
 import { BEFORE_UPGRADE, CLUSTER_TABLES, isForeign, TABLES } from "./tables.ts"
-
-/**
- * A server always has a connection, because it listens for notifications. The URL may set another application name. The
- * servers of another schema do not count.
- */
-const SERVERS = `SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()
-  AND application_name IN ('blockwatcher', current_setting('application_name'))
-  AND pid NOT IN (${MARKED_SESSIONS} AND objid <> ${SCHEMA_OID})`
+import { refuseUnreadable } from "./unreadable.ts"
 
 export const postgresDatabase = (url: Redacted.Redacted): Database => {
   const name = shownAddress(Redacted.value(url))
@@ -44,7 +37,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     attempt(`lock ${name}`, async () => {
       // A server that starts meanwhile waits for this lock.
       const [locked] = await column<number>(client, `SELECT pg_try_advisory_lock(${MIGRATING})::integer`)
-      return locked === 1 && (await query(client, SERVERS)).length === 0
+      return locked === 1 && (await query(client, SERVER_SESSIONS)).length === 0
     }).pipe(
       // The connections of a server that has just exited take a moment to close.
       Effect.repeat({ until: (isAlone) => isAlone, schedule: Schedule.passthrough(Schedule.spaced(100)), times: 20 }),
@@ -132,7 +125,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     downgrade: Effect.fnUntraced(function* (file) {
       const { orm, client } = yield* lock
       const to = yield* downgradeTarget(name, yield* readMigrations(client), file)
-      yield* writeBackup(file, (work) => copyTo(client, "", work))
+      yield* writeBackup(file, (work) => Effect.andThen(copyTo(client, "", work), refuseUnreadable(name, to, work)))
       yield* attempt(`downgrade ${name}`, async () => {
         await query(client, ONLY_OWN_SCHEMA)
         await query(client, `DROP TABLE IF EXISTS ${CLUSTER_TABLES.join()}`)

@@ -23,6 +23,7 @@ import {
   useFile,
 } from "./sqlite-file.ts"
 import { COUNTS_TABLES, GENERATED_KEYS, isForeign, TABLES } from "./tables.ts"
+import { refuseUnreadable } from "./unreadable.ts"
 
 /** Every connection to a WAL database holds a shared lock, even an idle one, so this fails while a server runs. */
 const lock = Effect.fnUntraced(function* (path: string) {
@@ -96,7 +97,7 @@ const downgrade = Effect.fnUntraced(function* (path: string, file: string) {
   yield* checkPaths(path, file)
   const { native, orm } = yield* lock(path)
   const to = yield* downgradeTarget(path, yield* attempt(`read ${path}`, () => migrationsOf(native)), file)
-  yield* writeBackup(file, (work) => snapshot(native, path, work))
+  yield* writeBackup(file, (work) => Effect.andThen(snapshot(native, path, work), refuseUnreadable(path, to, work)))
   yield* attempt(`downgrade ${path}`, async () => {
     native.exec("BEGIN")
     await orm.migrator.down({ to })

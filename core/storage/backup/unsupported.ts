@@ -1,4 +1,4 @@
-/* What earlier releases can store, but not run. */
+/* What earlier releases can store, but not run. If one would not even start with it, list it in unreadable.ts too. */
 import { Effect, Predicate } from "effect"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import type { RouteDefinition } from "../../model/routing.ts"
@@ -167,6 +167,12 @@ const RELEASES: Readonly<
   "0023-acknowledged": { inNetwork: inNetworkAt0023, inMonitor: inMonitorAt0023 },
 }
 
+/** What a monitor of a network with this source uses, and the release with this last migration lacks. */
+export const lacksIn = (migration: string, monitor: MonitorDefinition, module: string | undefined) => [
+  ...(RELEASES[migration]?.inMonitor?.(monitor, module) ?? []),
+  ...inGate(monitor),
+]
+
 const lineOf = (name: string, found: ReadonlyArray<string>) =>
   found.length === 0 ? [] : [`${name}: ${[...new Set(found)].join(", ")}`]
 
@@ -187,10 +193,7 @@ export const unsupportedAt = Effect.fnUntraced(function* (migration: string, fil
   return [
     ...networks.flatMap((network) => lineOf(`network "${network.id}"`, lacks.inNetwork?.(network) ?? [])),
     ...monitors.flatMap((monitor) =>
-      lineOf(`monitor "${monitor.id}"`, [
-        ...(lacks.inMonitor?.(monitor, modules.get(monitor.network)) ?? []),
-        ...inGate(monitor),
-      ]),
+      lineOf(`monitor "${monitor.id}"`, lacksIn(migration, monitor, modules.get(monitor.network))),
     ),
     ...sinks.flatMap((sink) => lineOf(`sink "${sink.id}"`, lacks.inSink?.(sink) ?? [])),
     ...routes.flatMap(({ id, faultSeverity }) => lineOf(`route "${id}"`, faultSeverity ? ["fault_severity"] : [])),

@@ -32,12 +32,6 @@ const FIRING_TIME = {
   postgres: "cast(cast(replace(firing, chr(92) || 'u', chr(92) || 'n') as json) ->> 'time' as bigint)",
 }
 
-/** What a downgrade cannot rewrite. */
-const problemsOf = ({ id, gate }: MonitorDefinition): ReadonlyArray<string> => {
-  if (gate?.type === "threshold" && gate.distinct !== undefined) return [`remove gate.distinct from "${id}"`]
-  return gate?.type === "sum" && !/^\d+$/.test(`${gate.above}`) ? [`write gate.above of "${id}" in digits`] : []
-}
-
 /** Adds the values of `distinct`, and the reminders of alerts. */
 export class Reminders extends Migration {
   override up(): void {
@@ -50,9 +44,6 @@ export class Reminders extends Migration {
   override async down(): Promise<void> {
     const rows = await this.execute("select definition from monitors order by id")
     const monitors = rows.map((row): MonitorDefinition => JSON.parse(row["definition"]))
-    const problems = monitors.flatMap(problemsOf)
-    if (problems.length > 0)
-      throw new Error(`the previous release would not start. Change these monitors first: ${problems.join("; ")}`)
     for (const monitor of monitors) {
       if (monitor.gate == null) continue
       const definition = { ...monitor, gate: normalGate(monitor.gate) }

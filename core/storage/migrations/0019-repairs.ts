@@ -1,6 +1,5 @@
 import { Migration } from "@mikro-orm/migrations"
 import { type Cursor, isAfter, MAX_SECONDARY } from "../../model/cursor.ts"
-import type { MonitorDefinition } from "../../model/resource.ts"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
@@ -77,18 +76,7 @@ export class Repairs extends Migration {
     }
   }
 
-  /** Dropping the key here would hide events without a word, and change the revision that the stored alerts belong to. */
-  async #refuseUnreadableGates(): Promise<void> {
-    const problems = (await this.execute("select definition from monitors order by id"))
-      .map((row): MonitorDefinition => JSON.parse(row["definition"]))
-      .filter(({ gate }) => gate != null && "repeatWhen" in gate)
-      .map(({ id }) => `remove gate.repeat_when from "${id}"`)
-    if (problems.length > 0)
-      throw new Error(`the previous release would not start. Change these monitors first: ${problems.join("; ")}`)
-  }
-
   override async down(): Promise<void> {
-    await this.#refuseUnreadableGates()
     const waits = (await this.execute(BEFORE_BOUNDARY)).map(
       ({ network, head }) => `network "${network}" has read block ${head}`,
     )

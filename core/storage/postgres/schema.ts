@@ -33,3 +33,11 @@ export const MARK_SESSION = `SELECT pg_advisory_lock_shared(${IN_USE}, (${SCHEMA
 /** The marked sessions of this database, with `objid` as the OID of their schema. */
 export const MARKED_SESSIONS = `SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND classid = ${IN_USE}
   AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
+
+/**
+ * The sessions of other blockwatcher processes. A server always has one, because it listens for notifications. The URL may
+ * set another application name. The servers of another schema do not count.
+ */
+export const SERVER_SESSIONS = `SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()
+  AND application_name IN ('blockwatcher', current_setting('application_name'))
+  AND pid NOT IN (${MARKED_SESSIONS} AND objid <> ${SCHEMA_OID})`

@@ -87,7 +87,7 @@ describe.each(DATABASES)("watches on %s", (name) => {
     }),
   )
 
-  it.live("keep their real monitors through a restore, a downgrade that names what cannot run, and an upgrade", () =>
+  it.live("keep their real monitors through a restore, and hold up a downgrade until they are deleted", () =>
     Effect.gen(function* () {
       const { node, contracts } = yield* startWorld
       const [safe, token] = yield* Effect.promise(async () => [await contracts.safe("1.4.1"), await contracts.token()])
@@ -110,21 +110,23 @@ describe.each(DATABASES)("watches on %s", (name) => {
       yield* restore(database, yield* backUp(first), "move")
       const bases = "SELECT id FROM seeds WHERE base IS NOT NULL ORDER BY id"
       const file = yield* newPath
-      assert.strictEqual(yield* database.downgrade(file), "0023-acknowledged")
-      assert.deepStrictEqual(sql(file, bases), [{ id: "n" }, { id: "test" }, { id: "w" }])
+      assert.include((yield* Effect.flip(database.downgrade(file))).message, 'deleteWatch(id: "w")')
+      const restored = yield* backUp(database)
+      assert.deepStrictEqual(sql(restored, bases), [{ id: "n" }, { id: "test" }, { id: "w" }])
 
-      const [ofNetwork, ...lines] = yield* unsupportedAt("0023-acknowledged", file)
+      const [ofNetwork, ...lines] = yield* unsupportedAt("0023-acknowledged", restored)
       assert.strictEqual(ofNetwork, 'network "n": config.head_first')
       const named = new Set(lines.map((line) => line.split('"')[1]))
-      const unknown = derived.keys().filter((id) => id.includes("funds-leaving"))
-      assert.sameMembers([...named], [...unknown])
+      assert.includeMembers([...named], [...derived.keys().filter((id) => id.includes("funds-leaving"))])
 
-      const upgraded = yield* using(database, [files[0]!], monitors)
-      assert.isTrue(named.size > 0 && derived.size > named.size)
-      for (const { id, revision } of derived.values()) {
-        assert.deepInclude(upgraded.get(id), { revision, error: null })
-        assert.isUndefined(upgraded.get(id)!.watch)
-      }
+      const kept = yield* using(database, files, (server) =>
+        Effect.tap(monitors(server), server.resources.deleteWatch("w")),
+      )
+      for (const { id, revision } of derived.values()) assert.deepInclude(kept.get(id), { revision, error: null })
+      assert.strictEqual(yield* database.downgrade(file), "0023-acknowledged")
+      assert.deepStrictEqual(yield* unsupportedAt("0023-acknowledged", file), [ofNetwork])
+
+      assert.isEmpty(yield* using(database, [files[0]!], monitors))
       assert.deepStrictEqual(sql(yield* backUp(database), bases), [{ id: "n" }, { id: "test" }])
     }),
   )

@@ -1,0 +1,65 @@
+import { existsSync } from "node:fs"
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { Storage } from "../../../../core/index.ts"
+import { resourcesOf, runOver } from "../../../support/runtime.ts"
+import { A, derive, fileOf, makePlugins, monitorOf, NETWORK, watchOf } from "../../services/watches/stored.ts"
+import { backUp, DATABASES, downgradeTo, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+
+const serverOf = Effect.fnUntraced(function* (database: TestDatabase, ...watches: ReadonlyArray<{ id: string }>) {
+  const storage = Context.get(yield* Layer.build(database.storage), Storage)
+  const seeds = [fileOf("network", NETWORK), ...watches.map((watch) => fileOf("watch", watch))]
+  return { storage, resources: resourcesOf(yield* runOver(storage, { plugins: makePlugins().plugins, seeds })) }
+})
+
+/** Returns the message of a refusal, after checking that the tables stay and that no file was written. */
+const refusalOf = Effect.fnUntraced(function* (database: TestDatabase) {
+  const format = Effect.map(backUp(database), (copy) => sql(copy, "SELECT name FROM mikro_orm_migrations"))
+  const [before, file] = [yield* format, yield* newPath]
+  const { message } = yield* Effect.flip(database.downgrade(file))
+  assert.deepStrictEqual(yield* format, before)
+  assert.isFalse(existsSync(file))
+  return message
+})
+
+describe.each(DATABASES)("a downgrade of %s", (name) => {
+  const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
+
+  it.live("refuses the monitors of a watch that 0.4.0 cannot read, until the step that it names is taken", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      const server = serverOf(database, watchOf("w", A))
+      const gate = { type: "edge", criticalWhen: "true", incident: A }
+      yield* Effect.scoped(Effect.flatMap(server, (one) => derive(one, ["w", A], ["a", "b"], { gate })))
+      const message = yield* refusalOf(database)
+      assert.notInclude(message, "remove gate")
+      const [id, ...others] = Array.from(message.matchAll(/deleteWatch\(id: "(.*?)"\)/g), ([, one]) => one!)
+      assert.isEmpty(others)
+      yield* Effect.scoped(Effect.flatMap(server, ({ resources }) => resources.deleteWatch(id!)))
+      assert.strictEqual(yield* database.downgrade(yield* newPath), "0023-acknowledged")
+    }),
+  )
+
+  it.live("refuses gates and sinks that the release would not start with, also disabled ones", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      const put = (gates: Record<string, object | null>, resets?: boolean) =>
+        Effect.gen(function* () {
+          const { resources } = yield* serverOf(database)
+          yield* resources.putSink({ id: "chat", module: "people", config: { id: "chat" }, ...(resets !== undefined && { resets }) })
+          for (const [id, gate] of Object.entries(gates))
+            yield* resources.putMonitor({ ...monitorOf(id), gate, enabled: false, sinks: [] })
+        }).pipe(Effect.scoped)
+
+      yield* put({ a: { type: "edge", criticalWhen: "true" }, b: { type: "max_once", window: "1h", incident: "x" } })
+      assert.include(yield* refusalOf(database), 'remove gate.critical_when from "a"; remove gate.incident from "b"')
+
+      yield* put({ a: { type: "edge" }, b: { type: "max_once", window: "1h" } }, false)
+      yield* downgradeTo("0007-rules", database)
+      assert.include(yield* refusalOf(database), 'remove the edge gate from "a"; remove resets from the sink "chat".')
+
+      yield* put({ a: null })
+      assert.strictEqual(yield* downgradeTo("0006-events", database), "0006-events")
+    }),
+  )
+})
