@@ -17,6 +17,7 @@ import { NetworkProgress, type AddressProgress } from "./progress.ts"
 import { type Due, makeRefresher } from "./refresh/refresher.ts"
 import { stateOf } from "./state.ts"
 import type { WatchTarget } from "./targets.ts"
+import { makeUnattendedCheck } from "./unattended.ts"
 import { makeMonitorGenerator } from "./monitor-generator.ts"
 
 /**
@@ -51,6 +52,7 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
   )
   const progress = new NetworkProgress()
   const { addresses, values } = progress
+  const reportUnattended = yield* makeUnattendedCheck(targets)
   const committer = yield* makeCommitter({
     network,
     targets,
@@ -136,6 +138,7 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
       yield* attempts.advance<never>()
       addresses.clear()
       refresher.forget()
+      yield* reportUnattended
       return yield* committer.commitAdoptions()
     }
     const now = yield* Clock.currentTimeMillis

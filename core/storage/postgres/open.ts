@@ -5,6 +5,7 @@ import { keepBeforeUpgrade } from "../backup/postgres-client.ts"
 import { managedEntities } from "../entities/index.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
+import { type SignOfLife, withoutOlderServers } from "../migrations/older-servers.ts"
 import { logUpgrade } from "../migrations/progress.ts"
 import { DatabaseTooNew, type DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { databaseName, shownAddress } from "./address.ts"
@@ -13,6 +14,7 @@ import { type Endpoint, openEndpoint } from "./endpoint.ts"
 import type { NativeClient, NativePool } from "./native.ts"
 import { inSchema } from "./schema.ts"
 import { clientOptions, type ClientUse, type OnConnect } from "./session.ts"
+import { signsOfLife } from "./signs-of-life.ts"
 import { unusable } from "./unusable.ts"
 
 export interface Opened {
@@ -52,8 +54,14 @@ export const connect = (
     { interruptible: true },
   )
 
-/** Migrates the tables. A lock serialises processes that start together. */
-const migrate = async ({ orm, pool, url }: Opened, context: Context.Context<never>): Promise<void> => {
+/**
+ * Migrates the tables, unless there are signs that an older server uses them, which it then returns. A lock serialises
+ * processes that start together.
+ */
+const migrate = async (
+  { orm, pool, url }: Opened,
+  context: Context.Context<never>,
+): Promise<ReadonlyArray<SignOfLife>> => {
   const database = shownAddress(Redacted.value(url))
   const lockHolder = await pool.connect()
   try {
@@ -62,11 +70,14 @@ const migrate = async ({ orm, pool, url }: Opened, context: Context.Context<neve
     const found = unknownMigration(executed)
     if (found !== undefined) throw tooNew(database, found)
     const isUpgrade = needsUpgrade(executed)
+    const signs = isUpgrade ? await signsOfLife(lockHolder) : []
+    if (signs.length > 0) return signs
     const logEnd = isUpgrade ? logUpgrade(context, database, orm.migrator, executed) : undefined
     if (isUpgrade) await keepBeforeUpgrade(lockHolder)
     await orm.migrator.up()
     await lockHolder.query({ text: assignDatabaseId() })
     logEnd?.()
+    return []
   } finally {
     // Closing the connection releases the lock.
     lockHolder.release(true)
@@ -88,10 +99,13 @@ const migrated = Effect.fnUntraced(function* (endpoint: Endpoint) {
   }
   yield* connect(endpoint, "migrations", takeNote).pipe(
     Effect.flatMap((opened) =>
-      Effect.tryPromise({
-        try: () => migrate(opened, context),
-        catch: (cause) => (cause instanceof DatabaseTooNew ? cause : unusable(Redacted.value(url), cause)),
-      }),
+      withoutOlderServers(
+        shownAddress(Redacted.value(url)),
+        Effect.tryPromise({
+          try: () => migrate(opened, context),
+          catch: (cause) => (cause instanceof DatabaseTooNew ? cause : unusable(Redacted.value(url), cause)),
+        }),
+      ),
     ),
     Effect.onInterrupt(() =>
       Effect.sync(() => {

@@ -5,6 +5,7 @@ import { dirname } from "node:path"
 import { codeOf } from "../error.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
+import { currentLeases, type LeaseRow, signsIn, withoutOlderServers } from "../migrations/older-servers.ts"
 import { logUpgrade } from "../migrations/progress.ts"
 import { eventTablesExist, SHARED_DATABASE_ADVICE } from "../event-tables.ts"
 import { DatabaseUnusable, type OpenError } from "../open-error.ts"
@@ -97,6 +98,10 @@ const backUp = (path: string): Effect.Effect<void, DatabaseUnusable> =>
     ),
   )
 
+/** What shows that servers use this database. */
+const signsOfLife = (native: Native) => signsIn(rows<LeaseRow>(native, currentLeases(`${Date.now()}`)).all())
+
+/** Migrates the tables, unless there are signs that an older server uses them, which it then returns. */
 const migrate = ({ orm, native }: Opened, path: string) => {
   const step = <A>(work: () => Promise<A>) =>
     Effect.tryPromise({
@@ -116,6 +121,8 @@ const migrate = ({ orm, native }: Opened, path: string) => {
     const found = unknownMigration(executed)
     if (found !== undefined) return yield* tooNew(path, found)
     const isUpgrade = needsUpgrade(executed)
+    const signs = isUpgrade ? yield* step(async () => signsOfLife(native)) : []
+    if (signs.length > 0) return signs
     const logEnd = isUpgrade ? logUpgrade(yield* Effect.context<never>(), path, orm.migrator, executed) : undefined
     if (isUpgrade) yield* backUp(path)
     yield* step(async () => {
@@ -123,8 +130,9 @@ const migrate = ({ orm, native }: Opened, path: string) => {
       native.exec(`${assignDatabaseId()}; COMMIT`)
     })
     logEnd?.()
+    return []
   }).pipe(
-    Effect.onError(() => Effect.sync(() => void (native.inTransaction && native.exec("ROLLBACK")))),
+    Effect.ensuring(Effect.sync(() => void (native.inTransaction && native.exec("ROLLBACK")))),
     forgettingMigratorEntities,
   )
 }
@@ -137,13 +145,14 @@ export const open = Effect.fn("Storage.open")(function* (
   const opened = yield* connect(path)
   // Each step takes many ms without I/O, and a backtest opens a database while networks run.
   yield* Effect.yieldNow
-  yield* migrate(opened, path).pipe(
+  const attempt = migrate(opened, path).pipe(
     whileLocked("open"),
     Effect.catchTag("StorageError", (cause) =>
       Effect.fail(new DatabaseUnusable({ database: path, reason: cause.reason, advice: advise("SQLITE_BUSY"), cause })),
     ),
     Effect.uninterruptible,
   )
+  yield* withoutOlderServers(path, attempt)
   yield* Effect.yieldNow
   return opened
 })

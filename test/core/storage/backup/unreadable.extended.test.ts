@@ -4,7 +4,16 @@ import { Context, Effect, Layer } from "effect"
 import { Storage } from "../../../../core/index.ts"
 import { resourcesOf, runOver } from "../../../support/runtime.ts"
 import { A, derive, fileOf, makePlugins, monitorOf, NETWORK, watchOf } from "../../services/watches/stored.ts"
-import { backUp, DATABASES, downgradeTo, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+import {
+  backUp,
+  DATABASES,
+  downgradeTo,
+  newPath,
+  onNewPostgres,
+  onSqlite,
+  sql,
+  type TestDatabase,
+} from "./databases.ts"
 
 const serverOf = Effect.fnUntraced(function* (database: TestDatabase, ...watches: ReadonlyArray<{ id: string }>) {
   const storage = Context.get(yield* Layer.build(database.storage), Storage)
@@ -46,7 +55,12 @@ describe.each(DATABASES)("a downgrade of %s", (name) => {
       const put = (gates: Record<string, object | null>, resets?: boolean) =>
         Effect.gen(function* () {
           const { resources } = yield* serverOf(database)
-          yield* resources.putSink({ id: "chat", module: "people", config: { id: "chat" }, ...(resets !== undefined && { resets }) })
+          yield* resources.putSink({
+            id: "chat",
+            module: "people",
+            config: { id: "chat" },
+            ...(resets !== undefined && { resets }),
+          })
           for (const [id, gate] of Object.entries(gates))
             yield* resources.putMonitor({ ...monitorOf(id), gate, enabled: false, sinks: [] })
         }).pipe(Effect.scoped)

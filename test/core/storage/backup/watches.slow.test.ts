@@ -117,7 +117,8 @@ describe.each(DATABASES)("watches on %s", (name) => {
       const [ofNetwork, ...lines] = yield* unsupportedAt("0023-acknowledged", restored)
       assert.strictEqual(ofNetwork, 'network "n": config.head_first')
       const named = new Set(lines.map((line) => line.split('"')[1]))
-      assert.includeMembers([...named], [...derived.keys().filter((id) => id.includes("funds-leaving"))])
+      const unknown = derived.keys().filter((id) => id.includes("funds-leaving"))
+      assert.includeMembers([...named], [...unknown])
 
       const kept = yield* using(database, files, (server) =>
         Effect.tap(monitors(server), server.resources.deleteWatch("w")),

@@ -1,0 +1,30 @@
+import { currentLeases, type LeaseRow, type SignOfLife, signsIn } from "../migrations/older-servers.ts"
+import type { NativeClient, NativeResult } from "./native.ts"
+import { SERVER_SESSIONS } from "./schema.ts"
+
+const NOW_MS = "extract(epoch FROM clock_timestamp()) * 1000"
+
+/** Longer than the three seconds after which every release checks the connection on which it listens. */
+const QUIET_MS = 6_000
+
+/**
+ * The sessions on which servers listen for notifications, which also shows a standby that has no lease. They are told by
+ * their last statement from the sessions of a backup, and of servers that are starting too. The session of a machine that
+ * has crashed can stay open for hours, so only one that was used lately counts.
+ */
+const LISTENERS = `SELECT pid, until FROM (
+    SELECT pid, (extract(epoch FROM state_change) * 1000 + ${QUIET_MS})::double precision AS until FROM pg_stat_activity
+    WHERE pid IN (${SERVER_SESSIONS}) AND (query = 'SELECT 1' OR query LIKE 'LISTEN blockwatcher%')) AS sessions
+  WHERE until > ${NOW_MS}`
+
+/** What shows that servers use this database. */
+export const signsOfLife = async (client: NativeClient): Promise<ReadonlyArray<SignOfLife>> => {
+  const read = async <Row>(text: string) =>
+    ((await client.query({ text, rowMode: "array" })) as NativeResult).rows as Array<Row>
+  const leases = await read<LeaseRow>(currentLeases(NOW_MS))
+  const listeners = await read<readonly [pid: number, until: number]>(LISTENERS)
+  return [
+    ...signsIn(leases),
+    ...listeners.map(([pid, until]) => ({ text: `it is connected as the session ${pid} of pg_stat_activity`, until })),
+  ]
+}
