@@ -73,7 +73,7 @@ const DESTINATIONS: ReadonlyArray<Effect.Effect<Destination, Error, Scope.Scope>
   alertmanager,
 ]
 
-const [PAYMENTS, GAUGE] = [1, 2]
+const [PAYMENTS, GAUGE, FUNDS] = [1, 2, 5]
 
 const undeliveredIn = async (url: string): Promise<ReadonlyArray<unknown>> => {
   const query = "SELECT sink, kind FROM deliveries WHERE settled_at IS NULL"
@@ -111,6 +111,11 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
     "monitors/all.json": [
       monitor("paid", PAYMENTS),
       monitor("level", GAUGE, { predicate: "args.value < 10", gate: { type: "edge" } }),
+      monitor("loss", FUNDS, {
+        severity: "critical",
+        predicate: "args.value < 10",
+        gate: { type: "edge", incident: "safe" },
+      }),
     ],
     "sinks/all.json": destinations.map(({ sink }) => sink),
   })
@@ -250,6 +255,34 @@ describe("an alert that a silence kept back", () => {
           yield* world.shows(text, i % 2 === 0 ? "resolved" : "retracted", duplicates)
           yield* world.settled
         }
+      }),
+    TIMEOUT_MS,
+  )
+})
+
+describe("a loss that began and resolved in a silence", () => {
+  it.live(
+    "is sent once after a SIGKILL before or after the silence's end is stored",
+    () =>
+      Effect.gen(function* () {
+        const world = yield* setUp()
+        const { chain } = world
+        let server = yield* world.launch()
+        for (const [i, point] of both("mintLate").entries()) {
+          const url = yield* server.url
+          const input = { id: "quiet", match: {}, until: new Date(Date.now() + 3_600_000).toISOString() }
+          yield* Effect.promise(() =>
+            graphqlData(url, "mutation ($input: SilenceInput!) { putSilence(input: $input) { id } }", { input }),
+          )
+          chain.mine(1, [transfer(FUNDS, 3, 4, i)]).mine(1, [transfer(FUNDS, 3, 4, 50)])
+          yield* waitForCheckpoint(url, "net", chain.head.number)
+          // The server may die before it answers.
+          const end = () => void graphqlData(url, 'mutation { deleteSilence(id: "quiet") }').catch(() => {})
+          server = yield* killAt(world, server, point, end)
+          yield* world.shows(`loss ${i}!`, "open")
+          yield* world.settled
+        }
+        yield* world.shows("loss 0!", "open")
       }),
     TIMEOUT_MS,
   )
