@@ -4,6 +4,7 @@ import { gzip } from "node:zlib"
 import { Clock, Effect } from "effect"
 import { COUNTDOWN, COUNTDOWN_HEADER, ReorgSchedule } from "./graphiql-countdown.ts"
 import { EXAMPLES } from "./graphiql-examples.ts"
+import { TOKEN_HEADERS, withSharedToken } from "./graphiql-token.ts"
 import { acceptsGzip } from "./reply.ts"
 
 /** Keeps the page from loading anything from other sites. */
@@ -28,16 +29,15 @@ const render = async (
   isDevnet: boolean,
 ): Promise<{ readonly plain: Buffer; readonly gzipped: Buffer }> => {
   const { renderGraphiQL } = await import("@graphql-yoga/render-graphiql")
-  const headers = hasToken ? JSON.stringify({ authorization: "Bearer <the API token>" }, null, 2) : null
-  const plain = Buffer.from(
-    // Without an endpoint it calls its own path, which also holds behind a proxy with a prefix.
-    renderGraphiQL({
-      title: "blockwatcher",
-      subscriptionsProtocol: "WS",
-      ...(headers === null ? {} : { defaultHeaders: headers }),
-      defaultTabs: EXAMPLES.map((query) => ({ query, headers })),
-    }).replace("</head>", (isDevnet ? COUNTDOWN : "") + TABS_STAY),
-  )
+  const headers = hasToken ? TOKEN_HEADERS : null
+  // Without an endpoint it calls its own path, which also holds behind a proxy with a prefix.
+  const page = renderGraphiQL({
+    title: "blockwatcher",
+    subscriptionsProtocol: "WS",
+    ...(headers === null ? {} : { defaultHeaders: headers }),
+    defaultTabs: EXAMPLES.map((query) => ({ query, headers })),
+  }).replace("</head>", (isDevnet ? COUNTDOWN : "") + TABS_STAY)
+  const plain = Buffer.from(hasToken ? withSharedToken(page) : page)
   return { plain, gzipped: await promisify(gzip)(plain) }
 }
 

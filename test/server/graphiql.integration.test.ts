@@ -3,7 +3,7 @@ import { Effect, Redacted } from "effect"
 import type { Page } from "playwright-core"
 import { assert, describe } from "vitest"
 import { launchBrowser } from "../support/browser.ts"
-import { waitUntilAsync } from "../support/wait.ts"
+import { PATIENCE_MS, waitUntilAsync } from "../support/wait.ts"
 import { serveFake } from "./serve-fake.ts"
 import { emitted, monitor } from "./fake-engine.ts"
 
@@ -35,6 +35,34 @@ const shows = (page: Page, text: string) =>
   page.waitForFunction(
     `document.querySelector(".result-window")?.textContent.replaceAll("\\u00a0", " ").includes(${JSON.stringify(text)})`,
   )
+
+/** Replaces the headers of the open tab, as a user who pastes them. */
+const enterHeaders = async (page: Page, headers: string) => {
+  await page.getByRole("button", { name: "Headers" }).click()
+  await page.locator(".graphiql-editor-tool .graphiql-editor:visible .view-lines").click()
+  await page.keyboard.press("Control+A")
+  await page.keyboard.press("Delete")
+  // The editor closes the brace itself.
+  await page.keyboard.insertText(headers.replace(/}$/, ""))
+  await page.waitForFunction(
+    `localStorage.getItem("graphiql:headers")?.startsWith(${JSON.stringify(headers.replace(/}$/, ""))})`,
+  )
+}
+
+const enterToken = (page: Page, token: string) => enterHeaders(page, `{ "authorization": "Bearer ${token}"}`)
+
+/** Runs the open tab's query, and returns the HTTP status of the answer. */
+const statusOf = async (page: Page, operation: string) => {
+  const answered = page.waitForResponse((response) => response.request().postData()?.includes(operation) === true)
+  await execute(page)
+  return (await answered).status()
+}
+
+const showsSchema = async (page: Page) => {
+  const button = page.getByRole("button", { name: "Show Documentation Explorer" })
+  if (await button.isVisible()) await button.click()
+  await page.locator(".graphiql-doc-explorer-type-name", { hasText: "Subscription" }).first().waitFor()
+}
 
 describe("GraphiQL in a browser", () => {
   it.live("queries, subscribes over WebSocket and changes resources, and asks nothing of the internet", () =>
@@ -97,6 +125,49 @@ describe("GraphiQL in a browser", () => {
         await waitUntilAsync("the subscription runs", () => server.engine.running === 1)
         server.engine.publish(emitted(7))
         await shows(page, `"id": "match-7"`)
+      })
+    }).pipe(Effect.scoped),
+  )
+
+  it.live("loads the schema and works in every tab, also after a reload, once the token is entered in one", () =>
+    Effect.gen(function* () {
+      const server = yield* serve({ token: Redacted.make("s3cret") })
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        page.setDefaultTimeout(PATIENCE_MS)
+        await page.goto(server.url)
+        await openTab(page, "Activity")
+        await enterToken(page, "wrong")
+        await openTab(page, "Retractions")
+        await enterToken(page, "s3cret")
+        await showsSchema(page)
+
+        // A tab's own token counts there, and only there.
+        await openTab(page, "Activity")
+        await execute(page)
+        await shows(page, "UNAUTHENTICATED")
+        await openTab(page, "WatchTransfers")
+        await execute(page)
+        await shows(page, `"id": "graphiql-example"`)
+
+        await openTab(page, "Matches")
+        await execute(page)
+        await waitUntilAsync("the subscription runs", () => server.engine.running === 1)
+        server.engine.publish(emitted(7))
+        await shows(page, `"id": "match-7"`)
+        await stop(page)
+
+        await page.reload()
+        await openTab(page, "Overview")
+        await showsSchema(page)
+        assert.strictEqual(await statusOf(page, "Overview"), 200)
+
+        // Deleting the token where it was entered takes it from every tab.
+        await openTab(page, "Retractions")
+        await enterHeaders(page, `{ "x-other": "1"}`)
+        await openTab(page, "Overview")
+        assert.strictEqual(await statusOf(page, "Overview"), 401)
       })
     }).pipe(Effect.scoped),
   )
