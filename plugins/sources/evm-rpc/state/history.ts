@@ -6,6 +6,7 @@ import { MAX_KEPT_VALUES, reachOf } from "../selectors/state.ts"
 import type { Header } from "../wire/header.ts"
 import { outsideGaps } from "./across-gap.ts"
 import type { DueSample } from "./due-sample.ts"
+import { withoutEarlierWatch } from "./earlier-watch.ts"
 import type { Fork } from "./fork.ts"
 import { decodeSample, type Sample, sampleKey } from "./sample.ts"
 
@@ -87,7 +88,7 @@ export class History {
 
   /** Loads the history of a route from the samples that are stored before a block. */
   static readonly load = Effect.fnUntraced(function* (stored: Answers, fork: Fork, route: StateRoute, block: number) {
-    const answers = yield* outsideGaps(stored, block)
+    const answers = yield* withoutEarlierWatch(yield* outsideGaps(stored, block), route, block)
     const last = yield* sampleBefore(answers, fork, route.id, block)
     const history = new History(reachOf(route.watched), last)
     if (last === null || history.reach === null) return history

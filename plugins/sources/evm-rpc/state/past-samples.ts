@@ -29,15 +29,20 @@ interface Past {
 const planPast = Effect.fnUntraced(
   function* (chain: Chain, fork: Fork, since: number, last: number, every: Interval) {
     const [first, end] = yield* fork.headers([since, last])
+    if (since === last) return { blocks: [first!].filter(isBlock), problem: null } satisfies Past
     const past = new Fork(chain, [first!, end!])
     const thinning = Math.max(1, Math.ceil((yield* countSampled(past, since + 1, every)) / MAX_SAMPLES))
     const { headers } = yield* sampledBlocks(past, since + 1, { ...every, length: every.length * thinning })
     const blocks = [first!, ...headers.filter(({ number }) => number < last), end!].filter(isBlock)
     return { blocks, problem: thinning > 1 ? THINNED : null } satisfies Past
   },
-  Effect.catchTag("RpcFailure", (failure) =>
-    failure.kind === "missing" ? Effect.succeed<Past>({ blocks: [], problem: UNSERVED }) : Effect.fail(failure),
-  ),
+  // Blocks also look missing after a reorganisation. The batch must then be read again.
+  (planning, _, fork) =>
+    Effect.catchTag(planning, "RpcFailure", (failure) =>
+      failure.kind === "missing"
+        ? Effect.as(fork.verify, { blocks: [], problem: UNSERVED } as Past)
+        : Effect.fail(failure),
+    ),
 )
 
 /** The past samples of one route, and the blocks that they leave unjudged. */
@@ -60,7 +65,7 @@ export const planPastSamples = Effect.fnUntraced(function* (
     const [since, to] = [alike[0]!.since!, from - 1]
     const { blocks, problem: reason } = yield* planPast(chain, fork, since, to, alike[0]!.watched.every)
     for (const { id: interest } of alike) {
-      const skipped = reason === null ? [] : [{ interest, from: since + 1, to, count: to - since, reason }]
+      const skipped = reason === null ? [] : [{ interest, from: since, to, count: from - since, reason }]
       planned.push({ interest, blocks, skipped })
     }
   }

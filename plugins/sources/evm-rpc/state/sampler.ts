@@ -20,6 +20,7 @@ import { findDeployments } from "./causes/deployments.ts"
 import { followInternalTransfers } from "./internal-transfers/follow.ts"
 import { findTrusted } from "./causes/trusted.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
+import { disownSamples } from "./earlier-watch.ts"
 import { Fork } from "./fork.ts"
 import { History, type Linked } from "./history.ts"
 import { type PastSamples, planPastSamples } from "./past-samples.ts"
@@ -66,6 +67,8 @@ interface InterestProgress {
   history?: History | undefined
   /** Whether the interest still waits for the sample that puts it into effect. */
   isPending: boolean
+  /** Whether the samples that the interest had in an earlier watch are marked as such. */
+  isSeparated?: boolean
   revision?: string | undefined
   /** The head when the monitor was added. It misses nothing by having no samples up to there. */
   readonly addedAt: number
@@ -166,16 +169,24 @@ export class Sampler {
     deferred: BatchDeferrals,
   ) {
     this.track(routing)
-    const routes = this.#withPast(routing, from)
+    const routes = yield* this.#withPast(routing, from)
     if (routes.length === 0) return []
     const fork = new Fork(this.#chain, yield* this.#chain.headers(from - 1, from - 1))
     return this.#beginWith(yield* planPastSamples(this.#chain, fork, routes, from), deferred)
   })
 
-  /** The new routes that must judge blocks before `from`, for which the baseline at the last of them is not enough. */
-  #withPast({ states }: Routing, from: number): ReadonlyArray<StateRoute> {
-    return states.filter(({ id, since = from }) => since < from - 1 && this.#progress.get(id)!.isPending)
-  }
+  /** Separates the new routes of watches from their earlier samples, and returns those that begin before `from`. */
+  readonly #withPast = Effect.fnUntraced(function* (this: Sampler, { states }: Routing, from: number) {
+    const routes = states.filter(({ id, since }) => since !== undefined && this.#progress.get(id)!.isPending)
+    for (const { id, since } of routes) {
+      const progress = this.#progress.get(id)!
+      if (progress.isSeparated) continue
+      yield* disownSamples(this.#chain.answers, id, Math.min(since!, from - 1))
+      progress.history = undefined
+      progress.isSeparated = true
+    }
+    return routes.filter(({ since }) => since! < from)
+  })
 
   /** Defers past samples, which puts their monitors into effect. Returns what they leave unjudged. */
   #beginWith(pasts: ReadonlyArray<PastSamples>, deferred: BatchDeferrals): ReadonlyArray<Skipped> {
@@ -270,7 +281,7 @@ export class Sampler {
   ) {
     const from = nextOf(after)
     const { answers } = this.#chain
-    const pasts = deferred ? yield* planPastSamples(this.#chain, fork, this.#withPast(routing, from), from) : []
+    const pasts = deferred ? yield* planPastSamples(this.#chain, fork, yield* this.#withPast(routing, from), from) : []
     for (const { interest } of pasts) deferred!.defer(interest)
     // Deferred samples come before the interest's new ones.
     const beginning = new Map<StateRoute, History>()

@@ -6,7 +6,8 @@ import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { HOUR, startRefreshWorld, THIEF, usd, wait } from "./refresh-world.ts"
-import { isInspection } from "./world.ts"
+import { fileOf } from "./stored.ts"
+import { idPart, isInspection, networkOf, startWorld } from "./world.ts"
 
 /** A world in which the first inspections wait until `inspect` lets them through. */
 const startLateWorld = Effect.gen(function* () {
@@ -162,6 +163,49 @@ describe("coverage begins when a watch is stored", () => {
       yield* world.sampled
       assert.lengthOf(world.alarms(/^critical: Owner/), 1)
       assert.isEmpty(world.alarms(/USD is leaving/))
+    }),
+  )
+
+  it.live("so an address that comes back is not compared with its earlier time in a watch", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { safe, owned } = world
+      yield* world.put([safe, owned])
+      yield* world.until("it is watched", () => Effect.map(world.monitorsOf(safe), (all) => all.length > 0))
+      yield* Effect.all([world.sampled, world.put([owned]), world.sampled, world.steal(900), world.put([safe, owned])])
+      yield* world.until("it is back", () => Effect.map(world.monitorsOf(safe), (all) => all.length > 0))
+      yield* Effect.all([world.sampled, world.stop, world.restart, world.sampled])
+      assert.isEmpty(world.alarms(/USD is leaving/))
+      yield* world.steal(100)
+      yield* world.told(/^critical: USD is leaving/)
+    }),
+  )
+
+  it.live("in the seeds of a new database, for a token that is gone and for monitors that wait for a backtest", () =>
+    Effect.gen(function* () {
+      const { chain, contracts, node, told, start } = yield* startWorld
+      const [token, feed] = [yield* wait(() => contracts.token()), yield* wait(() => contracts.deploy("Feed"))]
+      const [safe, pausable] = [
+        yield* wait(() => contracts.safe("1.3.0")),
+        yield* wait(() => contracts.deploy(control.Switches)),
+      ]
+      yield* wait(() => contracts.send(token, "mint(address,uint256)", safe, usd(1000)))
+      yield* wait(() => contracts.send(feed, "update(int256)", 1000n))
+      const addresses = [safe, feed, pausable].map((address) => ({ network: "n", address }))
+      const watch = { id: "w", addresses }
+      const seeds = [fileOf("network", networkOf(node.url)), fileOf("watch", watch)]
+      node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      yield* start({ seeds })
+      yield* wait(() => contracts.execute(safe, token, callData("transfer(address,uint256)", THIEF, usd(1000))))
+      yield* wait(() => contracts.send(feed, "update(int256)", 700n))
+      yield* wait(() => contracts.send(pausable, "pause(uint256)", 1n))
+      yield* wait(() => chain.mine(3))
+      node.mood.of = () => "answer"
+      const expected = [`funds-leaving-${idPart(token)}`, idPart(feed), `${idPart(pausable)}-paused`]
+      const monitors = Effect.sync(() => told.map(({ monitor }) => monitor))
+      yield* waitFor("all are reported", monitors, (ids) =>
+        expected.every((part) => ids.some((id) => id.includes(part))),
+      )
     }),
   )
 })
