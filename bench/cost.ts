@@ -53,24 +53,13 @@ const watchWithViem = (name: ChainName, url: string, { token }: World) =>
     (unwatch) => Effect.sync(() => [unwatch(), mock.reset()]),
   )
 
-/** Waits until each address is inspected and its backtests have ended, so that each of its presets has a monitor. */
-const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
-  for (let waited = 0; waited < 120 * MINUTE; waited += MINUTE) {
-    yield* Effect.sleep(MINUTE)
-    const isSettled = (yield* resources.watches)[0]!.addresses.every(
-      ({ monitors, derivedPresets }) =>
-        monitors.length > 0 &&
-        Object.keys(derivedPresets).every((preset) => monitors.some((id) => id.includes(preset))),
-    )
-    if (isSettled) return
-  }
-  throw new Error("the watch has not settled in two hours")
-})
+/** Waits until the first inspections and backtests of a watch have ended. */
+const settle = ({ safes, vaults }: World) => Effect.sleep((3 + safes.length + vaults.length) * MINUTE)
 
 const measure = Effect.fnUntraced(function* (name: ChainName, world: World, plan: PlanName, isViem: boolean) {
   const { url, meter } = yield* startNode(time, plan, name, world)
   if (isViem) yield* watchWithViem(name, url, world)
-  else yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
+  else yield* Effect.andThen(serve(time, url), settle(world))
   yield* Effect.sleep(WARM_UP_MS)
   meter.reset()
   meter.spent = 0
@@ -116,7 +105,7 @@ const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, world: Wo
   const network = (yield* resources.networks)[0]!.id
   const addresses = [...world.safes.map(({ address }) => address), ...world.vaults]
   yield* resources.putWatch({ id: "ours", addresses: addresses.map((address) => ({ network, address })) })
-  yield* Effect.andThen(settle(resources), Effect.sleep(WARM_UP_MS))
+  yield* Effect.andThen(settle(world), Effect.sleep(WARM_UP_MS))
   const costWith = Effect.fnUntraced(function* (cause: Effect.Effect<unknown>) {
     meter.reset()
     meter.spent = 0

@@ -9,7 +9,8 @@ import control from "../../../support/contracts/Control.json" with { type: "json
 import market from "../../../support/contracts/Market.json" with { type: "json" }
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { DAY, startRefreshWorld, THIEF, usd, wait } from "./refresh-world.ts"
+import { DAY, HOUR, startRefreshWorld, THIEF, usd, wait } from "./refresh-world.ts"
+import { isInspection } from "./world.ts"
 
 const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 
@@ -209,5 +210,37 @@ it.live("a watch that version 0.5.0 stored gets the rule at its next inspection,
     yield* Effect.all([world.restart, world.refreshAfter(DAY), world.sampled])
     assert.deepStrictEqual(yield* Effect.forEach([airdrop, approved], world.levelOf), ["pages", "pages"])
     assert.isEmpty(world.pages())
+  }),
+)
+
+it.live("a drain through the Safe's own approval pages, even if the refresh comes after its warning has ended", () =>
+  Effect.gen(function* () {
+    const world = yield* start()
+    const { safe, token, node } = world
+    yield* Effect.andThen(world.mint(safe, 1000), world.watch([safe]))
+    node.mood.of = (request) => (isInspection(request) ? "hang" : "answer")
+    yield* Effect.andThen(world.execute(token, "approve(address,uint256)", ACCOUNT, usd(1000)), world.sampled)
+    yield* wait(() => world.contracts.send(token, "transferFrom(address,address,uint256)", safe, THIEF, usd(1000)))
+    yield* world.told(/^warning: USD is leaving Ours/)
+    for (let hour = 0; hour < 3; hour++) yield* Effect.andThen(world.pass(HOUR), world.sampled)
+    yield* world.stop
+    node.mood.of = () => "answer"
+    yield* world.restart
+    yield* world.told(/^critical: USD is leaving Ours.* from 1,000 USD to 0 USD/)
+  }),
+)
+
+it.live("the first inspection finds a major token that came and was stolen while the address waited", () =>
+  Effect.gen(function* () {
+    const world = yield* start("publicnode")
+    const { safe, node } = world
+    node.mood.of = (request) => (isInspection(request) ? "hang" : "answer")
+    yield* resourcesOf(world.runtime()).putWatch({ id: "w", addresses: [{ network: "n", address: safe, name: "Ours" }] })
+    yield* world.untilStill("its inspection has begun", () => node.asked.some(isInspection))
+    yield* Effect.all([world.mint(safe, 1000, USDC), world.pass(600), world.take(safe, 1000, USDC)])
+    yield* Effect.all([wait(() => world.chain.mine(40)), world.stop])
+    node.mood.of = () => "answer"
+    yield* world.restart
+    yield* world.told(/^critical: USDC is leaving Ours/)
   }),
 )
