@@ -243,9 +243,14 @@ export class Sampler {
     const addedAt = this.#states === null ? -1 : Math.max(...this.#chain.nodes.list.map(({ head }) => head))
     for (const id of ids) {
       const progress: InterestProgress = this.#progress.get(id) ?? { isPending: true, addedAt }
-      const { revision, mustBeOnTime = false } = interests.get(id) ?? {}
+      const { revision, since, mustBeOnTime = false } = interests.get(id) ?? {}
       // The clock of a changed absence waits for the next sample, as it does if the source restarts in between.
       if (mustBeOnTime && revision !== progress.revision) progress.isPending = true
+      // A watch has replaced the monitor, and wants it to judge earlier blocks again.
+      if (since !== undefined && revision !== progress.revision) {
+        progress.isPending = true
+        progress.history = undefined
+      }
       progress.revision = revision
       this.#progress.set(id, progress)
     }

@@ -235,7 +235,10 @@ it.live("the first inspection finds a major token that came and was stolen while
     const world = yield* start("publicnode")
     const { safe, node } = world
     node.mood.of = (request) => (isInspection(request) ? "hang" : "answer")
-    yield* resourcesOf(world.runtime()).putWatch({ id: "w", addresses: [{ network: "n", address: safe, name: "Ours" }] })
+    yield* resourcesOf(world.runtime()).putWatch({
+      id: "w",
+      addresses: [{ network: "n", address: safe, name: "Ours" }],
+    })
     yield* world.untilStill("its inspection has begun", () => node.asked.some(isInspection))
     yield* Effect.all([world.mint(safe, 1000, USDC), world.pass(600), world.take(safe, 1000, USDC)])
     yield* Effect.all([wait(() => world.chain.mine(40)), world.stop])
