@@ -2,6 +2,7 @@ import SchemaBuilder from "@pothos/core"
 import type { FeedListener } from "../../core/history/feed/item.ts"
 import type { Json } from "../../core/model/fields.ts"
 import type { Session } from "../access/access.ts"
+import { requireOneGraphql } from "./one-copy.ts"
 import type { PacedItems } from "./paced.ts"
 import type { PageReads } from "./run.ts"
 import type { WithServices } from "./services.ts"
@@ -23,6 +24,8 @@ export interface GraphqlContext extends WithServices, Authenticated {
     items?: PacedItems<SharedEvent>
   }
 }
+
+requireOneGraphql()
 
 /** The schema under construction. Output fields and arguments are non-null unless they say otherwise. */
 export const builder = new SchemaBuilder<{
