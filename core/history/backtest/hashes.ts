@@ -1,10 +1,10 @@
 import { immediate } from "../../plugin/guard/shape.ts"
 import type { SourceBatch } from "../../plugin/contract/source.ts"
 
-/** The hashes of the primaries that have events, for as long as a gate may hold one of these. */
+/** Remembers the hash of each primary that has events, for as long as a gate may hold one of those events. */
 export class EventHashes {
   readonly #windowMs: number
-  /** Oldest first. */
+  /** The hash and time of each primary, oldest first. */
   readonly #known = new Map<number, { readonly hash: string; readonly time: number | null }>()
   #newest = -Infinity
 
@@ -12,7 +12,7 @@ export class EventHashes {
     this.#windowMs = windowMs
   }
 
-  /** Call it before each batch is matched. */
+  /** Records the hashes of a batch, and forgets those outside the window. Call it before the batch is matched. */
   add({ events, resume, hashOf }: SourceBatch): void {
     for (const [primary, { time }] of this.#known) {
       if (time !== null && time >= this.#newest - this.#windowMs) break

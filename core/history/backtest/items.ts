@@ -39,7 +39,9 @@ export interface BacktestSkipped extends Scanned {
   readonly reason: string
 }
 
-/** The totals so far, of all monitors. What the primaries before `from + scanned` complete has been reported. */
+/**
+ * The totals of all monitors so far. Every match that a primary before `from + scanned` completes has been reported.
+ */
 export interface BacktestProgress extends Scanned {
   readonly _tag: "BacktestProgress"
   readonly from: number
@@ -70,6 +72,6 @@ export interface BacktestOptions {
 
 export interface SavedTest {
   readonly test: MonitorTest | null
-  /** Why there is none, or why it ends before the last block. */
+  /** Why there is no test, or why the test ends before the last block. */
   readonly problem: string | null
 }

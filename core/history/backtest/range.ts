@@ -28,7 +28,7 @@ export interface ResolvedRange {
   readonly to: number
   readonly fromTime: number | null
   readonly toTime: number | null
-  /** Why it is shorter than what was asked for. */
+  /** Why the range is shorter than the one that was asked for. */
   readonly problem: string | null
 }
 
@@ -36,7 +36,7 @@ const refuse = (...problems: ReadonlyArray<Problem>) => new Refused({ resource: 
 
 const isAtLeast = (value: number, minimum: number): boolean => Number.isSafeInteger(value) && value >= minimum
 
-/** A number of primaries may be written as text, too. */
+/** Reads `last` as a number of primaries, which may be written as text. Returns NaN for a duration. */
 const countOf = (last: number | string): number => (typeof last === "number" || /^\d+$/.test(last) ? Number(last) : NaN)
 
 /** Refuses a range that is wrong on any chain. */
@@ -68,11 +68,11 @@ export const checkRange = ({ last, from, to, since, until }: BacktestRange): Eff
   return problems.length === 0 ? Effect.void : Effect.fail(refuse(...problems))
 }
 
-/** The user waits for the start, so a node that is down is reported soon. */
+/** Retries a read a few times only, because the user is waiting and should soon hear of a node that is down. */
 const retried = <A>(read: Effect.Effect<A, SourceError>, times: number) =>
   Effect.retry(read, { schedule: backoffSchedule(200, 2000), times, while: ({ _tag }) => _tag === "SourceUnavailable" })
 
-/** Null if no node serves it. */
+/** Reads the hash and time of a primary. Returns null if no node serves it. */
 export const blockOrNull = (source: Source<unknown>, primary: number): Effect.Effect<BlockTime | null> =>
   source.blockAt === undefined
     ? Effect.succeed(null)
@@ -124,7 +124,11 @@ const startOfRange = (source: Source<unknown>, { last, from, since }: BacktestRa
     : Effect.succeed({ from: Math.max(0, to - count + 1), problem: null })
 }
 
-/** @param lastRead the last primary that the network has read, which stands in for a source without `head` */
+/**
+ * Turns a requested range into confirmed primaries with their times.
+ *
+ * @param lastRead the last primary that the network has read, which stands in for a source without `head`
+ */
 export const resolveRange = Effect.fnUntraced(function* (
   source: Source<unknown>,
   range: BacktestRange,

@@ -29,7 +29,7 @@ export type BacktestError = Refused | Conflict | StorageError | SourceError
 export interface Recorder {
   readonly onBatch: (batch: SourceBatch) => Effect.Effect<void>
   readonly onMatch: (match: MatchView) => void
-  /** @param startTime that of the primary before the range, where the clock of an absence starts */
+  /** Makes the test. `startTime` is the time of the primary before the range, where an absence's clock starts. */
   readonly finish: (range: Omit<ResolvedRange, "problem">, startTime: number | null) => Effect.Effect<SavedTest>
 }
 
@@ -37,14 +37,14 @@ export interface Backtest {
   readonly network: NetworkDefinition
   readonly monitors: ReadonlyArray<TestedMonitor>
   readonly messages: Messages
-  /** With it, the last item has the values of samples, in its units. */
+  /** The source's plugin. If it is given, the last item has the values of the samples, with their units. */
   readonly plugin?: SourcePlugin
   readonly range: BacktestRange
-  /** Where an earlier backtest began that this one continues. */
+  /** The first primary of an earlier backtest that this one continues. */
   readonly since?: number
-  /** By monitor. */
+  /** The recorders that make tests, by monitor id. */
   readonly recorders?: ReadonlyMap<string, Recorder>
-  /** Builds a source for it alone, so that its failures do not bench the network's nodes. */
+  /** Builds a source for this backtest alone, so that its failures do not bench the network's nodes. */
   readonly source: Effect.Effect<Source<unknown>, SourceError, Scope.Scope>
 }
 
@@ -53,7 +53,10 @@ const BUFFER = 256
 
 const MAX_PROBLEMS = 10
 
-/** The network's answers stand in for state that nodes have dropped. Those of the backtest let a scan resume. */
+/**
+ * Joins the network's stored answers with the backtest's own. The former stand in for state that nodes have dropped,
+ * and the latter let a scan resume. New answers go only to the backtest's own.
+ */
 const combine = (stored: Answers, own: Answers): Answers => ({
   get: (keys, from, to) =>
     Effect.zipWith(stored.get(keys, from, to), own.get(keys, from, to), (old, found) => [

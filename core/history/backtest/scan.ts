@@ -8,7 +8,7 @@ import type { Anchor, Interest, Source, SourceBatch } from "../../plugin/contrac
 
 export interface ScanHandlers<E> {
   readonly onBatch: (batch: SourceBatch) => Effect.Effect<void, E>
-  /** The primaries that no batch will cover. */
+  /** Called for primaries that cannot be read, and that no batch will cover. */
   readonly onUnreadable: (from: number, to: number, reason: string) => Effect.Effect<void, E>
   /** Called before a failed read is tried again. */
   readonly onRetry: (reason: string) => Effect.Effect<void, E>

@@ -39,7 +39,7 @@ export interface Scratch {
   readonly storage: Storage["Service"]
   /** Matches a batch and applies the gates. Then the new matches can be taken. */
   readonly process: (batch: SourceBatch) => Effect.Effect<void, Conflict>
-  /** The next few matches; none when all are taken. */
+  /** Takes the next few matches. The result is empty when all are taken. */
   readonly take: Effect.Effect<ReadonlyArray<MatchItem>>
   readonly hashOf: (primary: number) => Effect.Effect<string | null>
   /** Removes the matches, which must have been taken, and the rows that no gate needs any more. */
@@ -78,7 +78,7 @@ const monitorsOf = (
   })
 }
 
-/** Nobody else can reach its database, so an error of that is a defect. */
+/** Opens a `Scratch`. Nothing else can reach its database, so a storage error is a defect. */
 export const openScratch = Effect.fnUntraced(function* (options: {
   readonly network: NetworkDefinition
   readonly monitors: ReadonlyArray<TestedMonitor>

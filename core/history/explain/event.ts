@@ -27,7 +27,10 @@ const MAX_COMPARISONS = 20
 const DEPARTED =
   "The member has left since the last sample, so it is not read here. That ends its alert, if it has one. These are its last values."
 
-/** Null if a list of the selector does not hold the event, and the reason if it does not decode. */
+/**
+ * Runs the matcher on one event. Returns null if a list of the selector does not hold the event, and the reason if the
+ * event does not decode.
+ */
 export const evaluate = (
   { definition, compiled, sinks }: Explained,
   source: SourceEvent,
@@ -65,7 +68,10 @@ export const comparisonsText = (
   )
 }
 
-/** What is stored comes first: the monitor or its lists may have been different then. */
+/**
+ * Explains one selected event. A stored match takes precedence over today's result, because the monitor or its lists
+ * may have been different when the event was read.
+ */
 export const explainEvent = Effect.fnUntraced(function* (
   monitor: Explained,
   history: History,

@@ -21,7 +21,7 @@ import { explainStored } from "./matched.ts"
 
 export type ExplainError = Refused | Conflict | StorageError | SourceError
 
-/** Of a block with more events, those for which the predicate is false are left out first. */
+/** The most events that are explained for one block. Those whose predicate is false are left out first. */
 const MAX_EVENTS = 200
 
 /** How many of the last retractions are searched for an orphaned transaction. */
@@ -155,7 +155,7 @@ interface Reading {
   readonly head: SourceHead | null
 }
 
-/** The matches that a transaction had in other blocks. */
+/** Explains the retracted matches that a transaction had in other blocks. */
 const explainOrphans = Effect.fnUntraced(function* (monitor: Explained, place: Place | Absent) {
   const { id, network } = monitor.definition
   const storage = yield* Storage

@@ -9,15 +9,15 @@ export type Verdict = "NOT_SELECTED" | "PREDICATE_FALSE" | "PREDICATE_FAILED" | 
 /** What a monitor does with one event, and why. */
 export interface Explanation {
   readonly verdict: Verdict
-  /** One line of sentences. */
+  /** The explanation in sentences, on one line. */
   readonly text: string
-  /** Null if it is about no single event. */
+  /** The event, or null if the explanation is about no single event. */
   readonly event: JsonObject | null
   /** The event in a sentence. */
   readonly summary: string | null
   /** The id of its match, if one is stored. */
   readonly matchId: string | null
-  /** As far as they are still stored. */
+  /** The deliveries of the match, as far as they are still stored. */
   readonly deliveries: ReadonlyArray<MatchDelivery>
 }
 

@@ -26,7 +26,7 @@ const notCounted = (unseen: Unseen | null): string | null =>
 const keyText = ({ compiled: { gate } }: Explained, key: string): string =>
   gate!.gate.by === null ? "" : ` for the key ${defang(gate!.formatKey(key), 130)}`
 
-/** The most that any window with this hit has held. `hits` include it, and are in cursor order. */
+/** Returns the highest count or total of any window that contains `own`. `hits` include it, in cursor order. */
 const fullest = (hits: ReadonlyArray<StoredHit>, own: StoredHit, windowMs: number) => {
   let most = { count: 0, total: 0n }
   let [first, total] = [0, 0n]
@@ -48,7 +48,7 @@ const fullest = (hits: ReadonlyArray<StoredHit>, own: StoredHit, windowMs: numbe
   return most
 }
 
-/** For a hit of `threshold`, `sum` or `max_once` without a stored match. */
+/** Explains a hit of a `threshold`, `sum` or `max_once` gate that has no stored match. */
 export const explainHit = Effect.fnUntraced(function* (monitor: Explained, history: History, match: GatedMatch) {
   const { cursor, time, revision } = match
   const { gate, windowMs } = monitor.compiled.gate!
@@ -132,7 +132,7 @@ const ABSENCE: Readonly<Partial<Record<Observation["signal"], string>>> = {
   close: "A hit stops the clock",
 }
 
-/** For an event that `edge` or `absence` observes, and that has no stored match. */
+/** Explains an event that an `edge` or `absence` gate observes, and that has no stored match. */
 export const explainObservation = Effect.fnUntraced(function* (
   monitor: Explained,
   history: History,

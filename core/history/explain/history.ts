@@ -12,7 +12,7 @@ import { reasonText } from "./explanation.ts"
 export interface Explained {
   readonly definition: MonitorDefinition
   readonly compiled: CompiledMonitor
-  /** Its own and its routes'. */
+  /** The sinks of the monitor and of its routes. */
   readonly sinks: ReadonlyArray<string>
   /** The state of a sink that is not running, as `paused`; otherwise null. */
   readonly sinkTrouble: (sink: string) => string | null
@@ -29,11 +29,11 @@ export interface Unseen {
 export interface History {
   /** The newest life of each match. */
   readonly matches: ReadonlyArray<StoredMatch>
-  /** Null if the monitor, as it is now, was in effect when the network read the cursor. */
+  /** Returns why the monitor did not see a cursor, or null if it was in effect, as it is now, when that was read. */
   readonly unseenAt: (cursor: Cursor) => Unseen | null
   /** Set if the network may have skipped the primary for this monitor. */
   readonly skipped: Unseen | null
-  /** Which of its rows may be pruned. */
+  /** Which kinds of rows may already be pruned for this primary. */
   readonly mayLack: Readonly<Record<"matches" | "deliveries" | "gateRows", boolean>>
 }
 
@@ -43,7 +43,10 @@ export const recheckCommand = (network: string, primary: number): string =>
 export const backfillCommand = (monitor: string, primary: number, sinks: ReadonlyArray<string> = []): string =>
   backfillRemedy({ resource: monitor, blocks: { from: primary }, sinks })
 
-/** The progress is read before the matches, so that a primary never counts as read while its matches are missing. */
+/**
+ * Reads the `History` of a monitor in one primary. It reads the progress before the matches, so that a primary never
+ * counts as read while its matches are missing.
+ */
 export const readHistory = Effect.fnUntraced(function* (
   { definition: { id, network, enabled }, compiled, sinks, journalDepth }: Explained,
   primary: number,

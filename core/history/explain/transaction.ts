@@ -13,13 +13,13 @@ import type { WordingContext } from "../../plugin/contract/wording.ts"
 
 export interface Account {
   readonly address: string
-  /** From the network's `names`. */
+  /** The address's name in the network's `names`. */
   readonly name: string | null
   readonly url: string | null
 }
 
 export interface Amount {
-  /** In the smallest unit. */
+  /** The amount in the asset's smallest unit. */
   readonly value: bigint
   readonly decimals: number | null
   /** Null for the chain's own coin. */
@@ -27,7 +27,7 @@ export interface Amount {
   readonly tokenId: string | null
   /** Whether it is the coin, a well-known token or a named one. */
   readonly verified: boolean
-  /** `-1,500.25 USDC`. The symbol of a token that is not verified is in quotes. */
+  /** The amount for people, as in `-1,500.25 USDC`. The symbol of a token that is not verified is in quotes. */
   readonly text: string
 }
 
@@ -47,10 +47,10 @@ export interface TransactionReport {
   readonly sent: Amount | null
   readonly calls: ReadonlyArray<DecodedCall>
   readonly revertReason: string | null
-  /** What failed inside it, although it succeeded. `notes` begin with these. */
+  /** What failed inside a transaction that succeeded as a whole. `notes` begin with these. */
   readonly failures: ReadonlyArray<string>
   readonly fee: Amount | null
-  /** Net, without the fee, the most important first. */
+  /** The net balance changes without the fee, the most important first. */
   readonly changes: ReadonlyArray<BalanceChange>
   /** Why `changes` may be incomplete. */
   readonly gaps: ReadonlyArray<string>
@@ -67,7 +67,10 @@ const accountOf = (address: string, { nameOf, explorer }: Book): Account => ({
   url: explorer ? `${explorer}/address/${encodeURIComponent(address)}` : null,
 })
 
-/** Anyone can give a token any symbol, so only its address counts. */
+/**
+ * Returns the unit of an asset that is the chain's coin, well known or named, and otherwise undefined. A symbol alone
+ * proves nothing, because anyone can give a token any symbol.
+ */
 const verifiedUnit = ({ address, symbol, isWellKnown }: Asset, { nameOf }: Book): string | undefined => {
   if (!address) return symbol || "coins"
   return isWellKnown && symbol ? defang(symbol, MAX.symbol) : nameOf(address)
@@ -99,7 +102,10 @@ const netOf = (movements: ReadonlyArray<Movement>): ReadonlyArray<Movement> =>
 
 const sizeOf = ({ value }: Movement): bigint => (value < 0n ? -value : value)
 
-/** So that padding hides nothing, what the operator knows comes first, and the assets take turns with their largest changes. */
+/**
+ * Sorts balance changes so that a flood of small transfers hides nothing. Named accounts and verified assets come
+ * first, and the assets take turns with their largest changes.
+ */
 const byImportance = (changes: ReadonlyArray<Movement>, book: Book): ReadonlyArray<Movement> =>
   [...Map.groupBy(changes, ({ asset }) => asset.address).values()]
     .flatMap((ofAsset) => {

@@ -7,7 +7,11 @@ import { isFixed, type ListMark } from "../../storage/operations/lists.ts"
 import { Storage } from "../../storage/storage.ts"
 import { backfillCommand, type Explained, type Unseen } from "./history.ts"
 
-/** A recheck takes the lists as they were, and a backfill does not run a gate over blocks that the monitor has seen. */
+/**
+ * Says how to get the matches of a value that joined a list too late. A recheck does not find them, because it takes
+ * the lists as they were. With a gate, a backfill does not either, because it does not run a gate over blocks that the
+ * monitor has seen.
+ */
 export const lateMemberAdvice = ({ definition, compiled, sinks }: Explained, primary: number): string =>
   compiled.gate === null
     ? `run ${backfillCommand(definition.id, primary, sinks)}`
@@ -30,7 +34,10 @@ const joinedLater = (monitor: Explained, mark: ListMark, primary: number): Unsee
   return { reason, advice: `A recheck does not find it, so ${lateMemberAdvice(monitor, primary)}.` }
 }
 
-/** Null unless a later change of a list made the event a hit. It reads only the marks of the event's own values. */
+/**
+ * Returns why the lists kept an event from matching at the time, or null unless a later change of a list made it a hit.
+ * It reads only the marks of the event's own values.
+ */
 export const whyUnlisted = Effect.fnUntraced(function* (monitor: Explained, fields: Fields, primary: number) {
   const { definition, compiled } = monitor
   if (compiled.lists === undefined || !isHit(monitor, fields, primary, PRESENT)) return null

@@ -96,7 +96,7 @@ const acknowledgeAll = Effect.fnUntraced(function* (
 const refused = (path: string, message: string) =>
   new Refused({ resource: "the acknowledgement", problems: [{ path, message }] })
 
-/** What narrows a request. Without any, a forgotten id would acknowledge everything. */
+/** The keys that narrow a request. One is required, or a forgotten id would acknowledge everything. */
 const BOUNDS = ["network", "monitor", "severity", "search", "since", "until", "upTo"] as const
 
 export const acknowledge = Effect.fn("Feed.acknowledge")(function* (

@@ -14,7 +14,10 @@ interface Mark extends Pick<FeedRestore, "end" | "shift"> {
   readonly after: Cursor
 }
 
-/** A mark is kept among the positions, as a name that no network can have. Earlier releases pass it on. */
+/**
+ * The start of the name under which a mark is kept among the positions. No network can have such a name, and releases
+ * that know no marks pass it on unchanged.
+ */
 const prefixOf = (network: string): string => `@${network} `
 
 export const isMark = (name: string): boolean => name.startsWith("@")
@@ -45,7 +48,10 @@ export const mustCross = (positions: Positions, { network, firstPosition = 0, re
   return restores !== undefined && deeperReset(markOf(positions, network), restores.at(-1)) !== null
 }
 
-/** A position that is further beyond a backup's end may belong to another generation, which this database never saw. */
+/**
+ * How far beyond a backup's end a position may be. One that is further may belong to another generation, which this
+ * database never saw.
+ */
 const MAX_LOST = firstNumber(1) / 2
 
 /** The index of the restore that ended a position's generation, or -1. */
@@ -55,13 +61,13 @@ const endingOf = (restores: ReadonlyArray<FeedRestore>, position: number): numbe
   )
 
 export interface Crossing {
-  /** In this generation's numbers. It is below the first if the backup had pruned later items. */
+  /** The subscriber's position in this generation. It is below the first one if the backup had pruned later items. */
   readonly position: number
   /** The subscriber must forget its matches after this cursor. */
   readonly after: Cursor | null
 }
 
-/** For a subscriber that must cross. Null if the database cannot tell what it has seen. */
+/** Works out where a subscriber continues after a restore. Null if the database cannot tell what it has seen. */
 export const crossingOf = (
   positions: Positions,
   { network, firstPosition = 0, restores = [] }: FeedState,

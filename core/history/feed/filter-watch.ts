@@ -14,7 +14,7 @@ interface Filter {
 interface Subscriber {
   readonly filter: Filter
   readonly listener: FeedListener
-  /** The one that it was last warned of. */
+  /** The problem that the subscriber was last warned of. */
   problem: string | null
 }
 

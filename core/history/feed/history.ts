@@ -64,7 +64,10 @@ export interface Extent {
   readonly upTo: Positions
 }
 
-/** Spared matches have gaps after them. So they are for those who look for something, and not for who reads the feed in order. */
+/**
+ * Whether a request also gets spared matches, which pruning has kept while it removed later ones. They have gaps after
+ * them, so they suit a search, but not a reader that follows the feed in order.
+ */
 const showsSpared = ({ last, acknowledged, search = "" }: MatchesRequest): boolean =>
   last !== undefined || acknowledged !== undefined || search.trim() !== ""
 
@@ -112,10 +115,13 @@ const firstPage = Effect.fnUntraced(function* (request: Request, monitors: Monit
   return { items, hasNextPage: hasMore, hasPreviousPage: false, endCursor } satisfies MatchPage
 })
 
-/** The time of a delayed match would hold back all that its network found before it. */
+/**
+ * The time by which networks are merged. A delayed match has none, because its old time would hold back all that its
+ * network found before it.
+ */
 const timeOf = ({ time, isDelayed }: MatchKey): number | null => (isDelayed ? null : time)
 
-/** Rows are numbered as they are stored, which orders the matches that their times do not. */
+/** Whether match `a` is newer than `b`: by event time, or else by the order in which their rows were stored. */
 const isNewer = (a: MatchKey, b: MatchKey): boolean => {
   const [timeA, timeB] = [timeOf(a), timeOf(b)]
   return timeA === null || timeB === null || timeA === timeB ? a.pk > b.pk : timeA > timeB

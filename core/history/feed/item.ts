@@ -8,7 +8,7 @@ export type FeedItem<Event = JsonObject> = MatchEmitted<Event> | MatchRetracted 
 
 export interface MatchEmitted<Event = JsonObject> {
   readonly _tag: "MatchEmitted"
-  /** Opaque; pass it as `after` to continue after this item. */
+  /** The item's opaque position. Pass it as `after` to continue after this item. */
   readonly position: string
   readonly network: string
   readonly match: MatchView<Event>
@@ -29,7 +29,10 @@ export interface MatchRetracted {
   readonly cursor: Cursor
 }
 
-/** Live only and coalesced: its position is that of the newest item before it. */
+/**
+ * Tells that a network's checkpoint has advanced. It is not stored, several advances may come as one, and its position
+ * is that of the newest item before it.
+ */
 export interface CheckpointAdvanced {
   readonly _tag: "CheckpointAdvanced"
   readonly position: string
@@ -75,7 +78,10 @@ export interface MatchFilter {
   readonly since?: number
   readonly until?: number
   readonly includeRetracted?: boolean
-  /** False leaves out resolutions and reminders without a new event too, because their firing match stands for them. */
+  /**
+   * Selects by acknowledgement. False also leaves out resolutions and reminders without a new event, because their
+   * firing match stands for them.
+   */
   readonly acknowledged?: boolean
 }
 
@@ -92,7 +98,7 @@ export interface MatchesRequest extends MatchFilter {
 
 export interface FoundMatch<Event = JsonObject> {
   readonly match: MatchView<Event>
-  /** Missing if only its open alert is still stored. */
+  /** The match's life. It is missing if only the open alert is still stored. */
   readonly life?: number
   readonly retracted: boolean
 }
@@ -100,7 +106,7 @@ export interface FoundMatch<Event = JsonObject> {
 export interface MatchPage<Event = JsonObject> {
   readonly items: ReadonlyArray<FoundMatch<Event> & { readonly cursor: string }>
   readonly hasNextPage: boolean
-  /** Only known for `last`: pass the first item's cursor as `before`. */
+  /** Whether there are older matches, which is only known with `last`. Pass the first item's cursor as `before`. */
   readonly hasPreviousPage: boolean
   /** The cursor after the last item. A subscription can continue from that of the last page without a gap. */
   readonly endCursor: string
@@ -125,14 +131,17 @@ export interface AcknowledgeRequest extends Omit<MatchFilter, "acknowledged"> {
 
 export interface AcknowledgementState {
   readonly acknowledgement: Acknowledgement | null
-  /** False once the match is acknowledged or retracted, or pruned without an open alert. */
+  /**
+   * Whether the match still needs an acknowledgement: not once it is acknowledged or retracted, or pruned without an
+   * open alert.
+   */
   readonly isNeeded: boolean
 }
 
 /** The critical matches of one monitor that nobody has acknowledged. */
 export interface UnacknowledgedGroup {
   readonly newest: FoundMatch
-  /** At most 100. */
+  /** The number of these matches, counted up to 100. */
   readonly count: number
   readonly hasMore: boolean
 }
@@ -140,7 +149,7 @@ export interface UnacknowledgedGroup {
 export interface Unacknowledged {
   readonly groups: ReadonlyArray<UnacknowledgedGroup>
   readonly hasMore: boolean
-  /** For the `upTo` of a request without `network`. */
+  /** The end of the feed when the groups were read. Pass it as the `upTo` of a request without `network`. */
   readonly cursor: string
 }
 
@@ -158,14 +167,14 @@ export interface AlertPage<Event = JsonObject> {
   readonly hasNextPage: boolean
   /** The cursor of the last item, or null on an empty page. */
   readonly endCursor: string | null
-  /** How many there are on all pages. */
+  /** The number of alerts on all pages. */
   readonly totalCount: number
 }
 
 /** A silence that keeps a monitor's matches from some of its destinations. */
 export interface HoldingSilence {
   readonly id: string
-  /** In ms since 1970. */
+  /** When the silence ends, in ms since 1970. */
   readonly until: number
   readonly sinks: ReadonlyArray<string>
 }
@@ -176,13 +185,13 @@ export interface FiringMonitor {
   readonly count: number
   /** The `since` of the alert that fired first, in ms. */
   readonly since: number
-  /** The firing matches of the first three. */
+  /** The firing matches of the monitor's first three open alerts. */
   readonly alerts: ReadonlyArray<MatchView>
 }
 
 export interface FiringMonitors {
-  /** The most severe first. */
+  /** The monitors with open alerts, the most severe first. */
   readonly groups: ReadonlyArray<FiringMonitor>
-  /** The open alerts of all monitors. */
+  /** The number of open alerts of all monitors. */
   readonly totalCount: number
 }

@@ -31,7 +31,7 @@ export const deliveriesOf = Effect.fnUntraced(function* (matches: ReadonlyArray<
   return found
 })
 
-/** For one alert of a monitor, or else for all of its matches. */
+/** Returns the silences that now hold one alert of a monitor or, without `shownKey`, the monitor's matches. */
 export const silencesOf = (
   catalog: Catalog,
   monitor: string,

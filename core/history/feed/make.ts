@@ -88,7 +88,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
   )
   yield* Effect.forkScoped(runPoller(announcements, () => log.subscribers + checkpointReaders > 0))
 
-  /** Another server may just have changed a monitor's severity. */
+  /** Updates the definitions for a filter by severity, because another server may just have changed a severity. */
   const syncFor = ({ severity }: MatchFilter) =>
     severity === undefined
       ? Effect.void
@@ -109,7 +109,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
     if (token instanceof InvalidPosition) return yield* token
     const refusal = stalenessWithResets(token.positions, filter, states) ?? aheadOf(token.positions, states)
     if (refusal !== null) return yield* refusal
-    // Checkpoints repeat the position before them, also one of an earlier release.
+    // Checkpoints repeat the position before them, also one from before 0.4.0.
     const { positions, database } = token
     return { positions, token: encodePosition({ ...filter, database }, positions) }
   })

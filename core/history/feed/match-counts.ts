@@ -11,9 +11,9 @@ import { awaitSlice } from "./time-slices.ts"
 
 /** The steps from `since` up to now. */
 export interface CountRange {
-  /** In ms since 1970. It is rounded down to a minute, or to an hour if `step` is whole hours. */
+  /** The start in ms since 1970. It is rounded down to a minute, or to an hour if `step` is whole hours. */
   readonly since: number
-  /** Whole minutes, such as `5m`, `1h` or `1d`. */
+  /** The length of a step in whole minutes, such as `5m`, `1h` or `1d`. */
   readonly step: string
 }
 
@@ -88,7 +88,10 @@ export const totalsOf = Effect.fnUntraced(function* (
 /** The stored counts that one read may cover, which keeps it to a few ms. */
 const ROWS_PER_READ = 10_000
 
-/** Most monitors need not be read: the commoner of `warning` and `info` gets what is left of the total. */
+/**
+ * Counts the matches of each step by severity. Most monitors need not be read, because whichever of `warning` and
+ * `info` has more monitors gets what is left of the total.
+ */
 export const countBySeverity = Effect.fnUntraced(function* (
   storage: Storage["Service"],
   table: MonitorTable,

@@ -12,7 +12,7 @@ const MAX_KEYS = 1024
 /** The payloads that one step of a search parses. */
 const MAX_PAYLOADS = 256
 
-/** Looking up this many costs less than the steps of a scan that may find nothing. */
+/** Up to this many monitors are looked up by index at once, which costs less than a scan that may find nothing. */
 const FEW_MONITORS = 128
 
 /**
@@ -25,15 +25,15 @@ export class MatchSearch {
   readonly #monitors: MonitorTable
   readonly #term: SearchTerm | null
   #subject: Subject | null = null
-  /** What is not read yet; null at the end. */
+  /** The range that is not read yet, or null at the end. */
   #range: PositionRange | null
   /** The size of the next step of each kind. */
   readonly #limits: { scan: number; lookup: number }
   #scanned = 0
   #steps = 0
-  /** The next keys are probably outside the period. */
+  /** Whether the next keys are probably outside the filter's period. */
   #isOutsidePeriod: boolean
-  /** The next one last. */
+  /** The matches that are found but not taken, in reverse order. */
   #found: Array<MatchKey> = []
 
   /** @param expected how many matches will probably be taken */
@@ -92,7 +92,10 @@ export class MatchSearch {
     }
   })
 
-  /** The database finds the payloads that contain the term's text, or whose monitor does. Only those are parsed, to rule out parts of other values. */
+  /**
+   * Takes one step of a search for a term. The database finds the payloads that contain the term's text, or whose
+   * monitor does. Only those are parsed, to rule out parts of other values.
+   */
   #scanFor(term: SearchTerm, range: PositionRange) {
     return Effect.gen({ self: this }, function* () {
       const storage = yield* Storage
@@ -121,7 +124,10 @@ export class MatchSearch {
     })
   }
 
-  /** For a severity, all matches are scanned until that has cost as much as a lookup for each of its monitors. */
+  /**
+   * Returns the monitors whose matches the next step looks up by index, or undefined for a scan. A filter by severity
+   * scans until that has cost as much as a lookup for each of its monitors.
+   */
   #monitorsToAsk(): ReadonlyArray<string> | undefined {
     const { monitor, severity, acknowledged } = this.#filter
     // Either the acknowledged matches or those of the monitors may be the few, so their indexes take turns.

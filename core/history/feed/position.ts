@@ -12,7 +12,7 @@ export type Positions = ReadonlyMap<string, number>
 /** A decoded position. */
 export interface Token {
   readonly positions: Positions
-  /** Only in page cursors: where paging ends. */
+  /** Where paging ends. Only the cursors of pages have it. */
   readonly bound: Positions | null
   /** The network of the item that it points at, if it says so. */
   readonly item?: string
@@ -21,17 +21,18 @@ export interface Token {
 
 /** What a token is valid for. */
 export interface Origin {
-  /** The request's argument. Without it, all networks. */
+  /** The network that the request names. Without one, the token is for all networks. */
   readonly network?: string | undefined
-  /** The database's id. The tokens of earlier releases lack it, and are valid for any. */
+  /** The database's id. A token from before 0.4.0 lacks it, and is valid for any database. */
   readonly database?: number | undefined
 }
 
 const VERSION = 1
 
 /**
- * The database's id is written among the positions, under a name that no network can have. Earlier releases take it for a
- * deleted network, so tokens also hold after a downgrade, and at a server of a cluster that is not upgraded yet.
+ * The database's id is written among the positions, under a name that no network can have. Releases before 0.4.0 take
+ * it for a deleted network, so tokens also hold after a downgrade, and at a server of a cluster that is not upgraded
+ * yet.
  */
 const DATABASE = "@"
 
@@ -52,7 +53,7 @@ export const encodePosition = (
   item?: string,
 ): string => {
   const parts: Array<unknown> = [VERSION, network ?? null, { ...Object.fromEntries(positions), [DATABASE]: database }]
-  // A token of one network points at an item of it. Next to the database's id, earlier releases must be told so.
+  // A token of one network points at an item of it. Next to the database's id, releases before 0.4.0 must be told so.
   const named = (database === undefined ? undefined : onlyNetwork(positions)) ?? item
   if (named !== undefined) parts.push(bound === undefined ? null : Object.fromEntries(bound), named)
   else if (bound !== undefined) parts.push(Object.fromEntries(bound))
@@ -159,7 +160,10 @@ export interface ItemFilter extends Origin {
   readonly selects?: (network: string, item: Item) => boolean
 }
 
-/** An unknown monitor passes every severity: it may be new on another server. */
+/**
+ * Makes the `ItemFilter` of a request. An unknown monitor passes every severity, because another server may just have
+ * created it.
+ */
 export const itemFilter = (
   { network, database, monitor, severity }: MatchFilter & Origin,
   kinds: ItemFilter["kinds"],
@@ -182,8 +186,9 @@ export const itemFilter = (
 })
 
 /**
- * A strict subscriber that starts at a network's oldest item accepts the trims up to some position. Until it has a position
- * in that network, this one is kept under a name that no network can have.
+ * The name under which a token keeps the position up to which a strict subscriber accepts a network's trims. A
+ * subscriber that starts at the oldest item needs it until it has a position in that network. No network can have this
+ * name.
  */
 export const waiverOf = (network: string): string => `@@${network}`
 
@@ -223,8 +228,9 @@ export const staleness = (
 }
 
 /**
- * The same for a subscriber, with the way across a restore for the networks in which that leaves no gap. Each reset's
- * position has crossed only in the networks so far, so a subscriber that stops there is told the others again.
+ * Like `staleness`, but the error also tells a subscriber how to get across a restore, in the networks where that
+ * leaves no gap. Each reset's position has crossed only in the networks so far, so a subscriber that stops there is
+ * told of the others again.
  */
 export const stalenessWithResets: typeof staleness = (positions, filter, states) => {
   const stale = staleness(positions, filter, states)

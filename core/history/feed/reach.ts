@@ -6,8 +6,8 @@ import { awaitSlice } from "./time-slices.ts"
 const MAX_KEYS = 1024
 
 /**
- * The feed is trimmed in order, so nothing is gone that happened after its first match that was found in time. A delayed
- * match says nothing about that. If there are only such, the newest of them stands in.
+ * Returns the event time after which a network's feed is complete. The feed is trimmed in order, so that is the time of
+ * its first match that was not delayed. If all are delayed, the newest of their times stands in.
  */
 const startOf = Effect.fnUntraced(function* (network: string, upTo: number) {
   const storage = yield* Storage

@@ -25,7 +25,10 @@ export const runReader = (
 const restoresText = (states: ReadonlyArray<FeedState>): string =>
   JSON.stringify(states.map(({ network, restores }) => [network, restores]))
 
-/** A reset is stored before the matches that follow it. Read before them, it also reaches subscribers first. */
+/**
+ * Reads the restores into the live log. A reset is stored before the matches that follow it, so reading it first also
+ * makes it reach subscribers first.
+ */
 const readRestores = Effect.fnUntraced(function* (log: LiveLog) {
   const storage = yield* Storage
   const { generation } = generationsOf(storage)
@@ -40,7 +43,10 @@ const readRestores = Effect.fnUntraced(function* (log: LiveLog) {
   log.changed.notify()
 })
 
-/** Announcements during a round wait for the next one, so that a busy network cannot starve the others. */
+/**
+ * Reads all announced items into the live log. Announcements during a round wait for the next one, so that a busy
+ * network cannot starve the others.
+ */
 const readNew = Effect.fnUntraced(function* (announcements: Announcements, log: LiveLog, page: number) {
   const storage = yield* Storage
   const targets = new Map(announcements.newest)

@@ -3,7 +3,7 @@ import type { FeedPage } from "../../storage/feed-item.ts"
 import { Storage } from "../../storage/storage.ts"
 import { SharedItem } from "./view.ts"
 
-/** Few, so that pages are dropped before the garbage collector moves them to the old generation. */
+/** The number of cached pages. It is low, so that they are dropped before the garbage collector promotes them. */
 const CAPACITY = 6
 const MAX_AGE_MS = 1_000
 
@@ -16,8 +16,8 @@ interface Page {
 /** Lets subscribers that catch up together, as after a restart, read and parse each page only once. */
 export class RecentPages {
   /**
-   * Newest first. Not a Map: V8 links each discarded hash table to its successor, so one table in the old generation
-   * would keep every later page alive until a full collection.
+   * The cached pages, newest first. They are not in a Map, because V8 links each discarded hash table to its successor,
+   * so one table in the old generation would keep every later page alive until a full collection.
    */
   #pages: ReadonlyArray<Page> = []
 

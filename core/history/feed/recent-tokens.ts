@@ -23,7 +23,7 @@ export class RecentTokens {
     this.#database = database
   }
 
-  /** @param moved the position that changed last */
+  /** Returns the token for `positions`, of which `moved` is the one that changed last. */
   encode(positions: Positions, moved: number): string {
     const known = this.#entries[moved % CAPACITY]
     if (known !== undefined && holds(known, positions)) return known.token

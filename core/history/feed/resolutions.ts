@@ -16,7 +16,7 @@ export const isFiring = Effect.fnUntraced(function* ({ alert }: AlertMatch) {
   return (yield* (yield* Storage).openAlert(alert.id)) !== null
 })
 
-/** @param ended firing matches of one monitor */
+/** Finds the resolutions of `ended`, which are firing matches of one monitor. */
 const search = Effect.fnUntraced(function* (ended: ReadonlyArray<AlertMatch>) {
   const storage = yield* Storage
   const { network, monitor } = ended[0]!

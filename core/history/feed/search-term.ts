@@ -45,13 +45,13 @@ const inBytes = (value: string): ((word: string) => boolean) | null => {
 }
 
 export interface SearchTerm {
-  /** Each payload that has the value contains this text, in some case. */
+  /** A text that every payload with the value contains, in upper or lower case. */
   readonly text: string
   readonly isIn: (payload: string) => boolean
   readonly isAmong: (texts: ReadonlyArray<string>) => boolean
 }
 
-/** Null for a blank text, which selects all matches. */
+/** Reads what a user has pasted as a search term. Returns null for a blank text, which selects all matches. */
 export const searchTermOf = (pasted = ""): SearchTerm | null => {
   if (pasted.trim() === "") return null
   const value = pastedId(pasted)

@@ -5,7 +5,7 @@ import type { SearchTerm } from "./search-term.ts"
 
 /** The matches of a network that are about an address. */
 export interface Subject {
-  /** Those that name it in some revision. */
+  /** The monitors that name the address in some revision. */
   readonly monitors: ReadonlySet<string>
   readonly isOf: (match: MadeMatch, payload: string) => Effect.Effect<boolean, StorageError>
 }

@@ -32,9 +32,9 @@ export interface Acceptance {
 
 /** What all subscribers of a feed share. */
 interface Shared {
-  /** What a filter by severity needs before it judges items. */
+  /** Loads the monitors' revisions, which a filter by severity needs before it judges items. */
   readonly loadRevisions: Effect.Effect<void, StorageError>
-  /** Applied to pages only. Changing the context for every live item would cost CPU time per subscriber. */
+  /** Provides storage, for pages only. Changing the context for every live item would cost CPU time per subscriber. */
   readonly withStorage: <A, E>(effect: Effect.Effect<A, E, Storage>) => Effect.Effect<A, E>
   readonly log: LiveLog
   readonly pages: RecentPages
@@ -61,7 +61,7 @@ export class Subscription {
   #news = Effect.void
   /** The network of the last page, for round-robin reading. */
   #lastNetwork = ""
-  /** Those that its positions were last checked against. */
+  /** The restored networks that the positions were last checked against. */
   #restored: ReadonlyArray<FeedState> | null = null
   readonly #checkpointsAfter: number | null
   readonly #checkpointsSeen = new Map<string, number>()

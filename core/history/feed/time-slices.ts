@@ -24,8 +24,8 @@ const CATCH_UP_INTERVAL_MS = 8
 const CATCH_UP_STEPS = 4
 
 /**
- * Each step, even in spare time, postpones the next forced one by an interval, to at most this far from now. A sink can
- * then clear a backlog undisturbed.
+ * How far from now the next forced step of catching up can be postponed. Each step, even in spare time, postpones it by
+ * an interval, so that a sink can then clear a backlog undisturbed.
  */
 const MAX_AHEAD_MS = 1000
 
@@ -36,7 +36,7 @@ const MAX_AHEAD_MS = 1000
 export class TimeSlices {
   static readonly #all = new WeakMap<Clock.Clock, TimeSlices>()
 
-  /** Runtimes in one process share its event loop, and so its slices. */
+  /** Returns the slices of a clock. Runtimes in one process share its event loop, and so its slices. */
   static of(clock: Clock.Clock): TimeSlices {
     const slices = TimeSlices.#all.get(clock) ?? new TimeSlices(() => Number(clock.monotonicTimeNanosUnsafe()))
     TimeSlices.#all.set(clock, slices)
@@ -93,7 +93,10 @@ export class TimeSlices {
     this.#waiting.push(...admitted)
   }
 
-  /** Node runs the promises of each immediate before the next one, so each reader is woken after the last has stopped. */
+  /**
+   * Schedules the next slice. Node runs the promises of each immediate before the next one, so each reader is woken
+   * after the last has stopped.
+   */
   readonly #schedule = (): void => {
     setImmediate(this.#begin)
     for (let i = Math.min(this.#waiting.length, WAKES); i > 1; i--) setImmediate(this.#wake)
@@ -117,7 +120,10 @@ export class TimeSlices {
     else setImmediate(this.#scheduleWhenIdle, activeMs(), performance.now() + MAX_PAUSE_MS)
   }
 
-  /** A delivery takes several turns of the event loop. A slice in each of them would slow a busy sink down many times. */
+  /**
+   * Schedules the next slice once the event loop is idle or `dueAt` has come. A delivery takes several turns of the
+   * event loop, and a slice in each of them would slow a busy sink down many times.
+   */
   readonly #scheduleWhenIdle = (activeBefore: number, dueAt: number): void => {
     const active = activeMs()
     const isDue = active - activeBefore < BUSY_MS || performance.now() >= dueAt

@@ -20,7 +20,10 @@ import type {
 export class UnreadableMatch extends Schema.TaggedError<UnreadableMatch>()("UnreadableMatch", {
   monitor: Schema.String,
   matchId: Schema.String,
-  /** Pass it as `after` to continue behind this match. Null for a page, whose other matches that would skip. */
+  /**
+   * The position to pass as `after` to continue behind this match. Null for a page, whose other matches that would
+   * skip.
+   */
   position: Schema.NullOr(Schema.String),
   reason: Schema.String,
 }) {

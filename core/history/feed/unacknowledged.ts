@@ -28,7 +28,7 @@ interface Searched {
   /** The ids of its critical monitors. */
   readonly monitors: string
   readonly upTo: number
-  /** Null until the first search has ended. */
+  /** How many candidates were added since the first search, or null until that has ended. */
   growth: number | null
   /** The rows of each monitor, oldest first. */
   readonly candidates: Map<string, Array<number>>

@@ -9,7 +9,7 @@ const MAX_ROWS = 256
 
 export const letterSize = ({ payload }: DeadLetterRow): number => payload?.length ?? 0
 
-/** Each run of the result reads the next dead letters, oldest first, in a few ms. They end with an empty page. */
+/** Returns an effect that reads the next page of dead letters, oldest first, in a few ms. The last page is empty. */
 const letterPages = (
   filter: LetterFilter,
   after: number,
@@ -57,7 +57,7 @@ class Lane {
   })
 }
 
-/** Each run of the result gives the oldest dead letter that is left of any of the filters, or undefined at the end. */
+/** Returns an effect that gives the oldest remaining dead letter of any of the filters, or undefined at the end. */
 export const mergedLetters = (
   filters: ReadonlyArray<LetterFilter>,
   after: number,

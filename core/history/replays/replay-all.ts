@@ -12,7 +12,7 @@ import type { Replays } from "./replays.ts"
 /** Selects the dead letters of a bulk replay. */
 export interface BulkReplay {
   readonly filter: LetterFilter
-  /** Only those whose `died` is greater. That number orders dead letters by when they failed. */
+  /** Selects only dead letters whose `died` is greater. That number orders them by when they failed. */
   readonly after: number
   /** The maximum number to send. */
   readonly first: number
@@ -25,7 +25,10 @@ export interface BulkReplay {
 /** A dead letter of an event that may not be a match, because a read, the predicate or the gate failed on it. */
 export type Unjudged = Pick<DeadLetterRow, "seq" | "monitor" | "matchId" | "cursor">
 
-/** With `failed`, the monitor has failed on the event again. With `left`, it was not tried, for this reason. */
+/**
+ * The result of judging an event again. With `failed`, the monitor has failed on it again. With `left`, it was not
+ * tried, for the reason given.
+ */
 export type Judgement = "matched" | "unmatched" | "failed" | { readonly left: string }
 
 /** Judges events anew, and returns the outcomes by match id. A match goes to all sinks that have a dead letter of it. */
@@ -117,13 +120,13 @@ class Skipped {
 
 export interface BulkOutcome {
   readonly delivered: number
-  /** Of unjudged events that turned out to match. They are delivered like new matches. Unset if none was judged. */
+  /** How many unjudged events turned out to match, and are delivered like new matches. Unset if none was judged. */
   readonly matched?: number
-  /** Of unjudged events that turned out not to match. They are removed. */
+  /** How many unjudged events turned out not to match. Their dead letters are removed. */
   readonly unmatched?: number
-  /** Kept, with the new reason. */
+  /** How many dead letters failed again. They are kept, with the new reason. */
   readonly failed: number
-  /** Unchanged. */
+  /** How many dead letters were left unchanged. */
   readonly skipped: number
   /** The distinct reasons for skipping, each with what to do. */
   readonly whySkipped: ReadonlyArray<string>

@@ -12,14 +12,14 @@ export interface LetterSelection extends Partial<Omit<LetterFilter, "summary">> 
   readonly group?: string
 }
 
-/** What would not survive being printed and copied. */
+/** The characters that a group's id escapes, because they would not survive being printed and copied. */
 const ESCAPED = /[%\p{Cc}\p{Cf}\u2028\u2029]|\s$/gu
 
-/** No id of a sink has a colon. */
+/** The id of a group of dead letters, as `SINK:SUMMARY`. It is unambiguous, because no sink's id has a colon. */
 export const groupId = ({ sink, summary }: Pick<LetterGroup, "sink" | "summary">): string =>
   `${sink}:${summary.replace(ESCAPED, encodeURIComponent)}`
 
-/** Whether it selects by nothing but kind. */
+/** Whether a selection names no network, sink, monitor or group. */
 export const namesNothing = ({ network, sink, monitor, group }: LetterSelection): boolean =>
   [network, sink, monitor, group].every((name) => name === undefined)
 

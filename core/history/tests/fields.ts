@@ -26,7 +26,7 @@ const partOf = (value: unknown, key: PropertyKey): unknown =>
 
 const isGiven = (value: unknown): boolean => value !== undefined
 
-/** The form that the source has named, or else the first that has all written fields. */
+/** Chooses the form of a record: the one that the source has named, or else the first with all written fields. */
 const formOf = (forms: NonNullable<RecordType["forms"]>, layers: ReadonlyArray<unknown>): string => {
   const names = Object.keys(forms)
   const hasAll = (name: string) => Object.keys(layers[0] ?? {}).every((key) => Object.hasOwn(forms[name]!.fields, key))

@@ -28,7 +28,7 @@ const withExactNumbers = (text: string, { value, offsetOf }: SeedDocument): unkn
   return visit(value, [])
 }
 
-/** Fails with lines that name the file. */
+/** Parses a YAML or JSON file into its tests. It fails with messages that name the file. */
 export const readTestFile = Effect.fnUntraced(function* (
   path: string,
   text: string,

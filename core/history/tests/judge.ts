@@ -12,7 +12,7 @@ import type { TestOutcome } from "./play.ts"
 import type { Step } from "./steps.ts"
 import type { Subject } from "./subject.ts"
 
-/** The monitor has seen every event, and no row is pruned. */
+/** The history of a test, in which the monitor has seen every event and no row is pruned. */
 const COMPLETE: History = {
   matches: [],
   unseenAt: () => null,
@@ -32,7 +32,7 @@ export const explainedOf = ({ definition, active }: Pick<Subject, "definition" |
 
 const alertOf = ({ matches }: TestOutcome) => matches[0]!.alert?.id
 
-/** An alert that has fired since the entry before, and that this one resolves, counts as resolved. */
+/** Drops the firing outcome of each alert that the same step resolves, so that the step counts as resolved. */
 const latestOf = (outcomes: ReadonlyArray<TestOutcome>): ReadonlyArray<TestOutcome> => {
   const resolved = new Set(outcomes.filter(({ message }) => message.status === "resolved").map(alertOf))
   return outcomes.filter((one) => one.message.status !== "firing" || !resolved.has(alertOf(one)))

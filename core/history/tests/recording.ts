@@ -21,11 +21,11 @@ import { timelineOf } from "./steps.ts"
 import { type Subject, subjectOf } from "./subject.ts"
 
 const MAX_ENTRIES = 500
-/** Of all events as JSON. */
+/** The most characters that the events of a saved test may have as JSON. */
 const MAX_LENGTH = 4 * 2 ** 20
-/** Of the events that change nothing, because the predicate is false for them. */
+/** The most events that are saved although they change nothing, because the predicate is false for them. */
 const MAX_MISSES = 50
-/** Of a longer list, only the values that occur in the events are saved. */
+/** The longest list that is saved whole. Of a longer one, only the values that occur in the events are saved. */
 const SHORT_LIST = 100
 
 const TOO_LONG = `a saved test has at most ${MAX_ENTRIES} events and ${MAX_LENGTH / 2 ** 20} MiB`
@@ -33,7 +33,7 @@ const TOO_LONG = `a saved test has at most ${MAX_ENTRIES} events and ${MAX_LENGT
 interface Seen {
   readonly cursor: Cursor
   readonly time: number | null
-  /** Null for the end of a primary in which time alone caused a match. */
+  /** The event, or null for the end of a primary in which time alone caused a match. */
   readonly event: JsonObject | null
 }
 
@@ -105,7 +105,7 @@ export const makeRecorder = (monitor: Omit<Subject, "shape">): Recorder => {
     if (end === null || compareCursors(cursor, end.cursor) < 0) end = { cursor, reason }
   }
 
-  /** Has the fields that expressions read. An event that was ruled out lacks its details. */
+  /** Renders the fields that an event has as JSON. An event that was ruled out lacks its details. */
   const jsonOf = (fields: Fields): JsonObject => {
     const types = Record.filter(shape.fields.fields, (_, name) => fields[name] !== undefined)
     return eventRenderer({ ...shape, fields: { kind: "record", fields: types } })(

@@ -28,7 +28,7 @@ const repeatedFields = (entry: TestEntry, i: number): Problems =>
       message: "is also given beside `event`; write it in one place",
     }))
 
-/** Says so if a test cannot apply the monitor's selector. */
+/** Returns a warning if a test cannot apply the monitor's selector, and otherwise null. */
 export const selectorWarning = ({ definition, plugin }: Pick<Setting, "definition" | "plugin">): string | null =>
   plugin.testEvents?.miss === undefined
     ? `the selector of monitor "${definition.id}" is not applied, except for its lists; give the plugin ${plugin.name} the function testEvents.miss`
@@ -43,7 +43,7 @@ export const decodeTest = (input: unknown): Result.Result<MonitorTest, Problems>
     return problems.length > 0 ? Result.fail(problems) : Result.succeed(test)
   })
 
-/** Returns what the monitor has sent in a test that passes. The paths of problems are those in the test. */
+/** Runs a test, and returns what the monitor has sent. It fails with problems whose paths are those in the test. */
 export const runTest = Effect.fnUntraced(
   function* (setting: Setting, test: MonitorTest) {
     const subject = yield* subjectOf(setting, test.lists)

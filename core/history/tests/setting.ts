@@ -15,7 +15,7 @@ export const monitorOf = (input: unknown): Effect.Effect<MonitorDefinition, Prob
   return definition === null ? Effect.fail(problems) : Effect.succeed(definition)
 }
 
-/** The config may be left out. */
+/** Decodes the network of a test, and finds its plugin. The network's `config` may be left out. */
 export const networkOf = Effect.fnUntraced(function* (
   input: object,
 ): Effect.fn.Return<Pick<Setting, "network" | "plugin">, Problems, Plugins> {

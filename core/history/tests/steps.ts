@@ -16,9 +16,9 @@ import type { Problems, Subject } from "./subject.ts"
 
 export interface Step {
   readonly entry: TestEntry
-  /** How far the chain has come after it. */
+  /** How far the chain has come after this step. */
   readonly upTo: Cursor
-  /** Null if only time passes, or if the event is not selected. */
+  /** The step's event. Null if only time passes, or if the event is not selected. */
   readonly event: SourceEvent | null
   /** Why the selector does not select its event. */
   readonly miss: string | null
@@ -26,7 +26,7 @@ export interface Step {
 
 export interface Timeline {
   readonly steps: ReadonlyArray<Step>
-  /** By primary. The monitor takes effect after primary 0. */
+  /** The time of each primary. The monitor takes effect after primary 0. */
   readonly times: ReadonlyArray<number>
 }
 
@@ -36,7 +36,7 @@ const BLOCK_MS = 1000
 /** The end of the year 9999. */
 const LATEST = 253_402_300_799_999
 
-/** Null if the entry only lets time pass. */
+/** The fields that an entry gives its event, or null if the entry only lets time pass. */
 const writtenIn = (entry: TestEntry) => {
   const fields = Struct.omit(entry, Struct.keys(EntryKeys.fields))
   return entry.event === undefined && Object.keys(fields).length === 0 ? null : { ...fields, ...entry.event }
@@ -76,7 +76,10 @@ const complete = Effect.fnUntraced(function* ({ plugin, shape, active }: Subject
   return { fields, miss: listMiss(lists, fields, event.primary) ?? ((yield* hooks.miss(fields, event)) || null) }
 })
 
-/** Entries with one time share a block, which ends with the last of them or with one that has no event. */
+/**
+ * Places the entries of a test in blocks. Entries with the same time share a block, which ends with the last of them or
+ * with one that has no event.
+ */
 export const timelineOf = Effect.fnUntraced(function* (
   subject: Subject,
   { events: entries, start = DEFAULT_START, sparse = false }: MonitorTest,

@@ -21,7 +21,7 @@ export interface Setting {
   readonly plugin: SourcePlugin
   /** Says where the monitor's problems are. */
   readonly locate: (problems: Problems) => Problems
-  /** A list that the test does not give itself; undefined if there is none. */
+  /** Reads a list that the test does not give itself. The result is undefined if there is none. */
   readonly listOf?: (id: string) => Effect.Effect<List | undefined, Problems>
 }
 

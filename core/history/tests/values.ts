@@ -10,12 +10,12 @@ import {
 
 export type ScalarType = Extract<FieldType, { readonly kind: ScalarKind }>
 
-/** `fault` continues a sentence that begins with the value. */
+/** A value that was read, or its fault, which continues a sentence that begins with the value. */
 export type ReadValue = { readonly value: FieldValue } | { readonly fault: string }
 
 const DECIMAL = /^([-+]?\d{1,400})(?:\.(\d{0,400}))?(?:e\+?(\d{1,3}))?$/i
 
-/** Also reads `1_000`, `0xff` and `1.5e18`. */
+/** Reads a whole number exactly, also from `1_000`, `0xff` and `1.5e18`. Returns null for anything else. */
 const integerOf = (written: unknown): bigint | null => {
   if (typeof written === "bigint" || Number.isSafeInteger(written)) return BigInt(written as number)
   if (typeof written !== "string") return null

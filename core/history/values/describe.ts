@@ -3,11 +3,11 @@ import type { Plotted } from "../../flow/pipeline/values/plotted.ts"
 import type { Point, ValueHistory } from "../../model/value-history.ts"
 
 export interface ValuePoint {
-  /** On a chain: the block. */
+  /** The primary at which the value was read, which on a chain is the block. */
   readonly primary: number
-  /** In ms since 1970. */
+  /** The primary's time in ms since 1970. */
   readonly time: number
-  /** As it was read, without `decimals` applied. Null is a gap. */
+  /** The value as it was read, without `decimals` applied. Null marks a gap. */
   readonly value: string | null
 }
 
@@ -22,14 +22,14 @@ export interface ValueSeries {
 /** The history of one member of a monitor. */
 export interface MemberValues {
   readonly monitor: string
-  /** Null if the monitor has no members. */
+  /** The member's key, or null if the monitor has no members. */
   readonly key: string | null
   /** The key's name in its network, or else a short form. */
   readonly label: string | null
   readonly series: ReadonlyArray<ValueSeries>
 }
 
-/** Times are in ms since 1970. */
+/** Selects the values of one member or period. Times are in ms since 1970. */
 export interface ValuesFilter {
   readonly key?: string
   readonly since?: number
