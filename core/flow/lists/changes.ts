@@ -7,7 +7,9 @@ import type { List } from "./list.ts"
 
 const MAX_LENGTH = 256
 
-/** Values are often pasted with spaces around them. */
+/**
+ * Returns the stored form of a written value. It trims the value, because pasted ones often have spaces around them.
+ */
 export const readValue = (written: string): string => normalValue(written.trim())
 
 export interface MonitorUse extends ListUse {
@@ -31,7 +33,10 @@ const problemOf = (written: unknown, uses: ReadonlyArray<MonitorUse>): string | 
   return misfitOf(value, uses, "check")
 }
 
-/** Hex is stored in lower case, so a monitor that comes later could no longer tell that only this made it an address. */
+/**
+ * Reports an address whose checksum is wrong. This is the last chance to, because hex is stored in lower case, and a
+ * monitor that comes later could no longer tell.
+ */
 const checksumProblemOf = (value: string, formats: ReadonlyArray<AddressFormat>): string | null => {
   const normal = normalValue(value)
   if (normal === value) return null
@@ -44,9 +49,9 @@ const checksumProblemOf = (value: string, formats: ReadonlyArray<AddressFormat>)
 /** What the values of a list must fit. */
 export interface ValueRules {
   readonly uses: ReadonlyArray<MonitorUse>
-  /** Those of all sources, because any of them may get a monitor that uses the list. */
+  /** The address formats of all sources, because any of them may get a monitor that uses the list. */
   readonly addresses: ReadonlyArray<AddressFormat>
-  /** Its members stay, even if they have a tolerated problem. */
+  /** The list as it is stored. Its members are accepted even if they have a tolerated problem. */
   readonly stored?: List | undefined
 }
 
@@ -77,7 +82,10 @@ export const checkValues = Effect.fnUntraced(function* (
   })
 })
 
-/** What turns the members of a list into `values`. A seed is compared with its last version instead. */
+/**
+ * Returns the values to add and remove so that a list holds exactly `values`. A seed is compared with its last version,
+ * not with the members.
+ */
 export const difference = Effect.fnUntraced(function* (list: List, values: ReadonlyArray<string>, isSeed: boolean) {
   const has = (index: number) => (isSeed ? list.isSeeded(index) : list.isMember(index))
   const stays = new Uint8Array(list.values.size)

@@ -6,11 +6,11 @@ import { ValueTable } from "./value-table.ts"
 /** The first primary in which each entry of the log counts. */
 export interface Timeline {
   readonly addsFrom: (seq: number) => number
-  /** @param primary where the membership is asked for */
+  /** The first primary in which a removal counts, when membership is asked for in `primary`. */
   readonly removesFrom: (seq: number, primary: number) => number
 }
 
-/** Every change counts everywhere, so the members are the current ones. */
+/** The timeline in which every change counts in all primaries, so that the members are the current ones. */
 export const PRESENT: Timeline = { addsFrom: () => -Infinity, removesFrom: () => -Infinity }
 
 const PAGE = 1024
@@ -20,15 +20,15 @@ export class List {
   readonly values = new ValueTable()
   /** The number of current members. */
   count = 0
-  /** Its newest entry. */
+  /** The `seq` of the list's newest entry in the log. */
   revision = 0
-  /** Its newest entry that removed a value. */
+  /** The `seq` of the newest entry that removed a value. */
   lastRemoval = 0
-  /** Its newest entry with a value that it never had before. */
+  /** The `seq` of the newest entry that added a value which the list never had before. */
   lastNewValue = 0
   /** The newest entry of each value, negated for a removal. */
   readonly #newest = new Column(Int32Array)
-  /** The entries before that, newest first. Most values have none. */
+  /** The earlier entries of each value, newest first. Most values have none. */
   readonly #earlier = new Map<number, ReadonlyArray<number>>()
   /** The newest entry of each page of values, so that recent changes are found without visiting every value. */
   readonly #pages: Array<number> = []

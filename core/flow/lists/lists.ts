@@ -4,7 +4,7 @@ import { type Owner, Storage } from "../../storage/storage.ts"
 import { List } from "./list.ts"
 import { NetworkMarks } from "./network-marks.ts"
 
-/** Rows per read. */
+/** How many entries and marks one database read returns. */
 const ENTRIES = 50
 const MARKS = 2000
 
@@ -21,7 +21,10 @@ export class Lists {
   /** The last entry that was applied. */
   #seq = 0
 
-  /** A monitor that another process has deleted together with its list may still run here, and sees an empty list. */
+  /**
+   * Returns a list, or an empty one if it does not exist. A monitor that another process has deleted together with its
+   * list may still run here.
+   */
   get(id: string): List {
     return this.all.get(id) ?? EMPTY
   }

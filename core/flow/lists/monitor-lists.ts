@@ -20,12 +20,12 @@ export class MonitorLists implements ListScope {
   readonly errors = new Map<string, string>()
   /** The progress of a search for the events of new members. */
   searching: string | null = null
-  /** Null if it does not run on a network. */
+  /** The marks of the monitor's network, or null if the monitor does not run on one. */
   readonly marks: NetworkMarks | null
   readonly #lists: Lists
   #timeline: Timeline
   readonly #fields: Array<(fields: Fields) => boolean> = []
-  /** Where the event that is being matched lies. */
+  /** The primary of the event that is being matched. */
   #primary = 0
   #current: Timeline
 
@@ -40,7 +40,10 @@ export class MonitorLists implements ListScope {
     return this.#timeline
   }
 
-  /** For the gate `absence`: the clock of an added key starts at once, so its hits must not wait for the head. */
+  /**
+   * Makes additions count without waiting for the head. An `absence` gate needs this, because the clock of an added key
+   * starts at once, and so its hits must too.
+   */
   countAdditionsEarly(): void {
     this.#timeline = this.#current = this.marks?.early ?? PRESENT
   }

@@ -3,7 +3,7 @@ import { isFixed, type ListMark } from "../../storage/operations/lists.ts"
 import { Column } from "./column.ts"
 import type { Timeline } from "./list.ts"
 
-/** An entry that batches may have been read without. */
+/** An entry of the log that some batches may have been read without, so that their primaries must be read again. */
 export interface OpenMark {
   readonly seq: number
   readonly list: string
@@ -17,7 +17,7 @@ export interface PastMark {
   readonly seq: number
   readonly list: string
   readonly since: number
-  /** The past is read backwards, and is complete from this primary on. */
+  /** The primary from which the past is completely read. It is read backwards. */
   readFrom: number
   /** Whether `addsFrom` was lowered to the primary of `since`. */
   isLocated: boolean
@@ -35,7 +35,7 @@ export class NetworkMarks implements Timeline {
   epoch: number | null = null
   /** The newest entry with a mark. */
   revision = 0
-  /** In the order of the log. */
+  /** The open marks by `seq`, in the order of the log. */
   readonly open = new Map<number, OpenMark>()
   readonly past = new Map<number, PastMark>()
   /** Opened when there may be something to do for `open` or `past`. */

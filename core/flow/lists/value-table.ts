@@ -3,7 +3,7 @@ import { Column } from "./column.ts"
 
 const CHUNK = 32 * 1024
 
-/** Random, so that nobody can prepare values that collide. */
+/** The seed of the hash. It is random, so that nobody can prepare values that collide. */
 const SEED = randomInt(2 ** 31)
 
 /** FNV-1a, with the high bits mixed into the low ones that choose the slot. */
@@ -25,7 +25,7 @@ export class ValueTable {
   /** The end of the last value, counted over all chunks. */
   #end = 0
   readonly #starts = new Column(Int32Array)
-  /** In bytes. Negative for hex, which is stored as the bytes that it stands for. */
+  /** The length of each value in bytes. It is negative for hex, which is stored as the bytes that it stands for. */
   readonly #lengths = new Column(Int32Array)
   /**
    * Each slot is two numbers: a hash, and an index plus 1 (0 if the slot is free). At most half of the slots are used.
@@ -40,7 +40,7 @@ export class ValueTable {
     return length < 0 ? `0x${chunk.toString("hex", from, from - length)}` : chunk.toString("utf8", from, from + length)
   }
 
-  /** −1 if the value is missing. */
+  /** Returns the index of a value, or −1 if it is missing. */
   indexOf(value: string, hash = hashOf(value)): number {
     if ((this.#filter[this.#filterByte(hash)]! & filterBit(hash)) === 0) return -1
     const slots = this.#slots

@@ -49,7 +49,7 @@ export const firstMisfit = (list: List, check: Check): string | undefined => {
 export const someValue = (list: List, text: string, encode: Encode | undefined, test: (index: number) => boolean) =>
   test(list.values.indexOf(text)) || (encode !== undefined && (aliasesOf(list, encode).get(text)?.some(test) ?? false))
 
-/** @param only limits the view to these values */
+/** Returns the `ListView` of a list in a timeline. `only` limits it to the values with these indexes. */
 export const viewOf = (
   list: () => List,
   timeline: Timeline,

@@ -3,7 +3,7 @@ import type { MessageLink } from "../../model/message.ts"
 import { escalates, type MonitorDefinition, severityOf } from "../../model/resource.ts"
 import type { Match } from "../../model/sink-event.ts"
 
-/** With the longest id, a link then still fits every destination. */
+/** The longest address of the console. With the longest id, a link then still fits every destination. */
 const MAX_LENGTH = 200
 
 /**
@@ -22,7 +22,10 @@ export const parsePublicUrl = (text: string): Result.Result<string, string> => {
   return Result.succeed(url.origin + url.pathname.replace(/(\/graphql)?\/*$/, ""))
 }
 
-/** The views are those of server/console/app/shell/paths.ts. The silence of a warning leaves out its escalation. */
+/**
+ * Returns the links from a message to its match in the console, and to a new silence for its monitor. The silence of a
+ * warning leaves out its escalation. The paths are those of server/console/app/shell/paths.ts.
+ */
 export const consoleLinks = (
   publicUrl: string,
   { id, monitor, alert }: Match,

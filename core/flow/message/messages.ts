@@ -14,7 +14,7 @@ export interface MessageOptions {
   readonly test?: boolean
   /** Replaces the stored monitor, for the matches of one that is being tested. */
   readonly monitor?: MonitorDefinition | undefined
-  /** That of the last match. Without it, the match is looked up if its monitor has changed. */
+  /** The provenance of the last match. Without it, the match is looked up if its monitor has changed. */
   readonly provenance?: Provenance
   /** The life to look up; the newest by default. */
   readonly life?: number | undefined
@@ -31,7 +31,9 @@ export interface Messages {
   readonly severityOf: (monitor: string) => Severity
 }
 
-/** An edited monitor has a new definition, and so starts without the problems of its old template. */
+/**
+ * The running template of each definition. An edit makes a new definition, and so forgets the old template's problems.
+ */
 const templates = new WeakMap<MonitorDefinition, SentenceTemplate>()
 
 /** How a monitor's `message` has failed in this process. */
@@ -64,7 +66,10 @@ const assumesRecovery = (template: string, { reason }: Alert): boolean =>
   !reads(template, /\blapsed\b/) &&
   !(reason !== undefined && reads(template, /\balert\W+reason\b/))
 
-/** Null if the template fails. */
+/**
+ * Renders a monitor's `message` for its matches. Returns null if the template fails, and undefined if the monitor has
+ * none that applies.
+ */
 const sentenceOf = Effect.fnUntraced(function* (
   matches: ReadonlyArray<Match>,
   origin: Origin,

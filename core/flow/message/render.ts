@@ -16,13 +16,16 @@ export interface RenderOptions {
   readonly retracted?: boolean | undefined
   readonly test?: boolean | undefined
   /**
-   * Replaces the default sentence, unless it is blank. Its links and mentions stay, so apply `defang` to the event's
-   * texts before they go into it.
+   * The text that replaces the default sentence, unless it is blank. Its links and mentions stay, so apply `defang` to
+   * the event's texts before they go into it.
    */
   readonly sentence?: string | undefined
 }
 
-/** Lengths and counts. A value has room for any 256-bit amount with its unit. Marks and the console's links come on top. */
+/**
+ * The longest texts and lists of a message. A value has room for any 256-bit amount with its unit. Marks and the
+ * console's links come on top.
+ */
 export const LIMITS = { title: 200, text: 1_000, fields: 25, name: 60, value: 400, links: 5, url: 500 } as const
 
 /** The latest time that a `Date` can hold. */
@@ -106,7 +109,10 @@ const urlsIn = (text: string): ReadonlyArray<URL> =>
     return url === null ? [] : [new URL(url)]
   })
 
-/** Only those to a host that the operator wrote, because `{{ a }}/{{ b }}` can print a URL too. */
+/**
+ * Returns the URLs in a sentence whose host the operator wrote in the template or a label. Others are left out, because
+ * `{{ a }}/{{ b }}` can print a URL from an event too.
+ */
 const ownUrlsIn = (sentence: string, monitor: Origin["monitor"]): ReadonlyArray<URL> => {
   const urls = urlsIn(sentence)
   if (urls.length === 0) return urls
@@ -126,13 +132,19 @@ const linksOf = ({ links = [] }: WordedEvent, own: ReadonlyArray<URL>): Readonly
   return all.slice(0, LIMITS.links)
 }
 
-/** A controller gets no name from what it controls, because it may be a thief. */
+/**
+ * The monitor's title, followed by the addresses whose controller it watches. The controller is not named after them,
+ * because it may be a thief.
+ */
 const titleOf = ({ monitor, controlled = [] }: Origin, { label }: Words): string =>
   controlled.length === 0 || monitor?.title === undefined
     ? (monitor?.title ?? "")
     : `${monitor.title} (affects who controls ${firstFew(controlled, 3, label)})`
 
-/** The selector, gate and template that a monitor got by an edit say nothing about the alert that the edit ended. */
+/**
+ * Whether `origin.monitor` can describe an alert. It cannot if it comes from the edit that ended the alert, because its
+ * selector, gate and template are then not the alert's.
+ */
 export const fitsMonitor = (alert: Alert | undefined, { isFormer }: Origin): boolean =>
   alert?.reason !== "monitor_edited" || isFormer === true
 

@@ -24,9 +24,11 @@ export const sentenceProblems = Effect.fnUntraced(
 
 /** How long a message waits for a rendering, which may itself wait for a process. Below the timeouts of sinks. */
 const WAIT_MS = 4_000
-/** An ordinary rendering takes less processor time. What exceeds it is added up. */
+/**
+ * The processor time that an ordinary rendering stays below. Any time beyond it is added up as the template's excess.
+ */
 const ORDINARY_CPU_MS = 5
-/** A template that is too slow or crashes is left out for this long. The sum of its excess also starts anew this often. */
+/** How long a template is left out after it was too slow or crashed. Its excess is also reset this often. */
 const REST_MS = 5 * 60_000
 /** The most characters of the variables whose sentences are kept. */
 const KEPT_LENGTH = 65_536
@@ -46,7 +48,7 @@ export class SentenceTemplate {
   readonly #monitor: string
   readonly #source: string
   readonly #mutex = Semaphore.makeUnsafe(1)
-  /** By their variables, because every sink and subscriber asks for the same. */
+  /** Recent sentences by their variables, because every sink and subscriber asks for the same ones. */
   readonly #kept = new Map<string, string | null>()
   #keptLength = 0
   #last: { readonly job: Fiber.Fiber<string | null>; readonly deadline: number } | null = null
@@ -58,7 +60,7 @@ export class SentenceTemplate {
     this.#source = source
   }
 
-  /** Takes the template's variables as JSON. Null means that the default sentence must do. */
+  /** Renders the template with its variables, given as JSON. Null means that the default sentence must do. */
   render(variables: string): Effect.Effect<string | null> {
     return this.#mutex.withPermit(
       Effect.gen({ self: this }, function* () {

@@ -42,7 +42,7 @@ export interface Words {
   readonly defang: (text: string, length: number) => string
 }
 
-/** Runs a plugin's code. An alert is never lost to its wording. */
+/** Runs a plugin's code, and returns undefined if that throws, so that an alert is never lost to its wording. */
 const attempt = <A>(run: () => A): A | undefined => Result.getOrUndefined(Result.try(run))
 
 const checked = <A>(schema: Schema.Codec<A, any>) => {

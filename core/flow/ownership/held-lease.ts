@@ -12,8 +12,8 @@ const MIN_LEASE_MS = 15_000
 export const leaseMs = (longestAttemptMs: number): number => Math.max(MIN_LEASE_MS, Math.ceil(2 * longestAttemptMs))
 
 /**
- * In a cluster, the leases of a server without a database session may be ended early. A lease therefore counts only while
- * the session in which it was last claimed or renewed is known to be open.
+ * Tells whether this server has a database session. In a cluster, the leases of a server without one may be ended
+ * early. So a lease counts only while the session in which it was last claimed or renewed is known to be open.
  */
 export interface Presence {
   /** Identifies the session; null if it is lost or has not answered lately. */
@@ -24,7 +24,7 @@ export interface Presence {
 
 const permanent = {}
 
-/** Outside a cluster, a lease depends on time alone. */
+/** The presence outside a cluster, where a lease depends on time alone. */
 const alwaysPresent: Presence = { session: () => permanent, confirmed: Effect.succeed(permanent) }
 
 /**

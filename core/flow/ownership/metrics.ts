@@ -90,7 +90,7 @@ export class NetworkMetrics {
     return this.#totals.get(name) ?? 0
   }
 
-  /** @param time event time in ms since 1970; nothing is measured without one */
+  /** Records the age of an event, whose `time` is in ms since 1970. Nothing is recorded without a time. */
   age(name: keyof typeof ages, time: number | null | undefined, now: number): void {
     if (time != null) this.#observe(name, [time], now, {})
   }

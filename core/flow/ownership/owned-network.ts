@@ -19,13 +19,15 @@ export class OwnedNetwork extends Context.Service<
     readonly network: string
     readonly owner: Owner
     readonly lease: HeldLease
-    /** Waits while the database is away. A call that must not wait uses the `Storage` service. */
+    /**
+     * The storage whose calls wait while the database is away. A call that must not wait uses the `Storage` service.
+     */
     readonly storage: RetryingStorage
     readonly status: NetworkStatus
     readonly metrics: NetworkMetrics
     readonly sinkHandle: (sink: string) => SinkHandle
     readonly messages: Messages
-    /** Finds the states of alerts. Without it, addresses are taken as hex. */
+    /** Parses an address, to find the state of an alert. Without it, addresses are taken as hex. */
     readonly parseAddress?: ParseAddress
     /** Pauses a sink whose receiver reports that it is permanently gone. */
     readonly onGone: (sink: string, reason: string) => Effect.Effect<void>

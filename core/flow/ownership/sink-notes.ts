@@ -34,7 +34,9 @@ export class SinkNotes {
     this.#noted.notify()
   }
 
-  /** Never fails: the network's other writes get the same error, and report it. */
+  /**
+   * Stores the collected notes. It never fails, because the network's other writes get the same error and report it.
+   */
   flush(owner: Owner): Effect.Effect<void, never, Storage> {
     return Storage.use((storage) => {
       const notes = new Map(this.#unwritten)

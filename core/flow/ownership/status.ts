@@ -5,7 +5,10 @@ import { WaitingEvents } from "./waiting-events.ts"
 
 /** A wait for a sink that accepts no more rows. Times are in ms. */
 export interface SinkWait {
-  /** Not a getter: V8 allocates those in the old generation, where one would keep its rows until a full collection. */
+  /**
+   * When the wait began. It is not a getter, because V8 allocates those in the old generation, where one would keep its
+   * rows until a full collection.
+   */
   readonly since: () => number
   /** Describes what delays the sink. */
   readonly reason: (now: number) => string
@@ -26,7 +29,7 @@ export class NetworkStatus {
   /** Whether the source's current run has reported a head or a batch. */
   reading = false
   source: string | null = null
-  /** That the head stands still, as the source's polls show. */
+  /** The message that the head stands still, as the source's polls show. */
   standstill: string | null = null
   storage: string | null = null
   /** The database operations that have failed and are being retried. */
@@ -38,7 +41,7 @@ export class NetworkStatus {
   /** Sinks that do not accept a reset, with the reason. */
   readonly refusedResets = new Map<string, string>()
   readonly sinkNotes = new SinkNotes()
-  /** Empty while another process runs the network. */
+  /** The events that the source has deferred. It is empty while another process runs the network. */
   waitingEvents = new WaitingEvents()
 
   /** Clears what the previous pipeline reported. */
@@ -55,7 +58,7 @@ export class NetworkStatus {
     return longest < LONG_MS ? 0 : longest
   }
 
-  /** The most important first. That is the database, because nothing works without it. */
+  /** What keeps the network from working, the most important first. That is the database, since everything needs it. */
   conditions(now: number): ReadonlyArray<Condition> {
     const seen = this.head === null ? 0 : now - this.headAt
     const stale = seen < LONG_MS ? "" : `; the head was seen ${secondsOf(seen)} s ago`

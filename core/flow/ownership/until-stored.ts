@@ -41,7 +41,10 @@ export type RetryingStorage = {
   ]: StorageOperations[Name]
 } & Pick<StorageOperations, "generation" | "earlierGenerations" | "failover" | "outbox">
 
-/** Every attempt has the same arguments. Use `untilStored` itself where they must be computed again. */
+/**
+ * Wraps each operation of the storage in `untilStored`. Every attempt has the same arguments, so use `untilStored`
+ * itself where they must be computed again.
+ */
 export const retryingStorage = (storage: StorageOperations, status: NetworkStatus): RetryingStorage => {
   const retry = untilStored(status)
   const retrying = <Members extends object>(members: Members): Members =>

@@ -13,13 +13,13 @@ const PAGE = 1000
 
 export interface Waiting {
   readonly count: number
-  /** The primary of the oldest; Infinity if there is none. */
+  /** The primary of the oldest waiting event, or Infinity if there is none. */
   readonly from: number
 }
 
 export class WaitingEvents {
   readonly #plugin: Journaling
-  /** By the value of their record. */
+  /** The waiting events, by the value of their record. */
   readonly #records = new Map<string, Waiting & { readonly interest: string | null }>()
   /** The records whose events are committed. A later batch forgets them. */
   readonly #finished = new Set<string>()
@@ -49,7 +49,7 @@ export class WaitingEvents {
     }
   }
 
-  /** Those of one monitor, or all. */
+  /** Counts the waiting events of one monitor, or of all. */
   of(monitor?: string): Waiting {
     let [count, from] = [0, Infinity]
     for (const [value, one] of this.#records) {

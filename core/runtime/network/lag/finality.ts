@@ -1,12 +1,15 @@
 import type { SourceReports } from "./reports.ts"
 
-/** A block may wait this many times as long as is usual. */
+/** How many times the usual wait a block may take to become final. If 15 minutes are usual, 45 are a stall. */
 const USUAL_WAITS = 3
 
-/** The limit if the source does not know what is usual. Small rollups settle only every few hours. */
+/** How long a block may wait if the source does not know what is usual. Small rollups settle only every few hours. */
 const UNKNOWN_MS = 5 * 3_600_000
 
-/** Development nodes finalize at a depth of up to 64 blocks, whatever their clock says. */
+/**
+ * How many blocks of a local chain may wait to become final. Development nodes finalize at a depth of up to 64 blocks,
+ * whatever their clock says.
+ */
 const LOCAL_DEPTH = 72
 
 const CREEPING_STEPS = 3
@@ -14,9 +17,9 @@ const CREEPING_STEPS = 3
 /** Judges whether blocks wait too long to become final. It goes by their times, so a restart hides nothing. */
 export class Finality {
   #last: { readonly confirmed: number; readonly ageMs: number } | null = null
-  /** The shortest wait that ended in a step. Unlike the longest, it learns nothing from a stall. */
+  /** The shortest wait after which the final block has moved. Unlike the longest, it learns nothing from a stall. */
   #usualMs: number | null = null
-  /** Verdicts in a row before which the final block had moved. */
+  /** How many verdicts in a row have found that the final block had moved. */
   #steps = 0
   #isStalled = false
   /** Whether the verdict needs `isLocal` and `firstUnconfirmed`. */

@@ -1,20 +1,30 @@
 /** New heads in a row that a source must read completely, to show that it waits for no confirmations. */
 const FOLLOWED_HEADS = 5
 
-/** Otherwise a head counts as confirmed after so many later ones, noted at least this far apart: an hour or more. */
+/**
+ * When a head counts as confirmed for a source that does not follow the head: once so many heads are noted, at least
+ * this far apart. That takes about an hour or more.
+ */
 const SURELY_CONFIRMED = { heads: 120, apartMs: 30_000 }
 
-/** Reports that follow each other sooner belong to one poll. */
+/** Reports that are less than this far apart belong to one poll. */
 const SAME_POLL_MS = 50
 
-/** A source runs on a timer if it has repeated its head this often, or if it has reported this evenly. */
+/**
+ * The signs of a timer: a source runs on one if it has repeated its head this often, or if it has reported this evenly.
+ */
 const REPEATS = 10
 const EVEN = { gaps: 30, spanMs: 60_000, longestToMean: 2.5 }
 
-/** The longest gap so far may not be the longest that is normal. */
+/**
+ * The factor from the longest gap between reports to the interval, because that gap may not be the longest normal one.
+ */
 const MARGIN = 5
 
-/** What can be told about a source that reports only heads and batches. In doubt, it expects nothing of the source. */
+/**
+ * Infers how often a source polls and which primaries it should have read, for a source that reports only heads and
+ * batches. In doubt, it expects nothing of the source.
+ */
 export class Habits {
   #last: { readonly head: number; readonly at: number } | null = null
   readonly #earlier: Array<{ readonly head: number; readonly at: number }> = []
@@ -24,7 +34,7 @@ export class Habits {
   #isTimed = false
   readonly #gaps = { count: 0, sumMs: 0, longestMs: 0 }
 
-  /** @param read the last primary that it has emitted completely */
+  /** Notes a reported head. `read` is the last primary that the source has emitted completely. */
   head(head: number, read: number, now: number): void {
     const last = this.#last
     this.#last = { head, at: now }
@@ -56,13 +66,13 @@ export class Habits {
     return this.#followed >= FOLLOWED_HEADS
   }
 
-  /** The newest primary that it should read by now, or -1. */
+  /** The newest primary that the source should have read by now, or -1. */
   get confirmed(): number {
     if (this.followsHead) return this.#last!.head
     return this.#earlier.length < SURELY_CONFIRMED.heads ? -1 : this.#earlier[0]!.head
   }
 
-  /** The longest time between its reports; undefined if it may report only when something happens. */
+  /** The longest time to expect between reports, or undefined if the source may report only when something happens. */
   get intervalMs(): number | undefined {
     return this.#isTimed ? MARGIN * this.#gaps.longestMs : undefined
   }

@@ -1,16 +1,22 @@
 import { keepSince } from "./reading-pace.ts"
 import type { SourceReports } from "./reports.ts"
 
-/** A new block may be this old, which leaves room for a wrong clock. */
+/** How old a block may be when it arrives as the head. This leaves room for a wrong clock. */
 const OLDEST_MS = 600_000
 
-/** Or it may be older by this much than others lately were, which shows a slow node early. */
+/**
+ * How much older than the youngest recent head a new one may be, which shows a slow node early. If heads have lately
+ * arrived 2 s old, then 62 s is the limit.
+ */
 const GROWTH = { ms: 60_000, withinMs: 600_000 }
 
-/** How long heads must be old. Nodes that make up for half as much meanwhile are catching up. */
+/**
+ * How long heads must keep arriving late before that is a fault. Nodes that make up for half of this time meanwhile are
+ * catching up, which is none.
+ */
 const LASTS_MS = 40_000
 
-/** No node follows a chain from further behind, so such times are made up. */
+/** The greatest age of a head that is believed. No node follows from further behind, so an older time is made up. */
 export const CREDIBLE_MS = 365 * 86_400_000
 
 interface Arrival {

@@ -13,10 +13,15 @@ export interface Lateness {
   readonly headAgeMs?: number
 }
 
-/** A source may be silent for this long, and for two of its intervals. */
+/**
+ * How long a source may be silent, on top of two of its intervals. One that polls every 15 s is stalled after 150 s.
+ */
 const SILENCE_MS = 120_000
 
-/** Shorter errors excuse nothing, or a node that fails every other request would hide the lag that it causes. */
+/**
+ * How long an error must last to excuse lag. If shorter ones did, a node that fails every other request would hide the
+ * lag that it causes.
+ */
 const EXCUSED_FROM_MS = 30_000
 
 /** A fault ends when it has been gone for this long. */
@@ -35,7 +40,8 @@ export class LagJudge {
   #foundAt = 0
 
   /**
-   * Do not call it while another fault stops the network. That time is then not held against it.
+   * Returns why the network is late, or null. Do not call it while another fault stops the network, so that this time
+   * is not held against it.
    *
    * @param read the last primary that is stored completely
    */

@@ -3,13 +3,13 @@ import type { Source } from "../../../plugin/contract/source.ts"
 import type { LagJudge } from "./judge.ts"
 import type { SourceReports } from "./reports.ts"
 
-/** While a run reads, its head may be this old. Asking more often would take requests from a slow network. */
+/** How often the head is asked for while a run has blocks to read. More would take requests from a slow network. */
 const HEAD_EVERY_MS = 10_000
 
-/** For times that are missing, and to ask a source without `polled` which primaries are confirmed. */
+/** How often missing times are asked for, and a source without `polled` is asked which primaries are confirmed. */
 const RARELY_MS = 30_000
 
-/** A failure leaves the fact unknown. The run reports failing nodes itself. */
+/** Asks the source for a fact, and returns null if that fails or times out. The run reports failing nodes itself. */
 const attempt = <A, E>(ask: Effect.Effect<A, E>): Effect.Effect<A | null> =>
   ask.pipe(
     Effect.timeout("1 minute"),

@@ -2,13 +2,13 @@
 const PROMPT_MS = 15_000
 const LATE_MS = 45_000
 
-/** How long it may fail to gain, and how long a catch-up may take however fast it gains. */
+/** How long a network may fail to gain on the head, and how long a catch-up may take however fast it gains. */
 const WINDOW_MS = 100_000
 
 /** The time for the catch-up after an error. Its fault must begin before people are told that the error is over. */
 const AFTER_ERROR_MS = 20_000
 
-/** After a setback, this many times the chain's pace counts as gaining. Less could be noise, and the fault would flap. */
+/** How many times the chain's pace counts as gaining after a setback. Less could be noise, and the fault would flap. */
 const CLEAR_GAIN = 1.2
 
 /** The time for one batch of a catch-up: at least this, or this many times the longest so far. */
@@ -16,11 +16,11 @@ const BATCH = { ms: 600_000, longest: 3 }
 
 const SEPARATE_OUTAGES_MS = 300_000
 
-/** Finality comes in steps. One is shorter than this many times the distance of the final block from the head. */
+/** The longest step by which finality advances, as a multiple of the final block's distance from the head. */
 const LONGEST_STEP = 2
 
 export interface Position {
-  /** In ms. */
+  /** When the network was at this position, in ms. */
   readonly at: number
   readonly head: number
   readonly confirmed: number
@@ -42,7 +42,7 @@ export class ReadingPace {
   #longestMs = 0
   #isBehind = false
   #outageAt = -Infinity
-  /** When it could last not read, and how long it has from then on to read what was confirmed. */
+  /** When the network was last unable to read, and how long it has from then on to read what was confirmed. */
   #grace = { from: -Infinity, ms: WINDOW_MS }
 
   /** Forgets the ground that was lost for another reason. A network that was behind must still catch up. */
@@ -58,7 +58,7 @@ export class ReadingPace {
     this.#outageAt = at
   }
 
-  /** Returns a position from which to show its pace, or null if it is not behind. */
+  /** Returns null if the network keeps up, and otherwise an earlier position from which to show its pace. */
   judge(now: Position): Position | null {
     keepSince(this.#recent, now, WINDOW_MS)
     const oldest = this.#recent.find(({ confirmed }) => confirmed > now.read) ?? now
@@ -78,12 +78,18 @@ export class ReadingPace {
     return this.#isBehind ? this.#earlierOf(this.#best) : null
   }
 
-  /** While it gains, its best position is the newest, which shows no pace. */
+  /**
+   * Returns the position from which to show the pace. While the network gains, `best` is the newest, and shows none.
+   */
   #earlierOf(best: Position): Position {
     return this.#ends[0]!.at < best.at ? this.#ends[0]! : best
   }
 
-  /** @param oldest the first position at which an unread block was confirmed */
+  /**
+   * Whether confirmed blocks have waited too long, and are more than one step of finality can explain.
+   *
+   * @param oldest the first position at which an unread block was confirmed
+   */
   #isFarBehind({ at, head, confirmed, read }: Position, oldest: Position): boolean {
     const { from, ms } = oldest.at <= this.#grace.from ? this.#grace : { from: oldest.at, ms: WINDOW_MS }
     return at - from >= ms && confirmed - read > LONGEST_STEP * (head - confirmed)

@@ -10,27 +10,30 @@ export interface TimedBlock {
 /** The newest head whose time is known. */
 export interface TimedHead extends TimedBlock {
   readonly seenAt: number
-  /** The last poll that did not find it yet; null for the first head of a run. */
+  /** The time of the last poll that did not find this head yet, or null for the first head of a run. */
   readonly missedAt: number | null
 }
 
-/** More batches than can be unfinished. */
+/** How many times of batches are kept. It is more than the number of batches that can be unfinished. */
 const KEPT_TIMES = 1024
 
 export const lastWhole = (cursor: Cursor): number => nextOf(cursor) - 1
 
 /** What one run of a source has told about its chain, and what was looked up beside it. Times are in ms. */
 export class SourceReports {
-  /** Null for a source that reports only heads and batches. */
+  /** The last poll, or null for a source that reports only heads and batches. */
   poll: SourcePoll | null = null
-  /** -1 until one is known. */
+  /** The newest primary of the chain, or -1 until one is known. */
   head = -1
   seen: Pick<TimedHead, "seenAt" | "missedAt"> = { seenAt: 0, missedAt: null }
   timedHead: TimedHead | null = null
   /** When the run last reported a head, and anything at all. */
   reportedAt: number | null = null
   heardAt: number
-  /** A source without `head` may have nothing to report until something happens. */
+  /**
+   * Whether the run's first report is still due. It never is for a source without `head`, which may have nothing to
+   * report until something happens.
+   */
   owesFirstReport: boolean
   /** When the source's `head` and `blockAt` were last asked beside the run. */
   askedAt = Number.NEGATIVE_INFINITY
@@ -39,14 +42,14 @@ export class SourceReports {
   isAnswered = true
   /** When the run last showed that it prepares monitors; null once it reads. */
   preparedAt: number | null = null
-  /** These two are looked up only if a fault depends on them. */
+  /** Whether the chain is a local one. This and `firstUnconfirmed` are looked up only if a fault depends on them. */
   isLocal: boolean | null = null
   firstUnconfirmed: TimedBlock | null = null
   readonly habits = new Habits()
   readonly #resumed: number
   #emitted: number
   #confirmed: number | null = null
-  /** In order of their primaries. */
+  /** The known times of emitted blocks, in the order of their primaries. */
   readonly #times: Array<TimedBlock> = []
 
   constructor(resume: Cursor, now: number, hasHead: boolean) {

@@ -10,10 +10,16 @@ import type { Source } from "../../../plugin/contract/source.ts"
 import { makeTrouble } from "../../../plugin/trouble.ts"
 import { askIsLocal } from "./look-up.ts"
 
-/** A block is overdue after so many block times and `leastMs`, or after `unknownMs` until the block time is measured. */
+/**
+ * When a block is overdue: after `blocks` block times and `leastMs`, or after `unknownMs` until the block time is
+ * measured. With blocks of 12 s that is 2 minutes, and with blocks of 2 s it is 1 minute.
+ */
 const OVERDUE = { blocks: 10, leastMs: 60_000, unknownMs: 300_000 }
 
-/** The same for confirmations, by the longest of the recent gaps. `unknownMs` is more than two missed slots of 12 s. */
+/**
+ * When a confirmation is overdue: after `gaps` times the longest recent gap between heads, and `leastMs`. Without gaps
+ * it is `unknownMs`, which is more than two missed slots of 12 s.
+ */
 const UNCONFIRMED = { gaps: 5, leastMs: 15_000, unknownMs: 40_000, onDemandMs: 5000 }
 
 /** A chain with fewer blocks may have too little past to show its rhythm. */
@@ -22,7 +28,7 @@ const YOUNG_BLOCKS = 10_000
 /** The first head of a run is as old as its time says, up to this. Test chains have arbitrary times. */
 const CREDIBLE_AGE_MS = 600_000
 
-/** A block whose time is further from its arrival has a made-up one. */
+/** How far a block's time may be from its arrival before that time counts as made up. */
 const CLOCK_TOLERANCE_MS = 30_000
 
 const KEPT = { heads: 64, gaps: 7 }
@@ -67,8 +73,9 @@ export const watchStandstill = Effect.fnUntraced(function* (
   let shown: string | null = null
 
   /**
-   * A head is new if it is above the last poll's and was not seen before. So stuck nodes that take turns do not reset the
-   * clock, and after a node has claimed too high a head, the real blocks below it still count.
+   * Notes a poll, and returns the arrival of the newest head. A head is new if it is above the last poll's and was not
+   * seen before. So stuck nodes that take turns do not reset the clock, and after a node has claimed too high a head,
+   * the real blocks below it still count.
    */
   const note = (poll: SourcePoll, now: number): Arrival => {
     const isNews = poll.latest > lastHead && !heads.includes(poll.latest)
@@ -108,7 +115,7 @@ export const watchStandstill = Effect.fnUntraced(function* (
   })
 
   return {
-    /** @param waitingFor why the source does not read blocks that exist */
+    /** Judges the chain after a poll. `waitingFor` says why the source does not read blocks that exist. */
     polled: Effect.fnUntraced(function* (poll: SourcePoll, waitingFor: string | null) {
       const { standstillMs, rhythm } = poll
       if (standstillMs === undefined) return

@@ -3,7 +3,7 @@ import type { NetworkStatus } from "../../../flow/ownership/status.ts"
 import type { Lateness } from "./judge.ts"
 import type { SourceReports } from "./reports.ts"
 
-/** A server of release c8cbbf5 reports none of these. */
+/** What a network's owner reports about its lag. A server of release c8cbbf5 reports none of these fields. */
 export interface LagActivity {
   /** Set if the head that is shown is not the chain's, so that no lag in blocks follows from it. */
   readonly isHeadStale?: boolean

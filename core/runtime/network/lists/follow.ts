@@ -22,7 +22,10 @@ const MAX_BACKOFF_MS = 10_000
 /** Changes with `since` that arrive within this time share their reads. */
 const PAST_PAUSE = "1 second"
 
-/** After a rollback, a payment to an added address may land in a block before the one from which the address counted. */
+/**
+ * Lowers the marks that lie after the primary at which a run resumes. After a rollback, a payment to an added address
+ * may land in a block before the one from which the address counted.
+ */
 const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: number) {
   const { owner, storage } = yield* OwnedNetwork
   const lowered = marks.after(next).map((seq) => ({ seq, addsFrom: next, isComplete: false }))
@@ -46,7 +49,7 @@ const consecutiveGroups = (all: ReadonlyArray<number>, chosen: ReadonlySet<numbe
 class Revisions {
   /** The first version of the interests with each revision. */
   #versions = [{ version: 0, revision: 0 }]
-  /** The end of the last batch of each revision. What earlier runs have read counts as read without any entry. */
+  /** The end of the last batch of each revision. What earlier runs have read counts as revision 0. */
   #batches: Array<{ readonly revision: number; upTo: Cursor }>
 
   constructor(resume: Cursor) {
@@ -57,7 +60,7 @@ class Revisions {
     return this.#versions.at(-1)!.revision
   }
 
-  /** The revision of the last batch. Later batches have none before it. */
+  /** The revision of the last batch. No later batch has an older one. */
   get emitted(): number {
     return this.#batches.at(-1)!.revision
   }
@@ -81,7 +84,7 @@ class Revisions {
     else this.#batches.push({ revision, upTo })
   }
 
-  /** The last primary that was emitted without an entry. */
+  /** The last primary that was emitted without the entry `seq`. */
   lastWithout(seq: number): number {
     return this.#batches.findLast(({ revision }) => revision < seq)!.upTo.primary
   }

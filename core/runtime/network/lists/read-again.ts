@@ -14,16 +14,16 @@ import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
 import { siftEarlier } from "./before-edit.ts"
 
-/** Entries of the log of lists. */
+/** Some entries in the log of changes to lists. */
 export type Entries = ReadonlyArray<{ readonly seq: number; readonly list: string }>
 
 /** A monitor whose hits depend on a changed list. */
 export interface Affected {
   readonly active: ActiveMonitor
   readonly lists: MonitorLists
-  /** The first primary that it watches. */
+  /** The first primary that the monitor watches. */
   readonly from: number
-  /** Null until its current definition has taken effect. */
+  /** The cursor after which the monitor's current definition applies, or null until that has taken effect. */
   readonly effectiveFrom: Cursor | null
 }
 
@@ -33,9 +33,10 @@ const MAX_NEW_VALUES = 10_000
 export const hasAlerts = ({ compiled: { gate } }: ActiveMonitor): boolean => gate !== null && isAlertGate(gate.gate)
 
 /**
- * Samples are left out, because the next one has the new members.
+ * Returns the monitors whose hits depend on the lists that these entries changed. Monitors of samples are left out,
+ * because their next sample has the new members.
  *
- * @param start the network's. With it, monitors reach back beyond their last edit, unless they have alerts, which cannot go back.
+ * @param start the network's start. With it, monitors reach back beyond their last edit, unless they have alerts.
  */
 export const affectedBy = Effect.fnUntraced(function* (entries: Entries, start: Cursor | null = null) {
   const { network, catalog } = yield* SupervisedNetwork
@@ -50,7 +51,10 @@ export const affectedBy = Effect.fnUntraced(function* (entries: Entries, start: 
   })
 })
 
-/** Where a change concerns one field of the selector, only its new values can add hits, so only they are asked for. */
+/**
+ * Returns the interests with which to scan again. Where a change concerns one field of the selector, only its new
+ * values can add hits, so only they are asked for.
+ */
 const interestsFor = (stored: Lists, entries: Entries, monitors: ReadonlyArray<Affected>) => {
   const seqs = new Set(entries.map(({ seq }) => seq))
   const ids = [...new Set(entries.map(({ list }) => list))]
@@ -89,7 +93,7 @@ const proveFork = Effect.fnUntraced(function* (source: Source<unknown>, stored: 
 
 type Range = { readonly from: number; readonly to: number }
 
-/** For values that were added with `since`. */
+/** The hooks of a read for values that were added with `since`. */
 interface Backdating {
   /** Whether an event may be new to a monitor. */
   readonly isNew: (event: SourceEvent, monitor: Affected) => boolean
@@ -133,7 +137,7 @@ const readFor = Effect.fnUntraced(function* (
   const isEarlier = ({ cursor }: SourceEvent, { active, effectiveFrom }: Affected) =>
     since !== undefined && !hasAlerts(active) && (effectiveFrom === null || !isAfter(cursor, effectiveFrom))
 
-  /** By monitor: the events from before its last edit that it gets. */
+  /** Chooses, for each monitor, the events from before its last edit that it gets. */
   const chooseEarlier = Effect.fnUntraced(function* (events: ReadonlyArray<SourceEvent>) {
     const chosen = new Map<string, ReadonlySet<SourceEvent>>()
     for (const [id, monitor] of monitors) {

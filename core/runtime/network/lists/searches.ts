@@ -4,8 +4,8 @@ import type { NetworkMarks, OpenMark } from "../../../flow/lists/network-marks.t
 import type { SourceBatch } from "../../../plugin/contract/source.ts"
 
 /**
- * The lists whose new values a run must search before it finds their events. Their marks stay open meanwhile, so the
- * blocks that it emits are read again afterwards, also by the next owner. The marks of other lists do not wait.
+ * Tracks the lists whose new values a run must search before it finds their events. Their marks stay open meanwhile, so
+ * the blocks that it emits are read again afterwards, also by the next owner. The marks of other lists do not wait.
  */
 export class Searches {
   readonly #catalog: Catalog
@@ -20,7 +20,7 @@ export class Searches {
     this.#marks = marks
   }
 
-  /** The enabled monitors' uses of such lists. */
+  /** The enabled monitors' uses of lists that must be searched. */
   get #uses() {
     return this.#catalog.enabledMonitorsOf(this.#network).flatMap(({ active, effectiveFrom }) => {
       const lists = Result.isSuccess(active) ? active.success.compiled.lists : undefined
@@ -43,12 +43,12 @@ export class Searches {
     return [...marks.values()].filter(({ list }) => !unfinished.has(list))
   }
 
-  /** −1 if the mark has not waited. */
+  /** The last primary that was emitted before a mark's search ended, or −1 if the mark has not waited. */
   endOf(mark: OpenMark): number {
     return this.#endedAt.get(mark) ?? -1
   }
 
-  /** @param revision that of the lists with which the batch was read */
+  /** Notes which searches a batch has ended. `revision` is that of the lists with which the batch was read. */
   onEmitted({ searching, upTo }: SourceBatch, revision: number): void {
     if (searching === undefined || this.#marks.open.size === 0) return
     for (const { list, lists, effectiveFrom } of this.#uses) {
