@@ -63,7 +63,9 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
   })
 
   const derivationOf = ({ key }: WatchTarget) => catalog.watches.derivations.get(key)
-  const isOwned = Effect.isSuccess(Effect.flatMap(engine.supervisor(network), ({ ownership }) => ownership))
+  // The supervisor is looked up each time, because the network may not have started yet, and can be replaced.
+  const supervisor = Effect.suspend(() => engine.supervisor(network))
+  const isOwned = Effect.isSuccess(Effect.flatMap(supervisor, ({ ownership }) => ownership))
   const isHealthy = () =>
     engine.activity(network)?.conditions.every(({ code, sink }) => code === "network_idle" || sink !== undefined)
 
