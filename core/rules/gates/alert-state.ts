@@ -32,16 +32,19 @@ export interface Firing {
   /** Set once a rollback has taken back a resolution of it. */
   readonly isReopened?: boolean
   readonly alert: Alert
-  /** These two, and the cursor of the row, are those of the escalation once there is one. */
+  /** The event of the firing match. It, `time` and the row's cursor are the escalation's once there is one. */
   readonly event: JsonObject
   readonly time: number
   /** The number of the escalation among the reminders. */
   readonly escalatedAs?: number
   /** The sinks that have a delivery of the firing match or the escalation, and so must get the resolution. */
   readonly sinks: ReadonlyArray<string>
-  /** The sinks that get its `announcementOf` when their silence ends. Never empty. It has a column, outside the JSON. */
+  /**
+   * The sinks that get the alert's `announcementOf` when their silence ends. The list is never empty, and is stored in
+   * a column of its own, outside the JSON.
+   */
   readonly silenced?: ReadonlyArray<string> | undefined
-  /** Its last reminder. It has columns too. */
+  /** The alert's last reminder. It is stored in columns of its own too. */
   readonly reminded?: { readonly number: number; readonly time: number } | undefined
 }
 
@@ -59,7 +62,10 @@ export const remindedAt = ({ reminded, time }: Firing): number => reminded?.time
 
 export const nextReminder = ({ reminded }: Firing): number => (reminded?.number ?? 0) + 1
 
-/** A reminder changes the row of its alert in place. The first of a key in a primary is stored, so a rollback undoes all. */
+/**
+ * What a rollback needs to undo reminders, which change their alert's row in place. Only the first reminder of a key in
+ * a primary is stored, because restoring its row undoes them all.
+ */
 export interface Reminder {
   readonly primary: number
   /** The row as it was before. */
@@ -77,9 +83,9 @@ export interface SeriesKey {
 /** The state of a key from `cursor` on. */
 export interface KeyState extends SeriesKey {
   readonly cursor: Cursor
-  /** Its newest observation. */
+  /** The cursor of the key's newest observation. */
   readonly seen: Cursor
-  /** The start of its clock, in ms. */
+  /** When the key's clock started, in ms. */
   readonly since: number | null
   /** The event that started the clock, for gates with `opens`. */
   readonly opened: JsonObject | null

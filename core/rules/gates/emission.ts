@@ -63,7 +63,10 @@ export interface Emission {
 export const newestOf = (members: ReadonlyArray<{ readonly cursor: Cursor }>): Cursor =>
   members.reduce((newest, { cursor }) => (isAfter(cursor, newest) ? cursor : newest), members[0]!.cursor)
 
-/** The checkpoint does not wait for the deliveries of a gate, because its hits are stored themselves. */
+/**
+ * Builds the `Emission` of some matches. The checkpoint does not wait for the deliveries of a gate, because the gate's
+ * hits are stored themselves.
+ */
 export const emissionOf = (members: ReadonlyArray<OpenedMatch>, slot: boolean): Emission => {
   const first = members[0]!.match
   const several = members.length > 1

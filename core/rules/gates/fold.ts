@@ -41,20 +41,23 @@ export interface OpenSeries extends Series {
   readonly gate: CompiledGate
   readonly keyLists: KeyLists | null
   listVersion: number
-  /** The version of the lists that the active keys were tested with. Not stored: a rollback makes keys active again. */
+  /**
+   * The version of the lists that the active keys were tested with. It is not stored, because a rollback makes keys
+   * active again.
+   */
   testedVersion: number
-  /** No waiting key has an earlier `since`. It saves asking the database for every block. */
+  /** A lower bound for the `since` of the waiting keys. It saves asking the database for every block. */
   oldestSince: number
-  /** The same for the `remindedAt` of firing keys. */
+  /** A lower bound for the `remindedAt` of the firing keys. */
   oldestReminded: number
   /**
    * The end of the monitor's last unread gap, in ms. No clock counts the time before it. If an event in the gap may have
    * closed a key, its clock does not run at all.
    */
   unread?: { readonly until: number; readonly mayHaveClosed: boolean }
-  /** No firing key waits for the silence of another sink to end; null until that is read. It also saves asking. */
+  /** The sinks for whose silence firing keys may be waiting, or null until that is read. It saves asking too. */
   silenced: Set<string> | null
-  /** The exceptions: firing keys that only a silence of keys holds, with the sinks that missed them. */
+  /** The exceptions to `silenced`: firing keys that only a silence of keys holds, with the sinks that missed them. */
   silencedKeys?: ReadonlyMap<AlertOfKey, ReadonlyArray<string>>
 }
 
@@ -74,7 +77,7 @@ export interface Changes {
 
 /** Who gets the matches of each monitor. */
 export interface Recipients {
-  /** Null if the monitor was deleted or disabled. */
+  /** The sinks of a monitor's matches at a severity, or null if the monitor was deleted or disabled. */
   readonly sinksOf: (monitor: string, severity?: Alert["severity"]) => ReadonlyArray<string> | null
   /** The sinks that a monitor lists itself, without those of routes. */
   readonly ownSinksOf: (monitor: string) => ReadonlyArray<string>
@@ -102,7 +105,7 @@ const belongsTo = ({ gate: { gate } }: OpenSeries, { opened, firing }: KeyState,
   return member !== undefined && member === departure.show()?.event["key"]
 }
 
-/** Null if a value of the event has left its list since. */
+/** The id and event of an observation, or null if a value of the event has left its list since. */
 const listedEvent = ({ keyLists }: OpenSeries, observation: Observation): Shown | null => {
   const shown = observation.show()
   return shown === null || keyLists?.hasEvent(shown.event) === false ? null : shown
@@ -168,7 +171,7 @@ export class Fold {
     this.#write(series, { ...EMPTY, series: series.id, key, cursor, seen: cursor, since })
   }
 
-  /** Whether `observe` ignores it for a newer observation, although no alert of its key is firing. */
+  /** Whether `observe` would ignore an observation because its key has a newer one, and no firing alert. */
   isOvertaken(series: OpenSeries, { key, cursor }: Observation): boolean {
     const stored = this.#stored.get(nameOfKey({ series: series.id, key }))
     return stored?.firing === null && isAfter(stored.seen, cursor)
@@ -261,7 +264,7 @@ export class Fold {
     return isFree({}) || (series.gate.criticalWhen !== undefined && isFree({ severity: "critical" }))
   }
 
-  /** Announces an alert to the sinks that missed that and whose silence has ended. */
+  /** Announces an alert to the sinks that missed it and whose silence has ended. */
   unsilence(series: Series, state: KeyState): void {
     const { silenced: missed, ...firing } = state.firing!
     const { sinks: free, silenced } = this.#divide(series, missed!, alertOfKey(state))
@@ -271,7 +274,10 @@ export class Fold {
     this.#put.set(rowName(state), { ...state, firing: { ...firing, sinks: union(firing.sinks, sinks), silenced } })
   }
 
-  /** An escalation goes to the sinks of a new critical alert. Its row follows that of the warning, which a rollback restores. */
+  /**
+   * Makes a firing alert critical. The escalation goes to the sinks of a new critical alert. Its row follows that of
+   * the warning, which a rollback restores.
+   */
   #escalate(series: OpenSeries, last: KeyState, observation: Observation): Partial<KeyState> {
     const shown = listedEvent(series, observation)
     if (shown === null) return {}
@@ -296,8 +302,8 @@ export class Fold {
   }
 
   /**
-   * A reminder goes only to sinks that got the firing match, and so get its resolution or retraction. A sink that was
-   * added since then gets the firing match instead, as after a silence.
+   * Adds a reminder or update of a firing alert. It goes only to sinks that got the firing match, and so get its
+   * resolution or retraction. A sink that was added since then gets the firing match instead, as after a silence.
    */
   #remind(
     series: OpenSeries,
@@ -369,7 +375,10 @@ export class Fold {
     return { ...EMPTY, since: signal === "restart" ? time : null }
   }
 
-  /** Storage drops a match whose id it has. The key would then change its state without its sinks being told. */
+  /**
+   * Returns the id, or a derived one if a stored match has it. Storage drops a match whose id it has, and the key would
+   * then change its state without its sinks being told.
+   */
   #usableId(id: string): string {
     return this.#committed.has(id) ? this.#usableId(idOf("again", id)) : id
   }

@@ -16,7 +16,7 @@ export interface CompiledKey {
   readonly warnings?: ReadonlyArray<string>
 }
 
-/** Keys are indexed and compared bytewise, so they must be short and valid in every database. */
+/** The longest key that is stored as it is. Keys are indexed, so they must be short enough for every database. */
 export const LONGEST_KEY = 127
 
 /** The text itself, or its SHA-512. The hash is longer than any plain key, so the two cannot collide. */
@@ -65,7 +65,7 @@ const DISTINCT: Purpose = {
 /** Checks only the syntax of a key expression, which needs no event shape. */
 export const keySyntax = (source: string): ReadonlyArray<Problem> => syntaxProblems(source, PURPOSE)
 
-/** The same for the `distinct` of a threshold. */
+/** Checks only the syntax of a threshold's `distinct`. */
 export const distinctSyntax = (source: string): ReadonlyArray<Problem> => syntaxProblems(source, DISTINCT)
 
 /**

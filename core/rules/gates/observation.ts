@@ -41,7 +41,10 @@ export interface Observation {
   readonly isCritical?: boolean
   readonly cursor: Cursor
   readonly time: number
-  /** Its id and JSON, which few observations need. If that fails, it returns null and adds to `undecodable`. */
+  /**
+   * Makes the event's match id and JSON, which few observations need. On failure it returns null, and the event counts
+   * as `undecodable`.
+   */
   readonly show: () => { readonly id: string; readonly event: JsonObject } | null
 }
 
@@ -53,7 +56,7 @@ export interface KeyLists {
   readonly hasEvent: (event: JsonObject) => boolean
   /** Whether a key has left after a version, even if it is back. */
   readonly wasRemovedAfter: (key: string, version: number) => boolean
-  /** The same for the values of an event in the other lists. */
+  /** Whether a value of an event has left one of the other lists after a version. */
   readonly wasEventRemovedAfter: (event: JsonObject, version: number) => boolean
   /** Whether the key of an observation, or a value of an event that would start an alert, has left since its primary. */
   readonly wasRemovedSince: (observation: Observation) => boolean

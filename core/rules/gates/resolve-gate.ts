@@ -47,7 +47,7 @@ export const limitOf = (
   }
 }
 
-/** A normal gate with the value of its limit. An invalid limit stays as it is, since `compileGate` refuses it. */
+/** Normalises a gate, and computes the limit of a `sum`. An invalid limit stays, since `compileGate` refuses it. */
 export const resolveGate = (gate: GateDefinition): Gate => {
   if (gate.type !== "sum" || typeof gate.above !== "string") return normalGate(gate)
   const limit = limitOf(gate.above)

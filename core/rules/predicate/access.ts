@@ -13,7 +13,10 @@ const variable = (scope: Scope, key: string): Expression | undefined => {
   return undefined
 }
 
-/** A field of an incomplete event. A record with a form is complete: what it lacks belongs to another form. */
+/**
+ * Reads a field of an incomplete event, and throws `NOT_KNOWN` if it is missing. A record with a form is complete, so
+ * what that lacks belongs to another form and is null.
+ */
 const known = (record: Fields, key: string): FieldValue => {
   const value = record[key]
   if (value === undefined && !(FORM in record)) throw NOT_KNOWN

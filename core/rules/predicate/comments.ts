@@ -1,6 +1,9 @@
 const QUOTES = ['"""', "'''", '"', "'"]
 
-/** A string without its closing quote ends with the source, which keeps the search linear. */
+/**
+ * The patterns of CEL's string literals. One without a closing quote ends with the source, which keeps the search
+ * linear.
+ */
 const STRINGS = QUOTES.flatMap((quote) => [
   String.raw`\b(?:rb?|br)${quote}[^]*?(?:${quote}|$)`,
   String.raw`${quote}(?:\\[^]?|[^\\])*?(?:${quote}|$)`,
@@ -14,6 +17,9 @@ export const commentsOf = (source: string): ReadonlyArray<{ readonly offset: num
     text.startsWith("//") ? [{ offset, text }] : [],
   )
 
-/** Words, and then a condition: what is left of two lines that were joined. `// && a > 1` is off on purpose. */
+/**
+ * Whether a comment has words and then a condition, as when two lines were joined by mistake. One like `// && a > 1`
+ * does not count, because it was switched off on purpose.
+ */
 export const hidesCondition = (comment: string): boolean =>
   /^\/\/\s*[^\s&|]/.test(comment) && /\s(?:&&|\|\|)\s*[!(]*[a-z_]/i.test(comment)

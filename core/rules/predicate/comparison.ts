@@ -9,7 +9,7 @@ type Relation = "<" | "<=" | ">" | ">="
 
 const isNumeric = (type: CelType): boolean => type.kind === "int" || type.kind === "double"
 
-/** A literal takes the type of what it is compared with, whichever side it is on. */
+/** Compiles both sides of a comparison. A literal takes the type of the other side, whichever side it is on. */
 const bothSides = (compiler: Compiler, [a, b]: readonly [Node, Node], scope: Scope): [Expression, Expression] => {
   if (isFlexible(a) && !isFlexible(b)) {
     const right = compiler.compile(b, scope)
@@ -38,7 +38,10 @@ const refuseTypes = (compiler: Compiler, node: NodeOf<Relation | "==" | "!=">, a
       `${node.op} cannot compare them; ${advice(a, b)}`,
   )
 
-/** A double above 2^53 rarely equals the integer that was written, so comparing it with an int is refused. */
+/**
+ * Whether an int is compared with a double above 2^53. That is refused, because such a double rarely equals the integer
+ * that was written.
+ */
 const isInexact = (integer: Expression, double: Expression): boolean =>
   integer.type.kind === "int" && typeof double.constant === "number" && Math.abs(double.constant) > 2 ** 53
 

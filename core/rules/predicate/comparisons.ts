@@ -16,7 +16,7 @@ export interface Valued {
 
 /** A condition that is not made of others. */
 export interface Comparison extends Valued {
-  /** The first that are not literals, and the fields that they are computed from. */
+  /** The first few operands that are not literals, and the fields that they are computed from. */
   readonly operands: ReadonlyArray<Valued>
   readonly failure: string | null
 }
@@ -74,7 +74,7 @@ const partsOf = (node: Node): ReadonlyArray<Node> => [
     .filter(({ op }) => op === "." || op === "id"),
 ]
 
-/** The range of a node leaves out the parentheses of its first and last operand. */
+/** The source text of a node. It adds the parentheses of the first and last operand, which the node's range omits. */
 const sourceOf = ({ input, start, end }: Node): string => {
   const text = input.slice(start, end)
   let [depth, lowest] = [0, 0]

@@ -117,7 +117,7 @@ const keccakOf = (parameter: Kind, bytesOf: (text: string) => Buffer): Overload 
   steps: (text: string) => stepsOfHash(bytesOf(text).length),
 })
 
-/** Bytes come first, because they are also accepted as a string. */
+/** The overloads of `keccak256`. That for bytes comes first, because bytes are also accepted as a string. */
 const HASHES = [
   keccakOf("bytes", (hex) => Buffer.from(hex.slice(2), "hex")),
   keccakOf("string", (text) => Buffer.from(text)),
@@ -179,7 +179,7 @@ export interface FunctionDescription {
   readonly name: string
   /** For a method: the type that it is called on. `string` includes `bytes`. */
   readonly receiver: string | null
-  /** Such as `string.startsWith(string)`. */
+  /** The overload as it is shown, such as `string.startsWith(string)`. */
   readonly signature: string
   readonly result: string
 }
@@ -218,7 +218,10 @@ const call = (compiler: Compiler, overload: Overload, values: ReadonlyArray<Expr
   return (fields) => apply(charged(fields), second(fields), third(fields))
 }
 
-/** A literal amount is checked when the monitor is saved, and computed once if its decimals are known. */
+/**
+ * Compiles a call of `ether`, `gwei` or `units`. A literal amount is checked when the monitor is saved, and computed
+ * once if its decimals are known.
+ */
 const amount = (compiler: Compiler, node: Node, overload: Overload, values: ReadonlyArray<Expression>): Expression => {
   const code = call(compiler, overload, values)
   const text = values[0]!.constant
@@ -232,7 +235,7 @@ const amount = (compiler: Compiler, node: Node, overload: Overload, values: Read
   }
 }
 
-/** The hash of a literal is computed once. */
+/** Compiles a call of `keccak256`. The hash of a literal is computed once. */
 const hash = (compiler: Compiler, node: Node, overload: Overload, value: Expression): Expression => {
   const text = value.constant
   if (typeof text !== "string") return { type: HASH, code: call(compiler, overload, [value]) }

@@ -51,7 +51,7 @@ const joinLists =
     return sum
   }
 
-/** `+ - * / %`. */
+/** Compiles one of the operators `+ - * / %`. */
 export const arithmetic = (compiler: Compiler, node: NodeOf<Arithmetic>, scope: Scope): Expression => {
   const { op } = node
   const left = compiler.compile(node.args[0], scope)
@@ -108,7 +108,7 @@ export const condition = (compiler: Compiler, node: Node, scope: Scope, user: st
   return code as Code<boolean>
 }
 
-/** `!`. */
+/** Compiles the operator `!`. */
 export const not = (compiler: Compiler, node: NodeOf<"!_">, scope: Scope): Expression => {
   const operand = condition(compiler, node.args, scope, "!")
   return { type: BOOL, code: (fields) => !operand(fields) }
@@ -170,7 +170,7 @@ export const logic = (compiler: Compiler, node: NodeOf<"&&" | "||">, scope: Scop
   return { type: BOOL, code }
 }
 
-/** `condition ? a : b`. */
+/** Compiles `condition ? a : b`. */
 export const choice = (compiler: Compiler, node: NodeOf<"?:">, scope: Scope, expected?: CelType): Expression => {
   const test = condition(compiler, node.args[0], scope, "?:")
   const yes = compiler.compile(node.args[1], scope, expected)

@@ -14,7 +14,7 @@ export interface CompiledPredicate {
   readonly comparisons: ReturnType<typeof compileComparisons>
   /** What is valid but probably a mistake, with line and column. */
   readonly warnings?: ReadonlyArray<string>
-  /** What only the API refuses. */
+  /** The problems that only the API refuses. */
   readonly tolerated?: ReadonlyArray<Problem>
 }
 

@@ -19,7 +19,7 @@ const FORMATS: Readonly<Record<string, Format>> = {
   },
 }
 
-/** By the name of the width, so that a list is checked once. */
+/** The strict check for each width, by its name. Sharing the function lets a list be checked only once. */
 const widthChecks = new Map<string, NonNullable<ListUse["checkStrictly"]>>()
 
 /** How the values of a list are checked and compared with a type; undefined if a list cannot hold that type. */
@@ -40,7 +40,7 @@ export const LIST_USAGE = 'list() takes the id of a list in quotes, and follows 
 
 export const isSharedList = (node: Node): boolean => node.op === "call" && node.args[0] === "list"
 
-/** `value in list("id")`. */
+/** Compiles `value in list("id")`. */
 export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scope): Expression => {
   const [left, call] = node.args
   const { type, code } = compiler.compile(left, scope)

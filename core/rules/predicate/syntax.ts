@@ -29,7 +29,7 @@ const explain = (summary: string, name: string): string => {
   return `the syntax is wrong: ${summary.replaceAll("EOF", `the end of ${name}`)}`
 }
 
-/** `line 1, column 12`, both counted from 1. */
+/** An offset as `line 1, column 12`, with both counted from 1. */
 const position = (source: string, offset: number): string => {
   const before = source.slice(0, offset)
   const line = before.split("\n").length
@@ -87,7 +87,7 @@ export const excerpt = (node: Node): string =>
 
 const STRINGS_AND_COMMENTS = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\/\/.*/g
 
-/** A longer result is beyond the integers of a predicate. */
+/** The most digits of a power that a message spells out. A longer one is beyond the integers of a predicate. */
 const MAX_DIGITS = 154
 
 const power = (text: string): string => {
@@ -109,7 +109,7 @@ const scaled = (text: string): string => {
     : `${text} is written ${BigInt(whole + fraction.padEnd(decimals, "0"))}`
 }
 
-/** A form inside an earlier one is not reported. */
+/** Patterns of other languages' syntax, each with its advice. A match inside an earlier one is not reported. */
 const FORMS: ReadonlyArray<readonly [RegExp, (text: string) => string]> = [
   [/(?<![\w.])\d+(?:(?:\.\d+)?\s+(?:wei|gwei|ether)|\.\d+\s*\*\s*10\s*(?:\*\*|\^)\s*\d{1,2})(?![\w.])/g, scaled],
   [/(?<=[<>=*]\s*)\d{1,3}(?:,\d{3})+\b|\b\d+n\b/g, (text) => `${text} is written ${text.replace(/\D/g, "")}`],

@@ -13,7 +13,7 @@ const mismatch = (value: unknown, type: CelType, what: string): never => {
   throw new PredicateFailure(`${what} is declared as ${nameOf(type)}, but the source gave a ${typeof value}`)
 }
 
-/** `what` names the value in error messages. */
+/** Makes the `Reader` for a type. `what` names the value in error messages. */
 export const reader = (type: CelType, what: string): Reader => {
   switch (type.kind) {
     case "int":

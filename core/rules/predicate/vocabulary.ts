@@ -6,9 +6,9 @@ import { nameOf, typeOfField } from "./types.ts"
 export type { FunctionDescription }
 
 export interface FieldDescription {
-  /** As a predicate writes it: `args.value`, `args["in"]`. `[0]` stands for any element of a list. */
+  /** The field as a predicate writes it: `args.value`, `args["in"]`. `[0]` stands for any element of a list. */
   readonly path: string
-  /** Such as `int`, `address`, `list<address>` or `record`. */
+  /** The name of the field's type, such as `int`, `address`, `list<address>` or `record`. */
   readonly type: string
   /** Whether it or a record around it may be absent, which `has()` tests. */
   readonly optional: boolean

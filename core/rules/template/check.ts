@@ -53,7 +53,10 @@ export const problemsOf = (
   return [...new Set(messages)]
 }
 
-/** Whether it reads `message`, and that of a digest's matches. A variable of its own keeps starting as undefined. */
+/**
+ * Whether a template reads `message`, and the `message` of a digest's matches. One that defines a variable of that name
+ * does not count, so that its variable still starts as undefined.
+ */
 export const messageUseOf = ({ messageReads, variables }: Names) => ({
   own: messageReads.has("variable") && !variables.has("message"),
   ofMatches: messageReads.has("attribute"),
@@ -75,7 +78,10 @@ const SAMPLE_MESSAGE = {
   labels: {},
 }
 
-/** A sink does not know its monitors' events, so the sample has a field for every word of the template. */
+/**
+ * Makes up a match to try a template with. A sink does not know its monitors' events, so the event has a field for
+ * every word of the template.
+ */
 export const sampleMatch = (source: string) => {
   const fields = Object.fromEntries((source.match(/\w+/g) ?? []).map((name) => [name, "1"]))
   const event = { ...fields, args: fields, block: fields, transaction: fields, log: fields }

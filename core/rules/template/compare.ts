@@ -2,7 +2,7 @@ import * as Predicate from "effect/Predicate"
 import { calculate, Exact, Refusal } from "./exact.ts"
 import { restore } from "./marks.ts"
 
-/** Amounts, the results of `units`, and numbers too large for the engine are text of this form. */
+/** Whether a value is a number as text, as amounts, results of `units` and numbers too large for the engine are. */
 export const isNumericText = (value: unknown): value is string =>
   typeof value === "string" && /^-?(?:0|[1-9]\d{0,1232})(?:\.\d{1,1232})?$/.test(value)
 
@@ -13,7 +13,7 @@ export const numberOf = (value: unknown): Exact | null => {
   return typeof value === "number" || isNumericText(value) ? Exact.parse(`${value}`) : null
 }
 
-/** The engine passes a map as a `Map`; one that came through JSON is an object. */
+/** The entries of a map. The engine passes one as a `Map`, and one that came through JSON is an object. */
 export const entriesOf = (value: unknown): ReadonlyArray<readonly [unknown, unknown]> =>
   value instanceof Map ? [...value] : Object.entries(value ?? {})
 

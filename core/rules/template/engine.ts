@@ -19,7 +19,7 @@ type Conversion = "int" | "float" | "default"
  * through `conversion`. A number that the engine cannot hold exactly stays text.
  */
 class Numbers {
-  /** For the results of the last `write`. */
+  /** The conversion for the results of the last `write`. */
   conversion: Conversion = "default"
   /** The fractions that were rounded for printing, so that `a / 3 * 3` is `a`. */
   readonly #rounded = new Map<number | string, Exact>()
@@ -32,7 +32,9 @@ class Numbers {
     )
   }
 
-  /** `double` is the result in floating point. It is printed if the exact digits never end. */
+  /**
+   * Converts results for the engine. `double` is the result in floating point, printed if the exact digits never end.
+   */
   write(results: ReadonlyArray<unknown>, double?: number): ReadonlyArray<unknown> {
     const numbers = results.filter((result) => result instanceof Exact).map((result) => this.#print(result, double))
     const first = numbers[0]?.conversion ?? "default"
@@ -62,7 +64,10 @@ class Numbers {
   }
 }
 
-/** A callback that throws breaks the engine. Returning this, which it cannot convert, stops it at the right line. */
+/**
+ * What a failed callback returns, because throwing would break the engine. The engine cannot convert this value, and so
+ * stops at the right line.
+ */
 const STOP = 1n << 64n
 
 const MARKED_NUMBER = new RegExp(`"${NUMBER}([^"]*)"`, "g")

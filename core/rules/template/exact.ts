@@ -81,7 +81,7 @@ export class Exact {
   }
 }
 
-/** Below this, a double holds every digit before the point. */
+/** The bound below which a double holds every digit before the point. */
 export const MAX_ROUNDED = 1e15
 
 const power = (a: Exact, b: Exact): Exact => {

@@ -6,7 +6,7 @@ import { TEXT_FILTERS } from "./text-filters.ts"
 /** A rewritten expression, and what its source shows about its value. */
 export interface Expression {
   readonly code: string
-  /** `sequence` is a list, or text that is not an amount. */
+  /** The type of the value, if it is known. A `sequence` is a list, or text that is not an amount. */
   readonly type?: "number" | "sequence" | undefined
   /** The code to use under `tojson`, if it differs. */
   readonly json?: string | undefined
@@ -23,7 +23,7 @@ export const ownOf = (parts: ReadonlyArray<Expression>): string =>
   [...new Set(parts.map(({ own }) => own).join(""))].join("")
 export const codeOf = (parts: ReadonlyArray<Expression>): string => parts.map(({ code }) => code).join(", ")
 
-/** A number stays a number in JSON, also if it is too large for the engine. */
+/** The code of an expression under `tojson`. A number stays a number there, even if it is too large for the engine. */
 export const jsonOf = ({ code, type, json }: Expression): string =>
   json ?? (type === "number" ? `(${code})|tojson|__number` : code)
 
@@ -31,7 +31,7 @@ export const jsonOf = ({ code, type, json }: Expression): string =>
 export const literalOf = (expression: Expression | undefined): string | undefined =>
   /^(["'])([^"'\\]*)\1$/.exec(expression?.code ?? "")?.[2]
 
-/** See `Numbers`. */
+/** The filter that turns our results into values of the engine. See `Numbers` in engine.ts. */
 const CONVERT = "map(__conversion())"
 
 const SEQUENCE_FILTERS = new Set([
@@ -45,7 +45,7 @@ const SEQUENCE_FILTERS = new Set([
   "title",
   "capitalize",
 ])
-/** After these, an amount is still an amount. */
+/** The filters after which an amount is still an amount. */
 const KEEPING_FILTERS = new Set(["replace", "trim", "e", "escape", "safe"])
 
 export const numberLiteral = (token: string): Expression => {
@@ -71,7 +71,7 @@ export const arithmetic = (operator: string, a: Expression, b: Expression): Expr
   return { code, type: isNumber ? "number" : undefined, own }
 }
 
-/** `none`, or text that equals no amount and has no stand-ins. */
+/** Whether an expression is `none`, or literal text that equals no amount and has no stand-ins. */
 const isPlainConstant = (expression: Expression): boolean => {
   const text = literalOf(expression)
   return text === undefined ? /^none$/i.test(expression.code) : !isNumericText(text)

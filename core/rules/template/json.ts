@@ -18,13 +18,16 @@ const insideString = (text: string, mark: string): string => {
   return mark === QUOTING || isValidJson(`"${escaped}"`) ? escaped : escapeAll(text)
 }
 
-/** In a list or map, MiniJinja prints invisible and combining characters as `\u{200b}`, which JSON does not have. */
+/**
+ * Rewrites escapes such as `\u{200b}`, which JSON does not have. MiniJinja prints invisible and combining characters
+ * like that in a list or map.
+ */
 const withJsonEscapes = (text: string): string =>
   text.replace(/\\\\|\\u\{((?:10|[\da-f])?[\da-f]{1,4})\}/g, (all, code?: string) =>
     code === undefined ? all : escapeAll(String.fromCodePoint(Number.parseInt(code, 16))),
   )
 
-/** Text that is neither one JSON value nor part of a number becomes a string. */
+/** Escapes a tag's output outside a JSON string. Text that is neither one JSON value nor part of a number is quoted. */
 const outsideString = (text: string, mark: string): string => {
   const escaped = withJsonEscapes(escapeStandIns(text))
   return mark !== VALUE || /^\s*-?\d*$/.test(escaped) || isValidJson(escaped) ? escaped : `"${escapeAll(text)}"`

@@ -19,7 +19,10 @@ const PATH = /(?:^|[^.|] )([a-z_]\w*(?: \. \w+| \[ \S+ \])*)$/i
 const pathBefore = (tokens: ReadonlyArray<string>, end: number): string | undefined =>
   PATH.exec(tokens.slice(Math.max(0, end - MAX_PATH_TOKENS), end).join(" "))?.[1]?.replaceAll(" ", "")
 
-/** The engine reports the line of the last value that it loaded. So `a.b` becomes `a["b"]`, where `"b"` is one. */
+/**
+ * Rewrites a token so that `a.b` becomes `a["b"]`. The engine reports the line of the last value that it loaded, and
+ * `"b"` is such a value.
+ */
 const spreadToken = (tokens: ReadonlyArray<string>, index: number): string => {
   const isRead = (dot: number) =>
     tokens[dot] === "." && isName(tokens[dot + 1]!) && !/^[(=]$/.test(tokens[dot + 2] ?? "")

@@ -11,7 +11,10 @@ import { Renderer } from "./renderer.ts"
 import { rewrite } from "./rewrite.ts"
 import { renderSentence } from "./sentence.ts"
 
-/** The engine cannot be interrupted, so a thread names the exceeded limit and ends the whole process. */
+/**
+ * The source of a thread that names an exceeded limit and ends the whole process, since the engine cannot be
+ * interrupted.
+ */
 const WATCHDOG = `
   const { parentPort } = require("node:worker_threads")
   let timer
@@ -32,7 +35,7 @@ const WATCHDOG = `
 
 const MAX_COMPILED = 256
 
-/** The engine never gives memory back, so a process that has grown this large is replaced. */
+/** The size at which the process is replaced, because the engine never gives memory back. */
 const MAX_IDLE_BYTES = 256 * 1024 * 1024
 
 const compile = (source: string) => {
@@ -45,7 +48,7 @@ const compiled = new Map<string, ReturnType<typeof compile>>()
 
 const compiledOf = (source: string) => compiled.get(source) ?? compiled.set(source, compile(source)).get(source)!
 
-/** After a trap or a stack overflow, the engine's memory may be corrupt. */
+/** Whether an error is a trap or a stack overflow, after which the engine's memory may be corrupt. */
 const isCrash = (error: unknown): boolean =>
   error instanceof Error && (/^(?:Runtime|Range)Error$/.test(error.name) || isCrash(error.cause))
 

@@ -7,7 +7,9 @@ import type { Answer, Jobs } from "./process-main.ts"
 
 const ENTRY = new URL(`process-main${extname(import.meta.filename)}`, import.meta.url)
 
-/** For all templates together. Each uses one at a time, so that a slow one does not hold up the others. */
+/**
+ * The most processes for all templates together. A template uses one at a time, so a slow one does not hold up others.
+ */
 const MAX_PROCESSES = 4
 const IDLE_MS = 60_000
 
@@ -80,7 +82,10 @@ class TemplateProcess {
   }
 }
 
-/** An interrupted job runs to its end, which its limits bound, and keeps its permit until then. */
+/**
+ * Runs a job in a template process. An interrupted job still runs to its end, which its limits bound, and keeps its
+ * permit until then.
+ */
 const ask = (own: Semaphore.Semaphore, request: ReadonlyArray<unknown>): Effect.Effect<Answer, ProcessFailed> => {
   const job = Effect.callback<Answer, ProcessFailed>((resume) => {
     const worker = idle.pop() ?? new TemplateProcess()

@@ -12,7 +12,7 @@ export class Renderer {
     this.#protecting = new Engine(code, { readsStandIns: true })
   }
 
-  /** Takes the template's variables as JSON. Throws a `Refusal`. */
+  /** Renders the template with its variables, given as JSON. Throws a `Refusal`. */
   render(variablesJson: string): Body {
     const json = withoutMarks(variablesJson)
     // Without a backslash in the JSON, no value needs escaping.

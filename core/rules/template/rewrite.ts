@@ -5,7 +5,10 @@ import { isName, lineBreaks, type Tag, tokenize } from "./tokens.ts"
 
 const UNKNOWN = { own: "" }
 
-/** Scopes are not tracked: a name has a type only if all its assignments so far agree. */
+/**
+ * Records what is known of the value that these variables get. Scopes are not tracked, so a name has a type only if all
+ * its assignments so far agree.
+ */
 const assign = ({ variables }: Names, targets: ReadonlyArray<string>, value: Omit<Expression, "code">) => {
   for (const name of targets.filter(isName)) {
     const before = variables.get(name) ?? value
@@ -20,7 +23,10 @@ const assign = ({ variables }: Names, targets: ReadonlyArray<string>, value: Omi
   for (const { code, type } of value.fields ?? []) assignField(`${target}.${code.split("=", 1)[0]}`, type)
 }
 
-/** Also keeps the value's form for `tojson` in a second variable, so that large numbers in a map stay numbers. */
+/**
+ * Rewrites a `set` so that a second variable keeps the value's form for `tojson`. Large numbers in a map then stay
+ * numbers.
+ */
 const setWithJson = (names: Names, name: string, value: Expression): string => {
   const copy = `__json_${name}`
   assign(names, [name], { ...value, json: `${copy}|default(${name})` })
@@ -94,7 +100,7 @@ const statement = (tag: Tag, names: Names): { readonly code: string; readonly ca
   return { code: code.join(" "), captures }
 }
 
-/** Keeps the number of lines, so that errors name the line that the user wrote. */
+/** Replaces a tag's code. It keeps the number of lines, so that errors name the line that the user wrote. */
 const withCode = ({ open, close, source }: Tag, code: string): string =>
   `${open} ${code}${"\n".repeat(Math.max(0, lineBreaks(source) - lineBreaks(code)))} ${close}`
 

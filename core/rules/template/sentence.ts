@@ -5,12 +5,12 @@ import { MARKS, TAG } from "./json.ts"
 import { END, FRAGMENT, QUOTING, VALUE, withoutMarks } from "./marks.ts"
 import type { Rewritten } from "./rewrite.ts"
 
-/** More than a message shows. */
+/** The length at which a sentence is cut. It is more than a message shows. */
 const MAX_LENGTH = 2_000
-/** So that one long value does not push out the rest of the sentence. */
+/** The length at which a printed value is cut, so that it does not push out the rest of the sentence. */
 const MAX_VALUE_LENGTH = 500
 
-/** Two values that are harmless alone may form a link together. */
+/** The marks between two adjacent tags. They are removed, because two harmless values may form a link together. */
 const BETWEEN_TAGS = new RegExp(`${END}[${VALUE}${FRAGMENT}${QUOTING}]`, "g")
 
 /**
