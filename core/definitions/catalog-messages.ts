@@ -46,7 +46,10 @@ export const catalogMessages = (
     }
   })
 
-  /** An alert is never lost to its wording, so the current definition stands in while the database is away. */
+  /**
+   * Finds the definition that made a match. The current one stands in while the database is away, so that an alert is
+   * never lost to its wording.
+   */
   const madeBy = (match: Match, options: MessageOptions): Effect.Effect<Made> =>
     options.monitor !== undefined
       ? Effect.succeed({ monitor: options.monitor })

@@ -29,16 +29,15 @@ export class Catalog {
   readonly silences = makeSilences((monitor) => this.servedBy(monitor))
   readonly watches = new WatchTable()
   readonly seeds = new SeedOrigins()
-  /** Set once, when the program starts. */
+  /** The program's actions and function sinks, by monitor. They are set once, when the program starts. */
   subscribers: MonitorSubscribers = new Map()
   /** Rises when the end of a silence may have stored notices, so that the job that sends them reads the database. */
   silenceNotices = 0
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
-  /** Asked each time, because a sink's module or its plugin may change. */
+  /** Whether a sink is a destination. It is asked each time, because a sink's module or its plugin may change. */
   readonly isDestination: (sink: string) => boolean
   readonly servedBy: ServedBy
-  /** By network. */
   readonly #totals = new Map<string, MonitorTotals>()
   /** The changes of routes that the totals reflect. */
   #countedRoutes = 0
@@ -67,7 +66,7 @@ export class Catalog {
     else this.#totals.set(definition.network, totals)
   }
 
-  /** For each network that has monitors. */
+  /** The totals of each network that has monitors. */
   get totals(): ReadonlyMap<string, MonitorTotals> {
     if (this.#countedRoutes !== this.routes.changes) {
       this.#countedRoutes = this.routes.changes
@@ -112,7 +111,7 @@ export class Catalog {
     return this.routes.all.size === 0 ? (level.sinks ?? NONE) : this.routes.of(level)
   }
 
-  /** The same for all of its matches. */
+  /** The sinks that any of a monitor's matches can reach, at any of its severities. */
   effectiveSinks(monitor: MonitorDefinition): ReadonlyArray<string> {
     if (!escalates(monitor)) return this.sinksAt(monitor)
     return [...new Set(levelsOf(monitor).flatMap((level) => this.sinksAt(level)))]
@@ -128,7 +127,7 @@ export class Catalog {
     return isLive ? this.sinksAt(atLevel(definition, severity)) : null
   }
 
-  /** Null also if the monitor does not compile. */
+  /** The compiled gate of a monitor, or null if it has none or does not compile. */
   gateOf(monitor: string): CompiledGate | null {
     const active = this.monitors.get(monitor)?.active
     return active?._tag === "Success" ? (active.success.compiled.gate ?? null) : null
@@ -155,7 +154,7 @@ export class Catalog {
     return [...this.silences.all.values()].filter(({ definition }) => endOf(definition) > now)
   }
 
-  /** Those of them that have started. */
+  /** The silences that have started and not expired at a time in ms. */
   silencesInForce(now: number): ReadonlyArray<Stored<SilenceDefinition>> {
     return this.silencesAt(now).filter(({ definition }) => startOf(definition) <= now)
   }

@@ -32,7 +32,10 @@ const warn = (advice: string) => [
   `gate.by: is a value that can change, so each new value fires an alert of its own, and the earlier ones never resolve; ${advice}`,
 ]
 
-/** Only an event with the same key resolves the alert of a valid edge gate, and none comes if the key has changed. */
+/**
+ * Warns of an `edge` gate whose key is a value that can change. Only an event with the same key resolves an alert, and
+ * none comes once the value has changed.
+ */
 export const changingKeyWarnings = (
   { type, by }: WrittenGate,
   predicate: string | null,

@@ -11,7 +11,7 @@ import { Conflict } from "./error.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 
 /**
- * A network's module and its plugin's `fixed` config fields cannot change while it has a checkpoint, because the stored
+ * Refuses to change a network's module or its plugin's `fixed` config fields while it has a checkpoint. The stored
  * cursors would then refer to a different chain.
  */
 const checkFixed = Effect.fnUntraced(function* (
@@ -38,7 +38,7 @@ const checkFixed = Effect.fnUntraced(function* (
 })
 
 /**
- * A throttled sink must keep its durable buffer while it has a backlog. Otherwise the deliveries that wait for the next
+ * Refuses to take the durable buffer from a throttled sink that has a backlog. The deliveries that wait for the next
  * window would become dead letters.
  */
 const checkBuffers = Effect.fnUntraced(function* (

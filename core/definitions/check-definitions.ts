@@ -47,11 +47,11 @@ import { checkWatches } from "./watches/check.ts"
 
 /** Definitions as they were written: JSON in camelCase. */
 export interface DefinitionSet extends Partial<Readonly<Record<Plural<ResourceKind>, ReadonlyArray<unknown>>>> {
-  /** For the warnings about each of `lists`. */
+  /** For each of `lists`, the function that says where in its file a warning belongs. */
   readonly listLocators?: ReadonlyArray<Locate>
   /** Stored monitors that are deleted with this set, and so need not fit it. */
   readonly deletedMonitors?: ReadonlySet<string>
-  /** The same for watches, whose addresses others may take. */
+  /** Stored watches that are deleted with this set, so that others may take their addresses. */
   readonly deletedWatches?: ReadonlySet<string>
 }
 
@@ -62,12 +62,12 @@ export interface CheckedSet {
   readonly sinks: ReadonlyArray<Stored<SinkDefinition>>
   readonly lists: ReadonlyArray<ListChange>
   readonly routes: ReadonlyArray<Stored<RouteDefinition>>
-  /** Unless the check was strict, some may have expired. */
+  /** The silences. Unless the check was strict, some may have expired. */
   readonly silences: ReadonlyArray<Stored<SilenceDefinition>>
   readonly watches: ReadonlyArray<StoredWatch>
   /**
-   * Added by whoever derived `monitors`. Each replaces that of its address, which a watch must have. A monitor that no
-   * derivation lists any more is deleted.
+   * The derivations of `monitors`, added by whoever derived them. Each replaces that of its address, which a watch must
+   * have. A monitor that no derivation lists any more is deleted.
    */
   readonly derivations?: ReadonlyArray<Derivation>
   /** What people are told of this change. */

@@ -99,11 +99,11 @@ const misfitsOf = Effect.fnUntraced(function* (list: List, check: Check, removed
 
 /** Checks that the stored members of a monitor's lists fit it, apart from those that `changes` remove. */
 const makeMemberCheck = (catalog: Catalog, changes: ReadonlyArray<ListChange>) => {
-  /** The members fit the checks of stored monitors. */
+  /** Whether a stored monitor has this check on the list, so that the members are known to pass it. */
   const isStored = (list: string, check: ListUse["check"]) =>
     catalog.totals.values().some(({ listChecks }) => listChecks.get(list)?.has(check))
   const removals = new Map(changes.map(({ id, remove }) => [id, remove]))
-  /** By list and check, which monitors share. */
+  /** The members that fail, by list and check. Monitors with the same check share the result. */
   const known = new Map<string, Map<ListUse["check"], ReadonlyArray<string>>>()
   return Effect.fnUntraced(function* (monitor: MonitorEntry) {
     const problems: Array<Problem> = []

@@ -14,9 +14,9 @@ export const readersOf = (monitors: Iterable<MonitorEntry>, network: string): Re
   [...monitors].filter((entry) => peersOf(entry).includes(network)).map(({ stored }) => stored.definition.id)
 
 /**
- * A monitor of the network `own` can read the other networks with the same module.
+ * Checks the other networks that a monitor of the network `own` reads. They must exist and have the same module.
  *
- * @param networks as they will be; null for one that is refused itself
+ * @param networks the networks as they will be; null for one that is refused itself
  */
 export const peerProblems = (
   { active }: Pick<MonitorEntry, "active">,
@@ -36,7 +36,7 @@ export const peerProblems = (
     return [{ path, message: `network "${network}" ${what}; ${choice}` }]
   })
 
-/** A network keeps its module while these monitors read it. */
+/** The problem with changing a network's module while these monitors of other networks read it. */
 export const moduleProblems = (readers: ReadonlyArray<string>): ReadonlyArray<Problem> =>
   readers.length === 0
     ? []

@@ -9,7 +9,7 @@ import { decodeDefinition } from "./decode-definition.ts"
 /** The sinks as they will be once a set of definitions is stored. */
 export interface FutureSinks {
   readonly has: (id: string) => boolean
-  /** Also true if the sink is refused for a problem of its own. */
+  /** Whether a sink is a destination. It is also true for a sink that is refused for a problem of its own. */
   readonly isDestination: (id: string) => boolean
 }
 
@@ -46,7 +46,9 @@ export const checkRoute = (input: unknown, sinks: FutureSinks): Checked<RouteDef
   return checked(definition, [...problems, ...namedSinkProblems(input, sinks)])
 }
 
-/** Only a strict check refuses an expired silence. In a file it is harmless, even if its sinks are gone by now. */
+/**
+ * Checks a silence. Only a strict check refuses an expired one: in a file it is harmless, even if its sinks are gone.
+ */
 export const checkSilence = (
   input: unknown,
   sinks: FutureSinks,

@@ -36,7 +36,7 @@ const limitProblems = ({ above }: WrittenGate): ReadonlyArray<Problem> => {
   return limit !== null && "problems" in limit ? under("gate.above", limit.problems) : []
 }
 
-/** Whether the plugin tells the times that the gate needs. */
+/** Reports a gate that needs times which the plugin does not tell. */
 export const timeProblems = (plugin: SourcePlugin, gate: WrittenGate): ReadonlyArray<Problem> => {
   const timed = gate["type"] === "absence" ? "absence" : gate["repeat"] === undefined ? null : "repeat"
   if (plugin.eventTime && (timed === null || plugin.blockTimes === true)) return []
@@ -46,7 +46,7 @@ export const timeProblems = (plugin: SourcePlugin, gate: WrittenGate): ReadonlyA
   return [{ path: "gate", message: `cannot be used here: ${reason}` }]
 }
 
-/** The members of `each` would share the one alert of a gate without `by`. */
+/** Reports an alert gate without `by` on a selector with `each`, whose members would all share one alert. */
 export const sharedAlertProblems = (gate: WrittenGate, shape: SelectorDescription): ReadonlyArray<Problem> => {
   const { type, by } = gate
   const hasMembers = shape.samples === true && "key" in shape.fields.fields
@@ -65,7 +65,10 @@ export const gateSyntax = (gate: WrittenGate): ReadonlyArray<Problem> => [
   }),
 ]
 
-/** A member that no event can have as its key would fire and never resolve, so it is refused. */
+/**
+ * How the members of a gate's `keys` list are checked and encoded. One that no event can have as its key is refused,
+ * because it would fire and never resolve.
+ */
 const membersFor = ({ type }: CompiledKey, { address }: EventShape): Omit<ListUse, "list" | "path"> => {
   const format = listFormatOf(type, address) ?? {}
   const { checkStrictly } = format
@@ -81,7 +84,7 @@ const membersFor = ({ type }: CompiledKey, { address }: EventShape): Omit<ListUs
   }
 }
 
-/** A threshold that needs more values than `distinct` can have would never match. */
+/** Reports a threshold that needs more values than its `distinct` can have, and so would never match. */
 const distinctProblems = (
   { distinct, by, count }: WrittenGate,
   { type }: CompiledKey,

@@ -67,7 +67,7 @@ interface ReadSelector {
 
 type Compiled<A> = Result.Result<A, ReadonlyArray<Problem>>
 
-/** What a selector yields. */
+/** Decodes a selector, and asks the plugin for the shape of its events. */
 export const readSelector = (
   plugin: ExtendedSource,
   written: MonitorDefinition["selector"],
@@ -99,7 +99,7 @@ const expressionProblems = (
   ...(Result.isFailure(compiled.gate) ? compiled.gate.failure : []),
 ]
 
-/** Without a valid selector, expressions get only a syntax check. */
+/** Checks the expressions of a monitor without a valid selector, which allows little more than a syntax check. */
 const syntaxProblems = (
   plugin: SourcePlugin | null,
   { predicate, gate }: WrittenExpressions,

@@ -8,7 +8,7 @@ import { decodeConfig } from "../plugin/config/decode-config.ts"
 
 /** A definition that may be only partly valid. */
 export interface DecodedDefinition<D> {
-  /** Null when anything is wrong. */
+  /** The definition, or null if anything is wrong. */
   readonly definition: D | null
   /** The valid fields. An invalid field is replaced by its default, if it has one. */
   readonly fields: Partial<D>
@@ -17,7 +17,7 @@ export interface DecodedDefinition<D> {
 
 type DefinitionSchema<D> = Schema.Codec<D, any> & { readonly fields: Readonly<Record<string, Schema.Codec<any, any>>> }
 
-/** The plugin's own JSON is passed on as it is, so no Schema limits it. */
+/** Checks the depth and size of `config` and `selector`. They are the plugin's own JSON, which no Schema limits. */
 const limitProblems = (input: unknown): ReadonlyArray<Problem> =>
   ["config", "selector"].flatMap((path) => {
     const value = Predicate.hasProperty(input, path) ? input[path] : null

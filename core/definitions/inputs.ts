@@ -55,7 +55,9 @@ type ServicesOf<F> = unknown extends F
 /** The services that the host sinks among `S` use. */
 export type SinkServices<S> = S extends object ? ServicesOf<S[keyof S & Callback]> : never
 
-/** Always `never`, but lets TypeScript infer `S`. A plain `S` would turn off the check for unknown keys. */
+/**
+ * A type that is always `never`, but lets TypeScript infer `S`. A plain `S` would turn off the check for unknown keys.
+ */
 type Inferring<S> = S extends never ? ReadonlyArray<S> : never
 
 /** The resources of an embedding program, in camelCase. `S` is the union of its sinks' types. */
@@ -63,10 +65,10 @@ export interface ResourceInputs<S = never> {
   readonly networks?: ReadonlyArray<Widened<typeof NetworkDefinition.Encoded> | Untyped>
   readonly monitors?: ReadonlyArray<Widened<typeof MonitorDefinition.Encoded> | Untyped>
   readonly routes?: ReadonlyArray<Widened<typeof RouteDefinition.Encoded> | Untyped>
-  /** One that has expired is ignored. */
+  /** The silences. One that has expired is ignored. */
   readonly silences?: ReadonlyArray<Widened<typeof SilenceDefinition.Encoded> | Untyped>
   readonly watches?: ReadonlyArray<Widened<typeof WatchDefinition.Encoded> | Untyped>
-  /** Applied like seeds: only values that differ from the last start are added or removed. */
+  /** The lists, which are applied like seeds: only values that differ from the last start are added or removed. */
   readonly lists?: ReadonlyArray<ListInput>
   readonly sinks?: ReadonlyArray<PluginSink | FunctionSink<NoInfer<SinkServices<S>>> | Untyped> | Inferring<S>
 }

@@ -14,7 +14,7 @@ export interface MonitorProblem {
   readonly text: string
   /** In ms since 1970, if it is known. */
   readonly since: number | null
-  /** Those of a gap. */
+  /** The blocks concerned, if the problem is a gap. */
   readonly blocks?: { readonly from: number; readonly to: number }
 }
 
@@ -22,7 +22,9 @@ export interface MonitorProblem {
 export const joined = (texts: ReadonlyArray<string | null | undefined>): string | null =>
   [...new Set(texts)].filter((text) => text != null).join("; ") || null
 
-/** A monitor can have a finding for each of its addresses. The others of them share one problem. */
+/**
+ * How many of a monitor's findings become a problem each. The rest share one, since there can be one for each address.
+ */
 const SEPARATE_FINDINGS = 20
 
 /** By level: the code of a finding, and that of one about events that wait. */
@@ -103,7 +105,7 @@ export interface MonitorError {
   readonly monitor: string
   readonly error: string
   /**
-   * It has missed events, but works now.
+   * Set if the monitor has missed events, but works now.
    *
    * @internal
    */

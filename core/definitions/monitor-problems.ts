@@ -16,7 +16,10 @@ const changesUntouched = ({ active, stored }: MonitorEntry, now: number): boolea
 export class MonitorProblems {
   readonly #around: Surroundings
   readonly #found = new Map<string, MonitorEntry>()
-  /** The problems of these end with time, or depend on lists, which do not say whom a change concerns. */
+  /**
+   * The monitors that are checked at every call, because their problems end with time or depend on lists, which do not
+   * say whom a change concerns.
+   */
   readonly #alwaysChecked = new Set<string>()
   readonly #onlySilenced = new WeakSet<MonitorEntry>()
   #ordered: ReadonlyArray<MonitorEntry> | null = null
@@ -34,8 +37,9 @@ export class MonitorProblems {
   }
 
   /**
-   * Like `at`, without those whose only problem is a silence, since one silence can select all monitors. Nor may a stranger
-   * raise a fault by breaking a token that it has sent.
+   * The monitors of `at` whose problems are faults. It leaves out those that are only silenced, since one silence can
+   * select all monitors. It also leaves out those that a watch only warns of, so that a stranger cannot raise a fault
+   * by breaking a token that it has sent.
    */
   faultyAt(now: number): ReadonlyArray<MonitorEntry> {
     const { watches } = this.#around.catalog

@@ -12,7 +12,7 @@ export const stringsOf = (value: unknown): ReadonlyArray<string> => {
   return Object.values(value).flatMap(stringsOf)
 }
 
-/** The names in an ABI count only if the selector does not choose among them. */
+/** The texts of a selector that a search looks at. The names in its ABI count only if it does not choose among them. */
 const selected = ({ abi, ...selector }: MonitorDefinition["selector"]): ReadonlyArray<string> => {
   const items = Array.isArray(abi) && !("event" in selector || "function" in selector) ? abi : []
   return stringsOf([selector, items.map((item) => (Predicate.isObject(item) ? item["name"] : item))])

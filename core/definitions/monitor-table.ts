@@ -13,7 +13,7 @@ import { Revisions } from "./revisions.ts"
 export interface MonitorEntry {
   readonly stored: StoredMonitor
   readonly active: Result.Result<ActiveMonitor, ReadonlyArray<Problem>>
-  /** Set if it does not compile, and uses an extension. */
+  /** What is kept of a monitor that uses an extension and does not compile. */
   readonly suspended?: SuspendedMonitor
   /** Where the current revision took effect; null until its first batch. */
   effectiveFrom: Cursor | null
@@ -44,7 +44,7 @@ export class MonitorTable extends Map<string, MonitorEntry> {
   #byNetwork: Order["byNetwork"] | null = null
   #bySeverity: ReadonlyMap<string, ReadonlyArray<MonitorDefinition>> | null = null
   #touched = new Set<string>()
-  /** May hold more than those that have skipped ranges. */
+  /** The ids of the monitors that may have skipped ranges. `withSkipped` removes those that have none. */
   readonly #skipping = new Set<string>()
   readonly revisions = new Revisions((id) => this.get(id)?.stored)
   /** How many monitors were deleted so far. */
@@ -80,7 +80,7 @@ export class MonitorTable extends Map<string, MonitorEntry> {
     return super.delete(id)
   }
 
-  /** Call it when a monitor's `error` or `warning` may have changed. */
+  /** Notes that a monitor's `error` or `warning` may have changed. */
   touch(id: string): void {
     if (this.has(id)) this.#touched.add(id)
   }

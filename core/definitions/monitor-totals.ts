@@ -19,9 +19,12 @@ export class MonitorTotals {
   /** How many monitors reach each sink. */
   readonly sinks = new Map<string, number>()
   readonly sinksOfEnabled = new Map<string, number>()
-  /** How many have each template. */
+  /** How many monitors have each `message` template. */
   readonly messages = new Map<string, number>()
-  /** By list, those that check its members in each way. Not counted, because a monitor's `uses` repeat as more is compiled. */
+  /**
+   * The monitors that apply each check to each list's members. They are sets and not counts, because a monitor's `uses`
+   * repeat as more is compiled.
+   */
   readonly listChecks = new Map<string, Map<ListUse["check"], Set<MonitorEntry>>>()
 
   /** Adds a monitor with its effective sinks, or takes it away. */

@@ -4,10 +4,10 @@ import { decodeConfig } from "../plugin/config/decode-config.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { ExtendedSource } from "../plugin/config/decode-selector.ts"
 
-/** The config is absent or invalid in a definition that is refused. */
+/** The parts of a network that choose its source. In a refused definition, the config may be absent or invalid. */
 export type NetworkSource = Pick<NetworkDefinition, "module"> & Partial<Pick<NetworkDefinition, "config">>
 
-/** Made once per network, not for each of its monitors. */
+/** The results of `pluginOfNetwork`, so that each is made once per network, not for each of its monitors. */
 const narrowed = new WeakMap<NetworkSource, { readonly reports: object; readonly plugin: ExtendedSource }>()
 
 /**

@@ -3,7 +3,10 @@ import type { Notice, OwedNotice } from "../model/notice.ts"
 import { sinksOfRoutes } from "../model/routing.ts"
 import type { Catalog } from "./catalog.ts"
 
-/** Those that get faults, or else those of any route. Whoever asks only for what is critical is not disturbed. */
+/**
+ * The destinations that get notices: those that get faults, or else those of any route. A route that selects only what
+ * is critical does not count.
+ */
 export const noticeDestinations = (catalog: Catalog): ReadonlyArray<string> => {
   const routes = Array.from(catalog.routes.all.values(), ({ definition }) => definition).filter(
     ({ match }) => match.severity?.some((severity) => severity !== "critical") ?? true,

@@ -14,7 +14,10 @@ import type { Storage } from "../storage/storage.ts"
 import type { StoredMonitor } from "../storage/stored.ts"
 import { withSharedSelector } from "./compile-monitor.ts"
 
-/** Pruning changes no definition, and another server may change a monitor and change it back unnoticed. */
+/**
+ * How long loaded revisions count as fresh. They expire because pruning changes no definition, and another server may
+ * change a monitor and change it back unnoticed.
+ */
 const FRESH_MS = 60_000
 
 const CACHED_DEFINITIONS = 256
@@ -33,26 +36,26 @@ const severitiesIn = (revision: Revision | undefined): ReadonlyArray<Severity> =
 export class Revisions {
   readonly #stored: (monitor: string) => StoredMonitor | undefined
   readonly #lock = Semaphore.makeUnsafe(1)
-  /** By network and monitor. */
+  /** The former revisions, by network and monitor. */
   #former = new Map<string, ReadonlyMap<string, ReadonlyArray<FormerRevision>>>()
   /** What monitors were before their changes since the last load. That stands in until it is read as a former revision. */
   readonly #replaced = new Map<string, StoredMonitor>()
   #changes = 0
   #loadedAt = -Infinity
-  /** By their hash, the last used last. */
+  /** The cached definitions of former revisions, by their hash. The most recently used is last. */
   readonly #definitions = new BoundedMap<string, MonitorDefinition>(CACHED_DEFINITIONS)
 
   constructor(stored: (monitor: string) => StoredMonitor | undefined) {
     this.#stored = stored
   }
 
-  /** Call it when a monitor is replaced or deleted. */
+  /** Notes that a monitor was replaced or deleted, so that the next `load` reads the database. */
   noteEnd(stored: StoredMonitor): void {
     this.#changes++
     if (!this.#replaced.has(stored.definition.id)) this.#replaced.set(stored.definition.id, stored)
   }
 
-  /** Reads only after a change, or rarely. */
+  /** Reads the former revisions from the database, unless nothing has changed and they are still fresh. */
   load(storage: Storage["Service"]): Effect.Effect<void, StorageError> {
     return Clock.clockWith((clock) => {
       const isFresh = () => this.#replaced.size === 0 && clock.currentTimeMillisUnsafe() - this.#loadedAt < FRESH_MS
@@ -96,7 +99,7 @@ export class Revisions {
     )
   }
 
-  /** Undefined if the current revision made the match, or no known one. */
+  /** The former revision that made a match. Undefined if the current one did, or no known one. */
   formerOf(network: string, match: MadeMatch): FormerRevision | undefined {
     const former = this.#former.get(network)?.get(match.monitor)
     return former && formerRevisionOf(former, this.#currentRevision(network, match.monitor), match)
@@ -112,7 +115,7 @@ export class Revisions {
     return severitiesIn(this.formerOf(network, match) ?? this.#currentRevision(network, match.monitor))
   }
 
-  /** Those that the stored matches of a monitor may have. */
+  /** The severities that any stored match of a monitor may have. */
   severitiesOf(network: string, monitor: string): ReadonlyArray<Severity> {
     const former = this.#former.get(network)?.get(monitor) ?? NONE
     return [...former, this.#currentRevision(network, monitor)].flatMap(severitiesIn)
@@ -125,7 +128,10 @@ export class Revisions {
     )
   }
 
-  /** The same object as long as it is in use, because what is derived from a definition is cached. */
+  /**
+   * Reads the definition of a former revision. It returns the same object as long as that is in use, because what is
+   * derived from a definition is cached.
+   */
   definitionOf(
     storage: Storage["Service"],
     former: FormerRevision,

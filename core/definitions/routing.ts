@@ -21,7 +21,7 @@ export class Rules<D extends Rule, Summary, Resolved> {
   readonly #resolve: (summary: Summary, monitor: MonitorDefinition) => Resolved
   readonly #servedBy: ServedBy | undefined
   #index: MatchIndex<D, Summary> | null = null
-  /** By definition, so that an edited monitor is resolved again. */
+  /** The results of `of`. They are kept by definition, so that an edited monitor is resolved again. */
   #resolved = new WeakMap<MonitorDefinition, Resolved>()
   /** Rises whenever `of` may give other results. */
   changes = 0
@@ -40,7 +40,7 @@ export class Rules<D extends Rule, Summary, Resolved> {
     return this.#stored
   }
 
-  /** Returns the definitions that came or went. */
+  /** Puts and deletes rules, and returns the definitions that came or went. */
   change(put: ReadonlyArray<Stored<D>>, deleted: ReadonlyArray<string> = []): ReadonlyArray<D> {
     const fresh = put.filter(({ definition, revision }) => this.#stored.get(definition.id)?.revision !== revision)
     const old = [...fresh.map(({ definition }) => definition.id), ...deleted].flatMap(
@@ -55,7 +55,7 @@ export class Rules<D extends Rule, Summary, Resolved> {
     return [...old, ...fresh].map(({ definition }) => definition)
   }
 
-  /** Call it when a monitor may have come to serve others, although its definition is the same. */
+  /** Forgets the results of `of`. Call it when the watches or addresses that a monitor serves may have changed. */
   forgetMonitors(): void {
     this.#resolved = new WeakMap()
   }
@@ -74,7 +74,7 @@ export class Rules<D extends Rule, Summary, Resolved> {
   }
 }
 
-/** `of` gives the sinks that a monitor reaches. */
+/** Makes the table of routes, whose `of` gives the sinks that a monitor reaches. */
 export const makeRoutes = () => new Rules(sinksOfRoutes, withRoutedSinks)
 
 /** The keys of a silence. Each gate reads them by the type of its `by`. */
@@ -86,7 +86,7 @@ export class SilencedKeys {
     this.written = written
   }
 
-  /** @param key as the gate stores it */
+  /** Whether a key, as the gate stores it, is among the silenced ones. */
   has(gate: GateExpressions, key: string): boolean {
     if (!this.#parsed.has(gate))
       this.#parsed.set(gate, new Set(this.written.flatMap((text) => gate.parseKey(text) ?? []).map(normalValue)))
@@ -96,12 +96,12 @@ export class SilencedKeys {
 
 export interface Silence {
   readonly id: string
-  /** In ms since 1970. */
+  /** When the silence starts, in ms since 1970. */
   readonly start: number
   readonly end: number
-  /** Null for every destination. */
+  /** The silenced sinks, or null for every destination. */
   readonly sinks: ReadonlySet<string> | null
-  /** Null for all matches. */
+  /** The silenced keys, or null for all matches. */
   readonly keys: SilencedKeys | null
 }
 
@@ -113,7 +113,10 @@ const silenceOf = (definition: SilenceDefinition): Silence => ({
   keys: definition.match.keys === undefined ? null : new SilencedKeys(definition.match.keys),
 })
 
-/** `of` gives the silences that select a monitor, the one that ends last first. Some may not hold now. */
+/**
+ * Makes the table of silences. Its `of` gives those that select a monitor, the one that ends last first, whether or not
+ * they hold now.
+ */
 export const makeSilences = (servedBy: ServedBy) =>
   new Rules(
     (selecting: ReadonlyArray<SilenceDefinition>): ReadonlyArray<Silence> =>

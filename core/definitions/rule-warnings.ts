@@ -15,10 +15,10 @@ const unknown = (key: string, kind: string, ids: ReadonlyArray<string>): Readonl
 
 const keysOf = (rule: Rule): ReadonlyArray<string> => ("until" in rule ? (rule.match.keys ?? []) : [])
 
-/** Keys may come from a chain. */
+/** Quotes keys for a warning. They are defanged, because they may come from a chain. */
 const quotedKeys = (keys: Iterable<string>): string => quoted(Array.from(keys, (key) => defang(key, 130)))
 
-/** In lower case. */
+/** The addresses that any monitor serves, in lower case. */
 const servedAddresses = (catalog: Catalog): ReadonlySet<string> =>
   new Set(
     catalog.monitors

@@ -16,7 +16,7 @@ export const CHECK_SECRETS_EVERY = "500 millis"
 /** How long new contents must stay the same before they count as complete. */
 const STABLE_FOR = "250 millis"
 
-/** @param used opens when a file is read, so that nothing needs to poll until then */
+/** Makes a `SecretFiles`. The latch `used` opens when a file is read, so that nothing needs to poll until then. */
 export const trackSecretFiles = ({ resolve }: Secrets["Service"], used: Latch.Latch): SecretFiles => {
   const read = new Map<string, Redacted.Redacted | null>()
   const remember = (reference: string) => (exit: Exit.Exit<Redacted.Redacted, SecretUnavailable>) =>

@@ -5,7 +5,7 @@ import type { SourcePlugin } from "../plugin/contract/source.ts"
 import { stringsOf } from "./monitor-search.ts"
 import type { Owner } from "./watches/watch-table.ts"
 
-/** In their canonical form. */
+/** The addresses that a monitor is about, in their canonical form. */
 const subjectsOf = (plugin: SourcePlugin, { id, selector }: MonitorDefinition): ReadonlyArray<string> => {
   const texts = stringsOf(plugin.subjectsIn?.(selector, id) ?? plugin.watchedIn?.(selector) ?? selector)
   return texts.flatMap((text) => plugin.address.parse(text) ?? [])
@@ -14,8 +14,8 @@ const subjectsOf = (plugin: SourcePlugin, { id, selector }: MonitorDefinition): 
 const groups = (...all: ReadonlyArray<ReadonlyArray<string>>) => all.filter(({ length }) => length > 0)
 
 /**
- * A monitor serves its subjects, and the watched addresses that derive it. So that of a shared owner is silenced with
- * the owner, or with all that it owns, but not with one of them.
+ * The watches and addresses that a monitor serves: its subjects, and the watched addresses that derive it. So the
+ * monitor of an owner that two contracts share is silenced with the owner or with both contracts, but not with one.
  */
 export const servedBy = (
   monitor: MonitorDefinition,

@@ -18,7 +18,7 @@ export interface WrittenExpressions {
   readonly gate: WrittenGate | null
 }
 
-/** The predicate and the gate are compiled apart, so that both report their problems. */
+/** A monitor's compiled predicate and gate. They are compiled apart, so that both report their problems. */
 export interface Expressions {
   readonly predicate: Result.Result<CompiledPredicate | null, ReadonlyArray<Problem>>
   readonly gate: Result.Result<GateExpressions, ReadonlyArray<Problem>>
@@ -36,7 +36,7 @@ export const compileExpressions = ({ predicate, gate }: WrittenExpressions, shap
   }
 }
 
-/** By the format of their addresses, which is no JSON. */
+/** The shared shapes of each address format. The format is no JSON, so it cannot be part of their key. */
 const shapesOf = oncePerObject(() => new SharedValues<EventShape>())
 
 /** The one shape, without lists, of all that equal this one. It lives as long as one of its users. */
@@ -48,7 +48,7 @@ export const sharedShape = ({ fields, identity, hints, samples, address }: Event
     user,
   )
 
-/** By shape. Null for expressions that use a list. */
+/** The shared expressions of each shape. `compiled` is null for those that use a list. */
 const expressionsOf = oncePerObject(() => new SharedValues<{ readonly compiled: Expressions | null }>())
 
 const compileUnlessListed = (written: WrittenExpressions, shape: EventShape) => {

@@ -12,6 +12,8 @@ export interface SinkPauses<E> {
 }
 
 /**
+ * Makes the `SinkPauses` of a registry.
+ *
  * @param store stores a pause
  * @param exclusively serialises changes
  * @param scope owns the fibers that store pauses in the background

@@ -25,7 +25,7 @@ interface SinkEntry {
 export interface SinkRegistry {
   readonly all: () => ReadonlyArray<Stored<SinkDefinition>>
   readonly get: (id: string) => Stored<SinkDefinition> | undefined
-  /** Works for any id. The handle of an unknown sink waits until that sink is created. */
+  /** The handle of a sink. Any id has one: that of an unknown sink waits until the sink is created. */
   readonly handle: (id: string) => SinkHandle
   /** The largest attempt timeout of all sinks. */
   readonly longestAttemptMs: () => number

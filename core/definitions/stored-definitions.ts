@@ -3,10 +3,10 @@ import { pluralOf, type ResourceKind } from "../model/resource.ts"
 import type { Stored } from "../storage/stored.ts"
 import type { CurrentDefinitions } from "./check-definitions.ts"
 
-/** Lists have members instead of a definition. */
+/** The kinds of resources that have a definition. Lists have members instead. */
 export type DefinedKind = Exclude<ResourceKind, "list">
 
-/** Each refers only to those before it. */
+/** The kinds with a definition, ordered so that each refers only to those before it. */
 export const DEFINED_KINDS = [
   "network",
   "sink",
@@ -21,7 +21,7 @@ export type Definition = { readonly id: string }
 const mapOf = ({ catalog }: CurrentDefinitions, kind: "network" | "route" | "silence" | "watch") =>
   kind === "network" ? catalog.networks : catalog[pluralOf(kind)].all
 
-/** A silence may have expired. */
+/** The stored definition of a resource. That of a silence may have expired. */
 export const storedOf = (
   current: CurrentDefinitions,
   kind: DefinedKind,
@@ -31,7 +31,7 @@ export const storedOf = (
   return kind === "sink" ? current.sinks.get(id) : mapOf(current, kind).get(id)
 }
 
-/** Sorted, and without the silences that have expired at a time in ms. */
+/** The sorted ids of the stored resources of a kind, without the silences that have expired at a time in ms. */
 export const storedIds = ({ catalog, sinks }: CurrentDefinitions, kind: ResourceKind, now: number): Array<string> => {
   const ids = {
     network: () => catalog.networks.keys(),

@@ -9,17 +9,17 @@ import { readSelector } from "./compile-monitor.ts"
 import { misfitsOf } from "./schema-fit.ts"
 
 export interface MonitorSubscriber {
-  /** Such as `action "credit"`. */
+  /** How messages name the subscriber, such as `action "credit"`. */
   readonly name: string
   /** The sink through which it gets the matches. */
   readonly sink: string
   readonly monitor: string
   readonly schema: Schema.Top
-  /** Absent if the schema is written by hand. */
+  /** The typed monitor in its `on`. It is absent if the schema is written by hand. */
   readonly definition?: TypedMonitor | undefined
 }
 
-/** By the id of their monitor. */
+/** The subscribers, by the id of their monitor. */
 export type MonitorSubscribers = ReadonlyMap<string, ReadonlyArray<MonitorSubscriber>>
 
 /** Adds to a monitor's definition the sinks of those that have it as a typed monitor in `on`. */

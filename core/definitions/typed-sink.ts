@@ -22,7 +22,7 @@ export interface FunctionSinkOptions<On, R = never>
   readonly on: On
 }
 
-/** By `deliver`, so that a copy of a sink keeps them. */
+/** The monitors of each function sink. They are kept by `deliver`, so that a copy of the sink has them too. */
 const subscriptions = new WeakMap<object, ReadonlyArray<MatchOf>>()
 
 export const subscriptionsOf = ({ deliver }: HostSink): ReadonlyArray<MatchOf> => subscriptions.get(deliver) ?? []

@@ -22,9 +22,9 @@ export interface NetworkView extends NetworkDefinition {
   readonly warning: string | null
   readonly checkpoint: CheckpointView | null
   readonly head: Cursor | null
-  /** In primaries (blocks), or null while the head is unknown. */
+  /** How far the checkpoint trails the head, in primaries (blocks). Null while the head is unknown. */
   readonly lag: number | null
-  /** The same in the chain's time, or null while that is unknown. */
+  /** The lag in seconds of the chain's time, or null while that is unknown. */
   readonly lagSeconds?: number | null
   /** Whether a fault says that events are not seen in time, although there may be no `error`. */
   readonly isLate?: boolean
@@ -35,17 +35,17 @@ export interface NetworkView extends NetworkDefinition {
 export interface CheckpointView {
   readonly network: string
   readonly cursor: Cursor
-  /** In ms since 1970. */
+  /** When the checkpoint was stored, in ms since 1970. */
   readonly updatedAt: number
 }
 
 export interface MonitorView extends MonitorDefinition {
   readonly selector: JsonObject
-  /** Its own. Empty if the definition has none. */
+  /** The monitor's own sinks. Empty if its definition has none. */
   readonly sinks: ReadonlyArray<string>
   /** Set if its definition has `sinks: []`, which says that it needs none. */
   readonly needsNoSink?: true
-  /** Its own and those of its routes. */
+  /** The monitor's own sinks and those of its routes. */
   readonly effectiveSinks: ReadonlyArray<string>
   readonly revision: string
   readonly effectiveFrom: Cursor | null
@@ -54,7 +54,7 @@ export interface MonitorView extends MonitorDefinition {
   readonly isWaiting?: true
   /** Why it may not do what was meant. */
   readonly warning: string | null
-  /** Without its silences, which somebody wanted. */
+  /** The `warning` without the monitor's silences, which somebody wanted. */
   readonly warningWithoutSilences?: string | null
   /** The id of the watch that derives it, if one does. */
   readonly watch?: string
@@ -80,7 +80,7 @@ export interface SilenceView extends SilenceDefinition, RuleStatus {}
 export interface WatchedAddressView extends WatchedAddress {
   /** What the address is, in one sentence. Null until it was inspected. */
   readonly summary: string | null
-  /** In ms since 1970. */
+  /** When the address was last inspected, in ms since 1970. */
   readonly inspectedAt: number | null
   /** Why it is not watched as its watch says. */
   readonly error: string | null

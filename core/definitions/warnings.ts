@@ -60,7 +60,7 @@ export const ledgerKeepersOf = (around: Omit<Surroundings, "plugins">, monitor: 
   return ledgers.length === 0 ? null : `${ledgers.length === 1 ? "sink" : "the sinks"} ${ledgers.join(", ")}`
 }
 
-/** Decoded once per network, not for each of its monitors. */
+/** The decoded config of each network, so that it is not decoded again for each of its monitors. */
 const configs = new WeakMap<NetworkDefinition, { plugin: SourcePlugin; config: Result.Result<unknown, unknown> }>()
 
 const selectorWarnings = (
@@ -112,7 +112,7 @@ export const subscriberWarnings = (
   return plugin ? subscriberProblems(subscribers, plugin, { ...monitor, sinks: catalog.effectiveSinks(monitor) }) : []
 }
 
-/** Those that no source has to find. */
+/** The probable mistakes that show in a monitor's definition, as opposed to those that its source finds. */
 const mistakesInDefinition = (around: Surroundings, entry: MonitorEntry): ReadonlyArray<string> => {
   const { definition } = entry.stored
   const withDigests = makesDigests(definition) ? around.catalog.effectiveSinks(definition) : []
@@ -125,7 +125,10 @@ const mistakesInDefinition = (around: Surroundings, entry: MonitorEntry): Readon
 
 const findingsOf = ({ active }: MonitorEntry) => Result.getOrUndefined(active)?.compiled.findings
 
-/** A template's own failure lasts until an edit, and the machine's ends by itself. */
+/**
+ * The problem of a monitor's `message`, if it has one. A failure of the template lasts until an edit, while a delay
+ * that the machine caused ends by itself.
+ */
 export const mistakesInMessage = (monitor: MonitorDefinition, now: number): ReadonlyArray<MonitorProblem> => {
   const { problem, delay } = messageFailuresOf(monitor)
   const about = { subject: "message", since: null }

@@ -11,7 +11,7 @@ export interface AuditEntry {
   readonly id: string
   /** Pass it as `before` to read the older entries. */
   readonly cursor: string
-  /** In ms since 1970. */
+  /** When the request was made, in ms since 1970. */
   readonly time: number
   readonly actor: string
   readonly operation: string
@@ -25,11 +25,11 @@ export interface AuditEntry {
 }
 
 export interface AuditPageRequest {
-  /** Default: 50. */
+  /** How many of the newest entries to read. The default is 50. */
   readonly last?: number
   readonly before?: string
   readonly actor?: string
-  /** It cannot be combined with `actor`. */
+  /** Selects the entries about the resource with this id. It cannot be combined with `actor`. */
   readonly resource?: string
   /** Leaves out refusals and trials. */
   readonly changesOnly?: boolean

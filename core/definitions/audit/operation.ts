@@ -5,11 +5,11 @@ import type { AuditRequest } from "./request.ts"
 /** A request that is being carried out. Whatever it calls adds no row of its own. */
 export interface OpenOperation {
   readonly request: AuditRequest
-  /** Writes its row with an unknown outcome, unless that was done. That is what a crash during the operation leaves. */
+  /** Writes the operation's row with an unknown outcome, unless that was done. A crash leaves the row like that. */
   readonly begin: Effect.Effect<void, StorageError>
   /** Whether a stored change has completed its row. */
   isCommitted: boolean
-  /** Fibers that it started inherit it, and may outlive it. */
+  /** Whether the operation has ended. Fibers that it started inherit it, and may outlive it. */
   isOver: boolean
 }
 

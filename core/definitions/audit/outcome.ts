@@ -24,7 +24,7 @@ const MEANINGS: Readonly<Record<string, readonly [AuditOutcome, string]>> = {
 
 const field = (value: unknown, name: string): unknown => (Predicate.hasProperty(value, name) ? value[name] : undefined)
 
-/** For an error of the services, or one of the API, which has its code in `extensions`. */
+/** The ending of a request that failed with an error of the services, or of the API, whose code is in `extensions`. */
 export const failureOf = (error: unknown): Ending => {
   const facts = field(error, "extensions") ?? error
   const ofTag: Readonly<Record<string, string>> = errorCodes
@@ -33,7 +33,7 @@ export const failureOf = (error: unknown): Ending => {
   return { outcome: field(facts, "outcomeUnknown") === true ? "UNKNOWN" : (MEANINGS[code]?.[0] ?? "FAILED"), code }
 }
 
-/** A result that is a number counts what the operation affected. */
+/** The ending of a request with this exit. A result that is a number is recorded as the count of what it affected. */
 export const endingOf = (exit: Exit.Exit<unknown, unknown>): Ending => {
   if (Exit.isSuccess(exit)) {
     return { outcome: "SUCCEEDED", after: typeof exit.value === "number" ? { count: exit.value } : null }

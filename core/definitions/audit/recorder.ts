@@ -26,7 +26,7 @@ export interface Recorder {
   readonly recordRefusal: (call: Call, error: unknown) => Effect.Effect<void>
 }
 
-/** These do nothing but store a change, which commits with its row. So they need no row before. */
+/** The operations that only store a change. It commits together with its row, so they need no row beforehand. */
 const STORED = new Set([
   ...["Network", "Monitor", "Sink", "List", "Route", "Silence"].map((kind) => `put${kind}`),
   ...["Monitor", "Sink", "List", "Route", "Silence"].map((kind) => `delete${kind}`),
@@ -53,7 +53,7 @@ const MAX_WAITING = 1_000
 const requestOf = ({ actor, operation, args }: Call) =>
   Effect.map(Clock.currentTimeMillis, (now) => makeRequest(now, actor, operation, args))
 
-/** @param scope owns the fibers that store outcomes */
+/** Makes the `Recorder` of the audit log. `scope` owns the fibers that store outcomes. */
 export const makeRecorder = Effect.fnUntraced(function* (
   scope: Scope.Scope,
 ): Effect.fn.Return<Recorder, never, Storage> {
@@ -90,7 +90,10 @@ export const makeRecorder = Effect.fnUntraced(function* (
     )
   })
 
-  /** Never fails: the caller must learn the true outcome, also if the database is down by now. */
+  /**
+   * Stores how a request ended. It never fails, because the caller must learn the true outcome even if the database is
+   * down by now.
+   */
   const finish = Effect.fnUntraced(function* (request: AuditRequest, ending: Ending) {
     const row = rowOf(request, ending)
     const attempt = store(row).pipe(Effect.catch((error) => storeLater(row, error)))

@@ -55,7 +55,10 @@ const NAMES = new Set([
 
 const isResourceId = Schema.is(ResourceId)
 
-/** Also the ids of dead letters and deliveries, and the addresses of servers. No URL, header or password has this form. */
+/**
+ * Whether a value is a name, the id of a dead letter or delivery, or a server's address. No URL, header or password has
+ * this form.
+ */
 const isName = (value: unknown): value is string =>
   typeof value === "string" && /^(\w[\w.-]{0,252}(:\d{1,16})?|\[[\da-f:]{2,39}\]:\d{1,5})$/i.test(value)
 
@@ -84,7 +87,7 @@ const safeArguments = (args: Arguments): JsonObject =>
       .slice(0, MAX_ARGUMENTS),
   )
 
-/** Operations are named after what their `id` identifies. */
+/** The kind of resource that an operation's `id` identifies, by the end of the operation's name. */
 const KINDS = Object.entries({
   network: /(Network|Recheck)$/,
   monitor: /(Monitor|Backfill)$/,

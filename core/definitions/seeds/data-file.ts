@@ -17,7 +17,10 @@ const REQUIRED_KEY: Readonly<Record<ResourceKind, string>> = {
   watch: "addresses",
 }
 
-/** A shorter text is cheap to parse, which gives a more exact message. */
+/**
+ * The length from which a text is tested before it is parsed. A shorter one is cheap to parse, which gives a more exact
+ * message.
+ */
 const LONG_TEXT = 2 ** 20
 
 /** Up to this many entries without the key get a problem each. */

@@ -23,7 +23,10 @@ const CONTEXT = 40
 
 type Changed = readonly [key: string, before: unknown, after: unknown]
 
-/** Two levels deep. The keys further down in a config may be part of a secret. */
+/**
+ * The keys that differ between two definitions, with both values. It goes only two levels deep, because the keys
+ * further down in a config may be part of a secret.
+ */
 export const changedValues = (before: object, after: object): ReadonlyArray<Changed> => {
   const [was, is] = [toSeed(before), toSeed(after)]
   return changedKeys(was, is).flatMap((key): ReadonlyArray<Changed> => {

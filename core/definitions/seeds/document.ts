@@ -14,7 +14,7 @@ export interface Diagnostic {
 }
 
 export interface ParsedFile {
-  /** Incomplete if there are errors. */
+  /** The documents that were read. Some are missing if there are errors. */
   readonly documents: ReadonlyArray<SeedDocument>
   readonly errors: ReadonlyArray<Diagnostic>
   readonly warnings: ReadonlyArray<Diagnostic>

@@ -20,14 +20,14 @@ export interface SecretVariable {
 export interface ExportedSeed {
   readonly kind: ResourceKind
   readonly id: string
-  /** In camelCase, without the keys that have their defaults. */
+  /** The definition in camelCase, without the keys that have their defaults. */
   readonly definition: Readonly<Record<string, unknown>>
   readonly variables: ReadonlyArray<SecretVariable>
 }
 
 const DEFAULTS: Readonly<Record<string, unknown>> = { enabled: true, retry: defaultRetry, concurrency: 1 }
 
-/** @param defaults those that depend on the resource */
+/** Removes the keys that are null or have their default. `defaults` adds those that depend on the resource. */
 export const withoutDefaults = (definition: Definition, defaults: typeof DEFAULTS = {}): Record<string, unknown> =>
   Object.fromEntries(
     Object.entries(definition).filter(
@@ -37,7 +37,10 @@ export const withoutDefaults = (definition: Definition, defaults: typeof DEFAULT
 
 const upperSnake = (text: string): string => text.replaceAll(/[^A-Za-z0-9]+/g, "_").toUpperCase()
 
-/** Ids such as `a-b`, `a_b` and `A.b` must not share a variable, or one receiver would get another's secret. */
+/**
+ * The start of the names of a resource's variables. Unusual ids get a hash, because `a-b`, `a_b` and `A.b` must not
+ * share a variable, or one receiver would get another's secret.
+ */
 const prefixOf = (kind: ResourceKind, id: string): string =>
   upperSnake(/^[a-z0-9]+(-[a-z0-9]+)*$/.test(id) ? `${kind}_${id}` : `${kind}_${id}_${revisionOf(id).slice(0, 8)}`)
 

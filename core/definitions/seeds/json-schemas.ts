@@ -11,7 +11,10 @@ export const DRAFT = "http://json-schema.org/draft-07/schema#"
 
 const reference = (name: string): Shape => ({ $ref: `#/definitions/${name}` })
 
-/** Validators report only the branch that applies, while for `anyOf` they list the problems of every member. */
+/**
+ * A schema that applies under a condition. Validators then report only the branch that applies, while for `anyOf` they
+ * list the problems of every member.
+ */
 // oxlint-disable-next-line unicorn/no-thenable -- it is the keyword of JSON Schema
 const when = (condition: Shape, shape: Shape): Shape => ({ if: condition, then: shape })
 
@@ -28,11 +31,11 @@ const withKeys = (shape: Shape, keys: Readonly<Record<string, Shape>>): Shape =>
   properties: { ...shape.properties, ...Record.map(keys, (more, key) => ({ ...shape.properties?.[key], ...more })) },
 })
 
-/** Validators refuse a schema with a `format` that they do not know. */
+/** Rewrites a part of a schema for `DRAFT`. It drops `format`, because validators refuse one that they do not know. */
 const inDraft = ({ $schema: _draft, format: _format, prefixItems, ...part }: Shape): Shape =>
   prefixItems ? { ...part, ...({ items: prefixItems } as object), additionalItems: part.items } : part
 
-/** Seeds keep an address or a long number as text even without quotes. Editors see a number there. */
+/** How an editor sees an address or a long number without quotes. Seeds keep it as text, so it is accepted as text. */
 const UNQUOTED: Shape = { type: "number", minimum: 2 ** 53 }
 
 const orUnquoted = (part: Shape): Shape => {
@@ -46,7 +49,7 @@ const shapeOf = (schema: Schema.Top, change: (part: Shape) => Shape, sensitive?:
 
 const withUnquoted = (schema: Schema.Top): Shape => shapeOf(schema, (part) => orUnquoted(inDraft(part)))
 
-/** Seeds may write the enums of definitions in any case. */
+/** Lets an enum of a definition be written in any case, as seeds may. */
 const inAnyCase = ({ enum: values, ...part }: Shape): Shape => {
   if (values === undefined) return part
   const words = values.join("|").replaceAll(/[a-z]/gi, (letter) => `[${letter.toLowerCase()}${letter.toUpperCase()}]`)
@@ -69,7 +72,7 @@ const hasKind = ({ properties, required }: Shape): boolean =>
 const refusesKind = ({ properties, additionalProperties }: Shape): boolean =>
   additionalProperties === false && properties?.["kind"] === undefined
 
-/** A monitor's file does not show its network's source, so the selector of any source is accepted. */
+/** The schema that accepts the selector of any source, since a monitor's file does not show its network's source. */
 const selectorOf = (plugins: ReadonlyArray<Plugin>): Shape => {
   const all = plugins
     .flatMap((plugin) => (plugin.kind === "source" ? [withUnquoted(plugin.selector)] : []))
@@ -101,7 +104,7 @@ const withConfigs = (shape: Shape, plugins: ReadonlyArray<Plugin>): Shape => ({
 
 const SCHEMA_KEY: Shape = { type: "string", description: "The JSON Schema of this file, for editors." }
 
-/** A file holds one definition, or an array of them. */
+/** The schema of a file that holds one definition, or an array of them. */
 const fileOf = (name: string, shape: Shape, array: Shape = { items: reference(name) }): Shape => ({
   $schema: DRAFT,
   title: `blockwatcher ${name}`,

@@ -14,9 +14,9 @@ import type { Seed } from "./read.ts"
 type Fields = Readonly<Record<string, unknown>>
 
 interface Merger {
-  /** Null for a seed that always replaces its resource. It holds no secret. */
+  /** What to remember of a seed, without any secret. Null for a seed that always replaces its resource. */
   readonly baseOf: (seed: Seed) => Fields | null
-  /** Null if the change is none that a command makes. */
+  /** Merges a changed seed with its stored resource. Null if the change is none that a command makes. */
   readonly merge: (base: Fields | undefined, seed: Seed, stored: Fields) => Fields | null
   /** What stands for a resource that was deleted through the API. Null if the seed brings it back whole. */
   readonly deleted?: (base: Fields, seed: Seed) => Fields | null
@@ -26,7 +26,7 @@ const isSame = (a: unknown, b: unknown): boolean => canonicalJson(a ?? null) ===
 const fieldsOf = (value: unknown): Fields => (Predicate.isObject(value) ? value : {})
 const restOf = (input: Fields, key: string): string => revisionOf({ ...input, [key]: undefined })
 
-/** `add` gives further addresses a name. */
+/** Merges the names that `add` gives to further addresses of a network. */
 const network: Merger = {
   baseOf: ({ input }) => ({ rest: restOf(input, "names"), names: fieldsOf(input["names"]) }),
   merge: (base, { input }, stored) => {
@@ -39,7 +39,7 @@ const network: Merger = {
   },
 }
 
-/** `init` lets a route send faults. */
+/** Merges the `faults: true` that `init` adds to a route. */
 const route: Merger = {
   baseOf: ({ input }) => (input["faults"] === undefined ? { rest: restOf(input, "faults") } : null),
   merge: (base, { input }, stored) =>
@@ -48,7 +48,7 @@ const route: Merger = {
 
 const decodeMonitor = Schema.decodeUnknownOption(MonitorDefinition)
 
-/** These depend on each other, so they come from one side. */
+/** The keys of a monitor that decide what it matches. They depend on each other, so a merge takes all from one side. */
 const MATCHING = ["network", "selector", "predicate", "gate"] as const
 
 const partsOf = (definition: Fields): Readonly<Record<string, Fields>> => ({
@@ -59,7 +59,7 @@ const partsOf = (definition: Fields): Readonly<Record<string, Fields>> => ({
 const generatedParts = ({ input, isGenerated }: Seed) =>
   isGenerated === true ? Option.getOrNull(Option.map(decodeMonitor(input), (one) => partsOf({ ...one }))) : null
 
-/** `add` writes its files again. A part that was edited through the API stays as it is. */
+/** Merges a monitor whose file `add` has written again. A part that was edited through the API stays as it is. */
 const monitor: Merger = {
   baseOf: (seed) => {
     const parts = generatedParts(seed)
@@ -74,7 +74,9 @@ const monitor: Merger = {
   },
 }
 
-/** The file decides where both sides changed one value. */
+/**
+ * Merges the file's and the stored version of a value against their base. The file decides where both have changed it.
+ */
 const merged = (base: unknown, written: unknown, stored: unknown): unknown => {
   if (isSame(base, written)) return stored
   if (isSame(base, stored) || !Predicate.isObject(written) || !Predicate.isObject(stored)) return written
@@ -84,7 +86,9 @@ const merged = (base: unknown, written: unknown, stored: unknown): unknown => {
 
 const decodeWatch = Schema.decodeUnknownOption(WatchDefinition, { onExcessProperty: "error" })
 
-/** With its entries by their address. Null for an invalid watch, whose problems must be reported for its own file. */
+/**
+ * A watch with its entries keyed by address. Null for an invalid one, whose problems must be reported for its own file.
+ */
 const keyed = (input: Fields): Fields | null => {
   const watch = Option.getOrNull(decodeWatch(input))
   if (watch === null) return null
@@ -93,7 +97,9 @@ const keyed = (input: Fields): Fields | null => {
   return Record.size(addresses) === entries.length ? { ...watch, addresses } : null
 }
 
-/** Commands, people and the console all edit a watch, so its file changes only what it names. */
+/**
+ * Merges a watch. Commands, people and the console all edit watches, so the file changes only what has changed in it.
+ */
 const watch: Merger = {
   baseOf: ({ input }) => keyed(input),
   merge: (base, { input }, stored) => {
@@ -107,7 +113,10 @@ const watch: Merger = {
 
 const MERGERS: Partial<Record<ResourceKind, Merger>> = { network, route, monitor, watch }
 
-/** What to store with a seed's record. It names the seed, because other writers change a record without it. */
+/**
+ * The base to store with a seed's record. It begins with the seed's hash, because other writers change a record without
+ * its base.
+ */
 export const baseOf = (seed: Seed): string | undefined => {
   const base = MERGERS[seed.kind]?.baseOf(seed) ?? null
   return base === null ? undefined : `${seed.hash} ${JSON.stringify(base)}`

@@ -14,7 +14,7 @@ export interface Leftover {
   readonly remedy: string
 }
 
-/** Earlier releases kept the records of deleted resources unchanged. */
+/** Whether a record's resource still exists. Releases before 0.4.0 kept the records of deleted resources unchanged. */
 export const isStillStored = (current: CurrentDefinitions, { kind, id }: SeedRecord): boolean =>
   kind === "list" ? current.catalog.lists.all.has(id) : storedOf(current, kind, id) !== undefined
 

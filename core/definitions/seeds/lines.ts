@@ -27,7 +27,7 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
   const { steps, result } = readListText(text)
   yield* forEachYielding(steps, () => {})
   const { values, lines, warnings, comments, otherJson, ...found } = result()
-  // Earlier releases took the lines of JSON for values, and such a file must not stop the start.
+  // Releases before 0.5.0 took the lines of JSON for values, and such a file must not stop the start.
   const json = otherJson === null ? null : [{ path: "", message: otherJson }]
   const errors = found.errors.first.length === 0 ? [] : (json ?? problemsOf(found.errors))
   const gaps = json ?? problemsOf(found.gaps)

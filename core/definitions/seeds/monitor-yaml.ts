@@ -8,7 +8,7 @@ const FILE = "monitor.yaml"
 
 const withoutFile = (problem: Problem): Problem => ({ ...problem, path: problem.path.slice(FILE.length + 1) })
 
-/** The place within an expression would be taken for one in the text. */
+/** Removes a problem's line and column within its expression, which would be taken for those in the YAML text. */
 const withoutPlace = ({ path, message }: Problem): Problem => ({
   path,
   message: message.replace(/^line \d+, column \d+: /, ""),
@@ -31,7 +31,7 @@ export const readMonitorYaml = Effect.fnUntraced(function* (
   if (problems.length > 0) return yield* refuse(problems.map(withoutFile))
   if (seed === undefined)
     return yield* refuse([{ path: "", message: "expected a monitor with the keys id, network and selector" }])
-  // Such as a condition that is lost to a comment. A seed file is only warned, as earlier releases ran it.
+  // Such as a condition that is lost to a comment. A seed file is only warned, as releases before c8cbbf5 ran it.
   if (warnings.length > 0)
     return yield* refuse(warnings.map((warning) => ({ path: "", message: warning.replace(`${FILE}: `, "") })))
   return {

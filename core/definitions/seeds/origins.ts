@@ -44,7 +44,7 @@ export class SeedOrigins {
     return this.#records.get(keyOf(kind, id))
   }
 
-  /** Relative to its directory. Null if no file defined the resource. */
+  /** The file that defined a resource, relative to its seeds directory. Null if none did. */
   fileOf(kind: ResourceKind, id: string): string | null {
     const path = this.recordOf(kind, id)?.path ?? ""
     return isFile(path) ? fileOf(path) : null

@@ -52,7 +52,7 @@ export interface SeedChange {
   readonly keys: ReadonlyArray<string>
   /** Their old and new values, with secrets masked. */
   readonly differences: ReadonlyArray<Difference>
-  /** Null unless it is a list. */
+  /** The changes of a list's members, or null for other resources. */
   readonly values: ValueCounts | null
 }
 
@@ -75,7 +75,10 @@ const SCHEMAS: Readonly<Record<DefinedKind, Schema.Codec<Definition, any>>> = {
   watch: WatchDefinition,
 }
 
-/** Far cheaper than a check, which compiles. It may miss an equal definition, such as one with masks. */
+/**
+ * Whether a seed equals its stored resource. This is far cheaper than a check, which compiles, but may miss an equal
+ * definition, such as one with masks.
+ */
 const isStored = (current: CurrentDefinitions, seed: Seed): boolean => {
   const { kind, input } = seed
   const stored = kind === "list" ? undefined : storedOf(current, kind, idOf(seed))
@@ -143,7 +146,9 @@ const stepsOf = Effect.fnUntraced(function* (current: CurrentDefinitions, set: C
   return steps
 })
 
-/** Without what is stored already. The monitors of a changed network stay, because they were compiled for it. */
+/**
+ * Removes from a set what is stored already. The monitors of a changed network stay, because they were compiled for it.
+ */
 const withoutStored = (current: CurrentDefinitions, set: CheckedSet): CheckedSet => {
   const differs = (kind: DefinedKind) => (one: Stored<Definition>) => {
     const stored = storedOf(current, kind, one.definition.id)
@@ -163,8 +168,9 @@ const withoutStored = (current: CurrentDefinitions, set: CheckedSet): CheckedSet
 }
 
 /**
- * A record's hash belongs to the seeds that servers follow, for which these changes are edits like any other. Only a
- * pruned resource that they do not define loses it, so that restoring its file brings it back.
+ * The seed records to store when a folder is applied. A record keeps its hash, which belongs to the seeds that servers
+ * follow: for them, these changes are edits like any other. Only a pruned resource that they do not define loses its
+ * hash, so that restoring its file brings it back.
  */
 const recordsFor = Effect.fnUntraced(function* (
   { catalog: { seeds: origins } }: CurrentDefinitions,

@@ -28,7 +28,7 @@ export interface Seed extends Pick<SeedFile, "isGenerated"> {
   readonly kind: ResourceKind
   /** The file's path, followed by an index if the file has several definitions. */
   readonly path: string
-  /** A seed is applied again when this changes. */
+  /** The hash of the seed's content. The seed is applied again when it changes. */
   readonly hash: string
   readonly input: Readonly<Record<string, unknown>>
   /** Adds the file to the definition's problems, and the line and column unless the file is one JSON object. */
@@ -45,7 +45,7 @@ export interface ReadSeeds {
   readonly ignored: ReadonlyArray<string>
 }
 
-/** Every `.json` file must be a seed. Files of the other types may belong to tools, like `kustomization.yaml`. */
+/** Whether a file is JSON, and so must be a seed. Other types may belong to tools, like `kustomization.yaml`. */
 export const isJsonSeed = ({ path }: Pick<SeedFile, "path">): boolean => path.endsWith(".json")
 
 export const isLinesSeed = ({ kind, path }: Omit<SeedFile, "text">): boolean =>
@@ -108,7 +108,7 @@ const ignored = ({ path }: SeedFile, reason: string): ReadSeeds => ({
   ignored: [path],
 })
 
-/** A list that has only values is named after its file. */
+/** The id of a list whose file has only values: the file's name without its extension. */
 const idOfFile = (path: string): string => path.replaceAll(/^.*\/|\.\w+$/g, "")
 
 const readLines = Effect.fnUntraced(function* ({ kind, path, text }: SeedFile): Effect.fn.Return<ReadSeeds> {
@@ -223,8 +223,9 @@ const listsAddresses = (text: string): boolean =>
   ["network", "address"].every((key) => mentions(text, key)) && ["id", "addresses"].some((key) => mentions(text, key))
 
 /**
- * Earlier releases did not read `routes/`, `silences/` and `watches/`, so any file there may belong to another tool,
- * even one that does not parse. It is ours if it has two of our keys.
+ * Whether a file in `routes/`, `silences/` or `watches/` is a seed, which it is if it has two of our keys. Releases
+ * before c8cbbf5 read none of these folders, and those before 0.5.0 not `watches/`. So any file there may belong to
+ * another tool, even one that does not parse.
  */
 const hasOwnKeys = (keys: ReadonlyArray<string>, entries: ReadonlyArray<unknown>, unparsed: string): boolean =>
   entries.some((value) => keys.filter((key) => Predicate.hasProperty(value, key)).length >= 2) ||

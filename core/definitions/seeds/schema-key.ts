@@ -8,7 +8,10 @@ const hasSchemaKey = (seed: Written): boolean => typeof seed["$schema"] === "str
 
 export const withoutSchemaKey = (seed: Written): Written => (hasSchemaKey(seed) ? Record.remove(seed, "$schema") : seed)
 
-/** The text of one JSON object as it was before the key was added. A new hash would undo edits through the API. */
+/**
+ * The text of one JSON object without its `$schema`. Adding that key then keeps the seed's hash, whose change would
+ * undo edits through the API.
+ */
 export const textWithoutSchemaKey = (text: string, { value, offsetOf }: SeedDocument): string => {
   if (!hasSchemaKey(value as Written)) return text
   const start = offsetOf(["$schema"])! + (text.startsWith("\uFEFF") ? 1 : 0)

@@ -35,7 +35,7 @@ export const mapShape = (shape: Shape, change: (part: Shape) => Shape): Shape =>
   })
 }
 
-/** Such a key is declared only to be refused with advice. */
+/** Whether a key is accepted. Some are declared only to be refused with advice. */
 const isAccepted = (key: Shape): boolean => !("not" in key)
 
 /** The JSON Schema of a definition as a program writes it. It leaves `config` and `selector` open. */
@@ -47,7 +47,7 @@ export const definitionShape = (kind: ResourceKind): Shape =>
     ...(value != null && !Predicate.isObject(value) && { default: value }),
   }))
 
-/** The same with the keys of seed files. */
+/** The JSON Schema of a definition with the keys of seed files. */
 export const seedShape = (kind: ResourceKind): Shape =>
   mapShape(definitionShape(kind), (part) => ({
     ...part,

@@ -22,10 +22,13 @@ const restored = (written: unknown, exported: unknown, stored: unknown, referenc
   return Predicate.isObject(written) ? Record.map(written, inner) : written
 }
 
-/** A secret URL names its own receiver, so no other key can send it elsewhere. */
+/** Whether a config key holds URLs. A secret URL names its own receiver, so no other key can send it elsewhere. */
 const isUrlKey = (key: string): boolean => /(^|_)urls?$/.test(key)
 
-/** Plugins do not say which keys choose the receiver, so all count but limits and the content of requests. */
+/**
+ * Whether changing a config key may send a secret to another receiver. Plugins do not say which keys choose the
+ * receiver, so all count except limits and the content of requests.
+ */
 const mayRedirect = (key: string, configs: ReadonlyArray<Config>): boolean => {
   if (/^(headers|body(_\w+)?|signing_secrets|rate_limit)$/.test(key)) return false
   const isNumber = configs.every((config) => typeof (config[key] ?? 0) === "number")
@@ -33,8 +36,8 @@ const mayRedirect = (key: string, configs: ReadonlyArray<Config>): boolean => {
 }
 
 /**
- * `export` writes variables in place of literal secrets. On the server that still has these secrets, a variable that is
- * not set stands for the stored value, unless that could reach another receiver.
+ * Puts stored secrets back into a seed from `export`, which writes variables in their place. On the server that still
+ * has a secret, a variable that is not set stands for it, unless it could then reach another receiver.
  */
 export const withStoredSecrets = Effect.fnUntraced(function* (
   current: CurrentDefinitions,

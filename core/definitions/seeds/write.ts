@@ -10,8 +10,8 @@ export const commentLines = (paragraphs: ReadonlyArray<string>): ReadonlyArray<s
   paragraphs.flatMap((paragraph) => oneLine(paragraph).match(COMMENT_LINE) ?? [""]).map((line) => ` ${line}`)
 
 /**
- * Other readers of YAML take an address for a number. The library's blocks lose some leading spaces, and a plain `<<`
- * would be a merge key.
+ * Matches the texts that must be quoted. Other readers of YAML take an address for a number, the library's blocks lose
+ * some leading spaces, and a plain `<<` would be a merge key.
  */
 const NEEDS_QUOTES = /^(0x|\s|<<$)/
 

@@ -40,10 +40,12 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
 /** How often the aliases of a file may be expanded. One inside an anchor counts at each use of that anchor. */
 const MAX_EXPANSIONS = 250_000
 
-/** Twice what the library keeps for each word, sign and space, so that half of the heap stays free. */
+/**
+ * The bytes of heap that each word, sign and space needs. It is twice what the library keeps, so that half stays free.
+ */
 const HEAP_PER_LEXEME = 600
 
-/** Counting takes a small part of the time of parsing, and no memory. Throws `Unreadable`. */
+/** Throws `Unreadable` if a text is too large for the heap. Counting its lexemes is fast, and needs no memory. */
 const requireHeapFor = (text: string): void => {
   const heap = getHeapStatistics().heap_size_limit
   if (!new Lexer().lex(text).some((_, count) => count * HEAP_PER_LEXEME > heap)) return
@@ -79,7 +81,7 @@ class YamlValues {
   #expansions = 0
   #bytes = 0
 
-  /** Every alias must have an anchor that ends before it. Throws `Unreadable`. */
+  /** Converts a document, in which every alias must have an anchor that ends before it. Throws `Unreadable`. */
   of(root: ParsedNode | null): unknown {
     const value = this.#value(root)
     if (isTooDeep(value)) throw new Unreadable(root!.range[0], `it ${tooDeep()}`)
@@ -147,7 +149,10 @@ export const parse = (text: string): ParsedFile => {
   const documents: Array<SeedDocument> = []
   const errors: Array<Diagnostic> = []
   const warnings: Array<Diagnostic> = []
-  /** Syntax trees are hundreds of times larger than their text, so they are built again if a problem needs a position. */
+  /**
+   * The syntax trees, built again only when a problem needs a position. They are hundreds of times larger than their
+   * text.
+   */
   const trees: Array<Document.Parsed> = []
   const rest = treesOf(text)
   const offsetsIn =
@@ -225,7 +230,9 @@ const hidesLine = (node: unknown): boolean => {
   return commentsOf(value).some(({ text }) => text.split(LINE_START).some((line) => !/^\s*(?:\/\/|$)/.test(line)))
 }
 
-/** Finds the expressions that lose a line to a comment. Earlier releases ran them, so they only cause a warning. */
+/**
+ * Finds the expressions that lose a line to a comment. Releases before c8cbbf5 ran them, so they only cause a warning.
+ */
 const hiddenLines = (document: Document): ReadonlyArray<Diagnostic> => {
   const anchors = new Map<string, unknown>()
   const expressions = new Map<unknown, string>()
@@ -256,7 +263,7 @@ const isWording = (parents: ReadonlyArray<unknown>): boolean => {
   return WORDING.has(outer) || (outer === "match" && inner === "labels")
 }
 
-/** YAML reads addresses, hashes and amounts as numbers, which would lose their digits. */
+/** Keeps as text the addresses, hashes and amounts that YAML reads as numbers, which would lose their digits. */
 const keepExactText = (document: Document): void =>
   visit(document, {
     Scalar: (_, node, parents) => {
