@@ -17,7 +17,7 @@ export class Activity extends Context.Service<
   {
     readonly sinks: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<SinkActivity>, StorageError>
     readonly monitors: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<MonitorActivity>, StorageError>
-    /** Every step of a range, oldest first: for one monitor, one network or all. */
+    /** Counts the matches in every step of a range, oldest first: for one monitor, one network or all. */
     readonly matchCounts: (
       request: MatchCountsRequest,
     ) => Effect.Effect<ReadonlyArray<MatchCount>, Refused | NotFound | StorageError>

@@ -11,7 +11,7 @@ import { Feed } from "./feed.ts"
 import { type Services, wrapOperations } from "./operation-table.ts"
 import { Resources } from "./resources.ts"
 
-/** Actions have their own error for a database that fails. */
+/** Turns a `StorageError` into `StoreFailed`, which is how actions report a database that fails. */
 const asStoreFailed = (error: unknown, operation: string) => {
   if (!(error instanceof StorageError)) return error
   const failure = error.retryable ? "away" : "refused"

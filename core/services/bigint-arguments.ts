@@ -15,7 +15,10 @@ export type Argument<T> = T extends number
         : { [K in keyof T]: Argument<T[K]> }
       : T
 
-/** Wraps each service of `own`, or else of the context. It must be outermost, because auditing and forwarding need JSON. */
+/**
+ * Makes the public services accept bigints, taking each from `own` or else from the context. It must be the outermost
+ * wrapper, because auditing and forwarding need JSON.
+ */
 export const acceptingBigints = <R>(own: Context.Context<R>) =>
   Effect.map(Effect.context<PublicService>(), (context) => {
     const all = Context.merge(context, own)

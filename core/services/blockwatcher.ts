@@ -29,7 +29,7 @@ export interface Started extends StartedWith<Blockwatcher> {}
 
 /** The options of `Blockwatcher.layer`. */
 export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = never, S = never> {
-  /** `layerSqlite({ path })` or `layerPostgres({ url })`. The path ":memory:" keeps nothing. */
+  /** The database: `layerSqlite({ path })` or `layerPostgres({ url })`. The path ":memory:" keeps nothing. */
   readonly storage: Layer.Layer<Storage, E>
   /** Plugins of the host program. None is loaded by default, not even a built-in one. */
   readonly plugins?: ReadonlyArray<AnyPlugin>

@@ -10,7 +10,7 @@ import type { LetterSelection } from "../history/replays/selection.ts"
 export type { DiscardOptions, LetterFilter, LetterSelection, NoReplay, ReplayCounts, ReplayOptions }
 
 export interface DeadLetter extends Omit<DeadLetterRow, "cause"> {
-  /** Opaque and stable. */
+  /** The dead letter's id, which is opaque and stable. */
   readonly id: string
   readonly replayable: boolean
   /** The error code that a replay would return. `CONFLICT` while its sink is unavailable or a replay is running. */
@@ -22,12 +22,12 @@ export interface DeadLetterPage {
   readonly hasNextPage: boolean
   /** The cursor of the last item, or null on an empty page. */
   readonly endCursor: string | null
-  /** How many there are on all pages. */
+  /** The number of selected dead letters on all pages. */
   readonly totalCount: number
 }
 
 export interface DeadLetterGroup extends LetterGroup {
-  /** Pass it as `group` to select its dead letters. */
+  /** The group's id. Pass it as `group` to select its dead letters. */
   readonly id: string
 }
 
@@ -52,7 +52,8 @@ export class DeadLetters extends Context.Service<
   DeadLetters,
   {
     /**
-     * Oldest first. Like the other methods, fails with `NotFound` for an unknown sink or monitor without dead letters.
+     * Lists dead letters, oldest first. Like the other methods, it fails with `NotFound` for an unknown sink or monitor
+     * without dead letters.
      */
     readonly list: (
       request: DeadLettersRequest,

@@ -31,18 +31,21 @@ type Place = typeof local | typeof synced | typeof gathered | typeof owner
 
 /** How a member is offered to programs. */
 interface Offer {
-  /** It serves the runtime's own parts, and `Blockwatcher.start` leaves it out. */
+  /** Set for a member that serves the runtime's own parts. `Blockwatcher.start` leaves it out. */
   readonly effectOnly?: true
-  /** Its stream has no end of its own, so an abort or a stop ends the loop without an error. */
+  /** Set for a stream that has no end of its own. An abort or a stop then ends the loop without an error. */
   readonly endless?: true
-  /** A bigint in its arguments is data, such as a list's value, and must not become a number. */
+  /** Set if a bigint in the arguments is data, such as a list's value, and must not become a number. */
   readonly keepsBigints?: true
 }
 
 /** A call's row in the audit log. Changes of definitions need none, because the engine records them. */
 type AuditedAs<P extends ReadonlyArray<unknown>> = readonly [mutation: string, args: (...values: P) => Arguments]
 
-/** Auditing and applying use the database, so only a method that can report its failure may ask for them. */
+/**
+ * What the table may say of a member. Auditing and applying use the database, so only a method that can report a
+ * failure of that may ask for them.
+ */
 type Declaration<Member> = [Member] extends [(...values: infer P) => Effect.Effect<unknown, infer E>]
   ? [Extract<E, StorageError | StoreFailed>] extends [never]
     ? Place

@@ -68,7 +68,7 @@ export class Resources extends Context.Service<
       readonly monitors: Effect.Effect<ReadonlyArray<MonitorView>, StorageError>
       readonly sinks: Effect.Effect<ReadonlyArray<SinkView>, StorageError>
       readonly routes: Effect.Effect<ReadonlyArray<RouteView>, StorageError>
-      /** Those that have not expired. */
+      /** The silences that have not expired. */
       readonly silences: Effect.Effect<ReadonlyArray<SilenceView>, StorageError>
       readonly watches: Effect.Effect<ReadonlyArray<WatchView>, StorageError>
       readonly plugins: Effect.Effect<ReadonlyArray<PluginReport>>
@@ -129,7 +129,7 @@ export class Resources extends Context.Service<
       /** What a monitor would match in one primary (block), before its gate; nothing is stored or sent. */
       readonly testMonitor: (
         input: unknown,
-        /** By default the newest confirmed one. */
+        /** The primary to read; by default the newest confirmed one. */
         primary?: number,
       ) => Effect.Effect<ReadonlyArray<MatchView>, Refused | NotFound | StorageError | SourceFailure>
       readonly recogniseNode: RecogniseNode

@@ -11,7 +11,7 @@ import type { Engine } from "../runtime/engine/engine.ts"
 export type { SeedFile } from "../definitions/seeds/read.ts"
 
 export interface SeedsOptions {
-  /** Some files are left out, so a resource without a seed is not reported as left over. */
+  /** Set if some files are left out. A resource without a seed is then not reported as left over. */
   readonly isPartial?: boolean
   /** The paths in the directory that were not read. No watch leaves while one of them may hold it. */
   readonly ignored?: ReadonlyArray<string>

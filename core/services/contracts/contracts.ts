@@ -18,13 +18,13 @@ import { findWatched, type Watched, type WatchedAddress } from "./watched.ts"
 
 export interface ContractView {
   readonly network: string
-  /** As it is shown. */
+  /** The address in the form in which its source shows it. */
   readonly address: string
-  /** From its watch, or its network's `names`. */
+  /** The address's name in its watch, or in its network's `names`. */
   readonly name: string | null
   /** The id of the watch that has it. */
   readonly watch: string | null
-  /** Their ids, in order. */
+  /** The ids of the address's monitors, in order. */
   readonly monitors: ReadonlyArray<string>
   /** Whether these texts of an event name other addresses of the monitor, and not this one. */
   readonly isAboutOthers: (monitor: string, texts: ReadonlyArray<string>) => boolean
@@ -33,7 +33,7 @@ export interface ContractView {
 export interface ContractSearch {
   readonly network?: string
   readonly watch?: string
-  /** Those with an open alert first, and then those of watches. */
+  /** Lists the addresses with an open alert first, and then those of watches. */
   readonly firingFirst?: boolean
   /** A part of a name or address, in any case, an explorer's link, or the id of a monitor. */
   readonly search?: string
@@ -53,7 +53,10 @@ export interface Coverage {
   readonly blindSpots: ReadonlyArray<string>
   readonly inspectedAt: number
   readonly missing: ReadonlyArray<MissingPreset>
-  /** The proxy for whose sake alone it is watched. That has the state and the events, so nothing is missing here. */
+  /**
+   * The proxy that this address is the code of, if it is watched only for that. The proxy has the state and the events,
+   * so nothing is missing here.
+   */
   readonly implementationOf: string | null
 }
 
@@ -101,7 +104,10 @@ export const makeContractQueries = Effect.fnUntraced(function* (
   }
 
   const found = new WeakMap<object, Watched & { readonly network: object }>()
-  /** Kept until a monitor, a watch, the network or its plugin changes. Null if one of the last two is missing. */
+  /**
+   * The watched addresses of a network, or null if the network or its plugin is missing. They are cached until a
+   * monitor, a watch, the network or its plugin changes.
+   */
   const watchedOn = Effect.fnUntraced(function* (id: string): Effect.fn.Return<Watched | null> {
     const network = namedNetwork(catalog, id)
     const plugin = network && pluginOfNetwork(plugins, network)
@@ -131,7 +137,10 @@ export const makeContractQueries = Effect.fnUntraced(function* (
     },
   )
 
-  /** A monitor of a proxy's code names the proxy first, so one inspection tells. */
+  /**
+   * The proxy whose code an address is, if it is watched only for that. A monitor of a proxy's code names the proxy
+   * first, so one inspection tells.
+   */
   const proxyOf = Effect.fnUntraced(function* (network: string, revision: string, canonical: string, watched: Watched) {
     const { address: format } = watched.plugin
     const own = [...watched.byMonitor.values()].filter((addresses) => addresses.has(canonical))

@@ -6,11 +6,13 @@ import type { ContractView } from "./contracts.ts"
 
 export interface LastMatch {
   readonly found: FoundMatch | null
-  /** False if a newer one may be among the matches that were not read. */
+  /** Whether `found` is certainly the last match. It is not if a newer one may be among those that were not read. */
   readonly isCertain: boolean
 }
 
-/** A search of the whole feed for each quiet address would let an open page load the database. */
+/**
+ * How far the search goes. Searching the whole feed for each quiet address would let an open page load the database.
+ */
 const LIMITS = { monitors: 100, depth: 100, rows: 5_000 }
 
 const timeOf = (found: FoundMatch | null | undefined): number =>
@@ -21,7 +23,7 @@ export const lastMatches = Effect.fnUntraced(function* (contracts: ReadonlyArray
   const feed = yield* Feed
   const pages = new Map<string, MatchPage>()
   let rows = 0
-  /** Undefined beyond the limit. */
+  /** Reads the `last` newest matches of a monitor. Returns undefined once the limit of rows is reached. */
   const newest = Effect.fnUntraced(function* (network: string, monitor: string, last: number) {
     const key = `${monitor} ${last}`
     yield* awaitSlice

@@ -5,11 +5,14 @@ import { textsWatchedBy, type Watched } from "./watched.ts"
 
 export interface MissingPreset {
   readonly preset: PresetView
-  /** None of its monitors exists, some do not, or all do but one is disabled. */
+  /** Why the preset counts as missing: none of its monitors exists, some do not, or all do but one is disabled. */
   readonly reason: "ABSENT" | "PARTIAL" | "DISABLED"
 }
 
-/** A monitor stands for a generated one if it watches the same address, and has its id or matches the same events. */
+/**
+ * The ids of the monitors that stand in for a generated one. Such a monitor watches the same addresses, and has its id
+ * or matches the same events.
+ */
 const standInsFor = (generated: GeneratedMonitor, { plugin, byMonitor }: Watched, existing: Existing) => {
   const { definition, overlaps } = withFreeId(generated, existing)
   const addresses = textsWatchedBy(plugin, definition.selector).flatMap((text) => plugin.address.parse(text) ?? [])

@@ -12,20 +12,23 @@ export interface WatchedAddress {
   readonly canonical: string
   readonly name: string | null
   readonly watch: string | null
-  /** Unique, and the order of all networks' addresses. */
+  /** A unique key, by which the addresses of all networks are sorted. */
   readonly key: string
-  /** Those that name it, and those that it derives. */
+  /** The ids of the monitors that name the address, and of those that it derives. */
   readonly monitors: ReadonlyArray<string>
 }
 
 export interface Watched {
   readonly plugin: SourcePlugin
-  /** The named ones first. */
+  /** The watched addresses, those with a name first. */
   readonly ordered: ReadonlyArray<WatchedAddress>
   readonly byMonitor: ReadonlyMap<string, ReadonlySet<string>>
 }
 
-/** Those that may be addresses. A source that takes any text for one must point them out. */
+/**
+ * The texts of a selector that may be watched addresses. A source that takes any text for an address must point them
+ * out with `watchedIn`.
+ */
 export const textsWatchedBy = (plugin: SourcePlugin, selector: MonitorDefinition["selector"]): ReadonlyArray<string> =>
   stringsOf(plugin.watchedIn?.(selector) ?? (plugin.address.parse("no address") === null ? selector : []))
 

@@ -6,7 +6,7 @@ import { type LetterSelection, namesNothing } from "../../history/replays/select
 import type { NotOwner, StorageError } from "../../storage/error.ts"
 
 export interface DiscardOptions {
-  /** Required if the selection names no network, sink, monitor or group. */
+  /** Confirms that all are meant. It is required if the selection names no network, sink, monitor or group. */
   readonly all?: boolean
   /** The most to discard, the oldest of a network first. */
   readonly first?: number
@@ -50,7 +50,7 @@ const Progress = Schema.fromJsonString(
   ]),
 )
 
-/** Any other cursor is one of a list, and holds for all networks. */
+/** Decodes the cursor of a replay across networks. Any other cursor comes from `list`, and holds for all networks. */
 const progressOf = (after: string | null): typeof Progress.Type =>
   Option.getOrElse(Schema.decodeOption(Progress)(Buffer.from(after ?? "", "base64url").toString()), () => [after, []])
 

@@ -8,7 +8,7 @@ import { Conflict } from "../../definitions/error.ts"
 import { StorageError } from "../../storage/error.ts"
 import type { Operation } from "./operations.ts"
 
-/** Any operation can fail with these. */
+/** The errors with which any forwarded operation can fail. */
 export type ForwardingError = Unreachable | Conflict | StorageError
 
 /** How long a query waits for other servers. */
@@ -103,7 +103,7 @@ export const makeForwarder = Effect.gen(function* () {
     serve,
     /** The other members. */
     others,
-    /** The addresses of those that are worth waiting for. */
+    /** The addresses of the other members that are reachable, and so worth waiting for. */
     reachable: Effect.map(others, (servers) => servers.flatMap((server) => (server.reachable ? server.address : []))),
     /** Starts to answer. Call it after the last `serve`, or an operation would look unsupported. */
     listen: cluster.handle(TOPIC, (body) =>

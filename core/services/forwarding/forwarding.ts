@@ -15,7 +15,7 @@ import { makeOwners, Owners } from "./owners.ts"
 import { forwardResources } from "./resources.ts"
 import { makeStatus, Status } from "./status.ts"
 
-/** As for local changes, a slow reader misses the oldest. */
+/** The buffer of changes for another server. As with local changes, a slow reader misses the oldest. */
 const BUFFER = { capacity: 1_024, strategy: "sliding" } as const
 
 /** How long changes are buffered for a server that has stopped asking. */

@@ -19,7 +19,7 @@ export interface OwnerOperation<I, A, E> extends Operation<I, A, E> {
   readonly isAtomic: boolean
 }
 
-/** JavaScript programs may pass `undefined` where the types allow only a missing key. */
+/** Makes a key optional, and also accepts `undefined`, which JavaScript programs may pass despite the types. */
 const optional = <S extends Schema.Top>(schema: S) => Schema.optional(schema) as unknown as Schema.optionalKey<S>
 
 const Text = Schema.NullOr(Schema.String)
@@ -50,7 +50,7 @@ const Network = Schema.Struct({
   errorCode: optional(Text),
 })
 
-/** The code may be one that only a newer release knows. */
+/** A condition of a network. Its code is any text, because it may be one that only a newer release knows. */
 const Condition = Schema.Struct({
   code: Schema.String,
   detail: Schema.optionalKey(Schema.String),
@@ -60,7 +60,7 @@ const Condition = Schema.Struct({
 
 export const NetworkReport = Schema.Struct({
   id: Schema.String,
-  /** 0 while the server is still claiming the network. */
+  /** The epoch of the server's ownership, or 0 while it is still claiming the network. */
   epoch: Schema.Int,
   activity: Schema.Struct({
     ...activity,
@@ -96,7 +96,7 @@ export const NetworkReport = Schema.Struct({
     }),
   ),
   monitorErrors: optional(Schema.Array(Schema.Struct({ monitor: Schema.String, error: Schema.String }))),
-  /** Of its monitors, in the answer to `reportFaults`. */
+  /** The problems of the network's monitors, in the answer to `reportFaults`. */
   problems: Schema.optionalKey(
     Schema.Array(
       Schema.Struct({

@@ -38,7 +38,7 @@ export const forwardResources = Effect.gen(function* () {
     }),
   )
 
-  /** Not only on the owner: the next query may go to any server, and any may be the next owner. */
+  /** Makes every server apply the stored changes, since the next query may go to any, and any may be the next owner. */
   const applyEverywhere = Effect.fnUntraced(function* (restart: Restart) {
     const others = (yield* forwarder.reachable).map((server) => apply({ server }, restart))
     yield* Effect.all([engine.sync, ...others], { concurrency: "unbounded", mode: "result" })

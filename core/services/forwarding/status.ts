@@ -13,7 +13,10 @@ import { Forwarder, QUERY_WAIT_MS, SEARCH_EVERY_MS } from "./forwarder.ts"
 import { type NetworkReport, report, reportFaults, reportMonitors } from "./operations.ts"
 import { readActivity, readMonitor, readProblems, writeActivity } from "./released-reports.ts"
 
-/** Below the default timeout of a Kubernetes probe, so that a frozen server does not get the others restarted. */
+/**
+ * How long a health check waits for other servers. It is below the default timeout of a Kubernetes probe, so that a
+ * frozen server does not get the others restarted.
+ */
 const HEALTH_WAIT_MS = 750
 
 /** The monitors to report on. */
@@ -21,7 +24,9 @@ type Wanted = typeof reportMonitors.input.Type.monitors | "with faults"
 
 type SinkErrors = Map<string, { readonly server: string; readonly detail: string }>
 
-/** The lowest address wins, so that all servers give the same answer. */
+/**
+ * Adds the errors that a server reports for sinks. The lowest address wins, so that all servers give the same answer.
+ */
 const addErrors = (to: SinkErrors, server: string, sinks: typeof report.output.Type.failedSinks): void => {
   for (const { id, error } of sinks)
     if (server <= (to.get(id)?.server ?? server)) to.set(id, { server, detail: error ?? "" })
@@ -53,7 +58,7 @@ class Reports {
     )
   }
 
-  /** A sink is FAILED or blocked if it is on any server. Null if none says so. */
+  /** The conditions of a sink that is FAILED or blocked on any server. Null if no server says so. */
   sink(id: string, state: SinkView["state"]): ReadonlyArray<Condition> | null {
     const failed = this.#failedSinks.get(id)
     if (failed) return [{ code: "sink_failed", ...failed }]
@@ -67,7 +72,7 @@ class Reports {
     return owner ? [{ code: "owner_silent", server: owner.address }] : null
   }
 
-  /** Those of all servers that answered, with the label `server`. */
+  /** The troubles of all servers that answered, each with the label `server`. */
   allTroubles(): ReadonlyArray<Trouble> {
     return [...this.troubles].flatMap(([server, own]) =>
       own.map((one) => ({ ...one, labels: { ...one.labels, server } })),

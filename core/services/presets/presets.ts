@@ -32,7 +32,7 @@ export interface PresetView extends Pick<Preset, "name" | "description" | "param
 }
 
 export interface GeneratedMonitor extends Pick<MonitorDraft, "caution" | "overlaps" | "predicateAlone" | "upkeep"> {
-  /** As `putMonitor` takes it. It names no sinks. */
+  /** The definition as `putMonitor` takes it. It names no sinks. */
   readonly definition: Omit<
     MonitorDraft,
     "comments" | "warning" | "caution" | "overlaps" | "predicateAlone" | "upkeep"
@@ -50,7 +50,7 @@ export interface Suggestion {
   readonly preset: PresetView
   /** The parameters that still need a value. */
   readonly missing: ReadonlyArray<PresetParameter>
-  /** With the default values; empty if any is missing. */
+  /** The preset's monitors with the default values. Empty if any value is missing. */
   readonly monitors: ReadonlyArray<GeneratedMonitor>
   /** Why it is taken only if the user asks for it. */
   readonly optIn?: string | null
@@ -132,7 +132,7 @@ const tooSlow = () =>
     reason: `the address could not be read within ${TIMEOUT_S} s: the nodes are slow, or the network needs all of its requests to catch up`,
   })
 
-/** @param path names the address in a refusal */
+/** Asks a network's source what a pasted address is. `path` names the address in a refusal. */
 export const inspect = Effect.fnUntraced(function* (
   { sourceBeside }: Pick<Backtests, "sourceBeside">,
   network: NetworkDefinition,
@@ -152,7 +152,7 @@ export const inspect = Effect.fnUntraced(function* (
     return yield* refuse(`'${oneLine(written, 100)}' ${fault}`)
   }
   const doubt = chainDoubt(plugins, network, written)
-  // Earlier releases took any explorer's link.
+  // Releases before 0.5.0 took any explorer's link.
   if (doubt?.isOther && !doubt.isLink) return yield* refuse(doubt.text)
   const inspection = yield* Effect.timeoutOrElse(source.inspect(address, { brief: false, ...options }), {
     duration: TIMEOUT_S * 1000,
@@ -161,7 +161,7 @@ export const inspect = Effect.fnUntraced(function* (
   return doubt === null ? inspection : { ...inspection, notes: [doubt.text, ...inspection.notes] }
 }, Effect.scoped)
 
-/** False if the source cannot tell without an inspection. */
+/** Asks the source's `hasAcquired` about an address. The result is false if it cannot tell without an inspection. */
 export const hasAcquired = Effect.fnUntraced(function* (
   { sourceBeside }: Pick<Backtests, "sourceBeside">,
   network: NetworkDefinition,
@@ -172,7 +172,7 @@ export const hasAcquired = Effect.fnUntraced(function* (
   return yield* Effect.timeoutOrElse(asking, { duration: TIMEOUT_S * 1000, orElse: tooSlow })
 }, Effect.scoped)
 
-/** Adds the presets that fit. */
+/** Adds to an inspection the presets that fit it. */
 export const withSuggestions = Effect.fnUntraced(function* (
   network: NetworkDefinition,
   inspection: Inspection,
@@ -206,7 +206,7 @@ export const inspectAddress = (
 /** The distinct items of a list, however it was typed: `a, b`, `a b` or `["a", "b"]`. */
 export const itemsOf = (text: string): ReadonlyArray<string> => [...new Set(text.match(/[^\s,;"'[\]]+/g))]
 
-/** Adds the defaults. A value that is blank or null counts as not given. */
+/** Checks the values given for a preset, and adds its defaults. A value that is blank or null counts as not given. */
 const readValues = (preset: Preset, written: unknown, problems: Array<Problem>): PresetValues => {
   const values = { ...defaultsOf(preset) }
   const names = preset.parameters.map(({ name }) => name)
@@ -285,7 +285,9 @@ export const advise = Effect.fnUntraced(function* (
   return preset!.advise!(inspection, fired, inspected)
 })
 
-/** Invalid selectors cost nothing, because they do not run. */
+/**
+ * Asks a network's source for the cost and delay of some selectors. Invalid ones cost nothing, because they do not run.
+ */
 export const forecast = Effect.fnUntraced(function* (
   { sourceBeside }: Backtests,
   network: NetworkDefinition,

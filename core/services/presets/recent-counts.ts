@@ -6,10 +6,13 @@ import type { Resources } from "../resources.ts"
 
 /* How often monitors would have fired lately. */
 
-/** A backtest starts at its oldest block. So the period grows in steps, and the last complete one counts. */
+/**
+ * The numbers of blocks to try in turn. A backtest starts at its oldest block, so the period grows in steps, and the
+ * last complete one counts.
+ */
 const PERIODS = [100, 1_000, 10_000, 50_000]
 const LIMIT_MS = 8_000
-/** Samples are read after the rest, in what is left of this. */
+/** The time for all counting. Samples are read after the rest, in what is left of it. */
 const TOTAL_MS = 12_000
 const MAX_EVENTS = 100
 const MAX_PROBLEMS = 3
@@ -19,7 +22,7 @@ export const NOT_COUNTED = "not counted"
 interface Firing {
   readonly primary: number
   readonly time: number | null
-  /** Only the first `MAX_EVENTS` of a monitor have it. */
+  /** The event, which is kept only for the first `MAX_EVENTS` firings of a monitor. */
   readonly event: JsonObject | null
 }
 
@@ -34,16 +37,16 @@ export interface Firings {
 
 interface Result {
   readonly progress: BacktestProgress
-  /** By monitor. A digest fires once, and a resolution or reminder not at all. */
+  /** The firings of each monitor. A digest fires once, and a resolution or reminder not at all. */
   readonly fired: ReadonlyMap<string, ReadonlyArray<Firing>>
   /** The monitors for which blocks could not be read, and why. */
   readonly incomplete: ReadonlyMap<string, string>
 }
 
 export interface Counts {
-  /** Such as `3 times in 7 d`, for these monitors together. */
+  /** How often these monitors would have fired together, such as `3 times in 7 d`. */
   readonly of: (ids: ReadonlyArray<string>) => string
-  /** Null unless every block of a known period was read for it. */
+  /** When a monitor would have fired. Null unless every block of a known period was read for it. */
   readonly firings: (id: string) => Firings | null
   /** Some of the events on which it would have fired. */
   readonly events: (id: string) => ReadonlyArray<JsonObject>
@@ -51,7 +54,7 @@ export interface Counts {
   readonly notes: ReadonlyArray<string>
 }
 
-/** The backtest checks the other keys. */
+/** The keys of a monitor that counting reads. The backtest checks the others. */
 interface Definition {
   readonly id: string
   readonly selector: unknown
@@ -131,7 +134,10 @@ const periodOf = ({ fromTime, toTime, total }: BacktestProgress): string =>
     ? `${formatCount(total)} ${total === 1 ? "block" : "blocks"}`
     : formatDuration(toTime - fromTime, 2)
 
-/** What could not be read causes further problems in each monitor, so one reason stands for them all. */
+/**
+ * The notes on what went wrong in a backtest. Unread blocks cause further problems in each monitor, so their one reason
+ * stands for all.
+ */
 const problemsOf = (result: Result | string): ReadonlyArray<string> => {
   if (typeof result === "string") return [`Not counted: ${result}.`]
   const [reason] = result.incomplete.values()
@@ -176,7 +182,10 @@ const groupOf = ({ selector }: Definition) => {
   return kind === "event" ? "logs" : kind === "state" ? "samples" : "blocks"
 }
 
-/** Takes at most `TOTAL_MS`, whatever the node does. */
+/**
+ * Backtests monitors over the recent blocks, and counts their firings. It takes at most `TOTAL_MS`, whatever the node
+ * does.
+ */
 export const countRecent = Effect.fnUntraced(function* (
   resources: Pick<Resources["Service"], "backtest">,
   definitions: ReadonlyArray<Definition>,

@@ -25,7 +25,7 @@ export interface Caller<R = never> {
   readonly signal: AbortSignal
 }
 
-/** Rejects with the effect's own error, or with the reason of the signal. */
+/** Runs an effect as a promise, which rejects with the effect's own error or with the reason of the signal. */
 export const promiseOf = async <A, R>(
   { services, scope, signal }: Caller<R>,
   effect: Effect.Effect<A, unknown, NoInfer<R>>,
@@ -39,9 +39,10 @@ export const promiseOf = async <A, R>(
 }
 
 /**
- * Like a generator, it can be read once, so that a second loop repeats nothing. Unlike one, it can end while it waits.
+ * Turns a stream into an async iterator. Like a generator, it can be read only once, so that a second loop repeats
+ * nothing. Unlike one, it can end while it waits.
  *
- * @param isEndless if not, an abort is an error, so that a part is never taken for the whole
+ * @param isEndless if false, an abort is an error, so that a part is never taken for the whole
  */
 const iteratorOf = <A>(
   { services, signal }: Caller,
@@ -67,7 +68,7 @@ const iteratorOf = <A>(
     }
     return end()
   }
-  /** Reads that overlap would lose items. */
+  /** The last read, which the next one waits for. Reads that overlap would lose items. */
   let previous: Promise<unknown> = Promise.resolve()
   const iterator = {
     next: () => (previous = previous.then(read, read)),

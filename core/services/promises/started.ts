@@ -24,7 +24,7 @@ type Provided = PublicService | EventStore
 
 type Derived = { readonly [S in keyof Services]: Promised<Offered<S>> }
 
-/** Written out, because a mapped type loses the type parameters of a method. */
+/** The type of `emit`. It is written out, because a mapped type loses the type parameters of a method. */
 interface Emitting {
   /** Stores an event and returns its id. */
   readonly emit: <Name extends string, A>(
@@ -35,7 +35,10 @@ interface Emitting {
 }
 
 interface Opening {
-  /** By default, the matches and retractions from now on. Nothing that follows is missed, however late it is read. */
+  /**
+   * Follows the feed: by default, the matches and retractions from now on. No later item is missed, however late it is
+   * read.
+   */
   readonly open: (request?: FeedRequest, listener?: FeedListener) => Promise<AsyncIterableIterator<FeedItem>>
 }
 
@@ -73,7 +76,7 @@ export interface StartedServices extends Omit<Derived, "actions" | "feed" | "res
   readonly faults: () => Promise<ReadonlyArray<Fault>>
 }
 
-/** `Status` is the service `Blockwatcher`, whose file imports this one. */
+/** A started runtime. `Status` stands for the service `Blockwatcher`, whose file imports this one. */
 export interface StartedWith<Status> extends StartedServices, AsyncDisposable {
   /** The database that actions write to. */
   readonly orm: MikroORM

@@ -34,7 +34,9 @@ export interface BackfillCommands {
   readonly cancelBackfill: (id: string) => Effect.Effect<RereadView, Conflict | NotFound | StorageError>
 }
 
-/** A backfill must know where the live matches begin, so it waits until its monitor takes effect. */
+/**
+ * What a running backfill waits for. It must know where live matches begin, so it waits until its monitor takes effect.
+ */
 const waitOf = (job: Backfill, monitor: MonitorEntry | undefined): string | null => {
   if (job.state !== "running") return null
   if (job.to !== null || monitor?.effectiveFrom !== null) return job.findings.waitingFor
@@ -64,7 +66,9 @@ export const makeBackfillCommands = Effect.gen(function* () {
   const jobOf = (network: string, id: string) =>
     Effect.map(jobsOf([network]), (jobs) => jobs.find(({ monitor }) => monitor === id))
 
-  /** Another server may have deleted the monitor since. */
+  /**
+   * Reads the backfill that was just stored. It fails with `NotFound` if another server has deleted the monitor since.
+   */
   const stored = (network: string, id: string) =>
     Effect.flatMap(jobOf(network, id), (job) =>
       job === undefined ? Effect.fail(new NotFound({ resource: `monitor "${id}"` })) : Effect.succeed(viewOf(job)),

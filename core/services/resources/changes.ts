@@ -4,7 +4,10 @@ import type { ResourceKind } from "../../model/resource.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { networkView, sinkView } from "./views-of.ts"
 
-/** `PUT` covers a new resource, and the values of a list. `PROBLEM` is a change of `error` or `warning`, also to null. */
+/**
+ * What happened to a resource. `PUT` covers a new resource, and the values of a list. `PROBLEM` is a change of `error`
+ * or `warning`, also to null.
+ */
 export type ChangeType = "PUT" | "DELETED" | "STATE" | "PROBLEM"
 
 export interface ResourceChange {
@@ -37,11 +40,11 @@ interface Snapshot {
   /** Counts the snapshots in the order in which they were begun. */
   readonly number: number
   readonly aspects: ReadonlyArray<Aspect>
-  /** By the number of an earlier snapshot. Readers that keep up share one. */
+  /** The changes since each earlier snapshot, by its number. Readers that keep up share one entry. */
   readonly changesSince: Map<number, ReadonlyArray<ReadonlyArray<ResourceChange>>>
 }
 
-/** Like the servers of a cluster, which look for each other's changes as often. */
+/** How often a snapshot is taken. The servers of a cluster look for each other's changes as often. */
 const LOOK_EVERY = "1 second"
 
 const BATCH_SIZE = 100
@@ -77,8 +80,8 @@ const problemsOf = (
   new Map(views.flatMap(({ id, error, warning }) => ((error ?? warning) ? [[id, `${error}\n${warning}`]] : [])))
 
 /**
- * Compares snapshots, because much of a state is computed when it is read, such as how long a network has waited. One loop
- * takes them for all readers, from memory, and only while there is a reader.
+ * Makes `watchChanges`. It compares snapshots, because much of a state is computed when it is read, such as how long a
+ * network has waited. One loop takes them for all readers, from memory, and only while there is a reader.
  */
 export const makeWatchChanges = Effect.fnUntraced(function* (
   states: States,

@@ -5,7 +5,7 @@ import type { NetworkView } from "../../definitions/views.ts"
 import { SourceUnavailable } from "../../plugin/contract/error.ts"
 import type { Engine } from "../../runtime/engine/engine.ts"
 
-/** Enough to pass over a node that hangs. */
+/** How long to wait for the head, which is enough to pass over a node that hangs. */
 const WAIT_SECONDS = 60
 
 /**

@@ -21,7 +21,7 @@ export interface DeleteCommands {
   readonly deleteRoute: (id: string) => Delete
   /** Ends a silence early. */
   readonly deleteSilence: (id: string) => Delete
-  /** Its derived monitors go too. What they have matched is still delivered. */
+  /** Deletes a watch and its derived monitors. What they have matched is still delivered. */
   readonly deleteWatch: (id: string) => Delete
   readonly deleteNetwork: (id: string, options?: { readonly discard?: boolean }) => Delete
   readonly deleteMonitor: (id: string, options?: { readonly discard?: boolean }) => Delete
@@ -33,7 +33,7 @@ const MAX_NAMES = 100
 const logDeletion = (kind: ResourceKind, id: string, discard: boolean) =>
   Effect.logInfo(`${kind} ${id} is deleted on request${discard ? ", with its backlog and dead letters" : ""}`)
 
-/** @param known fails for a network that does not exist, or is being deleted */
+/** Makes the `DeleteCommands`. `known` fails for a network that does not exist, or is being deleted. */
 export const makeDeleteCommands = Effect.fnUntraced(function* (
   known: (id: string) => Effect.Effect<Stored<NetworkDefinition>, NotFound>,
 ): Effect.fn.Return<DeleteCommands, never, Engine | Storage> {

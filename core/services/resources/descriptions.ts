@@ -28,7 +28,7 @@ export interface PluginDescription {
   /** Whether it is a source that can make a config from a node's URL. */
   readonly recognisesNodes: boolean
   readonly configSchema: JsonObject | null
-  /** Null for a sink. */
+  /** The schema of a source's selectors. Null for other plugins. */
   readonly selectorSchema: JsonObject | null
   /** For an extension: the source whose selectors can use it. */
   readonly extends?: string
@@ -56,7 +56,7 @@ export interface MessagePreview {
 
 /** What editors and forms need. None contacts a node or resolves a secret. */
 export interface Descriptions {
-  /** Null unless a plugin of this kind and name is loaded. */
+  /** Describes a plugin. The result is null unless one of this kind and name is loaded. */
   readonly describePlugin: (plugin: Pick<PluginReport, "kind" | "name">) => Effect.Effect<PluginDescription | null>
   readonly describeSelector: (
     network: string,
@@ -66,7 +66,7 @@ export interface Descriptions {
   readonly previewMessage: (monitor: unknown, matches: ReadonlyArray<Match>) => Effect.Effect<MessagePreview, Refused>
 }
 
-/** A selector has the same limits here as in a monitor. */
+/** Decodes a selector alone, with the same limits as in a monitor. */
 const WithSelector = Schema.Struct({ selector: MonitorDefinition.fields.selector })
 
 const described = new WeakMap<AnyPlugin, PluginDescription>()

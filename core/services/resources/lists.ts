@@ -55,7 +55,7 @@ export interface ListCommands {
     id: string,
     edit: ListEdit,
   ) => Effect.Effect<ListSummary, Refused | Conflict | NotFound | StorageError>
-  /** Fails with `Conflict` while a monitor uses the list. */
+  /** Deletes a list. It fails with `Conflict` while a monitor uses the list. */
   readonly deleteList: (id: string) => Effect.Effect<void, Conflict | NotFound | StorageError>
 }
 

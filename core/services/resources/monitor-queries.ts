@@ -24,29 +24,29 @@ export interface MonitorSearch {
   readonly withProblems?: boolean
   /** Only the enabled ones, or only the disabled ones. */
   readonly enabled?: boolean
-  /** Default: 50. */
+  /** The size of the page. The default is 50. */
   readonly first?: number
   /** The cursor of an earlier page. */
   readonly after?: string
 }
 
 export interface MonitorPage {
-  /** Ordered by id. */
+  /** The monitors of this page, ordered by id. */
   readonly items: ReadonlyArray<{ readonly cursor: string; readonly node: MonitorView }>
   readonly hasNextPage: boolean
   readonly endCursor: string | null
-  /** On all pages. */
+  /** The number of monitors on all pages. */
   readonly totalCount: number
 }
 
 /** Queries whose cost follows their result, not the number of monitors. */
 export interface MonitorQueries {
-  /** Those of these monitors that exist. */
+  /** Reads the monitors with these ids, and leaves out those that do not exist. */
   readonly monitorsById: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<MonitorView>>
-  /** Those with an `error` or a `warning`, ordered by id. */
+  /** The monitors with an `error` or a `warning`, ordered by id. */
   readonly monitorsWithProblems: Effect.Effect<ReadonlyArray<MonitorView>>
   readonly searchMonitors: (search?: MonitorSearch) => Effect.Effect<MonitorPage, Refused | InvalidPosition>
-  /** For each network, by its id. */
+  /** The number of monitors of each network. */
   readonly monitorCounts: Effect.Effect<ReadonlyArray<{ readonly id: string; readonly count: number }>>
 }
 
@@ -84,7 +84,7 @@ const withEnabled = (monitors: ReadonlyArray<MonitorEntry>, enabled?: boolean): 
 const refusal = (path: string, message: string) =>
   new Refused({ resource: "the search", problems: [{ path, message }] })
 
-/** @param states that of this process by default */
+/** Makes the `MonitorQueries`. Without `states`, they use what this process knows. */
 export const makeMonitorQueries = Effect.fnUntraced(function* (
   states?: MonitorStates,
 ): Effect.fn.Return<MonitorQueries, never, Engine> {

@@ -15,7 +15,10 @@ export type CallerInput = { readonly monitor: unknown } | { readonly lists: Read
 const withArguments = (uses: ReadonlyArray<ExtensionUse> = []) =>
   uses.filter(({ hasArguments }) => hasArguments).map(({ name }) => name)
 
-/** A sample is taken for any member of a list. Other selectors use lists only to choose among real events. */
+/**
+ * The extensions to which a monitor passes the members of a list. Only samples do, because one is taken for any member.
+ * Other selectors use lists only to choose among real events.
+ */
 const fedByList = ({ active, suspended, stored }: MonitorEntry, id: string): ReadonlyArray<string> => {
   // It may run on another server.
   if (Result.isFailure(active))

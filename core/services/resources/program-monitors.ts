@@ -53,7 +53,10 @@ const withStoredSinks = ({ monitors }: Catalog, monitor: TypedMonitor): TypedMon
   sinks: [...new Set([...(monitors.get(monitor.id)?.stored.definition.sinks ?? []), ...(monitor.sinks ?? [])])],
 })
 
-/** A worker shares the actions of a program, but knows neither the other sinks of their monitors, nor its seed files. */
+/**
+ * The typed monitors that a worker stores. A worker shares a program's actions, but knows neither the other sinks of
+ * their monitors nor its seed files. So stored sinks are kept, and monitors from such files are left alone.
+ */
 export const forWorker = (
   catalog: Catalog,
   monitors: ReadonlyArray<TypedMonitor>,

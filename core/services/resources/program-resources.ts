@@ -32,12 +32,14 @@ interface Program<S> {
   readonly actions?: ReadonlyArray<Action>
 }
 
-/** Nothing refers to these, so they are pruned in the transaction that stores what replaces them. */
+/** The kinds of resources that nothing refers to. They are pruned in the transaction that stores what replaces them. */
 const UNREFERENCED: ReadonlySet<ResourceKind> = new Set(["monitor", "route", "silence", "watch"])
 
 const monitorId = ({ stored }: MonitorEntry): string => stored.definition.id
 
-/** The hash belongs to the seed files, which may define the resource too. */
+/**
+ * A seed record with this path. It keeps its hash, which belongs to the seed files that may define the resource too.
+ */
 const withPath = (catalog: Catalog, kind: ResourceKind, id: string, path: string): SeedRecord => ({
   kind,
   id,
@@ -52,7 +54,10 @@ const idsIn = (set: CheckedSet, kind: ResourceKind): ReadonlyArray<string> => {
 
 const selection = ({ stored: { definition } }: MonitorEntry) => revisionOf([definition.network, definition.selector])
 
-/** Earlier releases did not record what came from `resources`. There, only a duplicate shows a rename. */
+/**
+ * The stored monitors that duplicate one in `resources`, if no origins are recorded yet. Releases before 0.4.0 did not
+ * record what came from `resources`, so only a duplicate shows a rename there.
+ */
 const duplicatesOf = (catalog: Catalog, set: CheckedSet): ReadonlyArray<string> => {
   if (catalog.seeds.records.some(({ path }) => path === IN_PROGRAM)) return []
   const sinksOf = ({ stored }: MonitorEntry) => new Set(catalog.effectiveSinks(stored.definition))
@@ -90,7 +95,7 @@ const watchesLeftBy = (catalog: Catalog, watches: ReadonlyArray<{ readonly id?: 
   )
 }
 
-/** Returns the records of what has left `resources`. */
+/** Checks and stores a program's `resources`, and returns the records of what has left them. */
 const store = Effect.fnUntraced(function* <S>({ resources, seeds = [], prune = false, actions = [] }: Program<S>) {
   const engine = yield* Engine
   const { catalog } = engine

@@ -28,7 +28,10 @@ export interface PutOptions {
 
 type Outcome<View> = Effect.Effect<View, Refused | Conflict | StorageError>
 
-/** The first overload lets an editor complete keys. The one for `unknown` must be last, because inference takes that. */
+/**
+ * The overloads of a put. The first lets an editor complete keys. The one for `unknown` must be last, because inference
+ * takes that.
+ */
 type Put<Input, View> = {
   /** Creates or replaces the resource. The input is checked when the call runs. */
   (input: Input, options?: PutOptions): Outcome<View>
@@ -42,7 +45,7 @@ export interface PutCommands {
   readonly putSink: Put<PutInputs["sink"], SinkView>
   readonly putRoute: Put<PutInputs["route"], RouteView>
   readonly putSilence: Put<PutInputs["silence"], SilenceView>
-  /** The monitors of new addresses are derived later, and those of removed ones are deleted at once. */
+  /** Puts a watch. The monitors of new addresses are derived later, and those of removed ones are deleted at once. */
   readonly putWatch: Put<PutInputs["watch"], WatchView>
 }
 
@@ -50,8 +53,8 @@ const labelOf = (kind: ResourceKind, input: unknown): string =>
   Predicate.hasProperty(input, "id") && typeof input.id === "string" ? `${kind} "${input.id}"` : `the ${kind}`
 
 /**
- * GraphQL has a sum's `above` only as text. A stored number that comes back as its digits stays a number, because the
- * two have different revisions, and the gate would start again.
+ * Turns a sum's `above` back into the stored number if it comes as its digits, as it does from GraphQL. Text and number
+ * have different revisions, so the gate would start again.
  */
 const withStoredLimit = ({ monitors }: Engine["Service"]["catalog"], input: unknown): unknown => {
   if (!Predicate.isObject(input) || !Predicate.isObject(input["gate"])) return input

@@ -48,7 +48,7 @@ const keyOf = (skip: Skip): string => `${asUnread(skip.range).code} ${isSpare(sk
  * network, until its budget is spent. What is left stays reported.
  */
 export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Effect<never> => {
-  /** By compiled monitor, and by the key of its range. */
+  /** The last tries, by compiled monitor and by the key of the range. */
   const tries = new WeakMap<TrackedMonitor, Map<string, Try>>()
 
   const isDue = (skip: Skip, { source }: RunningSource, last: number, now: number): boolean => {
@@ -96,7 +96,10 @@ export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Eff
   return backgroundJob("recheck what monitors missed", startDue, { before: "1 second" })
 }
 
-/** One recheck takes all thorough ranges, or else the newest spare one for the monitors that share it. */
+/**
+ * Chooses what the next recheck reads: all thorough ranges, or else the newest spare one for the monitors that share
+ * it.
+ */
 const choose = (due: ReadonlyArray<Skip>) => {
   const thorough = due.filter((skip) => !isSpare(skip))
   if (thorough.length > 0) {

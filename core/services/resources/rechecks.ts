@@ -52,7 +52,7 @@ export interface RecheckCommands {
 
 const refuse = (id: string, why: string) => new Conflict({ reason: `network "${id}" cannot be rechecked: ${why}` })
 
-/** What a job has not read counts as unchecked. */
+/** The report of a recheck. What the job has not read counts as unchecked. */
 const reportOf = (job: Recheck): RecheckReport => {
   const progress = new RecheckProgress(job)
   const { state, reason, findings } = job
@@ -65,7 +65,10 @@ const reportOf = (job: Recheck): RecheckReport => {
 const askedOf = (job: Recheck | undefined): Recheck | null =>
   job?.recheck.lastAsked === undefined ? (job ?? null) : job.recheck.lastAsked
 
-/** An operator's incomplete recheck is a fault, which an automatic one must not hide. */
+/**
+ * The recheck to show for a network: the newest, unless the operator's last one is incomplete. That is a fault, which
+ * an automatic recheck must not hide.
+ */
 const shownOf = (job: Recheck): RereadView => {
   const asked = viewOfReread(askedOf(job) ?? job)
   return asked.error !== null && asked.state !== "CANCELLED" ? asked : viewOfReread(job)
@@ -93,7 +96,10 @@ export const makeRecheckCommands = Effect.gen(function* () {
     return job ?? (yield* new Conflict({ reason: `network "${id}" has no recheck` }))
   })
 
-  /** @param last the last primary that the network has read */
+  /**
+   * Stores a new recheck, or returns the running one with the same range. `last` is the last primary that the network
+   * has read.
+   */
   const startOrJoin = Effect.fnUntraced(function* (
     id: string,
     range: RecheckRange,
@@ -133,7 +139,10 @@ export const makeRecheckCommands = Effect.gen(function* () {
     return yield* jobOf(id)
   })
 
-  /** Follows the stored job, because the network may move to another server meanwhile. */
+  /**
+   * Waits for the report of a recheck. It polls the stored job, because the network may move to another server
+   * meanwhile.
+   */
   const awaitReport = Effect.fnUntraced(function* ({ network: id, recheck: { request } }: Recheck) {
     for (let polls = 1; ; polls++) {
       yield* Effect.sleep(backoff(5, 250, polls, 1.3))

@@ -12,7 +12,7 @@ export interface RereadView extends RereadFindings {
   readonly from: number
   /** The last primary; null until a backfill has begun. */
   readonly to: number | null
-  /** All matches before this primary are stored. */
+  /** The next primary to read. All matches before it are stored. */
   readonly next: number
   /** How many matches it has added to the feed, or given to a sink that lacked them. */
   readonly matches: number
@@ -20,7 +20,7 @@ export interface RereadView extends RereadFindings {
   readonly error: string | null
   /** The first 1,000 matches that a backfill did not send to a sink, because the sink may have them already. */
   readonly unknown: ReadonlyArray<UnknownMatch>
-  /** How many there are. A match counts once for each sink. */
+  /** The number of all such matches. A match counts once for each sink. */
   readonly unknownCount: number
   /** What it left out on purpose. */
   readonly notes: ReadonlyArray<string>

@@ -4,11 +4,11 @@ import type { PrimaryRange } from "../../storage/operations/pruned-ranges.ts"
 /** Why a rewind would leave sinks with other matches than they have now. */
 export type RewindCause = keyof typeof WORDINGS
 
-/** `from` and `to` are the first and the last primary (block) that it concerns. */
+/** One way in which a rewind would change what sinks have, in the primaries (blocks) `from` to `to`. */
 export interface RewindWarning extends PrimaryRange {
   readonly cause: RewindCause
   readonly monitor: string
-  /** Empty if only the feed is concerned. */
+  /** The sinks concerned. Empty if it concerns only the feed. */
   readonly sinks: ReadonlyArray<string>
   /** How many matches it concerns, for each of the sinks. Null if that is unknown. */
   readonly matches: number | null
@@ -19,7 +19,7 @@ export interface RewindWarning extends PrimaryRange {
 export interface RewindPreview {
   /** How many stored matches are after the cursor. */
   readonly retracted: number
-  /** Empty if every match returns to the same sinks, as long as the chain is the same. */
+  /** What would change for sinks. Empty if every match returns to the same sinks, as long as the chain is the same. */
   readonly warnings: ReadonlyArray<RewindWarning>
 }
 

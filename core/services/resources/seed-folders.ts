@@ -38,7 +38,7 @@ export interface SeedFolderCommands {
   ) => Effect.Effect<SeedPlan, Refused | Conflict | NotOwner | StorageError>
   /** Every resource but lists and derived monitors, at one moment, by kind and id. Literal secrets are replaced with references. */
   readonly exportSeeds: Effect.Effect<ReadonlyArray<ExportedSeed>, Conflict | StorageError>
-  /** The same for one resource. */
+  /** Like `exportSeeds`, for one resource. */
   readonly exportSeed: (kind: DefinedKind, id: string) => Effect.Effect<ExportedSeed, NotFound>
   /** The seed file that defined a resource, relative to its directory; null if none did. */
   readonly seedFileOf: (kind: ResourceKind, id: string) => string | null

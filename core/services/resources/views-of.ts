@@ -101,7 +101,10 @@ export const sinkView = (
   ...sinkState(sinkConditions(handle)),
 })
 
-/** At most one. A failure takes precedence over a pause, because resuming alone would not fix the sink. */
+/**
+ * The condition of a sink, if it has one. A failure takes precedence over a pause, because resuming alone would not fix
+ * it.
+ */
 export const sinkConditions = ({ error, paused, blocked }: SinkHandle): ReadonlyArray<Condition> => {
   if (error !== null) return [{ code: "sink_failed", detail: error, ...(paused !== null && { paused }) }]
   return paused === null ? because("sink_blocked", blocked) : because("sink_paused", paused)

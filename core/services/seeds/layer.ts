@@ -21,7 +21,7 @@ import { Engine } from "../../runtime/engine/engine.ts"
 import { isAdoptable, mayBeDerivedBy } from "../watches/adoption.ts"
 import { Seeds, type SeedsOptions } from "../seeds.ts"
 
-/** More new resources of one kind share a line of the log. */
+/** Up to this many new resources of one kind get a line of the log each. More share one line. */
 const FEW = 5
 
 const logAdded = (kind: DefinedKind, seeds: ReadonlyArray<Seed>) =>
@@ -39,7 +39,10 @@ const logDifference = (seed: Seed, before: object, definition: object) => {
 
 const recordOf = (seed: Seed): SeedRecord => ({ kind: seed.kind, id: idOf(seed), path: seed.path, hash: seed.hash })
 
-/** Also `watches` itself, if it is a link to nothing, and misspellings of it. */
+/**
+ * Whether an ignored path may hold watches. That includes `watches` itself, as a link to nothing, and misspellings of
+ * it.
+ */
 const mayHoldWatches = (path: string): boolean => /^watch(es|s)?([/.]|$)/i.test(path) && mayHoldSeeds(path)
 
 const make = Effect.gen(function* () {
@@ -111,7 +114,7 @@ const make = Effect.gen(function* () {
     const records: ReadonlyArray<SeedRecord> = [
       ...seeds.flatMap((seed) => {
         const record = recorded.has(seed) ? recordOf(seed) : applied(seed.kind, idOf(seed))!
-        // Earlier releases recorded none.
+        // Releases before 0.5.0 recorded no base.
         const base = hasBase(record) ? undefined : baseOf(seed)
         return base === undefined ? (recorded.has(seed) ? [record] : []) : [{ ...record, base }]
       }),

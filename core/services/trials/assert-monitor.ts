@@ -8,9 +8,12 @@ import type { AnyPlugin } from "../../plugin/contract/sink.ts"
 /** A test as in a file, with definitions in place of the seeds. */
 export interface MonitorAssertion extends Omit<MonitorTest, "monitor"> {
   readonly monitor: NonNullable<ResourceInputs["monitors"]>[number]
-  /** Its `module` is enough. By default, that is the source whose selectors have the form of the monitor's. */
+  /**
+   * The monitor's network, of which `module` is enough. By default, that is the source whose selectors have the form of
+   * the monitor's.
+   */
   readonly network?: NonNullable<ResourceInputs["networks"]>[number] | { readonly module: string }
-  /** The built-in sources by default. */
+  /** The plugins to load; by default the built-in sources. */
   readonly plugins?: ReadonlyArray<AnyPlugin>
 }
 

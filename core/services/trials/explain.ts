@@ -11,7 +11,7 @@ import type { Backtests } from "./backtests.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { sinkConditions, sinkState } from "../resources/views-of.ts"
 
-/** Exactly one of the two. */
+/** What to explain: either a transaction or a block. */
 export interface ExplainRequest {
   readonly transaction?: string
   readonly block?: number
@@ -22,7 +22,7 @@ export type Explain = (
   request: ExplainRequest,
 ) => Effect.Effect<ReadonlyArray<Explanation>, ExplainError | NotFound>
 
-/** Further questions wait for their turn. */
+/** How many explanations run at once. Further questions wait for their turn. */
 const MAX_RUNNING = 4
 
 const TIMEOUT_S = 120

@@ -12,7 +12,7 @@ import type { Backtests } from "./backtests.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { type Finding, type RewindCause, type RewindPreview, toWarnings } from "../resources/rewind-warnings.ts"
 
-/** Those of all levels. A monitor that is gone or disabled has none. */
+/** The sinks that a monitor reaches at any severity. One that is gone or disabled has none. */
 const liveSinksOf = (catalog: Catalog, network: string, monitor: string): ReadonlyArray<string> =>
   catalog.sinksOf(network, monitor) === null
     ? []
@@ -28,7 +28,7 @@ interface Rewind {
   readonly to: Cursor
   /** How far the network has read. */
   readonly minted: Cursor
-  /** By monitor. */
+  /** What is pruned of each monitor's history. */
   readonly pruned: ReadonlyMap<string, PrunedHistory>
   readonly marks: ReadonlyArray<ListMark>
 }
@@ -43,7 +43,7 @@ const changesOf = (
   recorded: ReadonlyArray<string>,
 ): ReadonlyArray<readonly [RewindCause, sink?: string]> => {
   const live = liveSinksOf(catalog, network, monitor)
-  // Where an earlier release has pruned the deliveries, a rollback presumes that today's sinks have the match.
+  // Where a release before 0.4.0 has pruned the deliveries, a rollback presumes that today's sinks have the match.
   const isPresumed = covers(pruned.get(monitor)?.earlierDeliveries ?? [], cursor.primary)
   const had = isPresumed ? [...new Set([...recorded, ...live])] : recorded
   const everywhere = (cause: RewindCause) => (had.length === 0 ? [[cause] as const] : at(had, cause))
@@ -140,7 +140,10 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
     })).filter(({ matches }) => matches !== 0)
   })
 
-  /** An added value counts in all blocks that are read again. A removed one still counts up to its removal. */
+  /**
+   * Finds the monitors whose lists have grown since the rewind's target. An added value counts in all blocks that are
+   * read again, while a removed one still counts up to its removal.
+   */
   const ofLists = ({ network, to, minted, marks }: Rewind) => {
     const from = nextOf(to)
     const later = marks.filter((mark) => !isFixed(mark) && mark.addsFrom > from && from <= minted.primary)

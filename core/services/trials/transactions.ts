@@ -26,7 +26,10 @@ export interface MonitorVerdict {
 }
 
 export interface MonitorVerdicts {
-  /** Those with a stored match of the transaction first, and otherwise in the order of their ids. */
+  /**
+   * The monitors of this page: first those with a stored match of the transaction, and otherwise in the order of their
+   * ids.
+   */
   readonly monitors: ReadonlyArray<MonitorVerdict>
   readonly total: number
   /** The `after` of the next page, if there is one. */
@@ -42,10 +45,10 @@ export interface Transactions {
   ) => Effect.Effect<MonitorVerdicts, ExplainError | NotFound>
 }
 
-/** Further questions wait for their turn. */
+/** How many transactions are read at once. Further questions wait for their turn. */
 const MAX_RUNNING = 4
 
-/** Each monitor reads the block anew. */
+/** How many monitors are explained per page and at once. They are few, because each reads the block anew. */
 const MONITORS = { perPage: 20, atOnce: 2 }
 
 const TIMEOUT_S = 60
@@ -86,7 +89,10 @@ export const makeTransactions = Effect.fnUntraced(function* (
     return facts._tag === "Malformed" ? yield* refuse("hash", `expected ${facts.expected}`) : reportOf(facts, book)
   })
 
-  /** If the feed cannot be searched, the verdicts only come in another order. */
+  /**
+   * The monitors with a stored match of a transaction. If the feed cannot be searched, it returns none, which only
+   * changes the order of the verdicts.
+   */
   const matchedBy = (network: string, search: string) =>
     matchesPage({ network, search, last: MAX_PAGE }, catalog.monitors).pipe(
       Effect.map(({ items }) => new Set(items.map(({ match }) => match.monitor))),

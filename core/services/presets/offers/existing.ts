@@ -12,24 +12,27 @@ import { fittedId, type GeneratedMonitor } from "../presets.ts"
 export interface Origin {
   readonly preset: string
   readonly address: string
-  /** Without the defaults, which may improve. */
+  /** The preset's values without the defaults, which may improve. */
   readonly values: PresetValues
-  /** Of the definition as it was generated. */
+  /** The revision of the definition as it was generated. */
   readonly revision: string
 }
 
 export interface ExistingMonitor {
   readonly definition: Readonly<Record<string, unknown>>
-  /** Absent if nothing records it. */
+  /** What the monitor was generated from, if anything records that. */
   readonly origin?: Origin & { readonly isEdited: boolean }
 }
 
-/** By id. */
+/** The monitors that exist, by id. */
 export type Existing = ReadonlyMap<string, ExistingMonitor>
 
 export interface PlacedMonitor extends GeneratedMonitor {
   readonly origin: Origin
-  /** An `improved` one may replace the one that exists. One that `differs` must not, unless the user says so. */
+  /**
+   * How the monitor compares with an existing one of its id. An `improved` one may replace that. One that `differs`
+   * must not, unless the user says so.
+   */
   readonly state: "new" | "exists" | "improved" | "differs"
   /** How it differs from the one that exists: `has another message`. */
   readonly change: string | null
@@ -70,7 +73,10 @@ const namedBy = (id: string, { selector }: Definition) => {
   return id.split("-").map((part) => addresses.find((address) => abbreviates(part.toLowerCase(), address)))
 }
 
-/** Gives it a longer id if its own belongs to an address that only looks the same. Anyone can make such an address. */
+/**
+ * Gives a monitor a longer id if its own belongs to an address that only looks the same. Anyone can make such an
+ * address.
+ */
 export const withFreeId = (monitor: GeneratedMonitor, taken: Existing): GeneratedMonitor => {
   const { definition } = monitor
   const own = namedBy(definition.id, definition)
@@ -80,7 +86,7 @@ export const withFreeId = (monitor: GeneratedMonitor, taken: Existing): Generate
   return collides || taken.has(id) ? { ...monitor, definition: { ...definition, id } } : monitor
 }
 
-/** What is `optional` in a selector only informs it, and is not watched. */
+/** Removes the `optional` parts of a selector, which only inform it and are not watched. */
 const withoutOptional = (json: unknown): unknown => {
   if (!Predicate.isObject(json)) return json ?? null
   return json["optional"] === true ? null : Record.map(json as Definition, withoutOptional)
@@ -106,7 +112,7 @@ const changeOf = (old: Definition, fresh: Definition, lost: ReadonlyArray<string
   ])
 }
 
-/** The same for `2,000` and `2e3`, and for an address in either case. */
+/** A text by which to compare values. It is the same for `2,000` and `2e3`, and for an address in either case. */
 export const meaningOf = (values: PresetValues): string =>
   canonicalJson(
     Record.map(values, (text) =>

@@ -3,7 +3,7 @@ import { defang } from "../../../base/defang.ts"
 
 export type Names = Readonly<Record<string, string>>
 
-/** Leaves room for an address within the limit of a name. */
+/** The longest name taken from a contract. It leaves room for an address within the limit of a name. */
 const MAX_LENGTH = 50
 
 const folded = (text: string): string => text.normalize("NFKC").toLowerCase()

@@ -26,7 +26,7 @@ export interface Candidate {
   readonly preset: PresetView
   /** The parameters that still need a value. */
   readonly missing: ReadonlyArray<PresetParameter>
-  /** Those that were given, now or earlier, or chosen against noise. */
+  /** The preset's values that were given, now or earlier, or chosen against noise. */
   readonly values: PresetValues
   /** Whether the user named it or gave it a value, so that it is taken as it is. */
   readonly isAsked: boolean
@@ -34,7 +34,7 @@ export interface Candidate {
 }
 
 export interface OfferedMonitor extends PlacedMonitor {
-  /** Such as `3 times in 7 d`; null if it exists. */
+  /** How often the monitor would have fired, such as `3 times in 7 d`. Null if it exists already. */
   readonly fired: string | null
   /** Whether it is not taken by default: it would fire all the time, or its preset must be asked for. */
   readonly isNoise: boolean
@@ -44,7 +44,7 @@ export interface OfferedMonitor extends PlacedMonitor {
 
 export interface Offer extends Candidate {
   readonly monitors: ReadonlyArray<OfferedMonitor>
-  /** Of its monitors together. */
+  /** How often the preset's monitors would have fired together. */
   readonly fired: string | null
   /** A sentence that says why its limit is wider than the default. */
   readonly widened: string | null
@@ -186,7 +186,9 @@ export const isDue = ({ state }: PlacedMonitor): boolean => state === "new" || s
 export const mayBeNoise = ({ preset, isAsked }: Candidate): boolean =>
   !isAsked && preset.essential !== true && preset.name !== DEPOSITS
 
-/** A candidate with its counts. Those of wider values have other ids, since they share one backtest. */
+/**
+ * A candidate with its counts. The monitors of wider values are counted under other ids, since they share one backtest.
+ */
 interface Trial {
   readonly candidate: Candidate
   readonly counts: Counts
@@ -205,7 +207,10 @@ const those = (test: typeof floods, { candidate, counts, countedAs }: Trial) =>
     return (firings !== null || gate === undefined) && test(hasLevels({ gate }) ? "critical" : severity, firings)
   })
 
-/** The first that is quiet; otherwise the first that is bearable, or the default. */
+/**
+ * Chooses among a preset's default and wider limits: the first that is not noisy, or else the first that does not
+ * flood.
+ */
 const bestOf = (usual: Trial, wider: ReadonlyArray<Trial>): Trial => {
   const counted = wider.filter(({ candidate, counts, countedAs }) =>
     candidate.monitors.every((monitor) => counts.firings(countedAs(monitor)) !== null),
@@ -233,7 +238,10 @@ const adviceFor = Effect.fnUntraced(function* ({ resources, inspection }: Subjec
   return isFollowed ? null : { text: advice.text, values: Object.fromEntries(advised) }
 })
 
-/** Such a preset is not counted either: that would take the requests which the others need. */
+/**
+ * The offer of a preset that must be asked for and was not, or null for any other. Its matches are not counted, because
+ * that would take the requests which the others need.
+ */
 const optInOffer = ({ inspection }: Subject<Generator>, candidate: Candidate): Offer | null => {
   const { preset, monitors, isAsked } = candidate
   const reason = inspection.suggestions.find((one) => one.preset.name === preset.name)?.optIn

@@ -5,9 +5,9 @@ import type { Resources } from "../../resources.ts"
 
 /** What running some monitors will be like, in sentences. */
 export interface Outlook {
-  /** Null if the source cannot tell. */
+  /** A sentence about the calls that the monitors cost, or null if the source cannot tell. */
   readonly cost: string | null
-  /** The same as a number of calls a day. */
+  /** That cost as a number of calls a day. */
   readonly calls: number | null
   /** Where the network's confirmations do not suit the presets. */
   readonly warnings: ReadonlyArray<string>
@@ -21,7 +21,7 @@ const delayed = (network: string, ms: number) =>
 
 export const about = (calls: number) => formatCount(Math.round(Number(calls.toPrecision(2))))
 
-/** @param presets the names of those that generated the selectors */
+/** Asks for the `Outlook` of some selectors. `presets` are the names of those that generated them. */
 export const outlookOf = (
   resources: Resources["Service"],
   network: string,
