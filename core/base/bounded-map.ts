@@ -1,7 +1,10 @@
 /** A map that drops its oldest entry when it exceeds a limit. As in any map, `set` leaves a known key in its place. */
 export class BoundedMap<K, V> extends Map<K, V> {
   readonly #limit: number
-  /** Stands before the oldest key. A new iterator for each eviction would step over all the deleted entries again. */
+  /**
+   * An iterator that stands before the oldest key. A new one for each eviction would step over all deleted entries
+   * again.
+   */
   #oldest: MapIterator<K> | null = null
   #deletions = 0
 
@@ -32,7 +35,7 @@ export class BoundedMap<K, V> extends Map<K, V> {
     super.clear()
   }
 
-  /** An iterator that stands still keeps every table alive that V8 has built for the map since it last moved. */
+  /** Drops the iterator, which keeps alive every table that V8 has built for the map since it last moved. */
   #releaseIterator(): void {
     this.#oldest = null
     this.#deletions = 0

@@ -2,7 +2,7 @@
 
 export interface ExplorerLink {
   readonly kind: "transaction" | "address" | "block"
-  /** As the link spells it. */
+  /** The id as the link spells it. */
   readonly id: string
 }
 
@@ -13,7 +13,10 @@ const PAGES: ReadonlyArray<readonly [ExplorerLink["kind"], RegExp]> = [
   ["block", /^(?:blocks?|block-height|slot)$/i],
 ]
 
-/** They narrow a page, as `/token/TOKEN?a=HOLDER` does, so they come before its path. */
+/**
+ * The parameters of a link that hold an id. They narrow a page, as `/token/TOKEN?a=HOLDER` does, so they take
+ * precedence over its path.
+ */
 const PARAMETERS: ReadonlyArray<readonly [ExplorerLink["kind"], RegExp]> = [
   ["transaction", /[?&](?:tx|txhash|txid)=([\da-z]{25,})/i],
   ["address", /[?&](?:a|address)=(?!\d+\b)([\da-z]{25,})/i],
@@ -21,16 +24,18 @@ const PARAMETERS: ReadonlyArray<readonly [ExplorerLink["kind"], RegExp]> = [
 
 const ID = /^[\da-z]{25,}$/i
 
-/** Without invisible characters, and the blanks, quotes and punctuation of the text that it was copied from. */
+/**
+ * Strips from a pasted text the invisible characters, and the blanks, quotes and punctuation that were copied with it.
+ */
 export const unwrapped = (pasted: string): string =>
   /[^\s"'`‘’“”<([](?:.*[^\s"'`‘’“”>)\].,;])?/su.exec(pasted.replaceAll(/\p{Cf}/gu, ""))?.[0] ?? ""
 
 export const isLink = (text: string): boolean => /^(?:https?:\/\/|[\w-]+(?:\.[\w-]+)+(?::\d+)?\/)/i.test(text)
 
-/** `eth:0x…` or `eip155:1:0x…`. A hash is no address. */
+/** An address with the prefix of its chain, as in `eth:0x…` or `eip155:1:0x…`. A hash does not match. */
 const PREFIXED = String.raw`((?:eip155:)?\d{1,20}|[a-z][\w.-]{0,29}):((?!0x[\da-f]{64})[\da-z]{25,})`
 const PREFIXED_ALONE = new RegExp(`^${PREFIXED}$`, "i")
-/** Safe's links have it in a parameter, and once had it in their path. */
+/** A prefixed address in a link. Safe's links have it in a parameter, and once had it in their path. */
 const PREFIXED_IN_LINK = new RegExp(`(?:[?&]safe=|/)${PREFIXED}(?![\\da-z])`, "i")
 
 /** An address after the name of its chain, alone or in a link. */

@@ -10,10 +10,10 @@ export const formatAmount = (value: bigint, decimals = 0): string => {
   return `${value < 0n ? "-" : ""}${whole}${end > point ? `.${digits.slice(point, end)}` : ""}`
 }
 
-/** @internal `1,234`. */
+/** @internal A number with separators, as in `1,234`. */
 export const formatCount = (count: number): string => count.toLocaleString("en-US")
 
-/** @internal `1 match`, `1,234 matches`. */
+/** @internal A number with its noun, as in `1 match` or `1,234 matches`. */
 export const counted = (count: number, one: string, many = `${one}s`): string =>
   `${formatCount(count)} ${count === 1 ? one : many}`
 
@@ -26,7 +26,7 @@ const UNITS = [
   ["ms", 1],
 ] as const
 
-/** @internal `42 min`, `25 h` or `2 d 12 h`, with at most `parts` units. Days begin at two. */
+/** @internal A duration such as `42 min`, `25 h` or `2 d 12 h`, with at most `parts` units. Days begin at two. */
 export const formatDuration = (ms: number, parts: number = UNITS.length): string => {
   const shown: Array<string> = []
   let rest = ms
@@ -38,7 +38,7 @@ export const formatDuration = (ms: number, parts: number = UNITS.length): string
   return shown.slice(0, parts).join(" ") || "0 s"
 }
 
-/** `12 blocks (2 min 24 s)`, or the part that is known. */
+/** A lag such as `12 blocks (2 min 24 s)`, or the part of it that is known. */
 export const formatLag = (blocks: string | null, seconds: number | null): string | null => {
   const time = seconds ? formatDuration(seconds * 1000, 2) : null
   return blocks !== null && time !== null ? `${blocks} (${time})` : (blocks ?? time)

@@ -2,7 +2,7 @@
 
 export const pageCursor = (kind: string, key: string): string => Buffer.from(`${kind}:${key}`).toString("base64url")
 
-/** Null if it is no cursor of this kind. */
+/** The key in a cursor, or null if that is no cursor of this kind. */
 export const keyOfPageCursor = (kind: string, cursor: string): string | null => {
   const key = Buffer.from(cursor, "base64url")
     .toString()

@@ -14,6 +14,8 @@ export class SharedValues<A extends object> {
   })
 
   /**
+   * Returns the value for a key, and makes it if there is none.
+   *
    * @param key JSON that holds everything on which `make` depends
    * @param user holds the value, in place of any that it got here before; for callers that keep only parts of the value
    */

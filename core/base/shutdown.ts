@@ -1,6 +1,6 @@
 import { Clock, Context, Effect, Fiber, Latch, Layer, Scope } from "effect"
 
-/** The end of the drain timeout is kept for storing outcomes, releasing leases and closing. */
+/** The time at the end of the drain timeout that is kept for storing outcomes, releasing leases and closing. */
 const CLOSING_MS = 2_000
 /** Reserving time for closing never shortens the drain below this. */
 const SHORTEST_DRAIN_MS = 3_000

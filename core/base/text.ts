@@ -11,6 +11,6 @@ export const firstFew = (items: ReadonlyArray<string>, count: number, show = (it
 /** @internal Lists all items for a message: `a, b and c`. */
 export const inWords = (items: Iterable<string>): string => new Intl.ListFormat("en-GB").format(items)
 
-/** As one word of a shell. */
+/** Quotes a text, if necessary, so that a shell reads it as one word. */
 export const shellWord = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`

@@ -1,6 +1,9 @@
 import { ConfigProvider, Context, Effect, Layer } from "effect"
 
-/** Effect's default provider keeps the variables of its first use for the whole process. This reads them again. */
+/**
+ * A layer that reads the environment again. Effect's default provider keeps the variables of its first use for the
+ * whole process.
+ */
 export const layerCurrentVariables = Layer.effect(
   ConfigProvider.ConfigProvider,
   Effect.map(ConfigProvider.ConfigProvider, (given) =>

@@ -1,10 +1,13 @@
 import type { AddressFormat } from "./fields.ts"
 import { type ListUse, normalValue } from "./lists.ts"
 
-/** Shared by all monitors of a plugin, so that a list is checked once. */
+/** The check for each address format. All monitors of a plugin share it, so that a list is checked once. */
 const addressListFormats = new WeakMap<AddressFormat, Required<Pick<ListUse, "check">>>()
 
-/** For the use of a list of addresses. It refuses other spellings than the canonical one, which would never match. */
+/**
+ * The check for the values of a list of addresses. It refuses other spellings than the canonical one, which would never
+ * match.
+ */
 export const addressListFormat = (address: AddressFormat): Required<Pick<ListUse, "check">> => {
   const check = (value: string) => {
     const canonical = address.parse(value)

@@ -5,7 +5,7 @@ import { bisectEffect } from "../base/bisect.ts"
 export interface BlockTime {
   readonly primary: number
   readonly hash: string
-  /** In ms since 1970; null if the source cannot tell. */
+  /** The block's time in ms since 1970, or null if the source cannot tell. */
   readonly time: number | null
 }
 

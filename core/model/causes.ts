@@ -4,7 +4,7 @@
  */
 import { shellWord } from "../base/text.ts"
 
-/** What must work for others to work. */
+/** A part of the system whose failure can explain other faults. */
 export type Part = "database" | "log" | "network" | "sink"
 
 /** What a remedy may name. */
@@ -28,7 +28,10 @@ export interface CauseRow {
   readonly action: "EDIT" | "RESUME" | "REPAIR_SINK" | "DEAD_LETTERS" | null
   /** What the node, sink or server does, if that is always the same. */
   readonly text?: string
-  /** A function if it names a command. It prints the whole command, and a test runs that. */
+  /**
+   * What to do about the fault. A remedy that names a command is a function that prints all of it, and a test runs
+   * that.
+   */
   readonly remedy: string | ((about: About) => string)
   /** The remedy for a reader who has buttons. */
   readonly withoutCommands?: string
@@ -38,15 +41,17 @@ export interface CauseRow {
   readonly fails?: Part
   /** The part whose failure would explain it, so that it needs no alert of its own. */
   readonly follows?: Part
-  /** It is news although its part has failed already. */
+  /** Set if the fault is news even though its part has failed already. */
   readonly waitsForOperator?: true
-  /** Its network may still read. So it explains no other fault, and a failure of that network is news. */
+  /** Set if the network may still read. The fault then explains no other, and a failure of that network is news. */
   readonly isDelay?: true
-  /** It shows only after its network has been watched for a while. */
+  /** Set if the fault shows only after its network has been watched for a while. */
   readonly isSlowToShow?: true
 }
 
-/** No command resumes, so a remedy has the whole operation. */
+/**
+ * The words that tell an operator to resume a network or sink. No command does that, so they hold the whole mutation.
+ */
 export const sendResume = (kind: "Network" | "Sink", id: string | null): string =>
   `send \`mutation { resume${kind}(id: "${id}") { state } }\` to the API`
 
@@ -56,7 +61,10 @@ const byResuming = (kind: "Network" | "Sink", remedy: (resume: string) => string
   withoutCommands: remedy("resume it"),
 })
 
-/** Without `--first`, a replay takes 500 dead letters. */
+/**
+ * The command that replays a group of dead letters. It adds `--first` for more than the 500 that a replay takes by
+ * default.
+ */
 const replay = ({ instance = "", count = 0 }: About): string =>
   `\`blockwatcher dead-letters replay --group ${shellWord(instance)}${count > 500 ? " --first 10000" : ""}\``
 
@@ -79,11 +87,11 @@ const byRetrying =
     return `Read why with \`blockwatcher actions list ${flags}\`. Once it is safe to repeat them, run \`blockwatcher actions retry ${flags}\`, ${otherwise}.`
   }
 
-/** A derived monitor changes only with its watch. */
+/** The advice to change a derived monitor, which is only possible through its watch. */
 const changePresets = ({ watch }: About): string =>
   `change its preset's values in the watch ${watch}, or leave that preset out`
 
-/** Does for a derived monitor what disabling and enabling does for another. */
+/** The advice that does for a derived monitor what disabling and enabling does for another. */
 const deriveAnew = ({ watch }: About): string =>
   `leave its preset out in the watch ${watch}, and take it again when the monitor is gone`
 
@@ -516,7 +524,7 @@ const FINDINGS = {
     ifDerived: () => "It misses events. Remove the cause that the error names, and then recheck these blocks.",
   },
   blocks_unserved: { ...missesEvents, remedy: ADD_NODE },
-  /** An earlier release reports all problems of a monitor as one. */
+  /** All problems of a monitor as one, as releases before 0.5.0 report them. */
   monitor_error: blind,
   events_waiting: { ...mistake, cause: "monitor_warning", follows: "network", remedy: SPEED_UP },
   events_overdue: { ...missesEvents, remedy: SPEED_UP },
@@ -579,7 +587,7 @@ export type SkipCode = keyof typeof SKIPS
 
 const rows = new Map<string | undefined, CauseRow>(Object.entries(CAUSES))
 
-/** A newer server of the cluster, or a plugin, may give a code that has no row here. */
+/** The row of a code. A newer server of the cluster, or a plugin, may give a code that has none here. */
 export const knownRow = (code: string | undefined): CauseRow | undefined => rows.get(code)
 
 export const isSkipCode = (code: string | undefined): code is SkipCode => Object.hasOwn(SKIPS, code ?? "")

@@ -10,7 +10,7 @@ export const durationMs = (text: string): number => {
 
 const PERIOD_UNITS: Readonly<Record<string, number>> = { ...UNITS, min: UNITS.m, w: 7 * UNITS.d }
 
-/** The same for a period that is typed and not stored, which may also be `1w`, `1h30m` or `7 min`. */
+/** Like `durationMs`, for a period that is typed and not stored. It may also be `1w`, `1h30m` or `7 min`. */
 export const periodMs = (text: string): number => {
   let sum = 0
   const rest = text.trim().replaceAll(/(\d+) ?([a-z]+) ?/gy, (_, count: string, unit: string) => {

@@ -12,7 +12,7 @@ export type Variants = ReadonlyMap<string, ReadonlyArray<Variant>>
 /** The event of a match of an `absence` gate, unless a new event resolved the alert. */
 export interface Absence<Opened> {
   readonly kind: "absence"
-  /** In seconds since 1970. */
+  /** When the clock started, in seconds since 1970. */
   readonly since: number
   /** The event that started the clock; null if the gate has no `opens`. */
   readonly opened: Opened | null

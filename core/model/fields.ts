@@ -21,7 +21,7 @@ export type FieldType = (
   | { readonly kind: "list"; readonly items: FieldType; readonly optional?: boolean }
   | RecordType
 ) & {
-  /** An optional field is left out of the JSON while it is null. So a new field changes no event that lacks it. */
+  /** Leaves an optional field out of the JSON while it is null, so that a new field changes no event that lacks it. */
   readonly sparse?: boolean
 }
 

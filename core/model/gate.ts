@@ -12,8 +12,8 @@ export const repeatOf = (gate: GateDefinition | null | undefined): number | null
   gate != null && "repeat" in gate ? durationMs(gate.repeat) : null
 
 /**
- * A gate with the keys that earlier releases stored, so that all spellings have one revision and share their state.
- * It has no `repeat`, so that alerts stay open when that changes.
+ * A gate with the keys that releases before c8cbbf5 stored, so that all spellings have one revision and share their
+ * state. It has no `repeat`, so that alerts stay open when that changes.
  */
 export const normalGate = (gate: GateDefinition): Gate => {
   switch (gate.type) {

@@ -86,7 +86,7 @@ export const matchIdEncoder = (
   }
 }
 
-/** Encoding is synchronous and keeps no state, so all encoders share one buffer. */
+/** The buffer into which an id's bytes are written. Encoding is synchronous, so all encoders share one. */
 class Output {
   #buffer = Buffer.allocUnsafeSlow(1024)
   #view = new DataView(this.#buffer.buffer)
@@ -276,7 +276,9 @@ const listWriter =
 const recordWriter = (type: RecordType, path: string): Write =>
   type.forms === undefined ? plainWriter(type, path) : formWriter(type.forms, path)
 
-/** The form's name is not written, so adding forms to a selector does not change ids. */
+/**
+ * Writes a record that has forms. The form's name is not written, so adding forms to a selector does not change ids.
+ */
 const formWriter = (forms: NonNullable<RecordType["forms"]>, path: string): Write => {
   const writes = new Map(Object.entries(forms).map(([form, type]) => [form, plainWriter(type, path)]))
   return (out, value) => {
@@ -309,7 +311,10 @@ const plainWriter = (type: RecordType, path: string): Write => {
 
 const isIndex = (name: string): boolean => /^(0|[1-9]\d*)$/.test(name)
 
-/** JavaScript puts integer keys first, which loses their position among other keys. */
+/**
+ * Throws if a positional record mixes integer keys with others. JavaScript puts those first, which loses their
+ * position.
+ */
 const refuseLostOrder = (names: ReadonlyArray<string>, path: string): void => {
   const index = names.find(isIndex)
   if (index !== undefined && !names.every(isIndex))

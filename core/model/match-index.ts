@@ -25,7 +25,10 @@ const termsOf = (monitor: MonitorDefinition): ReadonlyArray<Term> => [
   ...Object.entries(monitor.labels ?? {}).map(labelTerm),
 ]
 
-/** A condition holds for a monitor if it has all terms of one of the monitor's groups. Most groups are one term. */
+/**
+ * The conditions of a rule's `match`, each as a set of terms. A condition holds for a monitor if it has all terms of
+ * one of the monitor's groups. Most groups are one term.
+ */
 const conditionsOf = ({
   monitors,
   labels = {},

@@ -1,6 +1,6 @@
 import { Schema } from "effect"
 
-/** From the least to the most severe. */
+/** The severities, from the least to the most severe. */
 export const Severity = Schema.Literals(["info", "warning", "critical"])
 export type Severity = typeof Severity.Type
 
@@ -37,15 +37,15 @@ export interface Message {
   readonly severity: Severity
   /** One sentence. It says so itself if the alert is resolved or the match retracted. */
   readonly text: string
-  /** The most important first. */
+  /** The details of the match, the most important first. */
   readonly fields: ReadonlyArray<MessageField>
-  /** The most important first. */
+  /** The links, the most important first. */
   readonly links: ReadonlyArray<MessageLink>
   /** What was paid or lost. A match that only repeats or ends an alert has none. */
   readonly amount?: MessageAmount
   /** The event's time in ms since 1970, if it has one. */
   readonly time: number | null
-  /** `match` unless it fires or resolves an alert. */
+  /** Whether the match fires or resolves an alert. It is `match` for any other. */
   readonly status: "match" | "firing" | "resolved"
   /** Set if the alert ends without a recovery: it has a `reason`, or has only run out. Do not show that as good news. */
   readonly lapsed?: boolean

@@ -3,7 +3,7 @@ import { Schema } from "effect"
 import { durationMs } from "./duration.ts"
 import { ResourceId } from "./resource.ts"
 
-/** The folder of a seeds directory that holds them. */
+/** The folder of a seeds directory that holds the tests. */
 export const TESTS_FOLDER = "tests"
 
 const expectedAt = { message: "expected the time since the start of the test, such as 0s, 90s or 1h30m" }

@@ -46,7 +46,10 @@ const endOfString = (text: string, start: number): number => {
   return text.length
 }
 
-/** @internal The same for JSON that is not parsed yet. Parsing megabytes of brackets takes fifty times their size. */
+/**
+ * @internal Like `isTooDeep`, for JSON that is not parsed yet. Parsing megabytes of brackets takes fifty times their
+ * size.
+ */
 export const isTextTooDeep = (text: string, limit = MAX_NESTING): boolean => {
   if (!hasManyBrackets(text, limit)) return false
   for (let at = 0, depth = 0; at < text.length; at++) {

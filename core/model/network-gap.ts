@@ -1,6 +1,6 @@
 /** Gaps that share a fault. */
 export interface NetworkGap {
-  /** Stays the same while a recheck narrows them. Null for those that are too old to be a fault. */
+  /** An id that stays the same while a recheck narrows the gaps. Null for those that are too old to be a fault. */
   readonly id: string | null
   readonly from: number
   readonly to: number

@@ -4,9 +4,9 @@ import { Severity } from "./message.ts"
 /** A one-off message about a change, or about the end of a silence. It opens no alert, and so nothing follows it. */
 export const Notice = Schema.Struct({
   title: Schema.String,
-  /** It is cut to the 1,000 characters of a message's sentence. */
+  /** The notice's text. It is cut to the 1,000 characters of a message's sentence. */
   text: Schema.String,
-  /** `info` by default. Only a critical notice is sent to a pager. */
+  /** The severity, which is `info` by default. Only a critical notice is sent to a pager. */
   severity: Schema.optionalKey(Severity),
   fields: Schema.optionalKey(Schema.Array(Schema.Struct({ name: Schema.String, value: Schema.String }))),
 })
@@ -14,10 +14,10 @@ export type Notice = typeof Notice.Type
 
 /** A notice that one destination has not accepted yet. */
 export const OwedNotice = Schema.Struct({
-  /** The same on every attempt. */
+  /** The id of its delivery, which is the same on every attempt. */
   id: Schema.String,
   sink: Schema.String,
-  /** In ms since 1970. */
+  /** When the notice was made, in ms since 1970. */
   time: Schema.Finite,
   notice: Notice,
 })

@@ -14,7 +14,7 @@ export const orElse =
   <S extends Schema.Codec<any, E>>(schema: S) =>
     schema.pipe(Schema.withDecodingDefault(Effect.succeed(value as S["Encoded"])))
 
-/** @param length the maximum in words */
+/** A number of ms up to `maximum`. `length` says that maximum in words. */
 const msUpTo = (maximum: number, length: string) =>
   Schema.Int.check(
     Schema.isBetween({ minimum: 1, maximum }, { expected: `an integer between 1 and ${maximum} (${length} in ms)` }),
@@ -89,7 +89,7 @@ export const Aggregate = Schema.Struct({
 })
 export type Aggregate = typeof Aggregate.Type
 
-/** Every held hit is a row, so a window's cost grows with its hits. 24 days fit into GraphQL's 32-bit Int. */
+/** A gate's window in ms. It is limited because every held hit is a row, and 24 days fit into GraphQL's 32-bit Int. */
 const gateWindow = msUpTo(2_073_600_000, "24 days")
 const Duration = Schema.String.annotate({ jsonSchema: { pattern: DURATION.source } })
 const durationUpTo = (longest: string, expected: string) =>
@@ -109,14 +109,17 @@ const eitherWindow = {
     description: "The length of the window in ms, instead of `window`.",
   }),
 }
-/** Both may be given, because a GraphQL client that sends back what it read has both. */
+/**
+ * Requires `window` or `windowMs`. Both may be given if they agree, because a GraphQL client may send back what it
+ * read.
+ */
 const hasOneWindow = Schema.makeFilter((gate: { readonly window?: string; readonly windowMs?: number }) => {
   if (gate.window === undefined)
     return gate.windowMs !== undefined || { path: ["window"], issue: `is missing; it must be ${SHORT_WINDOW}` }
   const agree = gate.windowMs === undefined || gate.windowMs === durationMs(gate.window)
   return agree || { path: ["windowMs"], issue: "differs from window; keep only window" }
 })
-/** The minimum keeps a reminder from coming with every block. */
+/** The time between the reminders of an alert. Its minimum keeps a reminder from coming with every block. */
 const repeat = Schema.optionalKey(
   Duration.check(
     Schema.makeFilter((text) => durationMs(text) >= durationMs("1m") && durationMs(text) <= durationMs("366d"), {

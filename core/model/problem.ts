@@ -9,7 +9,7 @@ export const Problem = Schema.Struct({
   message: Schema.String,
   /** In a CEL expression: where the wrong part starts, in UTF-16 code units from 0. */
   start: Schema.optionalKey(Schema.Int),
-  /** Exclusive. It equals `start` where something is missing. */
+  /** Where the wrong part ends, exclusive. It equals `start` where something is missing. */
   end: Schema.optionalKey(Schema.Int),
 })
 export type Problem = typeof Problem.Type & {

@@ -21,13 +21,13 @@ export type ResourceKind = (typeof RESOURCE_KINDS)[number]
 
 export type Plural<Kind extends ResourceKind> = Kind extends "watch" ? "watches" : `${Kind}s`
 
-/** It names a kind's seed folder, and its key in a set of definitions. */
+/** The plural of a kind, which names its seed folder and its key in a set of definitions. */
 export const pluralOf = <Kind extends ResourceKind>(kind: Kind) =>
   (kind === "watch" ? "watches" : `${kind}s`) as Plural<Kind>
 
 /** The most bytes of a definition as JSON, and of a seed file. */
 export const MAX_DEFINITION_BYTES = 64 * 2 ** 20
-/** The same for lists. A million addresses take 43 MB. */
+/** The most bytes of a list's seed file. A million addresses take 43 MB. */
 export const MAX_LIST_BYTES = 256 * 2 ** 20
 
 /** @internal What to say about an input above such a limit, after its name. */
@@ -79,7 +79,7 @@ export type MonitorDefinition = typeof MonitorDefinition.Type
 export const severityOf = (monitor: Pick<MonitorDefinition, "severity"> | undefined): Severity =>
   monitor?.severity ?? "warning"
 
-/** Whether its alerts can become critical, although it is not. */
+/** Whether a monitor is not critical itself, but its gate can make an alert critical. */
 export const escalates = (monitor: Pick<MonitorDefinition, "severity" | "gate"> | undefined): boolean =>
   monitor?.gate?.type === "edge" && monitor.gate.criticalWhen !== undefined && monitor.severity !== "critical"
 
@@ -123,7 +123,7 @@ export const SinkDefinition = Schema.Struct({
 })
 export type SinkDefinition = typeof SinkDefinition.Type
 
-/** The elements are checked later, in small steps, because there may be a million. */
+/** An array whose elements are checked later, in small steps, because there may be a million. */
 const uncheckedList = <A>() =>
   Schema.declare((input): input is ReadonlyArray<A> => Array.isArray(input), {
     message: "expected a list of strings",

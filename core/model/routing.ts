@@ -52,7 +52,7 @@ export const RouteDefinition = Schema.Struct({
 })
 export type RouteDefinition = typeof RouteDefinition.Type
 
-/** Sorted, so that every process has the same order. */
+/** The distinct sinks of some routes. They are sorted, so that every process has the same order. */
 export const sinksOfRoutes = (routes: ReadonlyArray<RouteDefinition>): ReadonlyArray<string> =>
   [...new Set(routes.flatMap(({ sinks }) => sinks))].toSorted()
 
@@ -62,7 +62,7 @@ export const withRoutedSinks = (
   { sinks = [] }: MonitorDefinition,
 ): ReadonlyArray<string> => (sinks.length === 0 ? routed : [...new Set([...sinks, ...routed])])
 
-/** Kept in UTC, so that one time has one revision. */
+/** An RFC 3339 time. It is kept in UTC, so that one time has one revision. */
 const Time = Schema.String.annotate({ jsonSchema: { pattern: TIME_PATTERN } })
   .check(
     Schema.makeFilter((text) => parseTime(text) !== null, {
@@ -80,7 +80,7 @@ const Time = Schema.String.annotate({ jsonSchema: { pattern: TIME_PATTERN } })
 
 const MAX_KEYS = 1000
 
-/** YAML reads `7` and `true` as a number and a boolean. */
+/** A key of a gate, as text. Numbers and booleans are accepted, because YAML reads `7` and `true` as such. */
 const Key = Schema.Union([Schema.String, Schema.Int, Schema.Boolean]).pipe(
   Schema.decodeTo(
     Schema.String.check(Schema.isPattern(/\S/, { message: "is blank; name a key" }), Schema.isMaxLength(1000)),
@@ -88,7 +88,9 @@ const Key = Schema.Union([Schema.String, Schema.Int, Schema.Boolean]).pipe(
   ),
 )
 
-/** Without the chain that a link or a prefix names: `networks` says where it holds. */
+/**
+ * An address in a silence. The chain that a link or a prefix names is dropped, because `networks` says where it holds.
+ */
 const Address = Schema.String.check(Schema.isMaxLength(1000)).pipe(
   Schema.decodeTo(
     Schema.String.check(Schema.isPattern(/\S/, { message: "is blank; name an address" })),

@@ -1,7 +1,7 @@
 import { SharedValues } from "../base/shared-values.ts"
 import { jsonSize } from "./json-size.ts"
 
-/** Sharing a smaller value would save little more than it costs. */
+/** The size above which a value is shared. Sharing a smaller one would save little more than it costs. */
 const LARGE_BYTES = 1024
 
 const copies = new SharedValues<object>()
@@ -23,7 +23,10 @@ export const sharedJson = <A>(value: A): A =>
     ? (copies.get(value, () => frozenCopy(value)) as A)
     : value
 
-/** For plugins and programs, which may change what they get. A shared member is copied when it is first read, since most never are. */
+/**
+ * A copy of a record that plugins and programs may change. A shared member is copied only when it is first read, since
+ * most never are.
+ */
 export const unshared = <A extends object>(record: A): A => {
   const shared = Object.entries(record).filter(([, value]) => frozen.has(value))
   if (shared.length === 0) return record

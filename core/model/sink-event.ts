@@ -36,7 +36,7 @@ export interface Match<Event = JsonObject> {
   /** For a `sum` gate: the total as a decimal string, and the number of hits in it. */
   readonly sum?: string
   readonly count?: number
-  /** Like that of an alert, for `max_once` and `sum`. */
+  /** For `max_once` and `sum` gates with `incident`: the key of the match's incident at a pager, as in an alert. */
   readonly incident?: string
 }
 
@@ -57,7 +57,7 @@ export interface ResetEvent {
 export const isEscalation = ({ id, alert }: { readonly id: string; readonly alert?: Alert | undefined }): boolean =>
   alert?.escalation === id
 
-/** The severity ends the payload, so that it is found without parsing. */
+/** Moves an alert's `severity` to the end. It then ends the payload, and is found without parsing. */
 const inStoredOrder = (alert: Alert | undefined) =>
   alert?.severity === undefined ? alert : { ...Struct.omit(alert, ["severity"]), severity: alert.severity }
 

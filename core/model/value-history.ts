@@ -1,10 +1,13 @@
 /* The numbers in a monitor's samples over time. Thinning only drops points, so each one that is left was really read. */
 
-/** The value is in decimal digits. Null is a gap: nothing is known between the points around it. */
+/**
+ * One reading of a number. Its value is in decimal digits, or null for a gap: nothing is known between the points
+ * around it.
+ */
 export type Point = readonly [primary: number, time: number, value: string | null]
 
 export interface MemberHistory {
-  /** Empty if the monitor has no members. */
+  /** The member's key. Empty if the monitor has no members. */
   readonly key: string
   /** The time of its newest sample that passed the predicate. */
   hitAt: number | null
@@ -18,14 +21,17 @@ export interface ValueHistory {
   skipped: Array<number>
 }
 
-/** `even` gives all times the same detail, and `recent` gives more to newer ones. */
+/** How a history is thinned: `even` gives all times the same detail, and `recent` gives more to newer ones. */
 export type Detail = "even" | "recent"
 
 const MAX_POINTS = { series: 1_000, monitor: 12_000 }
 
 const KEPT_MS = 90 * 86_400_000
 
-/** A monitor follows so many members from the start, and as many others once they pass its predicate. */
+/**
+ * How many members a monitor follows from the start, given the numbers in a sample. It follows as many others once they
+ * pass its predicate.
+ */
 export const memberLimit = (numbers: number): number => Math.min(20, Math.floor(48 / numbers))
 
 export const emptyHistory = (): ValueHistory => ({ members: [], skipped: [] })
@@ -43,7 +49,7 @@ const followsPause = (points: ReadonlyArray<Point>, next: Point): boolean => {
   return ([0, 1] as const).every((part) => next[part] - last[part] > 3 * (last[part] - before[part]))
 }
 
-/** A gap never replaces a value. */
+/** Inserts a point in order, or replaces that of its primary. A gap never replaces a value. */
 const insert = (points: Array<Point>, point: Point): void => {
   const at = points.findLastIndex(([primary]) => primary <= point[0])
   if (points[at]?.[0] !== point[0]) points.splice(at + 1, 0, point)

@@ -8,10 +8,10 @@ import { AddressName, atMost, optional, upTo } from "./wording.ts"
 export const DEPOSITS = "deposits"
 
 export const MAX_WATCHED_ADDRESSES = 10_000
-/** Enough for an explorer's link. */
+/** The longest text of an address, which is enough for an explorer's link. */
 const MAX_ADDRESS_LENGTH = 500
 const MAX_VALUE_LENGTH = 10_000
-/** Of presets, of one preset's values, and of the items of a value. */
+/** The most presets in a choice, values of one preset, and items of a value. */
 const MAX_CHOICES = 100
 
 const PresetValue = Schema.Union([
@@ -20,7 +20,7 @@ const PresetValue = Schema.Union([
   Schema.Array(Schema.String.check(upTo(MAX_ADDRESS_LENGTH))).check(atMost(MAX_CHOICES)),
 ]).annotate({ expected: "text, a number or a list of texts" })
 
-/** By the name of a preset. */
+/** What a watch chooses for each preset, by the preset's name. */
 export const PresetChoices = Schema.Record(
   Schema.String,
   Schema.Union([Schema.Boolean, Schema.Record(Schema.String, PresetValue).check(atMost(MAX_CHOICES))]).annotate({
@@ -55,7 +55,7 @@ export type WatchDefinition = typeof WatchDefinition.Type
 export interface AddressProblem {
   readonly code: AddressCode
   readonly text: string
-  /** In ms since 1970. */
+  /** When the problem began, in ms since 1970. */
   readonly since: number
 }
 
@@ -63,22 +63,22 @@ export interface AddressProblem {
 export interface Derivation {
   readonly watch: string
   readonly network: string
-  /** In its canonical form. */
+  /** The address in its canonical form. */
   readonly address: string
-  /** Their ids. Addresses with the same controller share its monitors. */
+  /** The ids of the derived monitors. Addresses with the same controller share its monitors. */
   readonly monitors: ReadonlyArray<string>
   /** What the address is, in one sentence. Null until it was inspected. */
   readonly summary: string | null
   /** What messages call the addresses that its inspection found. */
   readonly names: Readonly<Record<string, string>>
-  /** In ms since 1970. */
+  /** When the address was last inspected, in ms since 1970. */
   readonly inspectedAt: number | null
   /** What was widened or left out against noise, as sentences. */
   readonly notes?: ReadonlyArray<string>
   readonly problems?: ReadonlyArray<AddressProblem>
   /** Set from when the address is stored until its first monitors are derived. */
   readonly added?: {
-    /** In ms since 1970. */
+    /** When the address was stored, in ms since 1970. */
     readonly at: number
     /** The newest primary at that time; null if no node told it. */
     readonly head: number | null

@@ -14,7 +14,10 @@ const isBlank = (value: unknown): boolean =>
   value == null ||
   (typeof value === "string" ? value.trim() === "" : Predicate.isObject(value) && Object.keys(value).length === 0)
 
-/** A key without a default, which would change every stored revision. Null, blank text and `{}` mean that it is absent. */
+/**
+ * Makes a key optional without a default, which would change every stored revision. Null, blank text and `{}` mean that
+ * it is absent.
+ */
 export const optional = <A, E>(schema: Schema.Codec<A, E>) =>
   Schema.optional(Schema.NullOr(schema)).pipe(
     Schema.decodeTo(Schema.optionalKey(Schema.toType(schema)), {
@@ -28,7 +31,7 @@ export const upTo = (length: number) =>
     text.length <= length ? undefined : `has ${text.length} characters; at most ${length} are accepted`,
   )
 
-/** YAML reads `tier: 1` and `paged: true` as a number and a boolean. */
+/** A text of up to `length` characters. Numbers and booleans are accepted, since YAML reads `1` and `true` as such. */
 const text = (length: number) =>
   Schema.Union([Schema.String, Schema.Finite, Schema.Boolean]).pipe(
     Schema.decodeTo(
@@ -69,7 +72,7 @@ const Names = Schema.Record(
   text(MAX_NAME_LENGTH).check(Schema.isMinLength(1, { message: "is empty; write a name, or remove the address" })),
 ).check(atMost(MAX_NAMES))
 
-/** Without the final slash. Null if no path can be appended, or if every message would show a password. */
+/** A base URL without its final slash. Null if no path can be appended, or if every message would show a password. */
 const baseUrlOf = (written: string): string | null => {
   const url = URL.parse(written)
   const isBase = url !== null && /^https?:$/.test(url.protocol) && url.href === url.origin + url.pathname
@@ -101,7 +104,7 @@ export const monitorWording = {
   }),
 }
 
-/** The same for a network. Its source does not get them. */
+/** The keys of a network that concern only its messages. Its source does not get them. */
 export const networkWording = {
   names: optional(Names).annotateKey({ description: 'What messages call addresses, such as `{ "0x…": Treasury }`.' }),
   explorer: optional(Explorer).annotateKey({

@@ -1,6 +1,8 @@
 /* What the text of a cell looks like. Only a network's plugin knows whether it is a valid address. */
 
-/** Zero-width and direction marks come with text from web pages and chats, and Ctrl-Z ends files from DOS. */
+/**
+ * The characters to drop: zero-width and direction marks from web pages and chats, and the Ctrl-Z that ends DOS files.
+ */
 // oxlint-disable-next-line no-control-regex
 export const INVISIBLE = /[\u200B\u200E\u200F\u202A-\u202E\u2060\uFEFF\u001A]/g
 
@@ -25,11 +27,13 @@ const ERRORS = [
 ]
 export const ERROR_CELL = new RegExp(`^=?"?(${ERRORS.map(({ source }) => source).join("|")})"?\\s*(?:[,;\\t]|$)`, "u")
 
-/** A row of `#` is also what a spreadsheet shows for a cell that is too narrow. */
+/**
+ * The start of a comment. A row of only `#` is none, because a spreadsheet shows that for a cell that is too narrow.
+ */
 export const COMMENT = /^(?!#{3,}$)(?:#|\/\/)/
 
 export const COLUMN_NAME = /^(?:[\p{L} ]+[ _])?(?:address(?:es)?|(?:account|id|key|name|symbol|value|wallet)s?)$/iu
 
-/** Words that are not a mistyped value either. */
+/** Whether a value is a heading: words that are neither an address nor a mistyped one. */
 export const isHeading = (value: string): boolean =>
   /^\p{L}/u.test(value) && !/[0-9a-f]{8}|\.\w|^.\d+$/i.test(value) && !ADDRESS.test(value)

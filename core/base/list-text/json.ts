@@ -1,10 +1,10 @@
 import { INVISIBLE } from "./cells.ts"
 import { Reading, type Steps } from "./reading.ts"
 
-/** A value such as `[draft]` or `{a}` is no JSON. */
+/** How a JSON text starts. A value such as `[draft]` or `{a}` does not match. */
 const START = /^\s*(?:\[\s*(?:["'[\]{\d\r\n-]|$)|\{\s*(?:["}\r\n]|$))/
 
-/** `JSON.parse` would round long numbers, and tell no lines. Arrays from JavaScript and Python are read too. */
+/** One item of an array in JSON, JavaScript or Python. `JSON.parse` would round long numbers, and tell no lines. */
 const ITEM =
   /(\s*)(?:("(?:[^"\\\p{Cc}]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*")|'([^'\\\r\n]*)'|(0[xX][\da-fA-F]+|-?\d+))(\s*)(?:,|(?=\]))/guy
 
@@ -12,7 +12,7 @@ const TOKEN_LIST =
   "is a token list, whose tokens may be on several chains; extract the addresses of one, as with jq '[.tokens[] | select(.chainId == 1) | .address]'"
 const OTHER = "is JSON, but not one complete array of texts or integers; keep only such an array, or one value per line"
 
-/** Without the lines of comments, and the fences of Markdown. */
+/** Removes invisible characters, the lines of comments, and the fences of Markdown. */
 const bare = (text: string): string => text.replaceAll(INVISIBLE, "").replaceAll(/^[ \t]*(?:#|\/\/|```).*/gm, "")
 
 export const isJson = (text: string): boolean => START.test(bare(text.slice(0, 10_000)))

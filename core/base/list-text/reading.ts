@@ -1,6 +1,6 @@
 import { COMMENT } from "./cells.ts"
 
-/** As many as a refusal shows. */
+/** How many messages are kept, which is as many as a refusal shows. */
 const MAX_KEPT = 20
 
 /** Messages about lines. A wrong file can have a million, so all but the first are only counted. */

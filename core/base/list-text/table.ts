@@ -3,7 +3,7 @@ import { Reading, type Steps } from "./reading.ts"
 
 interface Row {
   readonly line: number
-  /** None for a comment. */
+  /** The row's cells. A comment has none. */
   readonly cells: ReadonlyArray<string>
   readonly comment?: string
 }
@@ -36,7 +36,7 @@ export function* rowsOf(text: string, separator: string, clean = bare): Generato
   }
 }
 
-/** Without a comment after it, and without the quotes that people type. */
+/** A cell without a comment after it, and without the quotes that people type. */
 export const bare = (cell: string): string =>
   cell
     .replaceAll(INVISIBLE, "")
@@ -45,7 +45,10 @@ export const bare = (cell: string): string =>
     .trim()
     .replaceAll(/^['‘“]|['’”]$/g, "")
 
-/** A long amount or id can have the shape of base58. */
+/**
+ * Whether a cell is an address. One of only hex digits is not, because a long amount or id can have the shape of
+ * base58.
+ */
 const isAddressCell = (cell: string): boolean => isAddress(cell) && !/^[\da-f]+$/.test(cell)
 
 const SAMPLE_ROWS = 100
@@ -61,7 +64,10 @@ export const separatorOf = (text: string): string => {
   return [",", ";", "\t"].reduce((best, next) => (scoreOf(next) > scoreOf(best) ? next : best))
 }
 
-/** A `|` can also be a part of a value, so it separates only below a heading such as `address|label`. */
+/**
+ * Whether a row is a heading such as `address|label`. Only below one does `|` separate cells, since values can have it
+ * too.
+ */
 export const hasBarHeading = (row: string): boolean => {
   const cells = row
     .split("|")
@@ -74,7 +80,7 @@ interface Column {
   readonly index: number
   /** The line of its first value. */
   readonly line: number
-  /** From there on: its values, less its other cells that are not empty. */
+  /** From that line on, the number of its values minus that of its other cells that are not empty. */
   lead: number
 }
 
