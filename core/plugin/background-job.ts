@@ -13,11 +13,11 @@ import { currentTroubles, makeTrouble, type SetTrouble } from "./trouble.ts"
 
 /** @internal The waits of a job. They are kept out of its work, so that a success ends the trouble at once. */
 export interface JobWaits<A, R> {
-  /** Before every run, also the first. */
+  /** The wait before every run, also the first. */
   readonly before?: Duration.Input | (() => Effect.Effect<unknown, never, R>)
-  /** After a run that succeeded. */
+  /** The wait after a run that succeeded. */
   readonly after?: Duration.Input | ((result: A) => Effect.Effect<unknown, never, R>)
-  /** After a run that failed; a second by default. */
+  /** The wait after a run that failed; a second by default. */
   readonly retry?: (isFirstFailure: boolean) => Duration.Input
 }
 
@@ -26,7 +26,10 @@ const RETRY = "1 second"
 /** A job keeps failing once this many runs in a row have failed, over at least this time. */
 const KEEPS_FAILING = { runs: 3, ms: 30_000 }
 
-/** Jobs of one name, such as one for each network, have one trouble. It lasts while any of them keeps failing. */
+/**
+ * The one trouble of all jobs with the same name, such as one for each network. It lasts while any of them keeps
+ * failing.
+ */
 interface SharedTrouble {
   readonly set: SetTrouble
   readonly failing: Set<symbol>
@@ -51,7 +54,7 @@ const runsOf = (job: string, outcome: "succeeded" | "failed") =>
     attributes: { task: job, outcome },
   })
 
-/** Only the class of an error is shown outside the log, because its message may hold a secret. */
+/** The class of an error, which is all that is shown outside the log, because its message may hold a secret. */
 const kindOf = (error: unknown): string => (error instanceof Error ? ` (${error.name})` : "")
 
 const isDatabaseFaulty = Effect.map(currentTroubles, (all) => all.some(isOfDatabase))

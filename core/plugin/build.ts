@@ -30,7 +30,10 @@ type Mask = <A>(value: A) => A
 /** The fields of errors and reports that are shown, or that hold such fields. */
 const SHOWN = ["reason", "message", "stack", "problem", "problems", "matches", "cause", "errors"]
 
-/** Changes an object in place, because an error of an unknown class cannot be copied. */
+/**
+ * Masks the secrets in a text, error or report. It changes an object in place, because an error of an unknown class
+ * cannot be copied.
+ */
 const maskIn = <A>(value: A, secrets: ReadonlyArray<string>, seen = new Set<object>()): A => {
   if (typeof value === "string") return maskSecrets(value, secrets) as A
   if (!Predicate.isObjectKeyword(value) || seen.has(value)) return value

@@ -34,7 +34,7 @@ export class Egress extends Context.Service<
     readonly request: (request: HttpRequest) => Effect.Effect<HttpResponse, HttpFailure>
     /** Opens a WebSocket, which ends with the scope. */
     readonly openSocket: (request: SocketRequest) => Effect.Effect<OpenSocket, HttpFailure, Scope.Scope>
-    /** A program's own service may lack it, so call `Egress.connect`. */
+    /** Opens a TCP connection. A program's own service may lack this method, so call `Egress.connect`. */
     readonly connect?: (request: TcpRequest) => Effect.Effect<Socket, HttpFailure, Scope.Scope>
   }
 >()("blockwatcher/Egress") {
@@ -51,7 +51,7 @@ export class Egress extends Context.Service<
         ),
     )
 
-  /** Obeys Node's proxy variables, which it reads from the ConfigProvider. */
+  /** The `Egress` for a policy. It obeys Node's proxy variables, which it reads from the ConfigProvider. */
   static readonly layer = (policy: EgressPolicy): Layer.Layer<Egress, EgressPolicyInvalid> =>
     Layer.effect(
       Egress,

@@ -56,7 +56,7 @@ export interface PluginDirectory {
 
 /** Like `loadDirectory`, but each `load` imports a plugin again if any of its files has changed. */
 export const reloadableDirectory = (directory: string | URL, timeLimit: Duration.Input): PluginDirectory => {
-  /** By the JSON of the entry, which changes when a symbolic link gets another target. */
+  /** The imported plugins by the JSON of their entry, which changes when a symbolic link gets another target. */
   const imported = new Map<string, { readonly url: string; readonly loaded: LoadedEntry }>()
   return {
     load: Effect.gen(function* () {
@@ -92,7 +92,7 @@ export const reloadableDirectory = (directory: string | URL, timeLimit: Duration
   }
 }
 
-/** Imports are serialised, because `require` fails for a module that another import is still loading. */
+/** The lock that serialises imports, because `require` fails for a module that another import is still loading. */
 const oneAtATime = Semaphore.makeUnsafe(1)
 
 /** Describes what an `import()` threw, with the plugin's file and line if they are known. */
@@ -105,7 +105,10 @@ const describeImportError = Effect.fnUntraced(function* (error: unknown, folder:
 
 const withoutVersion = (text: string): string => text.replaceAll(/\?version=\d+/g, "")
 
-/** A syntax error has its location in the first line of its stack; other errors have it in their frames. */
+/**
+ * The plugin's file and line in an error. A syntax error has them in the first line of its stack, and others in their
+ * frames.
+ */
 const placeIn = (error: Error, folder: string): string | undefined => {
   const lines = withoutVersion(error.stack ?? "").split("\n")
   const heading = /^(?:file:\/\/)?(\/.*|[A-Za-z]:\\.*):(\d+)$/.exec(lines[0] ?? "")
@@ -118,7 +121,7 @@ const placeIn = (error: Error, folder: string): string | undefined => {
   return undefined
 }
 
-/** Node reports the location of a JavaScript syntax error only on stderr, so this runs `node --check`. */
+/** Finds the file and line of a JavaScript syntax error with `node --check`, since Node reports them only on stderr. */
 const placeOfSyntaxError = (files: ReadonlyArray<string>): Effect.Effect<string | undefined> =>
   Effect.gen(function* () {
     for (const file of files) {

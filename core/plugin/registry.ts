@@ -34,7 +34,7 @@ export class Plugins extends Context.Service<
     readonly extension: (name: string) => ExtensionPlugin | undefined
     /** For the selectors of a source: its extensions as they are now. */
     readonly extensionsFor: (source: string) => FindExtension | undefined
-    /** The same array until an update changes something. */
+    /** What became of each plugin. It is the same array until an update changes something. */
     readonly reports: ReadonlyArray<PluginReport>
     /** How many updates have changed something. */
     readonly version: number

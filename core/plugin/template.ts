@@ -18,12 +18,18 @@ interface TemplateSecrets {
 
 /** A sink's `body_template`. */
 export interface Template {
-  /** Takes its variables as a JSON object. The engine sees plain data only; functions and prototypes do not exist in it. */
+  /**
+   * Renders the template with its variables, given as a JSON object. The engine sees plain data only: no functions or
+   * prototypes.
+   */
   readonly render: (variables: string, secrets: TemplateSecrets) => Effect.Effect<string, Permanent | Transient>
   readonly findings: Pick<Sink, "problems" | "warnings" | "noDigests" | "noAggregate">
   /** Whether it reads the variable `message`, and the `message` of a digest's matches or of `reopens`. */
   readonly messageUse: { readonly own: boolean; readonly ofMatches: boolean }
-  /** Add it to the sink's timeout. A template that exceeds its time then fails for good before the attempt times out. */
+  /**
+   * The time that a rendering may take. Add it to the sink's timeout, so that a slow template fails for good before the
+   * attempt times out.
+   */
   readonly timeoutMs: number
 }
 
@@ -38,7 +44,10 @@ const sizeProblems = (source: string): ReadonlyArray<Problem> => {
   return bytes > MAX_SOURCE_BYTES ? [{ path: NAME, message, tolerated: true }] : []
 }
 
-/** An example exceeded a limit. What the engine stops at once did no harm in earlier releases. */
+/**
+ * The problem of a template that exceeds a limit on an example. It is tolerated if the engine stops there at once,
+ * because that did no harm in earlier releases.
+ */
 const limitProblem = (failure: Failure): Problem => {
   const problem = { path: NAME, message: `it cannot render an example event: ${withAdvice(failure)}` }
   return isCheap(failure.limit) ? { ...problem, tolerated: true } : problem

@@ -14,14 +14,14 @@ export type SetTrouble = (cause: TroubleCause | null, detail?: string) => void
 export interface Trouble {
   /** A `TroubleCause`, or one that a newer server of the cluster knows. */
   readonly cause: string
-  /** In ms since 1970. */
+  /** When the trouble began, in ms since 1970. */
   readonly since: number
-  /** Those of its series, such as `network`, `node` and `sink`. */
+  /** The labels of its series, such as `network`, `node` and `sink`. */
   readonly labels: Readonly<Record<string, string>>
   detail: string | null
 }
 
-/** By metric registry, so that the troubles of a backtest stay out of view as its metrics do. */
+/** The current troubles of each metric registry. So those of a backtest stay out of view, as its metrics do. */
 const byRegistry = new WeakMap<object, Set<Trouble>>()
 
 const troublesIn = (context: Context.Context<never>): Set<Trouble> => {

@@ -40,7 +40,10 @@ export interface MonitorTyping<Selector> extends Pick<SourcePlugin<unknown, Sele
 
 type SchemaResult<A> = Result.Result<Schema.Codec<A, any>, ReadonlyArray<Problem>>
 
-/** By selector, so that a definition stays plain JSON, and a copy such as `{ ...monitor, sinks }` keeps its types. */
+/**
+ * The schema of each typed monitor's events. It is kept by selector, so that a definition stays plain JSON, and a copy
+ * such as `{ ...monitor, sinks }` keeps its types.
+ */
 const schemas = new WeakMap<object, () => SchemaResult<any>>()
 
 const isOfMonitor = (key: string): boolean => key !== "selector" && Object.hasOwn(MonitorDefinition.fields, key)

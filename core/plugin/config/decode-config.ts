@@ -57,7 +57,7 @@ const decode = <A>(
   }
 }
 
-/** `Schema.Struct({})` needs its own check, because it accepts every value except null. */
+/** Whether a schema is `Schema.Struct({})`, which needs its own check because it accepts every value except null. */
 const takesNoKeys = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Objects" && ast.propertySignatures.length === 0 && ast.indexSignatures.length === 0
 
@@ -124,7 +124,7 @@ interface Found extends Pick<Problem, "message" | "omitted"> {
   /** The message is the schema's own. */
   readonly own?: boolean
   readonly isUnknownKey?: boolean
-  /** It resembles none of the known keys. */
+  /** Set for an unknown key that resembles none of the known ones. */
   readonly isForeignKey?: boolean
 }
 
@@ -161,7 +161,7 @@ const explain = (issue: SchemaIssue.Issue, place: Place): ReadonlyArray<Found> =
   }
 }
 
-/** About as many as `explain` would find, without the cost of their messages. */
+/** Counts about as many problems as `explain` would find, without the cost of their messages. */
 const countOf = (issues: ReadonlyArray<SchemaIssue.Issue>): number =>
   issues.reduce((count, issue) => {
     if (issue._tag === "Pointer" || issue._tag === "Encoding") return count + countOf([issue.issue])
@@ -265,7 +265,10 @@ const annotated = (annotations: object | undefined, key: "message" | "expected")
 /** The start of a key, if it is an index or looks like a name, such as `chain_id`, `chainId` or `X-Api-Key`. */
 const NAME = /^(?:\d{1,6}|(?=[\w-]{1,24}(?![\w-]))[A-Za-z][a-z_]*(?:-[A-Za-z]+|[A-Z][a-z]+){0,3})(?:$|[:=\s])/
 
-/** Between braces, YAML reads any stray text as a key without a value, also a secret or its part after a comma. */
+/**
+ * Masks the key in a problem if it may be a secret. Between braces, YAML reads any stray text as a key without a value,
+ * also a secret or its part after a comma.
+ */
 const withoutValueInKey = (problem: Found, root: Place): Found => {
   const { path, isUnknownKey = false } = problem
   const [key = "", masked] = [path.at(-1), path.map(maskKey)]

@@ -80,6 +80,6 @@ export const discriminator = (
   return undefined
 }
 
-/** `a`, `a or b`, `a, b or c`. */
+/** Joins alternatives for a message: `a`, `a or b`, `a, b or c`. */
 export const alternatives = (texts: ReadonlyArray<string>): string =>
   texts.length < 2 ? (texts[0] ?? "nothing") : `${texts.slice(0, -1).join(", ")} or ${texts.at(-1)}`

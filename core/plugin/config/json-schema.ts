@@ -31,7 +31,10 @@ const pick = (from: object | undefined, keys: ReadonlyArray<string>): JsonObject
 const hasDefault = (ast: AST): boolean =>
   ast.encoding !== undefined && SchemaAST.isOptional(ast.encoding.at(-1)!.to) && !SchemaAST.isOptional(ast)
 
-/** What is written for a value. A default changes nothing about that, and its encoding lacks the inner annotations. */
+/**
+ * The schema of what a user writes for a value. The encoding of a default is passed over, because it changes nothing
+ * about that, and lacks the inner annotations.
+ */
 const inputOf = (ast: AST): AST => {
   if (ast.encoding === undefined) return ast
   const hasMembers = ast._tag === "Objects" || ast._tag === "Arrays" || ast._tag === "Union"
@@ -46,7 +49,10 @@ const converted = (ast: AST): JsonObject => {
   return Object.assign(own, ...(allOf as ReadonlyArray<object>))
 }
 
-/** Effect converts only patterns with the flag `u`, which validators use. Most without flags are valid with it. */
+/**
+ * The `pattern` of a schema whose regular expression has no flags. Effect converts only those with the flag `u`, which
+ * validators use, but most others are valid with it.
+ */
 const patternOf = (ast: AST): JsonObject => {
   for (const { annotations } of ast.checks ?? []) {
     const { id, payload } = (annotations?.["representation"] ?? {}) as {

@@ -8,7 +8,7 @@ export interface StoredAnswer {
   /** What was asked, in up to 200 characters. */
   readonly key: string
   readonly value: string
-  /** The answer is deleted when this primary leaves the journal. By default it is the answer's own. */
+  /** The primary with which the answer is deleted, when that leaves the journal. By default it is the answer's own. */
   readonly keptUntil?: number
 }
 
@@ -18,7 +18,10 @@ export interface Answers {
   readonly get: (keys: ReadonlyArray<string>, from: number, to: number) => Effect.Effect<ReadonlyArray<StoredAnswer>>
   /** The answers, of all forks, at the newest primary before this one that has the key. */
   readonly before: (key: string, primary: number) => Effect.Effect<ReadonlyArray<StoredAnswer>>
-  /** Returns once they are on disk. Replaces the value of the same primary, hash and key; `keptUntil` only rises. */
+  /**
+   * Stores answers, and returns once they are on disk. It replaces the value of the same primary, hash and key, but
+   * `keptUntil` only rises.
+   */
   readonly put: (answers: ReadonlyArray<StoredAnswer>) => Effect.Effect<void>
 }
 

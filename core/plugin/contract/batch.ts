@@ -12,9 +12,9 @@ export interface Anchor {
 
 /** Identifies a record: a value in the set of values under a key. */
 export interface RecordId {
-  /** Up to 200 characters. */
+  /** The name of the set, in up to 200 characters. */
   readonly key: string
-  /** Up to 1,000 characters. */
+  /** The value, in up to 1,000 characters. */
   readonly value: string
 }
 
@@ -28,7 +28,7 @@ export interface SourceRecord extends RecordId {
 
 /** One thing that happened, seen through one selector shape. */
 export interface SourceEvent {
-  /** An event must have the same cursor whenever it is read. */
+  /** The event's position, which must be the same whenever it is read. */
   readonly cursor: Cursor
   /** Distinguishes events with the same cursor and shape; 0 if there is only one. */
   readonly index: number
@@ -115,7 +115,7 @@ export interface SourceBatch {
 /** Primaries whose events an interest misses, because they cannot be read. Counted, and shown as the monitor's `error`. */
 export interface Skipped {
   readonly interest: string
-  /** The first and the last of them. */
+  /** The first and the last of the skipped primaries. */
   readonly from: number
   readonly to: number
   /** How many of the primaries `from` to `to` were skipped. */
@@ -123,7 +123,7 @@ export interface Skipped {
   /** Why, and what to do. Reports with the same text are added up, so name no primary in it. */
   readonly reason: string
   /**
-   * Gives it a fault of its own kind. By default, that depends on whether the monitor takes samples.
+   * The kind of fault that the skip causes. By default, that depends on whether the monitor takes samples.
    *
    * @internal
    */
@@ -175,9 +175,15 @@ export interface LateBatch {
   readonly resume: ReadonlyArray<Anchor>
   readonly interests: number
   readonly records?: ReadonlyArray<SourceRecord>
-  /** Set it if the events were held back: those that are ignored, because their monitor has changed, count as skipped. */
+  /**
+   * For events that were held back: the reason with which they count as skipped if they are ignored because their
+   * monitor has changed.
+   */
   readonly reasonIfIgnored?: string
-  /** Set it if the events were held back. They must be of the primary `next`, and may be none. */
+  /**
+   * For events that were held back: how far the interest's deferred events have come. The events must be of the primary
+   * `next`, and may be none.
+   */
   readonly deferral?: DeferredEvents
   /**
    * With `deferral`: the selector for which the events were read. If their monitor has it, the monitor judges them as it is

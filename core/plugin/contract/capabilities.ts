@@ -28,9 +28,9 @@ export interface RecheckRequest<Selector> extends Pick<Resume, "anchors" | "reco
   readonly from: number
   readonly to: number
   readonly interests: InterestSet<Selector>
-  /** What runs have stored. Its `put` stores nothing. */
+  /** The answers that runs have stored. Their `put` stores nothing. */
   readonly answers?: Answers
-  /** Does store, for an answer that could differ when it is read again. */
+  /** Stores answers for real, unlike `answers.put`. Use it for one that could differ when it is read again. */
   readonly keep?: Answers["put"]
   /**
    * Asks for the cheapest read, with only the requests that the run can spare, and without samples.
@@ -111,7 +111,7 @@ export type UsePeer = <A, E>(
   use: (peer: unknown) => Effect.Effect<A, E>,
 ) => Effect.Effect<A, E | SourceUnavailable>
 
-/** Get it while the source is built. */
+/** The service that reaches the sources of other networks. Get it while the source is built. */
 export const UsePeer = Context.Reference<UsePeer>("blockwatcher/UsePeer", {
   defaultValue: (): UsePeer => () => Effect.fail(new SourceUnavailable({ reason: "it does not exist" })),
 })
@@ -125,7 +125,10 @@ export interface PeerUse {
 
 /** Capability: sharing the nodes with backtests and other networks. */
 export interface NodeSharing {
-  /** Set this if the source limits its rate: it then shares the limit with backtests. It need not be running. */
+  /**
+   * Shares the source's rate limit with backtests. Set it if the source limits its rate. The source need not be
+   * running.
+   */
   readonly spareRequests?: SpareRequests
   /** What the sources of other networks get from `UsePeer`. It must mask the secrets in its errors itself. */
   readonly peer?: unknown

@@ -24,7 +24,7 @@ export class PluginRefused extends Schema.TaggedError<PluginRefused>()("PluginRe
 /** The source cannot read right now. The network shows `reason` as its `error` and retries indefinitely. */
 export class SourceUnavailable extends Schema.TaggedError<SourceUnavailable>()("SourceUnavailable", {
   reason: Schema.String,
-  /** May be logged, so it must hold no secret. */
+  /** The underlying error. It may be logged, so it must hold no secret. */
   cause: Schema.optionalKey(Schema.Defect()),
 }) {
   override get message() {

@@ -1,7 +1,7 @@
 /* A plugin that extends a source. The runtime loads it and guards its calls, and only that source knows what it does. */
 import { Predicate, Schema } from "effect"
 
-/** By the name that the plugin's code uses: `env:NAME` or `file:PATH`. */
+/** An extension's secrets as `env:NAME` or `file:PATH`, by the name that its code uses. */
 export type SecretReferences = Readonly<Record<string, string>>
 
 export interface ExtensionPlugin<Content = unknown> {
@@ -9,14 +9,14 @@ export interface ExtensionPlugin<Content = unknown> {
   readonly name: string
   /** The name of the source plugin. */
   readonly extends: string
-  /** For people: what it takes and returns. */
+  /** What the extension takes and returns, written for people. */
   readonly signature: string
   readonly secrets: SecretReferences
-  /** For the source, which must check it, because plugins are not type-checked. */
+  /** What the extension gives its source, which must check it, because plugins are not type-checked. */
   readonly content: Content
 }
 
-/** For the function with which a source lets its users define an extension. */
+/** Makes an extension. A source calls it in the function with which its users define one. */
 export const ExtensionPlugin = {
   make: <Content>(
     definition: Omit<ExtensionPlugin<Content>, "kind" | "secrets"> & {
@@ -37,7 +37,10 @@ export interface ExtensionUse {
   readonly hasArguments: boolean
 }
 
-/** A registered symbol, because the source may use another copy of this package. */
+/**
+ * The key under which a selector holds its extensions. It is a registered symbol, because the source may use another
+ * copy of this package.
+ */
 const FIND = Symbol.for("blockwatcher/findExtension")
 
 /** Gives a decoded selector its extensions. They are not enumerable, so it can still be compared and stored as data. */

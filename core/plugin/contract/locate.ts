@@ -25,7 +25,7 @@ export interface Found extends Known {
 /** A transaction that is unknown, pending or orphaned. */
 export interface Absent extends Known {
   readonly _tag: "Absent"
-  /** A sentence that says which. */
+  /** A sentence that says whether the transaction is unknown, pending or orphaned. */
   readonly reason: string
 }
 

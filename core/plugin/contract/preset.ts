@@ -12,15 +12,15 @@ export interface InspectedProxy {
 
 /** What a source has found out about an address. Its texts are one line each, and safe to print. */
 export interface Inspection<Facts = unknown> {
-  /** As it is shown. */
+  /** The address in the form in which it is shown. */
   readonly address: string
   /** What it is, in one sentence. */
   readonly summary: string
   /** What it was recognised as, such as `erc20` and `ownable`. */
   readonly kinds: ReadonlyArray<string>
-  /** Starting at the address. */
+  /** The steps from the address to its code, starting at the address. */
   readonly proxies: ReadonlyArray<InspectedProxy>
-  /** Null if none was found. */
+  /** The address's ABI, or null if none was found. */
   readonly abi: ReadonlyArray<Json> | null
   /** Where the ABI is from, and what could not be found out. */
   readonly notes: ReadonlyArray<string>
@@ -38,7 +38,7 @@ export interface Inspection<Facts = unknown> {
   readonly names?: Readonly<Record<string, string>>
   /** Whether it holds funds for its owners alone, as an account or a Safe does. A vault or pool does not. */
   readonly isWallet?: boolean
-  /** The newest primary when it began. */
+  /** The newest primary when the inspection began. */
   readonly primary?: number
   /** What the next inspection for a watch is given. */
   readonly memory?: Json
@@ -88,7 +88,7 @@ export interface InspectOptions {
 
 /** A watched address, as `findArrivals` gets it. */
 export interface WatchedHolder {
-  /** In its canonical form. */
+  /** The address in its canonical form. */
   readonly address: string
   /** The memory of its last inspection. */
   readonly memory: Json
@@ -106,9 +106,9 @@ export interface Arrival {
 
 /** What a watch knows when it inspects an address again. */
 export interface Refresh {
-  /** That of the last inspection. */
+  /** The `memory` of the last inspection. */
   readonly memory: Json
-  /** The most telling first. */
+  /** The clues to what the address may have got, the most telling first. */
   readonly clues: ReadonlyArray<Clue>
 }
 
@@ -148,18 +148,20 @@ export interface PresetParameter {
   /** The least and the most that `generate` takes, in ms for a `duration`. A watch refuses other values at once. */
   readonly range?: readonly [least: number, most: number]
   /**
-   * For a limit without which the monitors have two levels: the value at which those of earlier releases are critical.
+   * For a limit without which the monitors have two levels: the value at which those from before 0.5.0 are critical.
    * They keep it when they are generated again.
    */
   readonly formerDefault?: string
 }
 
-/** By the name of the parameter. */
+/** The values of a preset, by the name of the parameter. */
 export type PresetValues = Readonly<Record<string, string>>
 
 /** A monitor without its network and sinks. */
 export interface MonitorDraft {
-  /** The same for the same address and preset. The runtime puts the network's id before it. */
+  /**
+   * The monitor's id, which is the same for the same address and preset. The runtime puts the network's id before it.
+   */
   readonly id: string
   readonly title: string
   readonly severity: Severity
@@ -219,8 +221,10 @@ export interface Preset<Facts = any> {
   /** Why it does not suit the address; null if it does. It is then not suggested, and its monitors come with a warning. */
   readonly misfit: (inspection: Inspection<Facts>, values: PresetValues) => string | null
   /**
+   * Generates the monitors for an address.
+   *
    * @param values has the required ones and the defaults
-   * @param inspected the values of the type `address`
+   * @param inspected the inspections of the values of the type `address`
    * @returns the monitors, or problems whose paths are the names of parameters
    */
   readonly generate: (

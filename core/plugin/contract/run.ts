@@ -20,7 +20,10 @@ export interface Interest<Selector> {
    * means absent. If it returns false, the source can drop the event. The runtime always sets it.
    */
   readonly mayMatch?: (fields: Fields) => boolean
-  /** The same for the predicate alone. It differs for gates such as `edge`, which also need the events that are no hits. */
+  /**
+   * Like `mayMatch`, for the predicate alone. The two differ for gates such as `edge`, which also need events that are
+   * no hits.
+   */
   readonly mayHit?: (fields: Fields) => boolean
   /** Changes with the monitor's selector, predicate or gate. `late` ignores the events from before such a change, unless it is given their `selector`. */
   readonly revision?: string
@@ -36,7 +39,7 @@ export interface Interest<Selector> {
    * while a keeper has them.
    */
   readonly custody?: (() => Custody | undefined) | undefined
-  /** Set if the description of the selector names lists. */
+  /** The views of the lists that the selector's description names, if it names any. */
   readonly lists?: ListViews
 }
 
@@ -48,7 +51,7 @@ export interface InterestSet<Selector> {
 
 /** What a source has found out about one part of a selector. It replaces the last finding with the same subject. */
 export interface Finding {
-  /** A finding about an earlier revision is ignored. */
+  /** The interest that the finding is about. One about an earlier revision is ignored. */
   readonly interest: Pick<Interest<unknown>, "id" | "revision">
   /** The part of the selector, such as a read or an address. */
   readonly subject: string
@@ -67,7 +70,7 @@ export interface Resume {
   readonly anchors: ReadonlyArray<Anchor>
   /** How many primaries before the current cursor can still be rolled back. Keep anchors that far back. */
   readonly depth: number
-  /** In no particular order. */
+  /** The stored records, in no particular order. */
   readonly records: ReadonlyArray<SourceRecord>
   /** Where the network started: nothing before it was ever emitted. Null if no longer known. */
   readonly start: Cursor | null
@@ -75,7 +78,7 @@ export interface Resume {
 
 /** What a running source is given. */
 export interface SourceRun<Selector> {
-  /** The run must emit everything after `resume.cursor`. */
+  /** Where the run resumes. It must emit everything after `resume.cursor`. */
   readonly resume: Resume
   /** The current interests. Read them again for each batch that you fetch. */
   readonly interests: Effect.Effect<InterestSet<Selector>>
@@ -160,7 +163,10 @@ export interface SourcePoll extends SourceHead {
   readonly finality?: { readonly time: number; readonly usualMs?: number | undefined } | undefined
   /** @internal The chain has halted if its head stands still for this long. It enables the fault `chain_silent`. */
   readonly standstillMs?: number | undefined
-  /** @internal Set it if that holds only for regular blocks, and the chain may have others. */
+  /**
+   * @internal How the chain makes its blocks. Set it if `standstillMs` holds only for regular blocks, and there may be
+   * others.
+   */
   readonly rhythm?: Rhythm | undefined
 }
 
@@ -174,7 +180,7 @@ export interface Rhythm {
   readonly isNeverIdle: boolean
   /** Whether the node says that it mines only for transactions. */
   readonly isOnDemand: Effect.Effect<boolean>
-  /** Null if the blocks cannot be read now. */
+  /** Reads what the blocks before the head show. The result is null if they cannot be read now. */
   readonly past: Effect.Effect<PastBlocks | null>
 }
 

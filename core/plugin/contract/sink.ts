@@ -58,7 +58,7 @@ export interface Delivery extends Partial<Receipts> {
   readonly id: string
   /** The event as canonical JSON: the same bytes on every attempt. */
   readonly body: string
-  /** 1 for the first attempt. */
+  /** The number of this attempt, counted from 1. */
   readonly attempt: number
   /** Set for a manual replay, so that the receiver can distinguish it from a duplicate. */
   readonly nonce: string | null
@@ -115,12 +115,12 @@ export interface Sink {
    */
   readonly ready?: Effect.Effect<void>
   /**
-   * For a receiver that forgets open alerts. Called about once a minute per network, between deliveries, with receipts
-   * of the alerts that are firing, and that this sink has been told of. One call gets up to 200 receipts. A sink with
-   * this hook ignores `concurrency`.
+   * Keeps alerts open at a receiver that would forget them. It is called about once a minute per network, between
+   * deliveries, with receipts of the alerts that are firing, and that this sink has been told of. One call gets up to
+   * 200 receipts. A sink with this hook ignores `concurrency`.
    */
   readonly refresh?: (receipts: ReadonlyArray<Json>) => Effect.Effect<void, DeliveryError>
-  /** For so many ms after its delivery, `refresh` also gets the receipt of a plain match that is not retracted. */
+  /** For how many ms after its delivery `refresh` also gets the receipt of a plain match that is not retracted. */
   readonly refreshMatchesMs?: number
   /**
    * For a service that keeps an incident open until it is told: what identifies each receiver, such as its URL and key. Only
@@ -128,9 +128,10 @@ export interface Sink {
    */
   readonly incidentsAt?: ReadonlyArray<string>
   /**
-   * For a pager that opens one incident for all matches with the same `alert.incident`, and does not close it for their
-   * resolutions or retractions. Called between deliveries once all of them are acknowledged or retracted, until it succeeds.
-   * The matches of such an incident share one receipt, which `refresh` gets too; it is null if none was kept.
+   * Closes an incident, at a pager that opens one incident for all matches with the same `alert.incident`, and does not
+   * close it for their resolutions or retractions. Called between deliveries once all of them are acknowledged or
+   * retracted, until it succeeds. The matches of such an incident share one receipt, which `refresh` gets too; it is
+   * null if none was kept.
    */
   readonly closeIncident?: (key: string, receipt: Json) => Effect.Effect<void, DeliveryError>
   /** Verifies the credentials without posting anything. */
@@ -148,7 +149,7 @@ export interface Sink {
    * `tolerated` if an earlier version of the plugin accepted it, so that a seed file with it gets only a warning.
    */
   readonly problems?: ReadonlyArray<Problem>
-  /** Logged when the sink is saved, and at startup. */
+  /** Probable mistakes in the config. They are logged when the sink is saved, and at startup. */
   readonly warnings?: ReadonlyArray<string>
 }
 
@@ -179,8 +180,8 @@ export interface SinkPlugin<Config = any> {
   /** The `module` by which definitions name it. */
   readonly name: string
   /**
-   * Unknown keys are refused. The API publishes it as JSON Schema for forms, so describe each key with `annotateKey({
-   * description })`.
+   * The schema of the sink's config. Unknown keys are refused. The API publishes it as JSON Schema for forms, so
+   * describe each key with `annotateKey({ description })`.
    */
   readonly config: Schema.Codec<Config, any>
   /** Paths in the config that are masked when shown: `url`, `headers.*`. */

@@ -41,8 +41,9 @@ export interface Source<Selector> extends ChainClock, Rereading<Selector>, NodeS
    */
   readonly start: Effect.Effect<Cursor, SourceError>
   /**
-   * If set, a changed start takes effect as long as nothing has been read. After that, it causes a `warning`. The
-   * record keys `blockwatcher:start`, `blockwatcher:due` and `blockwatcher:gap` are reserved for the runtime.
+   * Where the config says that the network starts. If this is set, a changed start takes effect as long as nothing has
+   * been read. After that, it causes a `warning`. The record keys `blockwatcher:start`, `blockwatcher:due` and
+   * `blockwatcher:gap` are reserved for the runtime.
    */
   readonly configuredStart?: ConfiguredStart
   /**
@@ -68,7 +69,7 @@ export interface Source<Selector> extends ChainClock, Rereading<Selector>, NodeS
     readonly start?: Cursor
     /** Where the network really started, if `start` was moved back to reach older primaries. Name in `caveats` what its runs miss. */
     readonly networkStart?: Cursor
-    /** What runs have stored. Its `put` stores nothing. */
+    /** The answers that runs have stored. Their `put` stores nothing. */
     readonly answers?: Answers
     /** Set by a monitor test: a selector that takes samples takes one at `to`, whatever its interval. */
     readonly sampleEnd?: boolean
@@ -84,7 +85,7 @@ export interface Source<Selector> extends ChainClock, Rereading<Selector>, NodeS
 
 /** What a selector yields: its fields, and which of them identify an event. */
 export interface SelectorDescription {
-  /** Predicates are checked against these types when a monitor is saved. */
+  /** The fields of the events. Predicates are checked against these types when a monitor is saved. */
   readonly fields: RecordType
   /**
    * The paths of the fields from which a match's id is derived, besides its cursor and index, such as `block.hash`.
@@ -120,8 +121,8 @@ export interface SourcePlugin<Config = any, Selector = any>
   /** The `module` by which definitions name it. */
   readonly name: string
   /**
-   * Unknown keys are refused. The API publishes it as JSON Schema for forms, so describe each key with `annotateKey({
-   * description })`.
+   * The schema of a network's config. Unknown keys are refused. The API publishes it as JSON Schema for forms, so
+   * describe each key with `annotateKey({ description })`.
    */
   readonly config: Schema.Codec<Config, any>
   /** What a monitor can select. */

@@ -8,12 +8,12 @@ export interface TestEvent<Config, Selector> {
   /** Its fields as the test gives them. They are not checked yet. */
   readonly written: Readonly<Record<string, unknown>>
   readonly interest: Interest<Selector>
-  /** Undefined if the test has none. References to secrets are not resolved. */
+  /** The network's config, or undefined if the test has none. References to secrets are not resolved. */
   readonly config: Config | undefined
-  /** Made up: its primary counts from 1, and its index within that from 0. */
+  /** The event's made-up position: `primary` counts from 1, and `index` within that from 0. */
   readonly primary: number
   readonly index: number
-  /** In ms since 1970. */
+  /** The event's time in ms since 1970. */
   readonly time: number
   /** The selected events before it, oldest first. */
   readonly earlier: ReadonlyArray<{ readonly fields: Fields; readonly time: number }>
@@ -22,7 +22,10 @@ export interface TestEvent<Config, Selector> {
 /** Some fields of an event at any depth, or why the source cannot have an event as it is written. */
 export type TestDefaults = { readonly fields: Fields } | { readonly problems: ReadonlyArray<Problem> }
 
-/** The functions run in this order, and must not reach a node. What a test gives always wins over their results. */
+/**
+ * The hooks that complete the events of a test. They run in this order, and must not reach a node. What a test gives
+ * always wins over their results.
+ */
 export interface TestEvents<Config, Selector> {
   /** Values with which the selector selects the event. Other fields are null if they may be, and otherwise empty or 0. */
   readonly defaults?: (event: TestEvent<Config, Selector>) => TestDefaults | PromiseLike<TestDefaults>
@@ -33,6 +36,6 @@ export interface TestEvents<Config, Selector> {
 }
 
 export interface Testing<Config, Selector> {
-  /** For `blockwatcher test`. Without it, the selector selects every event that its lists hold. */
+  /** The hooks for `blockwatcher test`. Without them, the selector selects every event that its lists hold. */
   readonly testEvents?: TestEvents<Config, Selector>
 }

@@ -21,7 +21,10 @@ export interface PluginTools {
 
 const REQUEST = { method: "GET", headers: {}, timeoutMs: 10_000, maxBytes: 1_000_000, overflow: "fail" } as const
 
-/** Call it in `make`. The tools are not an argument, because a plugin's `make` may have further parameters of its own. */
+/**
+ * Returns the `PluginTools`. Call it in `make`. They are not an argument, because a plugin's `make` may have further
+ * parameters of its own.
+ */
 export const pluginTools = (): PluginTools => {
   const services = HookCall.servicesOf("make") as Context.Context<Scope.Scope | Egress | Secrets> | undefined
   if (services === undefined)

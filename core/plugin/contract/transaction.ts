@@ -4,13 +4,13 @@ export const TRANSACTION_STATUSES = ["SUCCEEDED", "REVERTED", "PENDING", "ORPHAN
 export type TransactionStatus = (typeof TRANSACTION_STATUSES)[number]
 
 export interface TransactionContext<Selector> extends Pick<WordingContext<unknown, unknown>, "nameOf"> {
-  /** Of the network's monitors. Their signatures help to decode. */
+  /** The selectors of the network's monitors. Their signatures help to decode. */
   readonly selectors: ReadonlyArray<Selector>
 }
 
 /** A coin or a token. */
 export interface Asset {
-  /** Null for the chain's own coin. */
+  /** The token's address, or null for the chain's own coin. */
   readonly address: string | null
   /** Which item of a collection it is. */
   readonly id?: string | undefined
@@ -23,7 +23,7 @@ export interface Asset {
 
 export interface AssetAmount {
   readonly asset: Asset
-  /** In the smallest unit. */
+  /** The amount in the asset's smallest unit. */
   readonly value: bigint
 }
 
@@ -43,11 +43,11 @@ export interface DecodedCall {
 /** What a source knows of a transaction. Core adds up the movements, bounds the lists and makes the texts harmless. */
 export interface TransactionFacts {
   readonly _tag: "Transaction"
-  /** As events spell it. */
+  /** The transaction's hash, as events spell it. */
   readonly hash: string
   readonly status: TransactionStatus
   readonly block?: number | undefined
-  /** In ms since 1970. */
+  /** The time of its block, in ms since 1970. */
   readonly time?: number | undefined
   readonly from?: string | undefined
   readonly to?: string | undefined
@@ -58,7 +58,7 @@ export interface TransactionFacts {
   /** Sentences about what failed inside it, although it succeeded. */
   readonly failures?: ReadonlyArray<string>
   readonly fee?: AssetAmount | undefined
-  /** Without the fee. */
+  /** The gains and losses of accounts, without the fee. */
   readonly movements?: ReadonlyArray<Movement>
   /** Sentences that say which movements may be missing. */
   readonly gaps?: ReadonlyArray<string>

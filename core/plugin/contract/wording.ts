@@ -16,7 +16,7 @@ export type WordedField = typeof WordedField.Type
 
 /** The amount that an event moves. With it, the totals of gates have a unit. */
 export const WordedAmount = Schema.Struct({
-  /** In the smallest unit. */
+  /** The amount in the smallest unit. */
   value: Schema.BigInt,
   decimals: Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 255 })),
   unit: Schema.String,
@@ -36,10 +36,10 @@ export type WordedAmount = typeof WordedAmount.Type
 export const WordedEvent = Schema.Struct({
   /** One sentence without a full stop: what happened, where, and how much. */
   text: Schema.String.check(Schema.isPattern(/\S/)),
-  /** The most important first, like `links`. */
+  /** The details of the event. As with `links`, the most important come first. */
   fields: maybe(Schema.Array(WordedField)),
   links: maybe(Schema.Array(Schema.Struct({ name: Schema.String, url: Schema.String }))),
-  /** In ms since 1970. */
+  /** The event's time in ms since 1970. */
   time: maybe(Schema.NullOr(Schema.Finite)),
   amount: maybe(WordedAmount),
   /**
@@ -65,9 +65,9 @@ export const WordedUnit = Schema.Struct({ decimals: maybe(WordedAmount.fields.de
 export type WordedUnit = typeof WordedUnit.Type
 
 export interface WordingContext<Config, Selector> {
-  /** That of the revision which made the match, or else a later one. Undefined if none is known. */
+  /** The selector of the revision that made the match, or else of a later one. Undefined if none is known. */
   readonly selector: Selector | undefined
-  /** Undefined if the network is gone. Its secrets are not resolved. */
+  /** The network's config, or undefined if the network is gone. Its secrets are not resolved. */
   readonly config: Config | undefined
   /** Looks an address up in the network's `names`. */
   readonly nameOf: (address: string) => string | undefined
@@ -75,11 +75,14 @@ export interface WordingContext<Config, Selector> {
   readonly explorer: string | undefined
 }
 
-/** The functions must be pure. If one throws or returns something else, core uses plain words. */
+/**
+ * How a source words its events. The functions must be pure. If one throws or returns something else, core uses plain
+ * words.
+ */
 export interface Wording<Config, Selector> {
   readonly event: (event: JsonObject, context: WordingContext<Config, Selector>) => WordedEvent
   readonly selector?: (selector: Selector, context: WordingContext<Config, Selector>) => WordedSelector
-  /** @param path that of a plotted number in a sample, such as `["reads", "assets"]` */
+  /** The unit of a plotted number, given its path in a sample, such as `["reads", "assets"]`. */
   readonly unit?: (path: ReadonlyArray<string>, context: WordingContext<Config, Selector>) => WordedUnit
   /** Corrects a monitor's `message` that one of the source's presets wrote wrongly. It returns any other as it is. */
   readonly template?: (written: string) => string

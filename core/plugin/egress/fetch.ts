@@ -7,7 +7,7 @@ const MAX_REDIRECTS = 5
 const REDIRECTS = new Set([301, 302, 303, 307, 308])
 const WITHOUT_BODY = new Set([204, 205, 304])
 
-/** Any other header may hold a key, which another origin must not get. */
+/** The headers that follow a redirect to another origin. Any other may hold a key, which that origin must not get. */
 const HARMLESS_HEADERS = new Set(["accept", "accept-language", "user-agent"])
 
 type Outgoing = Omit<HttpRequest, "timeoutMs">
@@ -45,7 +45,7 @@ const responseOf = ({ status, headers, body }: HttpResponse, url: URL, isRedirec
   })
 }
 
-/** Each redirect is a request of its own, so the policy judges its address too. */
+/** Implements `fetch` over `send`. Each redirect is a request of its own, so the policy judges its address too. */
 export const fetchWith = async (
   send: (request: Outgoing, signal: AbortSignal) => Promise<HttpResponse>,
   input: string | URL | Request,

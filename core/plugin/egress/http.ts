@@ -19,7 +19,7 @@ export interface HttpRequest {
   readonly url: URL
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string | Uint8Array
-  /** Covers connect, headers and body, in ms. */
+  /** The time limit in ms for connecting, the headers and the body together. */
   readonly timeoutMs: number
   /** The response body is read up to this many bytes. */
   readonly maxBytes: number
@@ -32,7 +32,7 @@ export interface HttpRequest {
 /** A complete response, or its beginning with `overflow: "truncate"`. */
 export interface HttpResponse {
   readonly status: number
-  /** Names in lower case. */
+  /** The headers, with their names in lower case. */
   readonly headers: Readonly<Record<string, string>>
   /** The caller owns this buffer. */
   readonly body: Uint8Array

@@ -9,9 +9,9 @@ export interface SocketRequest {
   /** `ws://` or `wss://`. */
   readonly url: URL
   readonly headers: Readonly<Record<string, string>>
-  /** Covers connect and handshake, in ms. */
+  /** The time limit in ms for connecting and the handshake together. */
   readonly timeoutMs: number
-  /** A longer message ends the connection. */
+  /** The size limit of a message. A longer one ends the connection. */
   readonly maxBytes: number
   /** After this long without data, a ping is sent. After twice as long, the connection fails. */
   readonly idleMs: number

@@ -2,7 +2,10 @@ import { type Context, Effect, Effectable } from "effect"
 import type { Awaitable } from "../contract/hook.ts"
 import { hookSignal, outsideHooks } from "./hook-call.ts"
 
-/** `await` does nothing with a plain Effect, so an `async` hook would skip its work without any error. */
+/**
+ * An Effect that `await` runs. It does nothing with a plain one, so an `async` hook would skip its work without any
+ * error.
+ */
 class AwaitableEffect<A, E> extends Effectable.Class<A, E> implements PromiseLike<A> {
   readonly #effect: Effect.Effect<A, E>
   readonly #run: () => Promise<A>

@@ -5,7 +5,10 @@
  */
 import { Effect } from "effect"
 
-/** Effects have no common prototype. Exits are left out, because promises rightly resolve to them. */
+/**
+ * One Effect of each prototype, since they have no common one. Exits are left out, because promises rightly resolve to
+ * them.
+ */
 const oneOfEachKind = (): ReadonlyArray<object> => {
   const work = Effect.sync(() => {})
   const next = () => work
@@ -49,7 +52,10 @@ export const watchRuns = (effect: object): (() => boolean) => {
 
 let isWatching = false
 
-/** Not at import, so that a process which calls no hook keeps its Effects as they are. Only the first call counts. */
+/**
+ * Makes `await` of any Effect call `notice`. Only the first call counts. It is not done at import, so that a process
+ * which calls no hook keeps its Effects as they are.
+ */
 export const watchAwaitedEffects = (notice: (effect: object) => void): void => {
   if (isWatching) return
   isWatching = true

@@ -15,7 +15,10 @@ const awaited = (promise: PromiseLike<unknown>): Effect.Effect<any, unknown> =>
     )
   })
 
-/** The work of `Effect.sync(async () => …)` is not done when that Effect succeeds. */
+/**
+ * Waits for a value that is a promise, because the work of `Effect.sync(async () => …)` is not done when that Effect
+ * succeeds.
+ */
 const awaitedIfPromised = (value: unknown) => (isThenable(value) ? awaited(value) : Effect.succeed(value))
 
 const completed = (effect: unknown): Effect.Effect<any, unknown> =>
@@ -43,7 +46,7 @@ export const effectOf = (hook: string, body: () => unknown, options?: CallOption
     return resultOf(hook, call.run(body), call)
   })
 
-/** For a hook without arguments, which is an Effect, a function or a promise. */
+/** Turns a hook without arguments, which may be an Effect, a function or a promise, into a function. */
 export const memberOf = <Owner>(owner: Owner, hook: keyof Owner): (() => unknown) => {
   ignoreRejection(owner[hook])
   return () => {
@@ -52,7 +55,10 @@ export const memberOf = <Owner>(owner: Owner, hook: keyof Owner): (() => unknown
   }
 }
 
-/** A fiber that is given something other than an Effect ends without any handler or finalizer, so a hook gets its own. */
+/**
+ * Runs a hook in a fiber of its own. A fiber that is given something other than an Effect ends without any handler or
+ * finalizer.
+ */
 const inOwnFiber = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.flatMap(
     Effect.forkChild(effect, { startImmediately: true }),

@@ -45,7 +45,10 @@ const unchecked = (reason: string) => `could not be checked, because ${reason}`
 const uncheckable = (reason: string) => `a value that can be checked, but ${reason}`
 const refusal = (message: string) => ({ problems: [{ path: "", message }] })
 
-/** Once for each format, because monitors share what they compile by its identity. */
+/**
+ * Guards a plugin's address format. Each is guarded only once, because monitors share what they compile by its
+ * identity.
+ */
 const guardAddress = oncePerObject((address: AddressFormat): AddressFormat => {
   const parse = (written: string) => pure("address.parse", maybeText, () => address.parse(written), Result.fail)
   return {
@@ -63,7 +66,7 @@ const guardAddress = oncePerObject((address: AddressFormat): AddressFormat => {
   }
 })
 
-/** Once for each function, because a list is checked once for each. */
+/** Guards the check of a list's values. Each function is guarded only once, because a list is checked once for each. */
 const guardCheck = oncePerObject(
   (check: NonNullable<ListUse["check"]>) => (value: string) =>
     pure("check", maybeText, () => check(value), uncheckable) || null,

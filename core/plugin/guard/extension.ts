@@ -20,7 +20,7 @@ export interface ExtensionLimits {
 }
 
 export interface ExtensionResult {
-  /** Unchecked. Secrets in its strings are masked. */
+  /** What the extension returned. It is not checked, but secrets in its strings are masked. */
   readonly value: unknown
   readonly usedWeb: boolean
 }
@@ -38,7 +38,7 @@ const maskValue = (value: unknown, secrets: ReadonlyArray<string>): unknown => {
   return isPlain(value) ? Record.map(value, (member) => maskValue(member, secrets)) : value
 }
 
-/** Read for each call, so that a changed file takes effect at once. */
+/** Resolves an extension's secrets. They are read for each call, so that a changed file takes effect at once. */
 export const resolveSecrets = ({
   secrets,
 }: ExtensionPlugin): Effect.Effect<ExtensionTools["secrets"], ExtensionFailed, Secrets> =>

@@ -18,7 +18,7 @@ import { listOf, problems, struct, text } from "./shape.ts"
 /** Reads a thrown value, whose getters may throw in turn. */
 const reading = <A>(read: () => A, orElse: () => A): A => Result.getOrElse(Result.try(read), orElse)
 
-/** `Effect.tryPromise` wraps what was thrown in an error with a general message. */
+/** The error that was really thrown. `Effect.tryPromise` wraps it in one with a general message. */
 const unwrapped = (error: unknown): unknown =>
   Cause.isUnknownError(error) && error.cause !== undefined ? unwrapped(error.cause) : error
 
@@ -30,7 +30,7 @@ const defectOf = (cause: Cause.Cause<unknown>): Error => {
   return defect instanceof Error ? defect : new Error(errorText(defect))
 }
 
-/** For a hook that has no errors. */
+/** Turns every failure into a defect, for a hook that has no errors. */
 export const asDefect: Classify<never> = (cause) => Effect.die(defectOf(cause))
 
 const classifier =
@@ -46,12 +46,15 @@ const classifier =
     )
   }
 
-/** For a hook whose failures are all alike. */
+/** Turns every failure into its reason as text, for a hook whose failures are all alike. */
 export const asReason = classifier(reasonOf, (cause) => Effect.fail(errorText(defectOf(cause))))
 
 const blamed = listOf(struct({ id: text, reason: text }))
 
-/** The tag decides, so that the errors of another copy of this package count too. */
+/**
+ * Converts what a sink threw to a `DeliveryError`. It goes by the tag, so that errors of another copy of this package
+ * count too.
+ */
 const deliveryErrorOf = (error: any): DeliveryError => {
   const reason = reasonOf(error)
   switch (error?._tag) {
@@ -83,10 +86,16 @@ const sourceErrorOf = (error: any): SourceError => {
   return new (isRefusal ? SourceRefused : SourceUnavailable)({ reason: reasonOf(error) })
 }
 
-/** For a network's own source. Its supervisor shows a defect, logs its stack and restarts the source. */
+/**
+ * Classifies the failures of a network's own source. A defect stays one: the supervisor shows it, logs its stack and
+ * restarts the source.
+ */
 export const asRunError = classifier(sourceErrorOf, asDefect)
 
-/** For a request to a source. The API would hide a defect from the caller. */
+/**
+ * Classifies the failures of a request to a source. A defect becomes `SourceUnavailable`, because the API would hide it
+ * from the caller.
+ */
 export const asSourceError = classifier(sourceErrorOf, (failure) => {
   const cause = defectOf(failure)
   return new SourceUnavailable({ reason: `defect in the source: ${errorText(cause)}`, cause })
@@ -102,7 +111,7 @@ const refusalOf = (error: any): PluginRefused => {
   })
 }
 
-/** @param during such as `it was being built` */
+/** Turns every failure into `PluginRefused`. `during` says when it happened, such as `it was being built`. */
 export const asRefusal = (during: string): Classify<PluginRefused> =>
   classifier(refusalOf, (failure) => {
     const cause = defectOf(failure)

@@ -9,7 +9,10 @@ import { isThenable, WrongResult } from "./shape.ts"
 
 const calls = new AsyncLocalStorage<HookCall | undefined>()
 
-/** A returned Effect is noticed once for each promise that it passes. More is a loop, which would block the process. */
+/**
+ * How often one call may be seen to await an Effect. A returned Effect is noticed once for each promise that it passes.
+ * More is a loop, which would block the process.
+ */
 const MAX_NOTICED = 100
 
 const notice = (effect: object) => calls.getStore()?.notice(effect)
@@ -24,9 +27,9 @@ export type Warning = () => Effect.Effect<void> | undefined
 
 /** What happens when a function awaits an Effect. By default, it fails when it ends. */
 export interface CallOptions {
-  /** It may run for ever, so it fails at once. */
+  /** Set for a function that may run for ever. It fails at once. */
   readonly isEndless?: boolean
-  /** It goes on, and this is logged. */
+  /** If this is set, the function goes on, and the warning is logged. */
   readonly warning?: Warning
 }
 
@@ -34,9 +37,12 @@ export class HookCall {
   readonly services: Context.Context<never>
   readonly #hook: string
   readonly #options: CallOptions
-  /** Made on demand, because it costs more than most calls. */
+  /** The controller of the call's signal. It is made on demand, because it costs more than most calls. */
   #controller: AbortController | undefined
-  /** Null once the function has ended, because a socket or timer keeps the context of the call that made it. */
+  /**
+   * The Effects that the function has awaited. Null once it has ended, because a socket or timer keeps the context of
+   * the call that made it.
+   */
   #noticed: Array<Awaited> | null = null
   #reject: ((error: unknown) => void) | undefined
 
@@ -47,7 +53,10 @@ export class HookCall {
     watchAwaitedEffects(notice)
   }
 
-  /** None once the function has ended, so that a timer which it has started can still do the work of later calls. */
+  /**
+   * The call's abort signal. There is none once the function has ended, so that a timer which it has started can still
+   * do the work of later calls.
+   */
   get signal(): AbortSignal | undefined {
     return this.#noticed === null ? undefined : this.#control().signal
   }
@@ -61,7 +70,7 @@ export class HookCall {
     this.#control().abort()
   }
 
-  /** A promise of the function rejects if it has awaited an Effect that it neither runs nor returns. */
+  /** Runs the function. Its promise rejects if it has awaited an Effect that it neither runs nor returns. */
   run(call: () => unknown): unknown {
     this.#noticed = []
     let isPromised = false
@@ -133,7 +142,7 @@ export class HookCall {
   }
 }
 
-/** For work that a hook starts in the runtime. The fibers that it wakes are not part of the hook. */
+/** Runs work that a hook starts in the runtime, so that the fibers that it wakes do not count as part of the hook. */
 export const outsideHooks = <A>(work: () => A): A => calls.run(undefined, work)
 
 /** In an `async` hook: aborts when the runtime stops waiting for it, as after a timeout. Elsewhere it never aborts. */

@@ -30,7 +30,7 @@ const makeBridge = Effect.gen(function* () {
   const fork = yield* FiberSet.runtime(fibers)()
   const signal = yield* Effect.abortSignal
   const broken = yield* Deferred.make<never, SourceError>()
-  /** Unknown until `run` has returned. */
+  /** Whether the run is `async`, which is unknown until `run` has returned. */
   let isAsync: boolean | undefined
 
   /** Ends the run, even if the plugin would catch the error. */
@@ -42,14 +42,17 @@ const makeBridge = Effect.gen(function* () {
       if (!signal.aborted) outsideHooks(() => fork(Effect.catchCause(Effect.map(effect, resolve), abort)))
     })
 
-  /** For what can be read again and again. */
+  /** Exposes an effect that can be read again and again. */
   const value: Expose = (effect) =>
     awaitableBy(
       Effect.suspend(() => (isAsync && signal.aborted ? Effect.never : effect)),
       () => start(effect),
     )
 
-  /** An `async` run expects a call to take effect even without `await`, as in an event listener. */
+  /**
+   * Exposes the call of a callback. An `async` run expects it to take effect even without `await`, as in an event
+   * listener.
+   */
   const call = <A>(effect: Effect.Effect<A>): Effect.Effect<A> => {
     if (isAsync !== false) HookCall.refuseAfterMistake()
     let isUsed = false

@@ -17,7 +17,7 @@ interface Mismatch {
   readonly found: unknown
 }
 
-/** Returns null if the value fits. */
+/** A check of a value, which returns null if the value fits. */
 export type Shape = (value: unknown) => Mismatch | null
 
 export const shape =
@@ -27,7 +27,7 @@ export const shape =
 
 export const isThenable = (value: any): value is PromiseLike<unknown> => typeof value?.then === "function"
 
-/** A rejection that nobody handles ends the process. */
+/** Ignores the rejection of a value that is a promise. Unhandled, it would end the process. */
 export const ignoreRejection = (value: unknown): void => {
   if (value instanceof Promise) value.catch(() => {})
 }
@@ -42,7 +42,7 @@ export const object = shape("an object", (value) => typeof value === "object" &&
 export const oneOf = (...values: ReadonlyArray<string>): Shape =>
   shape(`one of ${values.join(", ")}`, (value) => values.includes(value))
 
-/** Also allows false, as in `isOn && value`. */
+/** Lets a value be null, undefined or false, as in `isOn && value`. */
 export const optional =
   (inner: Shape): Shape =>
   (value) =>
@@ -50,7 +50,7 @@ export const optional =
 
 const at = (key: string | number, mismatch: Mismatch): Mismatch => ({ ...mismatch, path: [key, ...mismatch.path] })
 
-/** Other keys are allowed. */
+/** The shape of an object with these members. Other keys are allowed. */
 export const struct = (members: Readonly<Record<string, Shape>>): Shape => {
   const entries = Object.entries(members).map(([key, member]) => ({ key, member }))
   return (value: any) => {

@@ -22,7 +22,7 @@ import {
 
 const optionalList = (members: Readonly<Record<string, Shape>>) => optional(listOf(struct(members)))
 
-/** The database stores a number as its text. */
+/** The shape of a value that is stored as text. Numbers pass, because the database stores their text. */
 const storable = shape("a string", (value) => ["string", "number", "bigint"].includes(typeof value))
 
 /** What tells blocks or events apart. With any other value, all would look alike. */
@@ -45,7 +45,7 @@ export const poll = struct({
   finality: optional(struct({ time: finite, usualMs: optional(finite) })),
 })
 
-/** Events share their list of interests, which can be long, so its first id stands for all. */
+/** The shape of an event's `interests`. Events share that list, which can be long, so only its first id is checked. */
 const interestIds = shape("an array of the interests' ids", (ids) =>
   Array.isArray(ids) ? ids.length === 0 || typeof ids[0] === "string" : ids instanceof Set,
 )

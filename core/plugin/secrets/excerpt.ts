@@ -14,10 +14,10 @@ const ESCAPE = new RegExp(
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" }
 
-/** Such as a URL in JSON that is quoted in JSON. */
+/** How many rounds of escaping are undone. A URL in JSON that is quoted in JSON has three. */
 const MAX_ESCAPINGS = 3
 
-/** A shorter secret is masked only as a word of its own, because other words contain it by chance. */
+/** The length below which a secret is masked only as a word of its own, because other words contain it by chance. */
 export const SHORT_SECRET = 6
 
 /** How much of a secret is recognised without the rest. Ordinary words are shorter than `words`. */
@@ -63,7 +63,7 @@ const readingsOf = (text: string): ReadonlyArray<Reading> => {
   return readings
 }
 
-/** It has a digit or an inner capital, and is no padding such as `00000000`. */
+/** Whether a piece of text looks random: it has a digit or an inner capital, and is no padding such as `00000000`. */
 const looksRandom = (piece: string): boolean => /\d|[a-z][A-Z]/.test(piece) && new Set(piece).size > 2
 
 /** The texts that give a secret away, by their length. */

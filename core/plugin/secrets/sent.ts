@@ -4,7 +4,7 @@ import { SHORT_SECRET } from "./excerpt.ts"
 
 /** What a plugin sends to a receiver, a node or a program. */
 export interface Sent {
-  /** Its login, path and query may be secret. Its host is not. */
+  /** The URL, whose login, path and query may be secret. Its host is not. */
   readonly url?: URL
   /** Headers or environment variables. Any value may be secret, unless it is as ordinary as `true`. */
   readonly values?: Readonly<Record<string, string>>
@@ -16,7 +16,10 @@ const SECRET_NAME = /auth|key|token|secret|pass|pwd|credential|(?:^|[_-])pin$/i
 const ORDINARY_NAME = /^(?:accept(?:-\w+)?|content-(?:type|encoding)|user-agent|PATH|HOME|LANG|LC_\w+|TZ|NODE_ENV)$/i
 const ORDINARY_VALUE = /^(?:true|false|yes|no|on|off|null|\d|(?:application|text)\/[a-z.+-]+(?:; ?charset=[\w-]+)?)$/i
 
-/** Removing a scheme keeps messages such as "expected a Bearer token" readable. */
+/**
+ * A credential after its scheme. The scheme is not masked, so that messages such as "expected a Bearer token" stay
+ * readable.
+ */
 const WITH_SCHEME = /^(Basic|Bearer|Token|Bot|Digest|Api-?Key|Key|GenieKey|Splunk|OAuth) +(\S.*)$/is
 
 const isLong = (text: string): boolean => text.length >= SHORT_SECRET
@@ -38,7 +41,10 @@ const ofUrl = ({ username, password, pathname, search, searchParams }: URL): Rea
   ...[...searchParams].flatMap(([name, value]) => (value === "" ? [name].filter(isLong) : ofNamed(name, value))),
 ]
 
-/** A connection string with options, as in sqlserver://host;password=x, is a list of values and no URL. */
+/**
+ * Parses a URL. A connection string with options, as in sqlserver://host;password=x, counts as a list of values
+ * instead.
+ */
 const parseUrl = (text: string): URL | null => {
   const url = /^[a-z][a-z\d+.-]*:\/\/\S+$/i.test(text) ? URL.parse(text) : null
   return url?.host.includes("=") ? null : url

@@ -15,7 +15,9 @@ const connectorOf =
       (error: Error) => settle(error, null),
     )
 
-/** Also drops the error's code, because undici connects again without end after some. */
+/**
+ * Words an error as one of the proxy. That also drops its code, because undici connects again without end after some.
+ */
 const atProxy = (error: Error) => new ProxyFailed(failureOf("the proxy failed", error).reason)
 
 const askForTunnel = (socket: Socket, authority: string, login: Readonly<Record<string, string>>) =>
@@ -61,7 +63,10 @@ export const proxyConnectors = (proxy: URL, mayDial: (address: string) => boolea
     )
   }
 
-  /** Returns the host as a URL has it, so that the proxy cannot read another address into it. */
+  /**
+   * Checks a host against the policy. It returns the host as a URL has it, so that the proxy cannot read another
+   * address into it.
+   */
   const admit = async (hostname: string): Promise<string> => {
     const host = domainToASCII(isIPv6(hostname) ? `[${hostname}]` : hostname)
     if (host === "") throw new Denied(JSON.stringify(hostname))
@@ -73,9 +78,9 @@ export const proxyConnectors = (proxy: URL, mayDial: (address: string) => boolea
 
   return {
     login,
-    /** Ends at the proxy, for requests that it forwards. */
+    /** The connector that ends at the proxy, for requests that it forwards. */
     toProxy: connectorOf(({ hostname }) => admit(hostname).then(dialProxy)),
-    /** Ends at the target. */
+    /** The connector that ends at the target, through a tunnel. */
     tunnel: connectorOf(async (target) => {
       const host = await admit(target.hostname)
       const socket = await dialProxy()

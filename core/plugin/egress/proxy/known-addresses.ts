@@ -2,7 +2,7 @@ import dns from "node:dns/promises"
 import { isIP } from "node:net"
 import { BoundedMap } from "../../../base/bounded-map.ts"
 
-/** Behind a proxy, queries for public names often get no answer at all. */
+/** How long a request waits for a lookup. Behind a proxy, queries for public names often get no answer at all. */
 const PATIENCE_MS = 2_000
 const KEPT_MS = 60_000
 const MAX_NAMES = 1_024
@@ -16,7 +16,10 @@ interface Known {
 
 const known = new BoundedMap<string, Known>(MAX_NAMES)
 
-/** Lookups run one at a time, because one that hangs holds a thread of the process, and the proxy's own name needs another. */
+/**
+ * The last lookup, which the next waits for. They run one at a time, because one that hangs holds a thread of the
+ * process, and the proxy's own name needs another.
+ */
 let lastLookup = Promise.resolve()
 
 const lookUp = (name: string): Known => {

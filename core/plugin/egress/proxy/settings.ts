@@ -4,7 +4,7 @@ import { noProxyFilter } from "./no-proxy.ts"
 
 export interface ProxyVariable {
   readonly name: string
-  /** With the login. Null if the value is not usable. */
+  /** The proxy's URL with its login, or null if the value is not usable. */
   readonly url: URL | null
 }
 
