@@ -43,7 +43,7 @@ export interface Action<E = any, R = any> {
 export type Requirements<A extends Action> = A extends Action<any, infer R> ? Exclude<R, Scope.Scope> : never
 
 const TIMEOUT_MS = 30_000
-/** One hour. Longer work belongs in a separate process. */
+/** The longest `timeoutMs`: one hour. Longer work belongs in a separate process. */
 const MAX_TIMEOUT_MS = 3_600_000
 
 type OneOrMore<A> = A | ReadonlyArray<A>
@@ -51,17 +51,17 @@ type Each<On> = On extends ReadonlyArray<infer One> ? One : On
 type ServicesOf<A> = A extends Effect.Effect<any, any, infer R> ? R : never
 
 interface Definition<On> {
-  /** Stored with each delivery, so renaming creates a different action. */
+  /** The action's name. It is stored with each delivery, so renaming creates a different action. */
   readonly name: string
   readonly on: On
   /** The retry policy for failed runs. Default: attempts for a day, with delays of up to 30 s. */
   readonly retry?: Partial<Retry>
-  /** Default: 30 s. At most one hour. */
+  /** The longest that one run may take, in ms. Default: 30 s. At most one hour. */
   readonly timeoutMs?: number
   /**
-   * Deliveries with the same key never run at the same time, in any action or process. Null means no key. It must not
-   * be `async`, because all promises count as one key. A delivery that waits for its turn does not count towards
-   * `actionConcurrency`.
+   * Gives an event's key. Deliveries with the same key never run at the same time, in any action or process. Null means
+   * no key. It must not be `async`, because all promises count as one key. A delivery that waits for its turn does not
+   * count towards `actionConcurrency`.
    */
   readonly oneAtATime?: (event: EventOf<Each<On>>) => Key
 }
@@ -90,7 +90,10 @@ const decodeRetry = (input: Partial<Retry>): Result.Result<Retry, ReadonlyArray<
 const subscriptionsIn = (on: OneOrMore<Subscription | TypedMonitor>): ReadonlyArray<Subscription> =>
   [on].flat().map((one) => (isMonitor(one) ? matchesOf(one) : one))
 
-/** Keys are computed outside any fiber, so a promise among them is logged by the run that follows. */
+/**
+ * Wraps `oneAtATime` and `run` to warn of a key that is a promise. Keys are computed outside any fiber, so the run that
+ * follows logs the warning.
+ */
 const watchingKeys = (
   name: string,
   keyOf: (event: unknown) => Key,
@@ -129,7 +132,7 @@ const define = (
   return { name, on, calls, retry: Result.getOrThrow(retry), timeoutMs, ...functions } as Action<any, never>
 }
 
-/** Each constructor throws `DefinitionInvalid` with all problems. */
+/** The constructors of actions. Each throws `DefinitionInvalid` with all problems. */
 export const Action = {
   /**
    * Defines an action whose `run` returns an Effect or a promise. If it returns a promise, it must await every use of
@@ -169,7 +172,7 @@ export const Action = {
    */
   whileStanding: <const On extends OneOrMore<MatchOf | TypedMonitor>, Applied, Reverted>(
     definition: Omit<Definition<On>, "name"> & {
-      /** Default: the id of the monitor, if there is only one. */
+      /** The action's name. Default: the id of the monitor, if there is only one. */
       readonly name?: string
       readonly apply: (context: StandingContext<Each<On>>) => Applied
       readonly revert: (context: StandingContext<Each<On>>) => Reverted

@@ -6,7 +6,7 @@ import { makeTrouble } from "../plugin/trouble.ts"
 import { OUTBOX_SINK } from "../storage/events.ts"
 import type { Action } from "./action.ts"
 
-/** Undefined if there is no such monitor. */
+/** Returns the sinks of a monitor, or undefined if there is no such monitor. */
 type SinksOf = (monitor: string) => ReadonlyArray<string> | undefined
 
 const problemsOf = (monitor: string, sinks: ReturnType<SinksOf>): ReadonlyArray<string> => {
@@ -28,7 +28,10 @@ const makeCheck = Effect.fnUntraced(function* ({ name, on }: Action, sinksOf: Si
   })
 })
 
-/** Until the scope closes, an action has a trouble while one of its monitors is missing or does not reach the built-in sink. */
+/**
+ * Gives an action a trouble while one of its monitors is missing or does not reach the built-in sink. It checks until
+ * the scope closes.
+ */
 export const watchForBlindActions = Effect.fnUntraced(function* (actions: ReadonlyArray<Action>, sinksOf: SinksOf) {
   if (actions.length === 0) return
   const checkAll = Effect.all(yield* Effect.forEach(actions, (action) => makeCheck(action, sinksOf)))

@@ -123,7 +123,7 @@ export interface Commands extends Queries, BulkCommands {
 
 const refuse = (id: string, reason: string) => new DeliveryRefused({ id, reason })
 
-/** @param wake makes the runner check for due deliveries */
+/** Makes the `Commands` for these stores. `wake` makes the runner check for due deliveries. */
 export const makeCommands = (
   stores: ReadonlyArray<Store>,
   written: Store,

@@ -43,7 +43,7 @@ export class MatchStateUnavailable extends Schema.TaggedError<MatchStateUnavaila
 
 /** The current state of matches. Events may arrive in any order, so an action should act on this state. */
 export interface MatchStates {
-  /** Null if the match was pruned or never existed. */
+  /** Reads the state of a match. The result is null if it was pruned or never existed. */
   readonly state: (matchId: string) => Effect.Effect<MatchState | null, MatchStateUnavailable>
 }
 

@@ -11,7 +11,7 @@ export const CANCELLABLE = ["waiting", "failed", "parked"] as const satisfies Re
 /** Whether a delivery is parked because the outcome of its call is unknown. */
 export const isResolvable = ({ state, code }: Status): boolean => state === "parked" && code === "outcome_unknown"
 
-/** Retrying a delivery with an unknown outcome would only park it again. */
+/** Whether a delivery can be retried. One with an unknown outcome cannot, because that would only park it again. */
 export const isRetryable = (delivery: Status): boolean =>
   RETRYABLE.some((state) => state === delivery.state) && !isResolvable(delivery)
 

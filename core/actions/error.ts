@@ -13,7 +13,7 @@ export class DefinitionInvalid extends Schema.TaggedError<DefinitionInvalid>()("
   }
 }
 
-/** Throws, because definitions are created while modules load, outside any Effect. */
+/** Throws `DefinitionInvalid` if there are problems. Definitions are created while modules load, outside any Effect. */
 export const refuseInvalid = (what: string, problems: ReadonlyArray<Problem>): void => {
   if (problems.length > 0) throw new DefinitionInvalid({ what, problems })
 }
@@ -65,7 +65,7 @@ export class DeliveryRefused extends Schema.TaggedError<DeliveryRefused>()("Deli
 export class ResultInvalid extends Schema.TaggedError<ResultInvalid>()("ResultInvalid", {
   id: Schema.String,
   operation: Schema.String,
-  /** Rules and fields, never a value. */
+  /** The fields and the rules that they break. They never show a value. */
   problems: Schema.Array(Problem),
 }) {
   override get message() {

@@ -28,7 +28,10 @@ const checkName = (name: string): Effect.Effect<void, DefinitionInvalid> => {
     : Effect.fail(new DefinitionInvalid({ what: `event store "${name}"`, problems }))
 }
 
-/** MikroORM is slow to load, so this file imports it only when a store is made. */
+/**
+ * Warns of the columns in which SQLite would round amounts. It imports its code only now, because MikroORM is slow to
+ * load.
+ */
 const warnOfRounding = (orm: MikroORM): Effect.Effect<void> =>
   Effect.flatMap(
     Effect.promise(() => import("./store/rounding.ts")),

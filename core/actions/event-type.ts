@@ -26,7 +26,7 @@ export const EventType = {
   make: <const Name extends string, A, I>(definition: {
     readonly name: Name
     readonly version: number
-    /** Payloads are stored in the schema's JSON encoding. Big integers are stored exactly, as text. */
+    /** The payload's schema. Payloads are stored in its JSON encoding, and big integers exactly, as text. */
     readonly schema: Schema.Codec<A, I>
   }): EventType<Name, A> => {
     const { name, version } = definition

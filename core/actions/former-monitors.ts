@@ -13,14 +13,17 @@ export const RenamedMonitors = Context.Reference<ReadonlyMap<string, string>>("b
 
 /** A monitor that an action once subscribed to. */
 export interface FormerMonitor {
-  /** Under the name that it had then. */
+  /** The action, under the name that it had then. */
   readonly action: Action
   readonly monitor: string
-  /** If the monitor only has a new id, the action also runs the matches that still wait. */
+  /** The monitor's new id, if it was only renamed. The action then also runs the matches that still wait. */
   readonly renamedTo: string | undefined
 }
 
-/** It runs once, at the start, so that the subscriptions of a release that starts later are left to that release. */
+/**
+ * Finds the monitors that actions once subscribed to. It runs only at the start, so that the subscriptions of a release
+ * that starts later are left to that release.
+ */
 export const findFormerMonitors = Effect.fnUntraced(function* (
   store: Store,
   actions: ReadonlyArray<Action>,

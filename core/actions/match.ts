@@ -26,9 +26,9 @@ export interface MatchEvent<A> extends Pick<MatchBody, "alert" | "sum" | "count"
   readonly id: string
   readonly monitor: string
   readonly network: string
-  /** The same in every life and in retractions. Use it as the key of the action's effect. */
+  /** The match's id, which is the same in every life and in retractions. Use it as the key of the action's effect. */
   readonly matchId: string
-  /** Starts at 1 and increases each time a retracted match becomes canonical again. */
+  /** The match's life. It starts at 1, and increases each time a retracted match becomes canonical again. */
   readonly life: number
   /** The id of the gate emission that this match belongs to. */
   readonly emission: string | null

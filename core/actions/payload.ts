@@ -10,7 +10,7 @@ import { payloadProblems } from "./payload-problems.ts"
 export interface StoredPayload {
   /** Its type's version when it was written. */
   readonly version: number
-  /** Null in old rows, which use encoding 1. */
+  /** The number of the payload's encoding. Null in old rows, which use encoding 1. */
   readonly encoding: number | null
   readonly text: string | null
 }

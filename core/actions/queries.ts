@@ -108,7 +108,7 @@ const countsOf = (of: ReadonlyArray<Store>, states: ReadonlyArray<DeliveryState>
     (all) => all.flat(),
   )
 
-/** @param written the store that actions write to, which holds the recorded calls */
+/** Makes the queries over these stores. `written` is the one that actions write to, which holds the recorded calls. */
 export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, registry: Registry): InternalQueries => {
   const find = Effect.fnUntraced(function* (id: string) {
     const place = parseId(id)

@@ -32,7 +32,7 @@ const add = (map: Map<string, Array<string>>, key: string, name: string): void =
   map.set(key, [...(map.get(key) ?? []), name])
 }
 
-/** A former monitor's payload is read by the first of the action's schemas that fits it. */
+/** How an action reads the matches of a former monitor: by the first of its schemas that fits the payload. */
 const subscribedToFormer = ({ action, monitor, renamedTo }: FormerMonitor): Subscribed => {
   const current = action.on.filter((one) => one.kind === "match" && one.monitor === (renamedTo ?? one.monitor))
   const subscription: Subscription = {

@@ -26,7 +26,10 @@ const undeclaredAppliers = Effect.fnUntraced(function* (written: Store, { action
   return appliers.filter(({ action }) => !actions.has(action))
 })
 
-/** At a start, the previous release is still announced, so this cannot tell whether it still runs. */
+/**
+ * Warns at the start of actions that have applied matches and are gone. The previous release is then still announced,
+ * so this cannot tell whether it still runs.
+ */
 export const warnOfMissingActions = Effect.fnUntraced(
   function* (written: Store, registry: Registry) {
     for (const { action } of yield* undeclaredAppliers(written, registry)) {

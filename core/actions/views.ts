@@ -5,7 +5,7 @@ export { deliveryStates } from "./store/views.ts"
 
 /** A delivery of an event to an action, as operators see it. */
 export interface DeliveryView extends Omit<DeliveryRow, "pk"> {
-  /** `<store>:<number>`. */
+  /** The delivery's id, as `<store>:<number>`. */
   readonly id: string
   readonly store: string
   /** Whether the current state allows `retry`, `resolve` and `cancel`. */
@@ -31,7 +31,7 @@ export interface DeliveriesFilter {
 export interface DeliveriesRequest extends DeliveriesFilter {
   /** The id of a delivery, usually `next` of the previous page. */
   readonly after?: string | null
-  /** Default: 100. At most 1,000. */
+  /** The size of the page. Default: 100. At most 1,000. */
   readonly limit?: number
 }
 
@@ -64,7 +64,7 @@ export interface CallView {
   readonly key: string
   /** `intent`: its outcome is unknown. `done`: its result is recorded. `failed`: it was refused or counts as not done. */
   readonly state: "intent" | "done" | "failed"
-  /** In ms since 1970. */
+  /** When the call was sent, in ms since 1970. */
   readonly sentAt: number
 }
 
@@ -91,7 +91,7 @@ export interface StuckAction {
   readonly cause: "action_failing" | "action_missing"
   readonly text: string
   readonly remedy: string
-  /** In ms since 1970, if it is known. */
+  /** When the problem began, in ms since 1970, if that is known. */
   readonly since: number | null
 }
 

@@ -10,7 +10,7 @@ const once = (text: string): (() => Effect.Effect<void> | undefined) => {
   }
 }
 
-/** @param hook such as `run of action "credit"` */
+/** Makes the warning that async code has awaited an Effect. `hook` names that code, as in `run of action "credit"`. */
 export const awaitedEffectWarning = (hook: string) =>
   once(
     `${hook} awaited or returned an Effect in async code, which does not run it; ` +

@@ -4,7 +4,10 @@ import { Predicate, Result } from "effect"
 
 export type Field = readonly [name: string, value: string | number]
 
-/** These are often inherited or not enumerable. Of a socket or stream, only they are read. */
+/**
+ * The fields that are read by name, because they are often inherited or not enumerable. Of a socket or stream, only
+ * these are read.
+ */
 const HIDDEN = ["status", "statusCode", "code", "_tag", "name", "message", "cause", "errors", "response"]
 
 const MAX_OBJECTS = 200
@@ -29,7 +32,10 @@ export const nestedFields = (error: unknown): ReadonlyArray<Field> => {
   return fields
 }
 
-/** Such as `status`, `httpStatusCode` or `error_code`, but not `postal_code`. */
+/**
+ * The names of fields that hold an HTTP status, such as `status`, `httpStatusCode` or `error_code`, but not
+ * `postal_code`.
+ */
 export const STATUS_NAME = /^(http|error|response)?_?(status|code|status_?code)$/i
 
 /** The fields that hold a status from 400 to 599. */

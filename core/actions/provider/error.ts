@@ -37,7 +37,7 @@ export class ProviderRefused extends Schema.TaggedError<ProviderRefused>()("Prov
 export class ProviderFailed extends Schema.TaggedError<ProviderFailed>()("ProviderFailed", {
   operation: Schema.String,
   reason: Schema.String,
-  /** Null unless the provider answered with an error status. */
+  /** The provider's response if it answered with an error status, and otherwise null. */
   response: Schema.NullOr(Schema.Struct({ status: Schema.Int, body: Schema.Json })),
 }) {
   override get message() {

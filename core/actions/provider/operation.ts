@@ -21,12 +21,12 @@ export interface CallOptions {
 
 /** A call to a provider that actions may declare. */
 export interface Operation<In = any, Out = any, E = any, R = any> {
-  /** Stored with each call, so renaming creates a different operation. */
+  /** The operation's name. It is stored with each call, so renaming creates a different operation. */
   readonly name: string
   readonly repeat: Repeat
-  /** Calls are compared by the JSON of their arguments. */
+  /** The schema of the arguments. Calls are compared by their JSON. */
   readonly input: Schema.Codec<In, any>
-  /** The result is recorded as JSON. A rerun gets it instead of calling again. */
+  /** The schema of the result, which is recorded as JSON. A rerun gets it instead of calling again. */
   readonly output: Schema.Codec<Out, any>
   /**
    * The errors with which the provider finally declines a call. They are recorded and replayed like results. Without
@@ -65,7 +65,7 @@ export const operationProblems = (definition: Omit<Operation, "call">): Readonly
 
 export const operation = <In, InI, Out, OutI, E = unknown, R = never>(
   definition: Omit<Operation<In, Out, E, R>, "call"> & {
-    /** A promise fails by rejecting with the error. */
+    /** Makes the call. A promise fails by rejecting with the error. */
     readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R> | PromiseLike<NoInfer<Out>>
     readonly input: Schema.Codec<In, InI>
     readonly output: Schema.Codec<Out, OutI>

@@ -42,7 +42,10 @@ export const encodeValue = (
 export const encodeFailure = (operation: Operation, cause: Cause.Cause<unknown>): string =>
   `${Cause.hasFails(cause) ? "error" : "defect"} ${JSON.stringify(takeSnapshot(Cause.squash(cause), classesOf(operation)))}`
 
-/** Without an answer the key stays, which cannot pay twice. The action's timeout ends the wait. */
+/**
+ * Asks an operation whether an error has spent the key. Without an answer the key stays, which cannot pay twice. The
+ * action's timeout ends the wait.
+ */
 const needsNewKey = (operation: Operation, error: unknown): Effect.Effect<boolean> =>
   effectOf("needsNewKey", async () => operation.needsNewKey?.(error)).pipe(Effect.orDie, Effect.interruptible)
 

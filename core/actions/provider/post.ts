@@ -15,7 +15,9 @@ import { causeChain, describeError } from "./reason.ts"
  */
 export interface PostDefinition<In, Out> extends Pick<Operation, "name" | "keyLastsMs"> {
   readonly url: string
-  /** Default: `keyed`, which requires that the provider supports idempotency keys. */
+  /**
+   * The effect of repeating the request. Default: `keyed`, which requires that the provider supports idempotency keys.
+   */
   readonly repeat?: Repeat
   /** The request's body. Default: any JSON. */
   readonly input?: Schema.Codec<In, any>
@@ -33,7 +35,10 @@ export interface PostDefinition<In, Out> extends Pick<Operation, "name" | "keyLa
 
 type PostError = ProviderRefused | ProviderFailed | NothingDone
 
-/** Other client errors may come from a gateway, which does not know what an earlier request with the key did. */
+/**
+ * The statuses that count as a refusal by default. Other client errors may come from a gateway, which does not know
+ * what an earlier request with the key did.
+ */
 const REFUSALS = new Set([400, 402, 422])
 
 /** Providers send this status while another request with the key is in progress. */
@@ -41,7 +46,7 @@ const CONFLICT = 409
 
 const MAX_RESPONSE_BYTES = 1_000_000
 
-/** The words of an API's paths also occur in its error codes, which actions compare. */
+/** A plain word in a URL's path, which is not masked. Such words also occur in error codes, which actions compare. */
 const PATH_WORD = /^[a-z_-]{1,15}$/
 
 const neverConnected = (error: unknown): boolean =>
@@ -80,7 +85,7 @@ const secretsOfRequest = (url: URL, headers: ReadonlyArray<readonly [string, str
   ]
 }
 
-/** Error responses often quote the credentials or the path of the request. */
+/** Masks the secrets in a response's body. Error responses often quote the credentials or the path of the request. */
 const maskBody = (body: Schema.Json, secrets: ReadonlyArray<string>): Schema.Json => {
   if (typeof body === "string") return maskSecrets(body, secrets)
   if (typeof body === "number") return secrets.includes(`${body}`) ? maskSecrets(`${body}`, secrets) : body
@@ -101,7 +106,9 @@ const headerProblems = (path: string, name: string, value: unknown): ReadonlyArr
     ? []
     : [{ path, message: "must be a valid HTTP header" }]
 
-/** A hook that throws has a bug, which must not count as an answer of the provider. */
+/**
+ * Calls a hook of the definition. A throw becomes a defect, because a bug must not count as an answer of the provider.
+ */
 const askHook = (hook: string, test: () => unknown) => Effect.orDie(effectOf(hook, async () => test()))
 
 export const post = <In = Schema.Json, Out = Schema.Json>({
@@ -126,7 +133,10 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
 
   const spentKeys = new WeakSet<PostError>()
 
-  /** The definition's functions see the response as it came. Errors are stored, so theirs is masked. */
+  /**
+   * Turns an error response into an error. The definition's hooks see the response as it came, but the error's copy is
+   * masked, because errors are stored.
+   */
   const errorOf = Effect.fnUntraced(function* (original: ProviderResponse): Effect.fn.Return<PostError> {
     const { status } = original
     const response = { status, body: maskBody(original.body, secretsOfRequest(new URL(url), ownHeaders)) }

@@ -17,7 +17,10 @@ export const causeChain = (error: unknown): ReadonlyArray<unknown> => {
 const textOf = (error: unknown, field: "message" | "_tag" | "name" | "code"): string =>
   Predicate.hasProperty(error, field) && typeof error[field] === "string" ? error[field] : ""
 
-/** Of an object only the status is shown, because its other fields may be secret. */
+/**
+ * Describes a thrown value that has no message. Of an object it shows only the status, because other fields may be
+ * secret.
+ */
 const describeValue = (error: unknown): string => {
   if (!Predicate.isObject(error)) return String(error)
   return statusesAmong(nestedFields(error))[0]?.join(" ") ?? "an error without a message"

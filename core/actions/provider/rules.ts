@@ -57,11 +57,14 @@ export const keyAfter = (earlier: RecordedCall | undefined, { name }: Operation,
   return isSpent ? nextKey(earlier.key) : earlier.key
 }
 
-/** A request needs time to arrive, and clocks differ. A key is therefore not used in the last part of its life. */
+/**
+ * The last part of a key's life, in which it is no longer used, because a request needs time to arrive and clocks
+ * differ. A key that lasts 24 hours is used for 23 h 55 min, and one that lasts 10 minutes for 9.
+ */
 const KEY_MARGIN = { share: 0.1, maxMs: 300_000 }
 
 export const hasKeyExpired = ({ keyLastsMs }: Operation, { sentAt }: RecordedCall, now: number): boolean =>
   keyLastsMs !== undefined && now - sentAt >= keyLastsMs - Math.min(keyLastsMs * KEY_MARGIN.share, KEY_MARGIN.maxMs)
 
-/** Without a `refusal` schema, only the action knows which errors of a `keyed` call are refusals. */
+/** Whether the action decides which errors are refusals, as it must for a `keyed` call without a `refusal` schema. */
 export const trustsAction = ({ repeat, refusal }: Operation): boolean => repeat === "keyed" && refusal === undefined

@@ -22,7 +22,9 @@ const MAX_OBJECTS = 1_000
 
 const MASK = "***"
 
-/** A plain `token` is usually an asset here. */
+/**
+ * The names of fields whose values are masked. A plain `token` is not among them, because here it is usually an asset.
+ */
 const SECRET_NAME =
   /(auth|authorization|cookie|password|secret|(api|private|secret).?key|(access|auth|api|refresh).?token)$/i
 
@@ -39,7 +41,7 @@ export const knownClasses = (): Classes =>
     ]),
   )
 
-/** These are often inherited or not enumerable. */
+/** The fields that are copied by name, because they are often inherited or not enumerable. */
 const HIDDEN_FIELDS = ["_tag", "name", "message", "code", "cause", "errors"]
 
 export const takeSnapshot = (error: unknown, classes: Classes): Snapshot => {

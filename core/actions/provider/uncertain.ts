@@ -16,7 +16,7 @@ import { causeChain } from "./reason.ts"
 const NO_ANSWER =
   /^(\w*(Timeout|Connection)Error|(Abort|Syntax|Schema|Decode)Error|ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/
 
-/** Those of requests that never left. */
+/** The codes of errors for requests that never left. */
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT)$/
 
 /** Statuses that say nothing about an earlier request with the same key. */
@@ -25,12 +25,15 @@ const NOT_PROCESSED = new Set([401, 403, 404, 409, 429])
 /** Statuses with which clients and proxies report that they stopped waiting. */
 const GAVE_UP = new Set([408, 499])
 
-/** Not a part of a longer number or of an id, and without a currency. */
+/** A 5xx status in a text: a number that is no part of a longer one or of an id, and has no currency. */
 const STATUS = String.raw`5\d\d(?!\w|[.,-]\d|\s?(?:[$€£%]|(?:usd[ct]?|eur|gbp|cents|dollars|euros)\b))`
 const BEFORE_STATUS = String.raw`https?(?:/[\d.]+)?|status|(?<!(?:decline|reason)[ _]?)code|error|failed|response|responded|returned|answered|replied|got|received|gateway|server|upstream`
 const PHRASES = Object.entries(STATUS_CODES).flatMap(([status, phrase]) => (status.startsWith("5") ? [phrase] : []))
 
-/** A number between 500 and 599 may be an amount or an id, so the words around it decide. */
+/**
+ * A text that reports a server error. A number from 500 to 599 may be an amount or an id, so the words around it
+ * decide.
+ */
 const SERVER_ERROR = new RegExp(
   [
     String.raw`server[ _-]?error|bad[ _-]?gateway|service[ _-]?(?:temporarily )?unavailable|gateway[ _-]?time-?out|\b5xx\b`,
@@ -55,7 +58,7 @@ const QUOTED_STATUS = /(?:^|\b(?:http(?:\/[\d.]+)?|status(?:.?code)?)\W{1,3})(4\
 
 const STATUS_OF_PHRASE = new Map(Object.entries(STATUS_CODES).map(([status, phrase]) => [phrase, status]))
 
-/** NaN if the text has none. */
+/** The status that a text quotes, or NaN if it has none. */
 const statusIn = (text: string): number => Number(QUOTED_STATUS.exec(text)?.[1] ?? STATUS_OF_PHRASE.get(text))
 
 /** The fields in which an error describes itself. Others may quote the request. */
@@ -113,7 +116,10 @@ const showsRefusal = (error: unknown, repeated: boolean): boolean => {
   return texts.some((text) => SAYS_REFUSED.test(text)) || chain.every(isProgramsOwn)
 }
 
-/** @param repeated whether an earlier request with the same key may have taken effect */
+/**
+ * Whether a failure shows that the provider refused the call. `repeated` says whether an earlier request with the same
+ * key may have taken effect.
+ */
 export const mayBeRefusal = (cause: Cause.Cause<unknown>, repeated: boolean): boolean => {
   const error = Cause.squash(cause)
   const parts = causeChain(error).flatMap((link) => (link instanceof AggregateError ? link.errors : []))

@@ -156,7 +156,10 @@ export class RunCalls {
       )
   }
 
-  /** If a failover lost the record of a call in silence, the call would be made again. */
+  /**
+   * Makes sure that the loss of a call's record would be noticed. If a failover lost it in silence, the call would be
+   * made again.
+   */
   #stamp(): Effect.Effect<void> {
     return (this.#store.stamp ?? Effect.void).pipe(
       Effect.retry(untilStored),
@@ -205,6 +208,8 @@ export class RunCalls {
   }
 
   /**
+   * Records a call as an intent, unless it is `safe`, and sends it.
+   *
    * @param earlier the record of an earlier request that this one repeats or replaces
    * @param handled the failure of the previous call, which must be final before this one is sent
    */

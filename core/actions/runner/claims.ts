@@ -53,7 +53,10 @@ export interface Keyed {
   readonly key: string | null
 }
 
-/** Null also if the payload is unreadable or `oneAtATime` throws. The run reports both. */
+/**
+ * The hash of a delivery's `oneAtATime` key, or null if it has none. It is also null if the payload is unreadable or
+ * `oneAtATime` throws, both of which the run reports.
+ */
 const keyOf = (delivery: Due, registry: Registry): string | null => {
   const { action, type, version, encoding, payload: text } = delivery
   const { oneAtATime } = registry.actions.get(action)!
@@ -122,7 +125,9 @@ export const makeClaim = (
   const shares = new Shares(holder)
   let passedOver = false
 
-  /** Keys apply across stores, so every claim holds the lock of the store that actions write to. */
+  /**
+   * Runs a claim in a transaction. Keys apply across stores, so it holds the lock of the store that actions write to.
+   */
   const inTransaction = <A>(of: Store, work: (session: Session) => Promise<A>) =>
     of.writeInParallel("claim deliveries", async (session) =>
       work(await beginClaim(session, withKeys && of === written)),

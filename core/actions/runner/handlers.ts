@@ -8,7 +8,10 @@ import type { ActionContext, AsyncActionContext, AwaitableActionContext, Standin
 
 type UntypedCalls = Record<string, (input: unknown) => Effect.Effect<unknown, unknown>>
 
-/** With a promise of an Effect, it would be unclear whether a call of `emit` is enough to emit. */
+/**
+ * Waits for a handler's result, and refuses a promise of an Effect. With that, it would be unclear whether a call of
+ * `emit` is enough to emit.
+ */
 const settled = async (hook: string, result: unknown): Promise<void> => {
   if (Effect.isEffect(await result))
     throw new Error(`${hook} returned a promise of an Effect; await runEffect(…) instead`)
@@ -64,7 +67,10 @@ const track = <A, E>(all: Array<Made>, effect: Effect.Effect<A, E>, onAwait: () 
   return exposed
 }
 
-/** Events are only staged, so those of a promise can wait until its end. That keeps them in order, awaited or not. */
+/**
+ * Tracks a function's calls of `emit`. Events are only staged, so those of a promise can wait until its end. That keeps
+ * them in order, awaited or not.
+ */
 const trackEmits = (emit: ActionContext["emit"]) => {
   const made: Array<Made> = []
   return {

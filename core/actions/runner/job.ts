@@ -10,7 +10,7 @@ export interface Job {
   readonly store: Store
   readonly claimed: Claimed
   readonly held: Held
-  /** Run numbers are kept in the store that actions write to. */
+  /** The run's key and number. Run numbers are kept in the store that actions write to. */
   readonly run: RunId
   /** Whether an earlier run already handled it. */
   readonly handled: boolean

@@ -53,7 +53,7 @@ export class ActionMetrics {
     counter.updateUnsafe(1, this.#context)
   }
 
-  /** @param ms how long the action itself took */
+  /** Records how long an action itself took, in ms. */
   took(action: string, ms: number): void {
     let histogram = this.#seconds.get(action)
     if (histogram === undefined) {

@@ -18,12 +18,15 @@ import { type Environment, execute } from "./execute.ts"
 import { type Job, shownId } from "./job.ts"
 import type { ActionMetrics, RunOutcome } from "./metrics.ts"
 
-/** An event this deep in a chain of events is not run. */
+/** The depth in a chain of events at which an event is no longer run. */
 const CHAIN_LIMIT = 16
 
 /** How often a run is repeated after conflicts before that counts as a failed attempt. */
 const RERUNS = 30
-/** The pause before a rerun starts at the time that the failed commit took, and doubles with each conflict. */
+/**
+ * The bounds of the pause before a rerun. It starts at the time that the failed commit took, and doubles with each
+ * conflict.
+ */
 const RERUN_MS = { least: 5, most: 500 }
 
 /** How much of the lease margin reruns may use up before they extend the lease, in ms. */
@@ -280,7 +283,7 @@ const isLost = (cause: Cause.Cause<StoreFailed>): boolean => {
   return failed._tag === "Some" && failed.value.cause instanceof Lost
 }
 
-/** A day of retries has thousands of attempts, so only attempts 1, 8, 64 and so on are logged. */
+/** Whether a failed attempt is logged. A day of retries has thousands, so only attempts 1, 8, 64 and so on are. */
 const isLogged = (attempt: number): boolean => Math.log2(attempt) % 3 === 0
 
 const failedRun = Effect.fnUntraced(function* (

@@ -152,9 +152,15 @@ export const startRunner = Effect.fnUntraced(function* (
   })
   const claims = stores.map((store) => makeClaim(store, slots, options))
 
-  /** Claim in batches: one delivery costs as much as many. A batch is half of the slots, unless long runs use more. */
+  /**
+   * How many free slots a claim waits for, since claiming one delivery costs as much as many. It is half of the slots,
+   * unless long runs use more.
+   */
   let batch = concurrency / 2
-  /** If keys limit the claim, it also waits for the runs that are committing. Otherwise later claims stay small. */
+  /**
+   * Whether to claim now. If keys limit the claim, it also waits for the runs that are committing, or later claims stay
+   * small.
+   */
   const isBatchFree = () => slots.free >= batch && !(isBlocked && ended < batch && slots.committing > 0)
   const untilBatchIsFree: Effect.Effect<void> = Effect.suspend(() => {
     if (isBatchFree()) return Effect.void
@@ -162,7 +168,7 @@ export const startRunner = Effect.fnUntraced(function* (
     return Effect.andThen(wanted.await, untilBatchIsFree)
   })
 
-  /** A claim sees everything that happens before its first read, so that needs no further claim. */
+  /** Notes that a claim begins to read. It sees everything that happened before, so that needs no further claim. */
   const noteRead = () => {
     wanted.closeUnsafe()
     ended = 0

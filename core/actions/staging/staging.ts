@@ -58,7 +58,10 @@ type Guarded = EntityManager & { [RUN]: { readonly phase: Phase; readonly limit:
 
 const guardedPrototypes = new WeakMap<Methods, object>()
 
-/** Shared by all runs, because wrapping twenty methods for each costs as much as its write. */
+/**
+ * The prototype of a guarded EntityManager. All runs share it, because wrapping twenty methods for each costs as much
+ * as its write.
+ */
 const guardedPrototype = (original: Methods): object => {
   const known = guardedPrototypes.get(original)
   if (known !== undefined) return known

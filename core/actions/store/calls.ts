@@ -1,6 +1,7 @@
 import { IN_LIST, type Session } from "./session.ts"
 
 /**
+ * The state of a recorded call.
  * - `intent`: it may have been sent, and its outcome is unknown.
  * - `done`, `refused`: the provider's final answer, which reruns get.
  * - `failed`: the action continued after its failure, so reruns get the same failure.

@@ -33,7 +33,7 @@ type Row = { readonly [column: string]: unknown }
 const KEYS_LOCK = 7_042_651_933
 const MATCH_LOCKS = 704_265_193
 
-/** The statistics of a queue are always out of date, so the planner must keep to the indexes. */
+/** The settings that make the planner keep to the indexes. The statistics of a queue are always out of date. */
 const USE_INDEXES = ["enable_seqscan", "enable_bitmapscan", "enable_sort", "enable_hashjoin", "enable_mergejoin", "jit"]
   .map((setting) => `set_config('${setting}', 'off', true)`)
   .join(", ")
@@ -75,7 +75,7 @@ export interface HeldKey {
   readonly holder: string
 }
 
-/** The order keeps PostgreSQL on the index that begins with `state`. */
+/** Reads the keys of all running deliveries. The `order by` keeps PostgreSQL on the index that begins with `state`. */
 export const readHeldKeys = (session: Session): Promise<ReadonlyArray<HeldKey>> =>
   session.all(
     `select held_key as "key", holder from blockwatcher_action_deliveries
@@ -108,7 +108,7 @@ const MATCH_IS_FREE = `and (d.match_id is null or (
   pg_try_advisory_xact_lock(${MATCH_LOCKS}, hashtext(d.match_id)) and (select 1 from blockwatcher_action_deliveries r
     where r.match_id = d.match_id and r.state = 'running') is null))`
 
-/** Marks waiting deliveries as running, and returns the keys of those that it got. */
+/** Marks waiting deliveries as running, and returns the `pk` of those that it got. */
 export const claim = async (
   session: Session,
   holder: string,

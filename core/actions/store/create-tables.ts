@@ -8,7 +8,7 @@ import { EventStoreUnusable, type EventTablesError } from "./error.ts"
 import { storeFailed } from "./failure.ts"
 import { type Database, type Session, sessionsOf } from "./session.ts"
 
-/** In order. Never change a released entry. */
+/** The migrations of a program's store, in order. Never change a released entry. */
 const migrations: ReadonlyArray<{
   readonly name: string
   readonly statements: (dialect: Dialect) => ReadonlyArray<string>
@@ -22,7 +22,7 @@ export const MIGRATING = 7_042_651_932
 
 class TooNew extends Error {}
 
-/** Returns whether the tables are new. */
+/** Runs the missing migrations, and returns whether the tables are new. */
 const migrate = async (session: Session, dialect: Dialect): Promise<boolean> => {
   if (dialect.database === "postgres") await session.all(`select pg_advisory_xact_lock(${MIGRATING})`)
   await session.run(

@@ -14,7 +14,7 @@ const changeOne =
 /** Requeues a delivery with a fresh attempt count. Returns false if its state is not in `from`. */
 export const startAgain = changeOne(AGAIN)
 
-/** Returns false if the delivery's state is not in `from`. */
+/** Cancels a delivery. Returns false if its state is not in `from`. */
 export const cancelDelivery = changeOne(CANCEL)
 
 const changeMany =
@@ -32,8 +32,8 @@ const changeMany =
     return new Set(rows.map(({ pk }) => Number(pk)))
   }
 
-/** Requeues many deliveries, except those with an unknown outcome. Returns the changed keys. */
+/** Requeues many deliveries, except those with an unknown outcome. Returns the `pk` of the changed ones. */
 export const startManyAgain = changeMany(AGAIN, "and (state <> 'parked' or code <> 'outcome_unknown')")
 
-/** Returns the keys of the cancelled deliveries. */
+/** Cancels many deliveries, and returns the `pk` of the changed ones. */
 export const cancelMany = changeMany(CANCEL, "")

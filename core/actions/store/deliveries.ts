@@ -43,7 +43,9 @@ const change = async (
   if (changed === 0) throw new Lost()
 }
 
-/** Like the other updates of one delivery, this throws `Lost` if it is no longer held. */
+/**
+ * Marks a delivery as succeeded. Like the other updates of one delivery, it throws `Lost` if that is no longer held.
+ */
 export const succeed = (session: Session, held: Held, now: number): Promise<void> =>
   change(session, held, SUCCEEDED, [now])
 

@@ -69,7 +69,7 @@ export const readOverdue = async (
   return rows.map((row) => ({ ...row, pk: Number(row.pk), due: Number(row.due), knownUntil: Number(row.knownUntil) }))
 }
 
-/** Fails those of the deliveries that are still overdue, and returns their keys. */
+/** Fails those of the deliveries that are still overdue, and returns their `pk`. */
 export const failUnknown = async (
   session: Session,
   pks: ReadonlyArray<number>,

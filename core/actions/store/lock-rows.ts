@@ -5,7 +5,10 @@ import type { Session } from "./session.ts"
 const ALL_ROWS = 7_042_651_934
 const ROW_LOCKS = 704_265_194
 
-/** PostgreSQL's lock table is small, so a transaction with more rows excludes all others instead. */
+/**
+ * The most rows that a transaction locks one by one. PostgreSQL's lock table is small, so one with more excludes all
+ * other transactions instead.
+ */
 const MOST_LOCKS = 256
 
 /**

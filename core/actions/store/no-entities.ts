@@ -1,6 +1,9 @@
 import type { MikroORM } from "@mikro-orm/core"
 
-/** MikroORM accepts an entity that it was never given, and later fails with a TypeError that names no cause. */
+/**
+ * Makes the use of an unknown entity fail with advice. MikroORM accepts one that it was never given, and later fails
+ * with a TypeError that names no cause.
+ */
 export const explainMissingStore = (orm: MikroORM): void => {
   const metadata = orm.getMetadata()
   const get = metadata.get.bind(metadata)

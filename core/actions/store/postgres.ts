@@ -51,7 +51,10 @@ const tableAdditions = (table: TableDifference): TableDifference => {
 const without = <A>(added: Record<string, A>, removed: Record<string, A>): Record<string, A> =>
   Object.fromEntries(Object.entries(added).filter(([name]) => !(name in removed)))
 
-/** MikroORM's safe mode is not enough: it still renames columns, changes their types and drops indexes. */
+/**
+ * Keeps only the additions of a schema difference. MikroORM's safe mode is not enough: it still renames columns,
+ * changes their types and drops indexes.
+ */
 const additions = (difference: SchemaDifference): SchemaDifference => ({
   ...difference,
   changedViews: {},

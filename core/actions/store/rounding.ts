@@ -15,7 +15,10 @@ const needsEveryDigit = (property: EntityProperty): boolean => {
   )
 }
 
-/** SQLite's rules of affinity: any other column converts digits to a number. */
+/**
+ * Whether a column of this type keeps digits as text. By SQLite's rules of affinity, any other converts them to a
+ * number.
+ */
 const keepsText = (type: string): boolean => !/int/i.test(type) && /char|clob|text|blob|^$/i.test(type)
 
 /** Warns of the columns in which SQLite would round amounts. */

@@ -37,7 +37,7 @@ export interface Session {
   readonly database: Database
   readonly on: Transaction | undefined
   readonly all: <Row>(sql: string, values?: ReadonlyArray<Value>) => Promise<ReadonlyArray<Row>>
-  /** Returns the number of changed rows. */
+  /** Runs a statement, and returns the number of changed rows. */
   readonly run: (sql: string, values?: ReadonlyArray<Value>) => Promise<number>
 }
 
@@ -128,5 +128,5 @@ export const LIST = { sqlite: "json_each(?)", postgres: "unnest(cast(? as text[]
 export const places = (rows: number, columns: number): string =>
   `, (${", ?".repeat(columns).slice(2)})`.repeat(rows).slice(2)
 
-/** PostgreSQL's driver returns a `bigint` column as text. */
+/** Reads a column as a number or null. PostgreSQL's driver returns a `bigint` column as text. */
 export const numberOf = (value: unknown): number | null => (value == null ? null : Number(value))

@@ -14,7 +14,10 @@ const GROUP_MS = { sqlite: 10, postgres: 50 }
 /** A kind of write whose items share statements within a transaction. */
 export interface Kind<Item> {
   readonly operation: string
-  /** Runs first. Returns the items to refuse, with their errors. It must lock the rows that it checks. */
+  /**
+   * Checks the items before any is written, and returns those to refuse, with their errors. It must lock the rows that
+   * it checks.
+   */
   readonly check?: (session: Session, items: ReadonlyArray<Item>) => Promise<ReadonlyMap<Item, unknown>>
   readonly each: (session: Session, item: Item) => Promise<void>
   readonly canCombine: (item: Item) => boolean

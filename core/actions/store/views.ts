@@ -28,7 +28,7 @@ export interface DeliveryRow {
   readonly tenant: string | null
   /** When the event was emitted, in ms since 1970. */
   readonly emittedAt: number
-  /** This and the following fields are null unless the event is a match or retraction. */
+  /** The id of the match. It and the following fields are null unless the event is a match or retraction. */
   readonly matchId: string | null
   readonly life: number | null
   readonly kind: "match" | "retracted" | null
@@ -36,9 +36,9 @@ export interface DeliveryRow {
 }
 
 export interface DeliveryFilter {
-  /** Default: all. */
+  /** The states to select; by default all. */
   readonly states?: ReadonlyArray<DeliveryState>
-  /** Default: all. */
+  /** The actions to select; by default all. */
   readonly actions?: ReadonlyArray<string>
 }
 
@@ -107,7 +107,9 @@ export const readDelivery = async (session: Session, pk: number): Promise<Delive
   return row === undefined ? null : rowOf(row)
 }
 
-/** A delivery that keeps failing stays while others finish, so only this many of the oldest are searched. */
+/**
+ * How many of an action's oldest deliveries are searched for a failing one. Such a delivery stays while others finish.
+ */
 const SEARCHED = 1_000
 
 /** The oldest delivery of an action that is being retried, and has reached one of the limits. */
@@ -141,7 +143,7 @@ export const readActions = async (session: Session): Promise<ReadonlyArray<strin
 export interface DeliveryCount {
   readonly action: string
   readonly state: DeliveryState
-  /** At most `COUNTED`. */
+  /** The number of deliveries, counted up to `COUNTED`. */
   readonly deliveries: number
   /** When the oldest was created, in ms since 1970. */
   readonly oldest: number
