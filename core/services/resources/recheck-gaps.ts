@@ -3,7 +3,7 @@ import { backoff } from "../../base/backoff.ts"
 import type { Conflict } from "../../definitions/error.ts"
 import { isCurrent } from "../../flow/pipeline/gaps.ts"
 import { automaticRecheckOf, type TrackedMonitor } from "../../flow/pipeline/skipped.ts"
-import { asUnread } from "../../flow/pipeline/watch-start.ts"
+import { asUnread, isCatchingUp } from "../../flow/pipeline/watch-start.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Engine } from "../../runtime/engine/engine.ts"
 import type { RunningSource } from "../../runtime/network/network-condition.ts"
@@ -96,16 +96,23 @@ export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Eff
   return backgroundJob("recheck what monitors missed", startDue, { before: "1 second" })
 }
 
+const rangeAround = (skips: ReadonlyArray<Skip>) => ({
+  from: skips.reduce((least, { range }) => Math.min(least, range.from), Infinity),
+  to: skips.reduce((most, { range }) => Math.max(most, range.to), 0),
+})
+
 /**
- * Chooses what the next recheck reads: all thorough ranges, or else the newest spare one for the monitors that share
- * it.
+ * Chooses what the next recheck reads: all thorough ranges, or else the pasts of all new monitors of watches, or else the
+ * newest spare range for the monitors that share it. The pasts of addresses that were added together overlap, so they are
+ * read only once.
  */
 const choose = (due: ReadonlyArray<Skip>) => {
   const thorough = due.filter((skip) => !isSpare(skip))
-  if (thorough.length > 0) {
-    const ranges = thorough.map(({ range }) => range)
-    const range = { from: Math.min(...ranges.map(({ from }) => from)), to: Math.max(...ranges.map(({ to }) => to)) }
-    return { chosen: thorough, range, spare: undefined }
+  if (thorough.length > 0) return { chosen: thorough, range: rangeAround(thorough), spare: undefined }
+  const pasts = due.filter(({ range }) => isCatchingUp(range))
+  if (pasts.length > 0) {
+    const monitors = pasts.map(({ monitor }) => monitor.id)
+    return { chosen: pasts, range: rangeAround(pasts), spare: { monitors, calls: 0 } }
   }
   const { from, to, calls = 0 } = due.reduce((a, b) => (b.range.to > a.range.to ? b : a)).range
   const chosen = due.filter(({ range }) => range.from === from && range.to === to)
