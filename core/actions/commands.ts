@@ -3,7 +3,7 @@ import { CANCELLABLE, isCancellable, isResolvable, isRetryable, RETRYABLE } from
 import { type DeliveryNotFound, DeliveryRefused, ResultInvalid } from "./error.ts"
 import { deliveryKey } from "./keys.ts"
 import { payloadProblems } from "./payload-problems.ts"
-import { NO_RESULT, type Outcome } from "./provider/outcome.ts"
+import { NO_RESULT, type RecordedOutcome } from "./provider/outcome.ts"
 import {
   type Found,
   type InternalQueries,
@@ -216,7 +216,7 @@ export const makeCommands = (
         )
       }
     } else {
-      const resolved: Outcome = outcome.done
+      const resolved: RecordedOutcome = outcome.done
         ? { state: "done", result: yield* resultOf(id, row.action, call.operation, outcome.result) }
         : { state: "key_spent", result: NO_RESULT }
       const first = yield* written.write("resolve a call", (session) => resolveIntent(session, key, call, resolved))

@@ -3,7 +3,7 @@ import { Context, Effect } from "effect"
 import { matchType } from "../storage/events.ts"
 import type { Action } from "./action.ts"
 import type { StoreFailed } from "./store/error.ts"
-import { markKnown, readPastSubscribers, retractionsOf } from "./store/known.ts"
+import { markKnown, readPastSubscribers, retractionsOf } from "./store/known-actions.ts"
 import type { Store } from "./store/store.ts"
 
 /** The monitors that were renamed at this start: the old id by the new one. */

@@ -4,7 +4,7 @@ import type { Action, Subscription } from "./action.ts"
 import { DefinitionInvalid } from "./error.ts"
 import type { FormerMonitor } from "./former-monitors.ts"
 import { type Reader, readerOf } from "./payload.ts"
-import { retractionsOf, type Subscriber } from "./store/known.ts"
+import { retractionsOf, type Subscriber } from "./store/known-actions.ts"
 
 /** How an action reads events of one type. */
 export interface Subscribed {

@@ -11,7 +11,7 @@ import type { Catalog } from "./catalog.ts"
 import { pluginOfNetwork } from "./network-plugin.ts"
 import { namedNetwork } from "./watches/names.ts"
 
-type Made = Pick<Origin, "monitor" | "isFormer" | "correction">
+type MatchDefinitions = Pick<Origin, "monitor" | "isFormer" | "correction">
 
 /** Messages for the monitors and networks of a catalog. */
 export const catalogMessages = (
@@ -21,7 +21,9 @@ export const catalogMessages = (
   publicUrl?: string,
 ): Messages => {
   const { revisions } = catalog.monitors
-  const current = ({ monitor }: Match): Made => ({ monitor: catalog.monitors.get(monitor)?.stored.definition })
+  const current = ({ monitor }: Match): MatchDefinitions => ({
+    monitor: catalog.monitors.get(monitor)?.stored.definition,
+  })
 
   const findProvenance = Effect.fnUntraced(function* (match: Match & { readonly cursor?: Cursor }, life?: number) {
     const { id, network } = match
@@ -33,7 +35,7 @@ export const catalogMessages = (
   const formerOf = Effect.fnUntraced(function* (
     match: Match,
     options: MessageOptions,
-  ): Effect.fn.Return<Made, StorageError> {
+  ): Effect.fn.Return<MatchDefinitions, StorageError> {
     const provenance = options.provenance ?? (yield* findProvenance(match, options.life))
     const former = provenance && revisions.formerOf(match.network, { ...provenance, monitor: match.monitor })
     const monitor = former && (yield* revisions.definitionOf(storage, former))
@@ -50,7 +52,7 @@ export const catalogMessages = (
    * Finds the definition that made a match. The current one stands in while the database is away, so that an alert is
    * never lost to its wording.
    */
-  const madeBy = (match: Match, options: MessageOptions): Effect.Effect<Made> =>
+  const madeBy = (match: Match, options: MessageOptions): Effect.Effect<MatchDefinitions> =>
     options.monitor !== undefined
       ? Effect.succeed({ monitor: options.monitor })
       : revisions.load(storage).pipe(

@@ -36,8 +36,8 @@ export interface FormerRevision extends Revision {
 }
 
 /**
- * The former revision that made a match, or undefined for the current one. A match whose revision a release before 0.5.0
- * did not keep gets the oldest that is known.
+ * The former revision that made a match, or undefined for the current one. A match whose revision a release before
+ * 0.5.0 did not keep gets the oldest that is known.
  * @param former those of the match's monitor, in order
  */
 export const formerRevisionOf = (

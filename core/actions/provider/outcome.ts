@@ -11,7 +11,7 @@ import { NothingDone } from "./error.ts"
 import type { Operation } from "./operation.ts"
 import { type Classes, fromSnapshot, knownClasses, takeSnapshot } from "./snapshot.ts"
 
-export type Outcome = Pick<RecordedCall, "state" | "result">
+export type RecordedOutcome = Pick<RecordedCall, "state" | "result">
 
 /** The `result` of a call that has nothing to replay. */
 export const NO_RESULT = "none"
@@ -57,7 +57,7 @@ export const provenOutcome = Effect.fnUntraced(function* (
   operation: Operation,
   cause: Cause.Cause<unknown>,
   repeated: boolean,
-): Effect.fn.Return<Outcome | null> {
+): Effect.fn.Return<RecordedOutcome | null> {
   if (!cause.reasons.every(Cause.isFailReason)) return null
   const errors = cause.reasons.map(({ error }) => error)
   if (operation.refusal !== undefined && errors.every(Schema.is(operation.refusal))) {
@@ -75,7 +75,10 @@ const decode = (schema: Schema.Codec<unknown, unknown>, json: unknown) =>
   Schema.decodeUnknownResult(Schema.toCodecJson(schema))(json)
 
 /** Reproduces a recorded outcome. Null if it no longer fits the operation's schema. */
-export const replayOf = (operation: Operation, { state, result }: Outcome): Effect.Effect<unknown, unknown> | null => {
+export const replayOf = (
+  operation: Operation,
+  { state, result }: RecordedOutcome,
+): Effect.Effect<unknown, unknown> | null => {
   const text = result ?? "null"
   if (state === "done") return Result.getOrNull(Result.map(decode(operation.output, JSON.parse(text)), Effect.succeed))
   // The action's timeout then ends the call as it did before.

@@ -1,6 +1,6 @@
 /* Decides when a call may be sent, and with which key. */
 import { nextKey } from "../keys.ts"
-import { diverged, unknownOutcome, type Verdict } from "../runner/verdict.ts"
+import { diverged, unknownOutcome, type RunVerdict } from "../runner/verdict.ts"
 import type { RecordedCall } from "../store/calls.ts"
 import type { Operation } from "./operation.ts"
 import { NO_RESULT } from "./outcome.ts"
@@ -30,7 +30,7 @@ export const nextStep = (
   known: RecordedCall | undefined,
   later: ReadonlyArray<RecordedCall>,
   isSafe: (call: RecordedCall) => boolean,
-): "send" | "replay" | Verdict => {
+): "send" | "replay" | RunVerdict => {
   const { operation, place } = request
   if (known?.state === "intent") {
     // The provider refuses other arguments under a used key, which must not be recorded as the call's refusal.

@@ -8,7 +8,7 @@ import {
   encodeValue,
   INTERRUPTED,
   NO_RESULT,
-  type Outcome,
+  type RecordedOutcome,
   provenOutcome,
   replayOf,
 } from "../provider/outcome.ts"
@@ -19,7 +19,7 @@ import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdNumber, Overtaken, type RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
 import { currentTraceparent } from "./trace.ts"
-import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type Verdict } from "./verdict.ts"
+import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict } from "./verdict.ts"
 
 /** Retries recording a call while the database is unavailable, so that its result is not lost. */
 const untilStored = backoffSchedule(20, 1_000).pipe(Schedule.upTo({ duration: "30 seconds" }))
@@ -49,7 +49,7 @@ const needsOperator = ({ operation, call }: OpenCall): boolean =>
   operation.repeat === "never" && call.state === "intent"
 
 /** Ends a run that cannot continue after an open call. The next attempt repeats or replays that call. */
-const blockedBy = (open: OpenCall): Verdict => {
+const blockedBy = (open: OpenCall): RunVerdict => {
   const detail = open.cause === null ? "it returned no result" : describeError(Cause.squash(open.cause))
   if (needsOperator(open)) return unknownOutcome(open.call, detail)
   const reason = `call ${open.operation.name} may have taken effect, so the action cannot continue without its outcome (${detail})`
@@ -70,7 +70,7 @@ export class RunCalls {
   readonly #refusals = new Map<unknown, string>()
   #place = 0
   #open: OpenCall | null = null
-  #verdict: Verdict | null
+  #verdict: RunVerdict | null
   #finished = false
 
   constructor(store: Store, run: RunId, operations: Operations, recorded: ReadonlyArray<RecordedCall>) {
@@ -94,7 +94,7 @@ export class RunCalls {
   }
 
   /** Ends the run's calls. Returns the verdict that overrides the action's result, or null. */
-  finish(exit: Exit.Exit<unknown, unknown>): Effect.Effect<Verdict | null> {
+  finish(exit: Exit.Exit<unknown, unknown>): Effect.Effect<RunVerdict | null> {
     return Effect.suspend(() => {
       this.#finished = true
       this.#verdict ??= Exit.isSuccess(exit) ? this.#afterSuccess() : this.#afterFailure(exit.cause)
@@ -106,7 +106,7 @@ export class RunCalls {
     })
   }
 
-  #afterSuccess(): Verdict | null {
+  #afterSuccess(): RunVerdict | null {
     const open = this.#open
     if (open !== null && !mayContinueAfter(open)) {
       const isBestEffort = trustsAction(open.operation) && open.call.state === "intent"
@@ -121,7 +121,7 @@ export class RunCalls {
     return null
   }
 
-  #afterFailure(cause: Cause.Cause<unknown>): Verdict | null {
+  #afterFailure(cause: Cause.Cause<unknown>): RunVerdict | null {
     const error = Cause.squash(cause)
     if (this.#open !== null) return needsOperator(this.#open) ? blockedBy({ ...this.#open, cause }) : null
     // Further attempts would only replay the refusal.
@@ -133,7 +133,7 @@ export class RunCalls {
     return Object.values(this.#operations).some(({ name, repeat }) => name === operation && repeat === "safe")
   }
 
-  #stop(verdict: Verdict | null): Effect.Effect<never> {
+  #stop(verdict: RunVerdict | null): Effect.Effect<never> {
     return Effect.suspend(() => {
       this.#verdict ??= verdict
       return Effect.die(new RunStopped("the run is over"))
@@ -233,7 +233,7 @@ export class RunCalls {
         sent = true
         return operation.call(input, { key: key ?? firstKey, headers: traceparent === null ? {} : { traceparent } })
       })
-      const outcomeOf = (exit: Exit.Exit<unknown, unknown>): Effect.Effect<Outcome | null> => {
+      const outcomeOf = (exit: Exit.Exit<unknown, unknown>): Effect.Effect<RecordedOutcome | null> => {
         if (Exit.isSuccess(exit)) {
           return Effect.map(encodeValue(operation, "output", exit.value), (json) => ({
             state: "done",

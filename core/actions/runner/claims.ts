@@ -20,7 +20,7 @@ import { RUNTIME } from "../store/name.ts"
 import type { Store } from "../store/store.ts"
 import { eventOf } from "./execute.ts"
 import type { Job } from "./job.ts"
-import { Shares } from "./shares.ts"
+import { KeyShares } from "./shares.ts"
 import type { Slots } from "./slots.ts"
 
 /** How many deliveries per action a claim reads while it passes over those whose key is held. */
@@ -122,7 +122,7 @@ export const makeClaim = (
 ): ((onRead: () => void) => Effect.Effect<Claims<Job>, StoreFailed>) => {
   const withKeys = registry.actions.values().some(({ oneAtATime }) => oneAtATime !== undefined)
   const other = stores.find((one) => one !== store)
-  const shares = new Shares(holder)
+  const shares = new KeyShares(holder)
   let passedOver = false
 
   /**

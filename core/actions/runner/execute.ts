@@ -12,7 +12,7 @@ import type { Store } from "../store/store.ts"
 import { RunCalls } from "./calls.ts"
 import type { Job } from "./job.ts"
 import { currentTraceparent, spanOf } from "./trace.ts"
-import type { Verdict } from "./verdict.ts"
+import type { RunVerdict } from "./verdict.ts"
 
 /** A run exceeded its action's `timeoutMs`. */
 class RunTimedOut extends Schema.TaggedError<RunTimedOut>()("RunTimedOut", { ms: Schema.Int }) {
@@ -25,7 +25,7 @@ class RunTimedOut extends Schema.TaggedError<RunTimedOut>()("RunTimedOut", { ms:
 export interface Executed {
   readonly exit: Exit.Exit<unknown, unknown>
   /** Overrides `exit` if set. */
-  readonly verdict: Verdict | null
+  readonly verdict: RunVerdict | null
   readonly staging: Staging
   readonly emitted: ReadonlyArray<NewEvent>
   /** How long it took. */

@@ -47,13 +47,17 @@ export const fromAsync = (run: (context: AsyncActionContext<any, any>) => unknow
   })
 
 /** An Effect of the context that a function has made. */
-interface Made {
+interface TrackedEffect {
   readonly exposed: Effect.Effect<unknown, unknown>
   state: "unused" | "awaited" | "run"
 }
 
 /** Tracks what a function does with an Effect, before it is known whether that function returns an Effect or a promise. */
-const track = <A, E>(all: Array<Made>, effect: Effect.Effect<A, E>, onAwait: () => Promise<A>): Awaitable<A, E> => {
+const track = <A, E>(
+  all: Array<TrackedEffect>,
+  effect: Effect.Effect<A, E>,
+  onAwait: () => Promise<A>,
+): Awaitable<A, E> => {
   const running = Effect.suspend(() => {
     made.state = "run"
     return effect
@@ -62,7 +66,7 @@ const track = <A, E>(all: Array<Made>, effect: Effect.Effect<A, E>, onAwait: () 
     if (made.state === "unused") made.state = "awaited"
     return onAwait()
   })
-  const made: Made = { exposed, state: "unused" }
+  const made: TrackedEffect = { exposed, state: "unused" }
   all.push(made)
   return exposed
 }
@@ -72,7 +76,7 @@ const track = <A, E>(all: Array<Made>, effect: Effect.Effect<A, E>, onAwait: () 
  * them in order, awaited or not.
  */
 const trackEmits = (emit: ActionContext["emit"]) => {
-  const made: Array<Made> = []
+  const made: Array<TrackedEffect> = []
   return {
     made,
     emit: ((type, payload, options) => track(made, emit(type, payload, options), async () => {})) satisfies typeof emit,
@@ -90,7 +94,7 @@ export const fromEither = (run: (context: AwaitableActionContext<any, any>) => u
   Effect.fnUntraced(function* (context: ActionContext<any, any>): Effect.fn.Return<unknown, unknown, Scope.Scope> {
     const services = yield* Effect.context<Scope.Scope>()
     const { emit, finish } = trackEmits(context.emit)
-    const made: Array<Made> = []
+    const made: Array<TrackedEffect> = []
     const started: Array<Promise<unknown>> = []
     let hasEnded = false
     const start = async <A>(effect: Effect.Effect<A, unknown>) => {

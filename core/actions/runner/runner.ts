@@ -13,7 +13,7 @@ import { type Backlog, exposeBacklog } from "./metrics.ts"
 import { type InRunner, processJob, type Running } from "./process.ts"
 import { releaseAbandoned, releaseUnkeyed, tryUnreadableAgain } from "./recovery.ts"
 import { Slots } from "./slots.ts"
-import { makeFailUnknown } from "./unknown.ts"
+import { makeFailUnknown } from "./unknown-actions.ts"
 
 export interface RunnerOptions extends Running {
   /** The stores that hold events. */

@@ -5,7 +5,7 @@ import type { Due } from "../store/due.ts"
  * Spreads busy keys evenly over the processes. A key is free between a commit and the next claim of its process. If the
  * others took it then, one process would end up with all keys.
  */
-export class Shares {
+export class KeyShares {
   readonly #holder: string
   #last: ReadonlyArray<HeldKey> = []
   /** The waiting deliveries that were already left to another process once. */

@@ -5,23 +5,23 @@ import type { Code } from "../store/deliveries.ts"
  * Ends a run regardless of the action's result: the delivery is parked, a later run has begun, or the run counts as a
  * failed attempt.
  */
-export type Verdict =
+export type RunVerdict =
   | { readonly kind: "park"; readonly code: Code; readonly reason: string; readonly reader: number | null }
   | { readonly kind: "overtaken" }
   | { readonly kind: "retry"; readonly reason: string }
 
-const parked = (code: Code, reason: string): Verdict => ({ kind: "park", code, reason, reader: null })
+const parked = (code: Code, reason: string): RunVerdict => ({ kind: "park", code, reason, reader: null })
 
-export const unknownOutcome = ({ operation }: RecordedCall, detail?: string): Verdict =>
+export const unknownOutcome = ({ operation }: RecordedCall, detail?: string): RunVerdict =>
   parked(
     "outcome_unknown",
     `call ${operation} was sent, and its outcome is unknown; check with the provider, then resolve it as done or not done` +
       (detail === undefined ? "" : ` (${detail})`),
   )
 
-export const diverged = (reason: string): Verdict => parked("call_diverged", reason)
+export const diverged = (reason: string): RunVerdict => parked("call_diverged", reason)
 
-export const unhandledRefusal = (operation: string, detail: string): Verdict =>
+export const unhandledRefusal = (operation: string, detail: string): RunVerdict =>
   parked(
     "call_refused",
     `the action did not handle the refusal of call ${operation}; fix the cause and retry, or cancel (${detail})`,

@@ -37,7 +37,7 @@ export const checkFlush = async (
   if (removed.length > 0) await checkRemoved(removed, openReader(), database)
   if (limit === null) return
   fillIn(changes.filter(isCreated), em, uow, limit)
-  const own = new Kinds()
+  const own = new OwnedEntities()
   for (const change of changes) {
     if (isOwned(change.meta, limit)) checkTenant(change, limit)
     if (!isCreated(change)) own.add(change.meta, change.entity, limit)
@@ -105,15 +105,22 @@ const checkTenant = ({ meta, entity }: ChangeSet, limit: TenantLimit): void => {
   throw new TenantViolation({ entity: meta.className, tenant: limit.tenant, reason })
 }
 
-interface Target {
+interface ReferencedEntity {
   readonly meta: EntityMetadata<any>
   /** The entity, or its key. */
   readonly value: any
 }
 
 /** The entities that the changes refer to. */
-const targets = function* (changes: ReadonlyArray<ChangeSet>, em: EntityManager, uow: UnitOfWork): Generator<Target> {
-  const target = (value: AnyEntity): Target => ({ meta: em.getMetadata().get(value.constructor as never), value })
+const targets = function* (
+  changes: ReadonlyArray<ChangeSet>,
+  em: EntityManager,
+  uow: UnitOfWork,
+): Generator<ReferencedEntity> {
+  const target = (value: AnyEntity): ReferencedEntity => ({
+    meta: em.getMetadata().get(value.constructor as never),
+    value,
+  })
   for (const change of changes) {
     if (isRemoved(change)) continue
     for (const { name, kind, targetMeta } of change.meta.relations) {
@@ -136,7 +143,7 @@ const keyOf = (meta: EntityMetadata<any>, value: AnyEntity): object => {
 }
 
 /** Existing entities that must belong to the tenant, grouped by type. */
-class Kinds {
+class OwnedEntities {
   readonly #keys = new Map<EntityMetadata<any>, Map<string, object>>()
 
   add(meta: EntityMetadata<any>, value: any, limit: TenantLimit): void {

@@ -1,5 +1,5 @@
 import type { Claimed } from "./claim.ts"
-import { retractionsOf, type Subscriber } from "./known.ts"
+import { retractionsOf, type Subscriber } from "./known-actions.ts"
 import { type Database, numberOf, places, type Session } from "./session.ts"
 
 /** A delivery that could be claimed. */

@@ -57,11 +57,11 @@ export interface TransactionReport {
   readonly notes: ReadonlyArray<string>
 }
 
-type Book = Pick<WordingContext<unknown, unknown>, "nameOf" | "explorer">
+type AddressBook = Pick<WordingContext<unknown, unknown>, "nameOf" | "explorer">
 
 const MAX = { changes: 500, calls: 20, arguments: 50, notes: 20, text: 1_000, symbol: 32 }
 
-const accountOf = (address: string, { nameOf, explorer }: Book): Account => ({
+const accountOf = (address: string, { nameOf, explorer }: AddressBook): Account => ({
   address,
   name: nameOf(address) ?? null,
   url: explorer ? `${explorer}/address/${encodeURIComponent(address)}` : null,
@@ -71,12 +71,12 @@ const accountOf = (address: string, { nameOf, explorer }: Book): Account => ({
  * Returns the unit of an asset that is the chain's coin, well known or named, and otherwise undefined. A symbol alone
  * proves nothing, because anyone can give a token any symbol.
  */
-const verifiedUnit = ({ address, symbol, isWellKnown }: Asset, { nameOf }: Book): string | undefined => {
+const verifiedUnit = ({ address, symbol, isWellKnown }: Asset, { nameOf }: AddressBook): string | undefined => {
   if (!address) return symbol || "coins"
   return isWellKnown && symbol ? defang(symbol, MAX.symbol) : nameOf(address)
 }
 
-const amountOf = ({ asset, value }: AssetAmount, book: Book): Amount => {
+const amountOf = ({ asset, value }: AssetAmount, book: AddressBook): Amount => {
   const { address, id, symbol, decimals = null } = asset
   const verified = verifiedUnit(asset, book)
   const unit = verified ?? (symbol ? `"${defang(symbol, MAX.symbol).replaceAll('"', "'")}"` : id ? "NFT" : "tokens")
@@ -106,7 +106,7 @@ const sizeOf = ({ value }: Movement): bigint => (value < 0n ? -value : value)
  * Sorts balance changes so that a flood of small transfers hides nothing. Named accounts and verified assets come
  * first, and the assets take turns with their largest changes.
  */
-const byImportance = (changes: ReadonlyArray<Movement>, book: Book): ReadonlyArray<Movement> =>
+const byImportance = (changes: ReadonlyArray<Movement>, book: AddressBook): ReadonlyArray<Movement> =>
   [...Map.groupBy(changes, ({ asset }) => asset.address).values()]
     .flatMap((ofAsset) => {
       const isVerified = verifiedUnit(ofAsset[0]!.asset, book) !== undefined
@@ -140,7 +140,10 @@ const lines = (texts: ReadonlyArray<string> | undefined) =>
 const leftOut = ({ length }: ReadonlyArray<unknown>, most: number, noun: string) =>
   length > most ? [`Only ${most} of ${counted(length, noun)} are shown.`] : []
 
-export const reportOf = (facts: TransactionFacts, { nameOf, explorer = facts.explorer }: Book): TransactionReport => {
+export const reportOf = (
+  facts: TransactionFacts,
+  { nameOf, explorer = facts.explorer }: AddressBook,
+): TransactionReport => {
   const { hash, status, from, to, sent, fee, revertReason } = facts
   const book = { nameOf, explorer }
   const changes = byImportance(netOf(facts.movements || []), book)

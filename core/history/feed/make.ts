@@ -8,7 +8,7 @@ import { acknowledge, acknowledgementsOf, type AskedMatch } from "./acknowledge.
 import { checkpointPull } from "./checkpoints.ts"
 import { makeFilterWatch } from "./filter-watch.ts"
 import { firingMonitors, firingOf } from "./firing.ts"
-import { matchesPage } from "./history.ts"
+import { matchesPage } from "./matches-page.ts"
 import { FeedHub } from "./hub.ts"
 import type {
   AcknowledgeRequest,
@@ -33,7 +33,7 @@ import {
   oldestOf,
   stalenessWithResets,
 } from "./position.ts"
-import { matchHistory } from "./reach.ts"
+import { matchHistory } from "./match-history.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"

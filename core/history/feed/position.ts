@@ -3,7 +3,7 @@ import { isCriticalIn } from "../../model/sink-event.ts"
 import type { FeedEnd, FeedState, StoredFeedItem } from "../../storage/feed-item.ts"
 import { InvalidPosition, StalePosition } from "../../definitions/error.ts"
 import type { MonitorTable } from "../../definitions/monitor-table.ts"
-import { crossed, crossingOf, isMark, mustCross, withoutNetwork } from "./crossing.ts"
+import { crossed, crossingOf, isMark, mustCross, withoutNetwork } from "./across-restore.ts"
 import type { MatchFilter } from "./item.ts"
 
 /** The last position read in each network. An absent network is read from its oldest item. */

@@ -10,7 +10,7 @@ import { explainSilence } from "../explain/gates.ts"
 import type { Explained, History } from "../explain/history.ts"
 import type { TestOutcome } from "./play.ts"
 import type { Step } from "./steps.ts"
-import type { Subject } from "./subject.ts"
+import type { TestSubject } from "./subject.ts"
 
 /** The history of a test, in which the monitor has seen every event and no row is pruned. */
 const COMPLETE: History = {
@@ -22,7 +22,7 @@ const COMPLETE: History = {
 
 const SHOWN_OUTCOMES = 3
 
-export const explainedOf = ({ definition, active }: Pick<Subject, "definition" | "active">): Explained => ({
+export const explainedOf = ({ definition, active }: Pick<TestSubject, "definition" | "active">): Explained => ({
   definition,
   compiled: active.compiled,
   sinks: [],
@@ -69,7 +69,7 @@ const whySome = (monitor: Explained, evaluated: Evaluated | null, outcomes: Read
 
 /** Why a step fails its test; null if it passes. An error of the monitor fails it whatever it expects. */
 export const judge = Effect.fnUntraced(function* (
-  subject: Subject,
+  subject: TestSubject,
   step: Step,
   all: ReadonlyArray<TestOutcome>,
 ): Effect.fn.Return<string | null, StorageError, Storage> {

@@ -7,7 +7,7 @@ import type { Match } from "../../model/sink-event.ts"
 import type { MatchItem } from "../../storage/feed-item.ts"
 import { openScratch } from "../backtest/scratch.ts"
 import type { Step, Timeline } from "./steps.ts"
-import type { Subject } from "./subject.ts"
+import type { TestSubject } from "./subject.ts"
 
 /** What a sink would get at once: one match, or those that passed a gate together. */
 export interface TestOutcome {
@@ -16,7 +16,7 @@ export interface TestOutcome {
 }
 
 /** Starts the real pipeline for a test. `play` takes its steps in their order. */
-export const openPlayer = Effect.fnUntraced(function* (subject: Subject, { times }: Timeline) {
+export const openPlayer = Effect.fnUntraced(function* (subject: TestSubject, { times }: Timeline) {
   const { definition: monitor, network, plugin: source } = subject
   const of = (matches: ReadonlyArray<Match>) => messageOf(matches, { monitor, network, source })
   const blockAt = (primary: number) => ({

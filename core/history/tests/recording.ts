@@ -18,7 +18,7 @@ import { awaitSlice } from "../feed/time-slices.ts"
 import { explainedOf } from "./judge.ts"
 import { openPlayer } from "./play.ts"
 import { timelineOf } from "./steps.ts"
-import { type Subject, subjectOf } from "./subject.ts"
+import { type TestSubject, subjectOf } from "./subject.ts"
 
 const MAX_ENTRIES = 500
 /** The most characters that the events of a saved test may have as JSON. */
@@ -42,7 +42,10 @@ const atOf = (ms: number): string => (ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}
 const textsIn = (json: unknown): ReadonlyArray<string> =>
   Predicate.isObjectKeyword(json) ? Object.values(json).flatMap(textsIn) : [normalValue(String(json))]
 
-const listsOf = ({ active, plugin }: Omit<Subject, "shape">, seen: ReadonlyArray<Seen>): Pick<MonitorTest, "lists"> => {
+const listsOf = (
+  { active, plugin }: Omit<TestSubject, "shape">,
+  seen: ReadonlyArray<Seen>,
+): Pick<MonitorTest, "lists"> => {
   const { lists } = active.compiled
   if (lists === undefined) return {}
   const texts = [...new Set(seen.flatMap(({ event }) => textsIn(event)))].flatMap((text) => [
@@ -64,7 +67,7 @@ const listsOf = ({ active, plugin }: Omit<Subject, "shape">, seen: ReadonlyArray
 }
 
 /** Plays a test, and makes it expect what happens. */
-const withExpectations = Effect.fnUntraced(function* (monitor: Omit<Subject, "shape">, test: MonitorTest) {
+const withExpectations = Effect.fnUntraced(function* (monitor: Omit<TestSubject, "shape">, test: MonitorTest) {
   const subject = yield* subjectOf({ ...monitor, locate: (problems) => problems }, test.lists)
   const timeline = yield* timelineOf(subject, test)
   const { play } = yield* openPlayer(subject, timeline)
@@ -92,7 +95,7 @@ const withExpectations = Effect.fnUntraced(function* (monitor: Omit<Subject, "sh
   return { test: { ...test, events }, matches }
 }, Effect.scoped)
 
-export const makeRecorder = (monitor: Omit<Subject, "shape">): Recorder => {
+export const makeRecorder = (monitor: Omit<TestSubject, "shape">): Recorder => {
   const { definition, plugin, active } = monitor
   const { shape } = Result.getOrThrow(readSelector(plugin, definition.selector))
   const seen: Array<Seen> = []

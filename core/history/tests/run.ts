@@ -9,7 +9,7 @@ import { unobserved } from "../backtest/run.ts"
 import { judge } from "./judge.ts"
 import { openPlayer, type TestOutcome } from "./play.ts"
 import { timelineOf } from "./steps.ts"
-import { type Problems, type Setting, subjectOf } from "./subject.ts"
+import { type Problems, type TestSetting, subjectOf } from "./subject.ts"
 
 const MAX_FAILURES = 5
 
@@ -29,7 +29,7 @@ const repeatedFields = (entry: TestEntry, i: number): Problems =>
     }))
 
 /** Returns a warning if a test cannot apply the monitor's selector, and otherwise null. */
-export const selectorWarning = ({ definition, plugin }: Pick<Setting, "definition" | "plugin">): string | null =>
+export const selectorWarning = ({ definition, plugin }: Pick<TestSetting, "definition" | "plugin">): string | null =>
   plugin.testEvents?.miss === undefined
     ? `the selector of monitor "${definition.id}" is not applied, except for its lists; give the plugin ${plugin.name} the function testEvents.miss`
     : null
@@ -45,7 +45,7 @@ export const decodeTest = (input: unknown): Result.Result<MonitorTest, Problems>
 
 /** Runs a test, and returns what the monitor has sent. It fails with problems whose paths are those in the test. */
 export const runTest = Effect.fnUntraced(
-  function* (setting: Setting, test: MonitorTest) {
+  function* (setting: TestSetting, test: MonitorTest) {
     const subject = yield* subjectOf(setting, test.lists)
     const timeline = yield* timelineOf(subject, test)
     if (

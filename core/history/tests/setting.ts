@@ -8,7 +8,7 @@ import { under } from "../../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { Plugins } from "../../plugin/registry.ts"
-import type { Problems, Setting } from "./subject.ts"
+import type { Problems, TestSetting } from "./subject.ts"
 
 export const monitorOf = (input: unknown): Effect.Effect<MonitorDefinition, Problems> => {
   const { definition, problems } = decodeDefinition(MonitorDefinition, input)
@@ -18,7 +18,7 @@ export const monitorOf = (input: unknown): Effect.Effect<MonitorDefinition, Prob
 /** Decodes the network of a test, and finds its plugin. The network's `config` may be left out. */
 export const networkOf = Effect.fnUntraced(function* (
   input: object,
-): Effect.fn.Return<Pick<Setting, "network" | "plugin">, Problems, Plugins> {
+): Effect.fn.Return<Pick<TestSetting, "network" | "plugin">, Problems, Plugins> {
   const plugins = yield* Plugins
   const { definition: network, problems } = decodeDefinition(NetworkDefinition, { config: {}, ...input })
   if (network === null) return yield* Effect.fail(problems)

@@ -12,7 +12,7 @@ import type { SourceEvent } from "../../plugin/contract/source.ts"
 import type { TestEvent } from "../../plugin/contract/test-events.ts"
 import { guardTestEvents } from "../../plugin/guard/test-events.ts"
 import { readFields, valueAt } from "./fields.ts"
-import type { Problems, Subject } from "./subject.ts"
+import type { Problems, TestSubject } from "./subject.ts"
 
 export interface Step {
   readonly entry: TestEntry
@@ -65,7 +65,10 @@ const listMiss = (lists: MonitorLists | undefined, fields: Fields, primary: numb
   return misses[0] ?? "its lists do not hold it"
 }
 
-const complete = Effect.fnUntraced(function* ({ plugin, shape, active }: Subject, event: TestEvent<unknown, unknown>) {
+const complete = Effect.fnUntraced(function* (
+  { plugin, shape, active }: TestSubject,
+  event: TestEvent<unknown, unknown>,
+) {
   const [hooks, { lists }, { written }] = [guardTestEvents(plugin), active.compiled, event]
   const own = yield* hooks.defaults(event)
   if ("problems" in own)
@@ -81,7 +84,7 @@ const complete = Effect.fnUntraced(function* ({ plugin, shape, active }: Subject
  * with one that has no event.
  */
 export const timelineOf = Effect.fnUntraced(function* (
-  subject: Subject,
+  subject: TestSubject,
   { events: entries, start = DEFAULT_START, sparse = false }: MonitorTest,
 ): Effect.fn.Return<Timeline, Problems> {
   const { definition, active, plugin, network } = subject

@@ -15,7 +15,7 @@ import type { TestedMonitor } from "../backtest/scratch.ts"
 export type Problems = ReadonlyArray<Problem>
 
 /** What a test is run against. */
-export interface Setting {
+export interface TestSetting {
   readonly definition: MonitorDefinition
   readonly network: NetworkDefinition
   readonly plugin: SourcePlugin
@@ -26,7 +26,7 @@ export interface Setting {
 }
 
 /** A monitor that is compiled for one test. */
-export interface Subject extends TestedMonitor, Pick<Setting, "network" | "plugin"> {
+export interface TestSubject extends TestedMonitor, Pick<TestSetting, "network" | "plugin"> {
   readonly shape: EventShape
 }
 
@@ -37,9 +37,9 @@ export const listWith = (id: string, values: ReadonlyArray<string>): List => {
 }
 
 export const subjectOf = Effect.fnUntraced(function* (
-  { network, plugin, locate, listOf, ...setting }: Setting,
+  { network, plugin, locate, listOf, ...setting }: TestSetting,
   own: MonitorTest["lists"] = {},
-): Effect.fn.Return<Subject, Problems> {
+): Effect.fn.Return<TestSubject, Problems> {
   // A template's failures are kept by the identity of its definition, and must not reach the next test.
   const definition = { ...setting.definition }
   const all = new Lists()

@@ -1,6 +1,6 @@
 import type { EventShape, Fields } from "../../model/fields.ts"
 import type { Problem } from "../../model/problem.ts"
-import { compileComparisons } from "./comparisons.ts"
+import { compileComparisons } from "./explain-comparisons.ts"
 import { PredicateFailure } from "./failure.ts"
 import { compileProgram, syntaxProblems } from "./program.ts"
 import type { Purpose } from "./types.ts"

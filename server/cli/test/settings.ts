@@ -5,7 +5,7 @@ import { readSeedFiles, type Seed } from "../../../core/definitions/seeds/read.t
 import { checkValues } from "../../../core/flow/lists/changes.ts"
 import type { List } from "../../../core/flow/lists/list.ts"
 import { monitorOf, networkOf } from "../../../core/history/tests/setting.ts"
-import { listWith, type Problems, type Setting } from "../../../core/history/tests/subject.ts"
+import { listWith, type Problems, type TestSetting } from "../../../core/history/tests/subject.ts"
 import { problemText } from "../../../core/model/problem.ts"
 import { ListDefinition } from "../../../core/model/resource.ts"
 import { idOf, type ReadSeeds } from "../offline.ts"
@@ -23,7 +23,7 @@ export const settingsIn = Effect.fnUntraced(function* (seeds: ReadSeeds) {
   const readLists = yield* Effect.cached(readSeedFiles(seeds.lists))
   const lists = new Map<string, List>()
 
-  const listOf: Setting["listOf"] = Effect.fnUntraced(function* (id: string) {
+  const listOf: TestSetting["listOf"] = Effect.fnUntraced(function* (id: string) {
     const read = yield* readLists
     const unread = [...seeds.unread("list"), ...read.problems]
     if (unread.length > 0) return yield* Effect.fail(ofTest(unread))
@@ -43,6 +43,6 @@ export const settingsIn = Effect.fnUntraced(function* (seeds: ReadSeeds) {
     const definition = yield* Effect.mapError(monitorOf(monitor.input), locate)
     const network = yield* find("network", definition.network)
     const source = yield* Effect.mapError(networkOf(network.input), locatorOf(network))
-    return { definition, ...source, locate, listOf } satisfies Setting
+    return { definition, ...source, locate, listOf } satisfies TestSetting
   })
 })

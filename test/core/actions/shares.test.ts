@@ -1,11 +1,11 @@
 import { assert, it } from "@effect/vitest"
-import { Shares } from "../../../core/actions/runner/shares.ts"
+import { KeyShares } from "../../../core/actions/runner/shares.ts"
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `${i}`)
 
 /** Processes that claim every key they may. */
 const processes = (...holders: ReadonlyArray<string>) => {
-  const shares = new Map(holders.map((holder) => [holder, new Shares(holder)]))
+  const shares = new Map(holders.map((holder) => [holder, new KeyShares(holder)]))
   let held: Array<{ key: string; holder: string }> = []
   const commit = (holder: string) => void (held = held.filter((one) => one.holder !== holder))
   const claim = (holder: string) => {
@@ -49,7 +49,7 @@ it("the keys of a process that has stopped are passed over only once", () => {
 })
 
 it("a delivery that the key's process does not run is passed over only once", () => {
-  const shares = new Shares("b")
+  const shares = new KeyShares("b")
   const own = [{ key: "own", holder: "b" }]
   /** Two claims of b: while a holds the key, and between the commit and the next claim of a. */
   const isSpared = (oldest: number) => {

@@ -3,7 +3,7 @@ import { isIP } from "node:net"
 import { BoundedMap } from "../../../base/bounded-map.ts"
 
 /** How long a request waits for a lookup. Behind a proxy, queries for public names often get no answer at all. */
-const PATIENCE_MS = 2_000
+const LOOKUP_WAIT_MS = 2_000
 const KEPT_MS = 60_000
 const MAX_NAMES = 1_024
 
@@ -26,9 +26,9 @@ const lookUp = (name: string): Known => {
   const { promise: waited, resolve } = Promise.withResolvers<void>()
   const entry: Known = { addresses: known.get(name)?.addresses ?? [], expiresAt: Infinity, waited }
   // A new name waits for its own lookup, or one that hangs would let all the others pass unchecked.
-  if (known.has(name)) setTimeout(resolve, PATIENCE_MS).unref()
+  if (known.has(name)) setTimeout(resolve, LOOKUP_WAIT_MS).unref()
   const ask = async () => {
-    const timer = setTimeout(resolve, PATIENCE_MS)
+    const timer = setTimeout(resolve, LOOKUP_WAIT_MS)
     const found = await dns.lookup(name, { all: true }).catch(() => [])
     if (found.length > 0) entry.addresses = found.map(({ address }) => address)
     entry.expiresAt = performance.now() + KEPT_MS

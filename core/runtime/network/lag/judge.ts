@@ -66,8 +66,11 @@ export class LagJudge {
     return this.#verdict
   }
 
-  #ofSilence({ poll, habits, heardAt, hasUnread, owesFirstReport }: SourceReports, now: number): Lateness | null {
-    const intervalMs = owesFirstReport ? SILENCE_MS : (poll ?? habits).intervalMs
+  #ofSilence(
+    { poll, inferredPolling, heardAt, hasUnread, owesFirstReport }: SourceReports,
+    now: number,
+  ): Lateness | null {
+    const intervalMs = owesFirstReport ? SILENCE_MS : (poll ?? inferredPolling).intervalMs
     // A long read is silent too. Its pace is judged instead.
     if (intervalMs == null || hasUnread) return null
     if (now - Math.max(heardAt, this.#excusedAt) < SILENCE_MS + 2 * intervalMs) return null

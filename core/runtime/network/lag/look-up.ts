@@ -25,9 +25,9 @@ const timeOf = (source: Source<unknown>, primary: number): Effect.Effect<number 
     : attempt(Effect.map(source.blockAt(primary), ({ time }) => time ?? null))
 
 const isHeadDue = (reports: SourceReports, checkpoint: number, now: number): boolean => {
-  const { poll, head, hasUnread, reportedAt, askedAt, habits } = reports
+  const { poll, head, hasUnread, reportedAt, askedAt, inferredPolling } = reports
   if (reportedAt === null) return false
-  const knowsConfirmed = poll !== null || habits.followsHead
+  const knowsConfirmed = poll !== null || inferredPolling.followsHead
   if (hasUnread) return now - (knowsConfirmed ? Math.max(askedAt, reportedAt) : askedAt) >= HEAD_EVERY_MS
   return !knowsConfirmed && head > checkpoint && reportedAt > askedAt && now - askedAt >= RARELY_MS
 }

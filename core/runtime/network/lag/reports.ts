@@ -1,6 +1,6 @@
 import { type Cursor, nextOf } from "../../../model/cursor.ts"
 import type { SourceBatch, SourceHead, SourcePoll } from "../../../plugin/contract/source.ts"
-import { Habits } from "./habits.ts"
+import { InferredPolling } from "./inferred-polling.ts"
 
 export interface TimedBlock {
   readonly primary: number
@@ -45,7 +45,7 @@ export class SourceReports {
   /** Whether the chain is a local one. This and `firstUnconfirmed` are looked up only if a fault depends on them. */
   isLocal: boolean | null = null
   firstUnconfirmed: TimedBlock | null = null
-  readonly habits = new Habits()
+  readonly inferredPolling = new InferredPolling()
   readonly #resumed: number
   #emitted: number
   #confirmed: number | null = null
@@ -60,8 +60,8 @@ export class SourceReports {
 
   /** The newest primary that should be read, or -1. */
   get confirmed(): number {
-    if (this.poll === null && this.habits.followsHead) return this.head
-    return this.#confirmed ?? this.habits.confirmed
+    if (this.poll === null && this.inferredPolling.followsHead) return this.head
+    return this.#confirmed ?? this.inferredPolling.confirmed
   }
 
   get hasUnread(): boolean {
@@ -70,7 +70,7 @@ export class SourceReports {
 
   onHead({ primary }: Cursor, now: number): void {
     if (this.poll !== null) return
-    this.habits.head(primary, this.#emitted, now)
+    this.inferredPolling.head(primary, this.#emitted, now)
     this.#onReported(primary, now)
   }
 
@@ -107,7 +107,7 @@ export class SourceReports {
   onBatch({ upTo, times, pending }: SourceBatch, now: number): void {
     this.heardAt = now
     this.owesFirstReport = false
-    this.habits.emitted()
+    this.inferredPolling.emitted()
     this.#emitted = lastWhole(upTo)
     this.preparedAt = this.#emitted === this.#resumed && (pending?.size ?? 0) > 0 ? now : null
     const last = times?.at(-1)

@@ -1,11 +1,11 @@
 import { assert } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { MonitorTable } from "../../../../core/definitions/monitor-table.ts"
-import { matchesPage } from "../../../../core/history/feed/history.ts"
+import { matchesPage } from "../../../../core/history/feed/matches-page.ts"
 import type { MatchFilter, MatchPage } from "../../../../core/history/feed/item.ts"
 import { findMatch } from "../../../../core/history/feed/lookups.ts"
 import { alertsPage } from "../../../../core/history/feed/open-alerts.ts"
-import { matchHistory } from "../../../../core/history/feed/reach.ts"
+import { matchHistory } from "../../../../core/history/feed/match-history.ts"
 import type { Severity } from "../../../../core/model/message.ts"
 import {
   behindRetraction,

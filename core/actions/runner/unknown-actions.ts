@@ -2,7 +2,7 @@ import { Clock, Duration, Effect } from "effect"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Registry } from "../registry.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { type DuePosition, failUnknown, markKnown, readOverdue } from "../store/known.ts"
+import { type DuePosition, failUnknown, markKnown, readOverdue } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
 import type { Running } from "./process.ts"
 

@@ -25,7 +25,7 @@ const MARGIN = 5
  * Infers how often a source polls and which primaries it should have read, for a source that reports only heads and
  * batches. In doubt, it expects nothing of the source.
  */
-export class Habits {
+export class InferredPolling {
   #last: { readonly head: number; readonly at: number } | null = null
   readonly #earlier: Array<{ readonly head: number; readonly at: number }> = []
   #followed = 0
