@@ -24,9 +24,10 @@ export interface Scene extends Contents {
 export interface Pace {
   readonly chainId: number
   readonly blockMs: number
+  /** The number of the newest block when the chain is made. A million by default. */
+  readonly firstHead?: number
 }
 
-const FIRST_HEAD = 1_000_000
 const FINALITY_MS = 780_000
 /** Blocks reach a node up to this fraction of the block time after their slot. */
 const JITTER = 0.15
@@ -53,7 +54,7 @@ export class PacedChain extends ChainView {
 
   /** @param world `usual` is in every block and changes no state. `base` is the block of anvil whose state has always held. */
   constructor(
-    { chainId, blockMs }: Pace,
+    { chainId, blockMs, firstHead = 1_000_000 }: Pace,
     world: { readonly url: string; readonly base: number; readonly usual: Contents },
     now: () => number,
   ) {
@@ -61,7 +62,7 @@ export class PacedChain extends ChainView {
     this.#anvilUrl = world.url
     this.#blockMs = blockMs
     this.#now = now
-    this.#genesisAt = Math.floor(now() / 1000) * 1000 - FIRST_HEAD * blockMs
+    this.#genesisAt = Math.floor(now() / 1000) * 1000 - firstHead * blockMs
     this.#usual = withBloom(world.usual)
     this.#states = [{ from: 0, of: world.base }]
   }
