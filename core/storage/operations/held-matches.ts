@@ -3,6 +3,9 @@
  * matches that fire or update an alert. No index of `deliveries` finds them, so each has a note in `receipts`, which is
  * stored with its match. Like a receipt, a note is backed up, and goes with its sink or network. Releases up to 0.5.0
  * ignore the notes, and prune them.
+ *
+ * The end of a silence removes a note, unless a newer match of its alert takes its place. Then the note stays and names
+ * that match, because a reorganisation may retract it.
  */
 import { Struct } from "effect"
 import { isFollowUp } from "../../model/acknowledgement.ts"
@@ -50,6 +53,8 @@ export interface HeldMatch
   readonly payload: string
   readonly isRetracted: boolean
   readonly isAcknowledged: boolean
+  /** The row of the newer match that took its place when a silence ended, if one did. */
+  readonly successor: number | null
 }
 
 export interface HeldMatchOperations {
@@ -65,7 +70,10 @@ export interface HeldMatchOperations {
   ) => Read<ReadonlyArray<HeldMatch>>
 }
 
-/** The `status` of a note. Its `life` is the delivery's `seq`, and its `value` says whether the match is critical. */
+/**
+ * The `status` of a note. Its `life` is the delivery's `seq`. Its `value` says whether the match is critical, and then names
+ * its successor if it has one, as in `true 4711`.
+ */
 export const HELD = "held"
 
 /** Starts the key of a note. No id of a match and no key of an incident starts with it. */
@@ -82,7 +90,7 @@ const HELD_MATCH = rowOf({
   subject: d.receiptKey.map((key) => key.slice(PREFIX.length)),
   key: d.alertKey,
   keptAt: d.primaryPos,
-  isCritical: d.value.map((value) => value === "true"),
+  value: d.value,
   cursor: cursorIn(m),
   time: m.eventTime,
   isRetracted: m.ended.map(Boolean),
@@ -90,7 +98,15 @@ const HELD_MATCH = rowOf({
   payload: computed<string>(
     `CASE WHEN m.payload LIKE '%},"alert":%' OR m.payload LIKE '%"incident":%' THEN m.payload ELSE '' END`,
   ),
-}).map((row): HeldMatch => ({ ...row, ...Struct.pick(gateFieldsOf(row.payload), ["alert", "incident"]) }))
+}).map(({ value, ...row }): HeldMatch => {
+  const [isCritical, successor] = value!.split(" ")
+  return {
+    ...row,
+    ...Struct.pick(gateFieldsOf(row.payload), ["alert", "incident"]),
+    isCritical: isCritical === "true",
+    successor: successor === undefined ? null : Number(successor),
+  }
+})
 
 export const heldSql = {
   heldMatches: sql`SELECT ${HELD_MATCH} FROM receipts d ${MATCH_OF}
@@ -99,6 +115,17 @@ export const heldSql = {
   noteHeld: sql`INSERT INTO receipts
     (network, sink, receipt_key, life, status, alert_key, value, monitor, primary_pos, match_pk, seq)
     ${insertedRows("text", "text", "bigint", "text", "text", "text", "text", "bigint", "bigint", "bigint")}`,
+}
+
+export type HeldNote = Hold & HeldPlace & Pick<HeldMatch, "subject" | "successor">
+
+export function* insertNotes(network: string, notes: ReadonlyArray<HeldNote>): Queries<void> {
+  if (notes.length === 0) return
+  const rows = notes.map(({ sink, subject, seq, key, isCritical, successor, monitor, keptAt, pk }) => {
+    const value = successor === null ? `${isCritical}` : `${isCritical} ${successor}`
+    return [sink, `${PREFIX}${subject}`, seq, HELD, key, value, monitor, keptAt, pk, seq]
+  })
+  yield* run(heldSql.noteHeld, network, ...rows[0]!.map((_, i) => rows.map((row) => row[i]!)))
 }
 
 /**
@@ -119,13 +146,10 @@ export function* noteHeld(
       isCritical: alert?.severity === "critical" || isCritical(monitor),
     }
     const matters = alert === undefined ? hold.isCritical : !isFollowUp(alert)
-    const row = [sink, `${PREFIX}${alert?.id ?? id}`, seq, HELD, hold.key, `${hold.isCritical}`, monitor]
-    return matters ? [{ hold, row: [...row, cursor.primary, pk, seq] }] : []
+    return matters ? [{ ...hold, subject: alert?.id ?? id, seq, keptAt: cursor.primary, pk, successor: null }] : []
   })
-  if (notes.length === 0) return []
-  const columns = notes[0]!.row.map((_, i) => notes.map(({ row }) => row[i]!))
-  yield* run(heldSql.noteHeld, network, ...columns)
-  return notes.map(({ hold }) => hold)
+  yield* insertNotes(network, notes)
+  return notes
 }
 
 export const heldMatchOperations = ({ read }: Database): HeldMatchOperations => ({

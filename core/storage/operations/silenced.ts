@@ -3,7 +3,7 @@ import { type Emission, emissionOf, type NewMatch } from "../../rules/gates/emis
 import type { NetworkRow } from "../network-row.ts"
 import { type Queries, run } from "../queries.ts"
 import { faultAlertSql, noticeRow } from "./fault-alerts.ts"
-import type { HeldPlace } from "./held-matches.ts"
+import { type HeldNote, type HeldPlace, insertNotes } from "./held-matches.ts"
 import { matchRemovalSql } from "./match-removal.ts"
 import { newestLives } from "./newest-lives.ts"
 import { receiptSql } from "./receipts.ts"
@@ -13,6 +13,8 @@ import { recipientsOf } from "./recipients.ts"
 export interface Release {
   /** The held matches that are dealt with. */
   readonly done: ReadonlyArray<HeldPlace>
+  /** Those of them whose notes stay, each with its successor. */
+  readonly superseded: ReadonlyArray<HeldNote>
   /** The lists of critical matches. */
   readonly notices: ReadonlyArray<OwedNotice>
 }
@@ -23,8 +25,9 @@ function* forgetHeld(network: string, held: ReadonlyArray<HeldPlace>): Queries<v
   yield* run(receiptSql.deleteReceipts, network, ...columns)
 }
 
-export function* storeRelease(network: string, { done, notices }: Release): Queries<void> {
+export function* storeRelease(network: string, { done, superseded, notices }: Release): Queries<void> {
   yield* forgetHeld(network, done)
+  yield* insertNotes(network, superseded)
   for (const { slot, holder, state } of notices.map(noticeRow))
     yield* run(faultAlertSql.putFaultRow, slot, holder, state)
 }

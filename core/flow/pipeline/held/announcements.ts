@@ -7,8 +7,8 @@ import { opensIncidents } from "../../sinks/sink-handle.ts"
 import { readHeld } from "./read.ts"
 
 /**
- * A pager is not woken for what somebody has acknowledged. Nor does it get the start of a loss whose update is about to
- * follow, because each would open an incident. An update of any other alert does not end with it, so the pager gets both.
+ * A pager is not woken for what somebody has acknowledged. Nor does it get the start of an alert whose update is about to
+ * follow, or has taken its place, because each would open an incident.
  *
  * @param isReopened whether a reorganisation has taken back the alert's resolution
  */
@@ -18,7 +18,9 @@ const isNeeded = Effect.fnUntraced(function* ({ id, cursor, payload }: NewMatch,
   const isLoss = alert.incident !== undefined
   const isPager = opensIncidents(sinkHandle(sink))
   if (!isPager && !(isLoss && isReopened)) return true
-  const held = (yield* readHeld(sink, alert.id)).filter(({ isRetracted }) => !isRetracted)
+  const notes = yield* readHeld(sink, alert.id)
+  if (notes.superseded.some((match) => match.id === id && !match.isRetracted)) return false
+  const held = notes.held.filter(({ isRetracted }) => !isRetracted)
   const newest = held.at(-1)
   if (newest === undefined) {
     if (!isLoss || !isReopened) return true
@@ -28,7 +30,8 @@ const isNeeded = Effect.fnUntraced(function* ({ id, cursor, payload }: NewMatch,
   }
   if (!isPager) return true
   const isAcknowledged = held.some((match) => match.isAcknowledged && (match.id === id || match === newest))
-  return !isAcknowledged && (newest.id === id || !isLoss)
+  const isUpdated = newest.id !== id && newest.alert!.escalation === alert.escalation
+  return !isAcknowledged && !isUpdated
 })
 
 /**

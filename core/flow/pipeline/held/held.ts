@@ -3,11 +3,13 @@
  *
  *   held back                                   the destination gets
  *   a loss: matches with an `incident`          the newest, even if the alert has resolved
- *   updates of an alert that still fires        the newest, after the alert itself (alerts/silenced.ts)
+ *   updates of an alert that still fires        the newest; a chat gets the alert itself first (announcements.ts)
  *   any other critical match                    a line in one list, which pages only if no chat can get it
  *
  * Invariants:
- * - What was retracted counts as if it had not happened. Nothing is sent or listed that somebody has acknowledged.
+ * - What was retracted counts as if it had not happened. So if the newest match is retracted after the silence, the one
+ *   before it is due.
+ * - Nothing is sent or listed that somebody has acknowledged.
  * - The deliveries, the lists and the removal of the notes (held-matches.ts in storage) are one transaction. So a crash
  *   neither loses nor repeats any of them.
  * - Only destinations are silenced, so no other sink gets anything from here.
@@ -40,6 +42,12 @@ const outcomeOf = (
   if (firing !== undefined) return newest.alert!.escalation === firing.alert.escalation ? { send: newest } : {}
   if ((newest.alert ?? newest).incident !== undefined) return { send: newest }
   return { list: standing.filter(({ isCritical, isAcknowledged }) => isCritical && !isAcknowledged) }
+}
+
+/** The earlier matches of one alert, each with the newest as its successor. */
+const supersededOf = (held: ReadonlyArray<HeldMatch>): ReadonlyArray<HeldMatch> => {
+  const standing = held.filter(({ isRetracted }) => !isRetracted)
+  return standing.slice(0, -1).map((match) => ({ ...match, successor: standing.at(-1)!.pk }))
 }
 
 const byMatch = (held: ReadonlyArray<HeldMatch>) => [...Map.groupBy(held, ({ pk }) => pk).values()]
@@ -83,7 +91,7 @@ export const makeHeld = Effect.gen(function* () {
 
   const readAll = Effect.map(
     Effect.suspend(() => Effect.forEach(destinations?.all() ?? [], (sink) => readHeld(sink))),
-    (bySink) => bySink.flat(),
+    (bySink) => bySink.flatMap(({ held }) => held),
   )
 
   /**
@@ -134,7 +142,9 @@ export const makeHeld = Effect.gen(function* () {
     )
     if (done.size > 0) {
       const alerts = { matches: byMatch(sent).map(unsilencedOf) }
-      yield* commitLate({ anchors: [], matches: [], alerts, release: { done: [...done], notices } })
+      // A list tells of each match, so none of those has a successor.
+      const superseded = ready.filter((_, i) => outcomes[i]!.list === undefined).flatMap(supersededOf)
+      yield* commitLate({ anchors: [], matches: [], alerts, release: { done: [...done], superseded, notices } })
     }
     if (notices.length > 0) destinations!.onNotices()
     waiting.clear()

@@ -147,6 +147,46 @@ describe("when a silence ends, the pager", () => {
     }),
   )
 
+  it.effect("gets the state before the one that it got, each time that is retracted", () =>
+    Effect.gen(function* () {
+      const { mine, fork, paged, silence, end, settle, restart, pager } = yield* start(LOSS)
+      yield* silence("quiet")
+      for (const value of [4, 2, 1]) yield* mine(["a", value])
+      yield* end("quiet")
+      yield* restart
+      yield* fork(3)
+      yield* settle
+      assert.deepStrictEqual(paged(), ["a=1"])
+      yield* fork(2)
+      yield* settle
+      assert.deepStrictEqual([paged(), pager.open.size], [["a=1", "a=2"], 1])
+      yield* fork(1)
+      yield* settle
+      yield* restart
+      yield* settle
+      assert.deepStrictEqual([paged(), pager.open.size, pager.violations], [["a=1", "a=2", "a=4"], 1, []])
+    }),
+  )
+
+  it.effect("gets one incident for an alert that is no loss, with its newest state", () =>
+    Effect.gen(function* () {
+      const alert = twoLevels("alert", { repeatWhen: "value < 3" })
+      const { mine, fork, paged, silence, end, settle, pager } = yield* start(alert)
+      yield* silence("quiet")
+      yield* mine(["a", 4], ["b", 8], ["c", 4])
+      yield* mine(["a", 2], ["b", 4])
+      yield* mine(["a", 1], ["b", 2])
+      yield* end("quiet")
+      assert.deepStrictEqual([paged().toSorted(), pager.open.size], [["a=1", "b=2", "c=4"], 3])
+      yield* fork(2)
+      yield* settle
+      assert.deepStrictEqual([paged().slice(3).toSorted(), pager.open.size], [["a=2", "b=4"], 3])
+      // The incident of an update stays open, as it does without a silence.
+      yield* mine(["a", 50], ["b", 50], ["c", 50])
+      assert.deepStrictEqual([pager.open.size, pager.violations], [1, []])
+    }),
+  )
+
   it.effect("waits for the last silence that covers a loss, also one of its key", () =>
     Effect.gen(function* () {
       const { mine, paged, silence, end, restart } = yield* start(LOSS)
