@@ -136,7 +136,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
     if (isNoise(version) && before.asked.includes(old.preset)) return
     const isChosen = !areSameValues(old.values, fresh.values)
     const { definition } = version.monitor
-    const wait = isChosen ? yield* waitOf(stored, definition, old.wait, now) : null
+    const wait = isChosen ? yield* waitOf(draft.hasOpenAlert, stored, definition, old.wait, now) : null
     const isRaised = old.isStale && old.warnsOnly && !fresh.warnsOnly && version.monitor.upkeep?.since !== undefined
     const isDue = isChosen
       ? wait === null

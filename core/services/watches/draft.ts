@@ -12,11 +12,21 @@ import { isAdoptable, isHandedOver } from "./adoption.ts"
 export const existingOn = (catalog: Catalog, network: string): Map<string, ExistingMonitor> =>
   new Map(catalog.monitorsOf(network).map(({ stored: { definition } }) => [definition.id, { definition }]))
 
-export const hasOpenAlert = Effect.fnUntraced(function* (network: string, id: string) {
-  const storage = yield* Storage
-  const series = (yield* storage.alertSeries(network)).find(({ monitor, endReason }) => monitor === id && !endReason)
-  return series !== undefined && (yield* storage.firingKeys(network, series.id, 1)).length > 0
-})
+/**
+ * Returns a function that tells whether a monitor has an open alert. It reads the series of all monitors only once, because
+ * an edit asks about thousands. So it is for one commit or check, and must not be kept.
+ */
+export const makeAlertCheck = (network: string) => {
+  let seriesOf: ReadonlyMap<string, number> | undefined
+  return Effect.fnUntraced(function* (id: string) {
+    const storage = yield* Storage
+    seriesOf ??= new Map((yield* storage.alertSeries(network)).flatMap((one) => (one.endReason ? [] : [[one.monitor, one.id]])))
+    const series = seriesOf.get(id)
+    return series !== undefined && (yield* storage.firingKeys(network, series, 1)).length > 0
+  })
+}
+
+export type AlertCheck = ReturnType<typeof makeAlertCheck>
 
 /** A network's monitors as they will be after one commit. Each address that is derived for it sees those before it. */
 export const makeDraft = Effect.fnUntraced(function* (network: string) {
@@ -53,7 +63,7 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
     notices: [] as Array<Notice>,
     isAdoptable: (id: string) => existing.has(id) && isAdoptable(catalog, id),
     isHandedOver: (id: string) => isHandedOver(catalog, id),
-    hasOpenAlert: (id: string) => hasOpenAlert(network, id),
+    hasOpenAlert: makeAlertCheck(network),
   }
 })
 

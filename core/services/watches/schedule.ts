@@ -2,7 +2,7 @@ import { Clock, Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
 import type { Derivation } from "../../model/watch.ts"
 import { isAdoptable, leftAlone } from "./adoption.ts"
-import { hasOpenAlert } from "./draft.ts"
+import { makeAlertCheck } from "./draft.ts"
 import { stateOf } from "./state.ts"
 import type { WatchTarget } from "./targets.ts"
 import { isOver } from "./wait.ts"
@@ -30,12 +30,13 @@ export const isDerivationDue = Effect.fnUntraced(function* (
   // An earlier release in the same cluster can delete a derived monitor.
   if (derivation.monitors.some((id) => !catalog.monitors.has(id))) return true
   const now = yield* Clock.currentTimeMillis
+  const hasOpenAlert = makeAlertCheck(derivation.network)
   for (const id of derivation.monitors) {
     const { wait, isStale } = monitors[id] ?? {}
     if (
       wait
-        ? yield* isOver(derivation.network, id, wait, now)
-        : isStale && !(yield* hasOpenAlert(derivation.network, id))
+        ? yield* isOver(hasOpenAlert, id, wait, now)
+        : isStale && !(yield* hasOpenAlert(id))
     )
       return true
   }

@@ -8,15 +8,15 @@ import { periodMs } from "../../model/duration.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import { Storage } from "../../storage/storage.ts"
 import { matchesAlike } from "../presets/offers/existing.ts"
-import { hasOpenAlert } from "./draft.ts"
+import type { AlertCheck } from "./draft.ts"
 import type { Wait } from "./state.ts"
 
 const windowOf = ({ selector }: { readonly selector: unknown }): number =>
   (Predicate.hasProperty(selector, "window") && periodMs(`${selector.window}`)) || 0
 
 /** Whether a monitor's new values have waited long enough. */
-export const isOver = Effect.fnUntraced(function* (network: string, id: string, wait: Wait, now: number) {
-  return now >= wait.atMost || (now >= wait.atLeast && !(yield* hasOpenAlert(network, id)))
+export const isOver = Effect.fnUntraced(function* (hasOpenAlert: AlertCheck, id: string, wait: Wait, now: number) {
+  return now >= wait.atMost || (now >= wait.atLeast && !(yield* hasOpenAlert(id)))
 })
 
 /**
@@ -28,12 +28,13 @@ export const isOver = Effect.fnUntraced(function* (network: string, id: string, 
  * @param begun its wait so far
  */
 export const waitOf = Effect.fnUntraced(function* (
+  hasOpenAlert: AlertCheck,
   stored: MonitorDefinition,
   fresh: { readonly selector: unknown },
   begun: Wait | undefined,
   now: number,
 ) {
-  const { id, network } = stored
+  const { id } = stored
   const [before, after] = [windowOf(stored), windowOf(fresh)]
   if (before === 0 || matchesAlike(stored, fresh)) return null
   const matchedAt = after > before ? (yield* (yield* Storage).monitorActivity([id])).get(id)?.lastMatchAt : null
@@ -42,7 +43,7 @@ export const waitOf = Effect.fnUntraced(function* (
     atLeast: matchedAt == null ? 0 : matchedAt + after,
     atMost: (begun?.since ?? now) + before + Math.max(before, after),
   }
-  return (yield* isOver(network, id, wait, now)) ? null : wait
+  return (yield* isOver(hasOpenAlert, id, wait, now)) ? null : wait
 })
 
 export const waitText = (id: string, { atMost }: Wait): string =>

@@ -151,6 +151,9 @@ const IS_OPEN = "EXISTS (SELECT 1 FROM alert_series a WHERE a.network = $1 AND a
  */
 export const alertSql = {
   series: sql`SELECT ${SERIES} FROM alert_series a WHERE network = $1 ORDER BY series`,
+  openSeriesOf: sql`SELECT ${SERIES} FROM alert_series a ${indexedBy("alert_series_monitor")}
+    WHERE network = $1 AND monitor = $2 AND end_reason IS NULL`,
+  lastSeries: sql`SELECT series FROM alert_series WHERE network = $1 ORDER BY series DESC LIMIT 1`,
   addSeries: sql`INSERT INTO alert_series (network, series, monitor, revision, expects_keys, end_reason)
     VALUES ($1, $2, $3, $4, $5, $6)`,
   setListVersion: sql`UPDATE alert_series SET list_version = $3 WHERE network = $1 AND series = $2`,
@@ -230,7 +233,8 @@ function* endedSeries(network: string): Queries<ReadonlyArray<Series>> {
 
 export function* addSeries(network: string, series: NewSeries, endReason: Series["endReason"]): Queries<Series> {
   const { monitor, revision, expectsKeys } = series
-  const id = ((yield* readSeries(network)).at(-1)?.id ?? 0) + 1
+  const [last] = yield* all<readonly [series: number]>(alertSql.lastSeries, network)
+  const id = (last?.[0] ?? 0) + 1
   yield* run(alertSql.addSeries, network, id, monitor, revision, expectsKeys ? 1 : 0, endReason)
   return { id, monitor, revision, expectsKeys, listVersion: 0, endReason }
 }
@@ -238,7 +242,7 @@ export function* addSeries(network: string, series: NewSeries, endReason: Series
 export function* startSeries(network: string, series: NewSeries): Queries<Series | null> {
   const [stored] = yield* all<readonly [string]>(alertSql.monitor, network, series.monitor, series.revision)
   if (stored === undefined || !(JSON.parse(stored[0]) as MonitorDefinition).enabled) return null
-  const open = (yield* readSeries(network)).find((each) => each.monitor === series.monitor && each.endReason === null)
+  const [open] = yield* SERIES.all(alertSql.openSeriesOf, network, series.monitor)
   return open ?? (yield* addSeries(network, series, null))
 }
 

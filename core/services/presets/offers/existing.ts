@@ -77,13 +77,13 @@ const namedBy = (id: string, { selector }: Definition) => {
  * Gives a monitor a longer id if its own belongs to an address that only looks the same. Anyone can make such an
  * address.
  */
-export const withFreeId = (monitor: GeneratedMonitor, taken: Existing): GeneratedMonitor => {
+export const withFreeId = (monitor: GeneratedMonitor, taken: Pick<Existing, "get">): GeneratedMonitor => {
   const { definition } = monitor
   const own = namedBy(definition.id, definition)
   const others = namedBy(definition.id, taken.get(definition.id)?.definition ?? {})
   const id = fittedId(`${definition.id}-${hash("sha256", own.join()).slice(0, 12)}`)
   const collides = own.some((address, i) => address !== undefined && address !== (others[i] ?? address))
-  return collides || taken.has(id) ? { ...monitor, definition: { ...definition, id } } : monitor
+  return collides || taken.get(id) !== undefined ? { ...monitor, definition: { ...definition, id } } : monitor
 }
 
 /** Removes the `optional` parts of a selector, which only inform it and are not watched. */

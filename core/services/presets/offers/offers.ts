@@ -2,7 +2,7 @@ import { Effect, Predicate, Record } from "effect"
 import type { BacktestProgress } from "../../../history/backtest/items.ts"
 import { DEPOSITS } from "../../../model/watch.ts"
 import type { PresetAdvice, PresetParameter, PresetValues } from "../../../plugin/contract/preset.ts"
-import { type InspectionView, itemsOf, MAX_ADDRESSES, type PresetView } from "../presets.ts"
+import { type GeneratedMonitor, type InspectionView, itemsOf, MAX_ADDRESSES, type PresetView } from "../presets.ts"
 import { countRecent, type Counts, NOT_COUNTED } from "../recent-counts.ts"
 import type { Resources } from "../../resources.ts"
 import { type Existing, place, type PlacedMonitor, withFreeId } from "./existing.ts"
@@ -74,11 +74,13 @@ export const generate = Effect.fnUntraced(function* (
 ) {
   const { inspection, existing } = subject
   const from = { preset, address: inspection.address, values: Record.filter(written, (value) => value !== "") }
-  const taken = new Map(existing)
+  const siblings = new Map<string, GeneratedMonitor>()
+  // `existing` can have thousands of monitors, so it is not copied.
+  const taken = { get: (id: string) => siblings.get(id) ?? existing.get(id) }
   const monitors: Array<PlacedMonitor> = []
   for (const generated of yield* withFormerLimits(subject, preset, written)) {
     const monitor = withFreeId(withoutGap(generated, monitors.at(-1), existing), taken)
-    taken.set(monitor.definition.id, monitor)
+    siblings.set(monitor.definition.id, monitor)
     monitors.push(place(monitor, from, existing))
   }
   return yield* withoutOverlaps(monitors, existing)
