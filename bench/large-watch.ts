@@ -41,14 +41,17 @@ interface WatchedAddress {
 /** A new value for each preset of these addresses that has a limit. */
 const NEW_LIMITS = {
   "funds-leaving": { percent: 11 },
-  "supply-changed": { percent: 7 },
   "share-price-fell": { percent: 1 },
   "share-price-rose": { percent: 7 },
 }
 
-/** Whether an address is inspected and its backtests have ended, so that each of its presets has a monitor. */
+/**
+ * Whether an address is inspected and its backtests have ended, so that each of its presets has a monitor. The monitors of
+ * `control-changed` are named after other presets.
+ */
 const isSettled = ({ monitors, derivedPresets }: WatchedAddress): boolean =>
-  monitors.length > 0 && Object.keys(derivedPresets).every((preset) => monitors.some(({ id }) => id.includes(preset)))
+  monitors.length > 0 &&
+  Object.keys(derivedPresets).every((name) => name === "control-changed" || monitors.some(({ id }) => id.includes(name)))
 
 /** Deploys the addresses, and serves them on a chain with the pace of Ethereum. */
 const startChain = Effect.gen(function* () {
