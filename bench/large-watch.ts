@@ -51,7 +51,9 @@ const NEW_LIMITS = {
  */
 const isSettled = ({ monitors, derivedPresets }: WatchedAddress): boolean =>
   monitors.length > 0 &&
-  Object.keys(derivedPresets).every((name) => name === "control-changed" || monitors.some(({ id }) => id.includes(name)))
+  Object.keys(derivedPresets).every(
+    (name) => name === "control-changed" || monitors.some(({ id }) => id.includes(name)),
+  )
 
 /** Deploys the addresses, and serves them on a chain with the pace of Ethereum. */
 const startChain = Effect.gen(function* () {

@@ -23,7 +23,7 @@ const NONE: ReadonlyArray<string> = []
  */
 export class Catalog {
   readonly networks = new Map<string, Stored<NetworkDefinition>>()
-  readonly monitors = new MonitorTable()
+  readonly monitors = new MonitorTable((id) => this.watches.isDerived(id))
   readonly lists = new Lists()
   readonly routes = makeRoutes()
   readonly silences = makeSilences((monitor) => this.servedBy(monitor))

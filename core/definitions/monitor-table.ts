@@ -52,10 +52,19 @@ export class MonitorTable extends Map<string, MonitorEntry> {
   /** Called for each put and deletion. */
   onChange: ((before: MonitorEntry | undefined, after: MonitorEntry | undefined) => void) | undefined
 
+  readonly #isDerived: (id: string) => boolean
+
+  /** @param isDerived whether a watch derives a monitor */
+  constructor(isDerived: (id: string) => boolean) {
+    super()
+    this.#isDerived = isDerived
+  }
+
   override set(id: string, entry: MonitorEntry): this {
     if (Result.isSuccess(entry.active)) {
       const { findings, skipped } = entry.active.success.compiled
       findings.onChange = () => this.touch(id)
+      findings.isDerived = () => this.#isDerived(id)
       skipped.onChange = () => {
         this.#skipping.add(id)
         this.touch(id)

@@ -80,6 +80,7 @@ const selectorWarnings = (
     ...Struct.pick(monitor, ["id", "predicate", "message"]),
     // A monitor that still waits for a destination has its own warning.
     ledgerKeepers: isUnrouted(catalog, monitor) ? null : ledgerKeepersOf(around, monitor),
+    isDerived: catalog.watches.isDerived(monitor.id),
     selectorOf: (id: string) => {
       const other = catalog.sinksOf(monitor.network, id) && catalog.monitors.get(id)!.active
       return other && Result.isSuccess(other) ? other.success.selector : undefined

@@ -2,7 +2,7 @@ import { Clock, Effect } from "effect"
 import type { Decoding, Finding } from "../../plugin/contract/source.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 
-type Known = Pick<Finding, "level" | "problem" | "isWait">
+type Known = Pick<Finding, "level" | "problem" | "ifDerived" | "isWait">
 
 /** A monitor can have millions of addresses, and each can be a subject. */
 const KEPT_SUBJECTS = 1000
@@ -35,6 +35,13 @@ export class Findings {
   failingSince: number | null = null
   /** Called when the problems may have changed. */
   onChange: (() => void) | undefined
+  /** Whether a watch derives the monitor now. */
+  isDerived: (() => boolean) | undefined
+
+  /** The text of a problem, with advice that can be followed for this monitor. */
+  #textOf({ problem, ifDerived }: Pick<Known, "problem" | "ifDerived">): string {
+    return ifDerived !== undefined && this.isDerived?.() === true ? ifDerived : problem!
+  }
 
   /** The errors of decoding, which are stored: a source finds the others again, but the next such event may take months. */
   get undecodable(): ReadonlyArray<SkippedRange> {
@@ -57,28 +64,29 @@ export class Findings {
     else if (before !== undefined || this.#problems.size < KEPT_SUBJECTS) {
       const isNew = before?.level !== finding.level
       this.#problems.set(subject, { ...finding, since: isNew ? now : before.since })
-      if (isNew) return finding
+      if (isNew) return { ...finding, problem: this.#textOf(finding) }
     }
     return null
   }
 
   /** Once a subject has decoded, its later problems are warnings: a contract may emit two forms of one event. */
-  noteDecoding({ subject, problem }: Decoding, primary: number, now: number | null = null): Known | null {
+  noteDecoding({ subject, problem, ifDerived }: Decoding, primary: number, now: number | null = null): Known | null {
     if (problem === null && this.#decoded.size < KEPT_SUBJECTS) this.#decoded.add(subject)
     const level = this.#decoded.has(subject) ? "warning" : "error"
     const at = this.#undecodable.findIndex((one) => one.subject === subject)
     if (problem === null) {
       if (at !== -1) this.#undecodable = this.#undecodable.toSpliced(at, 1)
     } else if (level === "error" && at === -1 && this.#undecodable.length < STORED_SUBJECTS) {
-      this.#undecodable = [...this.#undecodable, { subject, reason: problem, from: primary, to: primary, count: 1 }]
+      const reason = this.#textOf({ problem, ifDerived })
+      this.#undecodable = [...this.#undecodable, { subject, reason, from: primary, to: primary, count: 1 }]
     }
-    return this.note(`decoding ${subject}`, { level, problem }, now)
+    return this.note(`decoding ${subject}`, { level, problem, ifDerived }, now)
   }
 
   /** The oldest first. */
   at(level: Finding["level"]): ReadonlyArray<Found> {
     return [...this.#problems].flatMap(([subject, one]) =>
-      one.level === level ? [{ subject, text: one.problem!, since: one.since, isWait: one.isWait }] : [],
+      one.level === level ? [{ subject, text: this.#textOf(one), since: one.since, isWait: one.isWait }] : [],
     )
   }
 
@@ -101,8 +109,11 @@ interface Monitor {
 /** Records a finding, and logs it if it is new. */
 export const noteFinding = (
   { id, findings }: Monitor,
-  { subject, level, problem, isWait }: Omit<Finding, "interest">,
-) => Effect.flatMap(Clock.currentTimeMillis, (now) => log(id, findings.note(subject, { level, problem, isWait }, now)))
+  { subject, level, problem, ifDerived, isWait }: Omit<Finding, "interest">,
+) =>
+  Effect.flatMap(Clock.currentTimeMillis, (now) =>
+    log(id, findings.note(subject, { level, problem, ifDerived, isWait }, now)),
+  )
 
 /** Lists that were noted already: a source may repeat its list with each batch. */
 const noted = new WeakSet<ReadonlyArray<Decoding>>()

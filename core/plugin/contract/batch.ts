@@ -157,6 +157,8 @@ export interface Decoding {
   readonly subject: string
   /** Why an event did not decode, shown as the monitor's `error`; null if one did. After that, it is only a `warning`. */
   readonly problem: string | null
+  /** @internal As in a `Finding`. */
+  readonly ifDerived?: string | undefined
 }
 
 /**

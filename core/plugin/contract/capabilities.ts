@@ -198,6 +198,12 @@ export interface Guidance<Config, Selector> {
        */
       readonly ledgerKeepers?: string | null
       /**
+       * Whether a watch derives it, so that nobody can edit it.
+       *
+       * @internal
+       */
+      readonly isDerived?: boolean
+      /**
        * The selector of another monitor that runs on its network.
        *
        * @internal

@@ -59,6 +59,8 @@ export interface Finding {
   readonly level: "error" | "warning"
   /** What is wrong and what to do; null if nothing is. */
   readonly problem: string | null
+  /** @internal The text for a monitor that a watch derives, if `problem` advises an edit. Nobody can edit such a monitor. */
+  readonly ifDerived?: string | undefined
   /** @internal Set if the events are not missed, but wait for their reads. */
   readonly isWait?: boolean | undefined
 }

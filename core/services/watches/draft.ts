@@ -20,7 +20,9 @@ export const makeAlertCheck = (network: string) => {
   let seriesOf: ReadonlyMap<string, number> | undefined
   return Effect.fnUntraced(function* (id: string) {
     const storage = yield* Storage
-    seriesOf ??= new Map((yield* storage.alertSeries(network)).flatMap((one) => (one.endReason ? [] : [[one.monitor, one.id]])))
+    seriesOf ??= new Map(
+      (yield* storage.alertSeries(network)).flatMap((one) => (one.endReason ? [] : [[one.monitor, one.id]])),
+    )
     const series = seriesOf.get(id)
     return series !== undefined && (yield* storage.firingKeys(network, series, 1)).length > 0
   })

@@ -33,12 +33,7 @@ export const isDerivationDue = Effect.fnUntraced(function* (
   const hasOpenAlert = makeAlertCheck(derivation.network)
   for (const id of derivation.monitors) {
     const { wait, isStale } = monitors[id] ?? {}
-    if (
-      wait
-        ? yield* isOver(hasOpenAlert, id, wait, now)
-        : isStale && !(yield* hasOpenAlert(id))
-    )
-      return true
+    if (wait ? yield* isOver(hasOpenAlert, id, wait, now) : isStale && !(yield* hasOpenAlert(id))) return true
   }
   return false
 })

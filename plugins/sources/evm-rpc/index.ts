@@ -86,7 +86,7 @@ export default SourcePlugin.make({
     ),
   warnings: (selector, config, monitor) => [
     ...missedPayments(selector, config.chain_id),
-    ...ledgerWarnings(config, monitor?.ledgerKeepers),
+    ...ledgerWarnings(config, monitor?.ledgerKeepers, monitor?.isDerived),
     ...doubledPayments(selector, config.chain_id, monitor),
   ],
   make: Effect.fn("evm-rpc.make")(function* (config) {

@@ -146,14 +146,19 @@ export const gapBatch = (routing: Routing, from: number, end: Header): ReadBatch
 }
 
 /** @param keepers what may keep a ledger of a monitor's matches */
-export const ledgerWarnings = (config: Config, keepers: string | null = null): ReadonlyArray<string> => {
+export const ledgerWarnings = (
+  config: Config,
+  keepers: string | null = null,
+  isDerived = false,
+): ReadonlyArray<string> => {
   const skips = config.head_first === true
   // The audit finds the logs that a node omits.
   const trusts = config.trust_logs === true && config.audit === undefined
   if (keepers === null || !(skips || trusts)) return []
   const keys = [...(skips ? ["head_first"] : []), ...(trusts ? ["trust_logs"] : [])].join(" and ")
+  const otherwise = isDerived ? "route them elsewhere" : "move the monitor to another network"
   return [
-    `its network has ${keys}, so ${keepers} may miss matches${skips ? ", or get them out of order" : ""}. If a ledger depends on them, remove ${keys}, or move the monitor to another network`,
+    `its network has ${keys}, so ${keepers} may miss matches${skips ? ", or get them out of order" : ""}. If a ledger depends on them, remove ${keys}, or ${otherwise}`,
   ]
 }
 

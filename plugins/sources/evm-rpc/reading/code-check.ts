@@ -158,8 +158,15 @@ export class CodeCheck {
         this.#unreported.delete(expectation)
         const { interest, path } = expectation
         const at = (text: string) => (path === null ? text : `${path}: ${text}`)
-        for (const [subject, problem] of Object.entries(this.#problemsOf(expectation)))
-          yield* report({ interest, subject: at(subject), level: "warning", problem: problem && at(problem) })
+        const { code, signatures } = this.#problemsOf(expectation)
+        yield* report({ interest, subject: at("code"), level: "warning", problem: code && at(code) })
+        yield* report({
+          interest,
+          subject: at("signatures"),
+          level: "warning",
+          problem: signatures && at(`${signatures}; check the name, the types and the address`),
+          ...(signatures !== null && { ifDerived: at(signatures) }),
+        })
       }
       if (due.length === 0) continue
       yield* Effect.sleep((1000 * due.length) / this.#perSecond)
@@ -245,9 +252,7 @@ export class CodeCheck {
         empty.length === 0
           ? null
           : `there is no code at ${names(empty)} on chain ${this.#chainId}; check the address and the network, unless the contract is deployed later`,
-      signatures: isWrong
-        ? `the code at ${names(deployed)} has no ${what} ${firstFew(lacking, SHOWN)}; check the name, the types and the address`
-        : null,
+      signatures: isWrong ? `the code at ${names(deployed)} has no ${what} ${firstFew(lacking, SHOWN)}` : null,
     }
   }
 }

@@ -70,9 +70,12 @@ export const isTokenStandard = ({ signature, parameters }: WatchedEvent): boolea
 const wayToWatchBoth = (event: WatchedEvent, log: Log): string =>
   event.topics === log.topics.length ? "use a monitor for each form" : "list both forms"
 
-const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
+const describeMismatch = (event: WatchedEvent, log: Log): string =>
   `logs of ${event.signature} from ${evmAddress.format(log.address)} do not decode as the selector describes them: the one in block ${log.block} ` +
-  `has ${log.topics.length - 1} indexed arguments and ${(log.data.length - 2) / 2} bytes of data. ` +
+  `has ${log.topics.length - 1} indexed arguments and ${(log.data.length - 2) / 2} bytes of data`
+
+const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
+  `${describeMismatch(event, log)}. ` +
   (fitting.length === 0
     ? "No placement of 'indexed' fits it; check the address and the contract's ABI"
     : `Put 'indexed' where the contract has it, or ${wayToWatchBoth(event, log)}. Signatures that would fit: ${fitting.join(" or ")}`)
@@ -83,11 +86,11 @@ class Results {
   undecodable = 0
   readonly #hasProblem = new Map<string, boolean>()
 
-  add(interest: string, subject: string, problem: string | null): void {
+  add(interest: string, subject: string, problem: string | null, ifDerived: string | null): void {
     const key = `${interest} ${subject}`
     if (this.#hasProblem.get(key) === (problem !== null)) return
     this.#hasProblem.set(key, problem !== null)
-    this.decoding.push({ interest, subject, problem })
+    this.decoding.push({ interest, subject, problem, ...(ifDerived !== null && { ifDerived }) })
   }
 }
 
@@ -157,7 +160,7 @@ class TopicCheck {
     if (verdicts.size === 0) return false
     const failed: Array<Form> = []
     for (const [interest, { form, problem }] of verdicts) {
-      results.add(interest, `${form.event.signature} ${address}`, problem)
+      results.add(interest, `${form.event.signature} ${address}`, problem, problem && describeMismatch(form.event, log))
       if (problem !== null) failed.push(form)
     }
     const missed = failed.filter(({ event }) => event.topics !== log.topics.length)

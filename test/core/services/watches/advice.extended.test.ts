@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
+import { concat, toEventSelector } from "viem"
 import { CAUSES } from "../../../../core/model/causes.ts"
 import { reportedFault } from "../../../../core/services/health/faults/fault.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
@@ -48,6 +49,32 @@ it.live("a watched timelock has no fault for an event that its compiler dropped,
     }
   }).pipe(Effect.provide(Logger.layer([Logger.make(({ message }) => void log.push(String(message)))])))
 })
+
+it.live("a source advises changing a selector only if a user has written it", () =>
+  Effect.gen(function* () {
+    const { chain, contracts, start } = yield* startWorld
+    const address = yield* Effect.promise(() => contracts.timelock())
+    const { resources, monitor, faults } = yield* start()
+    const event = "event RoleGranted(bytes32 indexed role, address indexed account, address indexed sender)"
+    yield* resources.putMonitor({ id: "own", network: "n", selector: { kind: "event", address, event } })
+    yield* resources.putWatch({ id: "w", addresses: [{ network: "n", address }] })
+    const derived = yield* monitor("role-changed")
+
+    // The new code answers no getter, and logs the event without indexed arguments: PUSH32 topic, PUSH1 96, PUSH1 0, LOG1.
+    const bytecode = concat(["0x7f", toEventSelector(event), "0x60606000a1"])
+    yield* Effect.promise(() => chain.client.setCode({ address, bytecode }))
+    yield* Effect.promise(() => contracts.transact({ to: address, data: "0x" }))
+    const textsOf = (all: Effect.Success<typeof faults>, id: string) =>
+      all.flatMap(({ resource, text }) => (resource === id ? [text] : [])).join()
+    const found = yield* waitFor("the logs do not decode", faults, (all) =>
+      ["own", derived.id].every((id) => textsOf(all, id).includes("do not decode")),
+    )
+    assert.include(textsOf(found, "own"), "list both forms")
+    const { error, warning } = yield* monitor("role-changed")
+    const shown = [error, warning, ...found.flatMap(({ watch, text }) => (watch === undefined ? [] : [text]))]
+    assert.notMatch(shown.join(), /list both forms|Put 'indexed'|check the (name|return type)|function's name/)
+  }),
+)
 
 it("no remedy of a derived monitor advises changing that monitor", () => {
   const about = { kind: "monitor", resource: "m", text: "", watch: "w", blocks: { from: 1, to: 2 } } as const

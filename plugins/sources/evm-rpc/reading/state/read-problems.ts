@@ -6,7 +6,7 @@ import type { Read } from "../../selectors/reads/read.ts"
 /** Why a read has no value. With `doubtful` it has one, but the answer looks like that of another type. */
 export type ReadFault = "reverted" | "empty" | "misfit" | "doubtful"
 
-export type Verdict = Pick<Finding, "level" | "problem">
+export type Verdict = Pick<Finding, "level" | "problem" | "ifDerived">
 
 export const FINE: Verdict = { level: "error", problem: null }
 
@@ -57,9 +57,11 @@ export const verdictOf = (
   const reasons = groups.map(
     ([fault, some]) => `${WORDS[fault][0]} ${members === null ? "at" : "for"} ${listed(some.map(([name]) => name))}`,
   )
+  const fact = `reads.${read.name} ${state}${where}${count}: ${reasons.join("; ")}`
   return {
     level: nulls.length > 0 ? "error" : "warning",
-    problem: `reads.${read.name} ${state}${where}${count}: ${reasons.join("; ")}; check ${WORDS[groups[0]![0]][1]}`,
+    problem: `${fact}; check ${WORDS[groups[0]![0]][1]}`,
+    ifDerived: fact,
   }
 }
 
@@ -68,8 +70,8 @@ export const listingVerdict = ({ read, request }: MemberCall, answer: string | n
   const fault = faultOf(read, answer)
   if (fault === null) return FINE
   const [what, check] = WORDS[fault]
-  const problem = `each gives no members, so nothing is sampled: ${what} at ${listed([request.address])}; check ${check}`
-  return { level: "error", problem }
+  const fact = `each gives no members, so nothing is sampled: ${what} at ${listed([request.address])}`
+  return { level: "error", problem: `${fact}; check ${check}`, ifDerived: fact }
 }
 
 /** The answers of one address since its last value. */
