@@ -1,8 +1,9 @@
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import { unescape } from "node:querystring"
-import { Effect, Record, Result } from "effect"
+import { Effect, Record, Result, type Schema } from "effect"
 import { PluginRefused } from "../../../core/plugin/index.ts"
 import { type Check, resolveSettings } from "../destination/settings.ts"
+import type { brokerFields } from "./plugin.ts"
 
 /** In PEM. */
 export interface Certificates {
@@ -12,12 +13,7 @@ export interface Certificates {
 }
 
 /** What `brokerFields` decode to. */
-export interface BrokerConfig {
-  readonly urls: ReadonlyArray<string>
-  readonly username?: string
-  readonly password?: string
-  readonly tls?: boolean | Certificates
-}
+type BrokerConfig = Schema.Struct<ReturnType<typeof brokerFields>>["Type"]
 
 export interface Address {
   /** An IPv6 address has no brackets. */

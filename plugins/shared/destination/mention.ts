@@ -15,7 +15,7 @@ const BySeverity = Schema.NullOr(
 export const mentionKey = (examples: string) =>
   Schema.optionalKey(BySeverity).annotateKey({ description: `Whom a message notifies, by its severity: ${examples}.` })
 
-export interface MentionConfig {
+interface MentionConfig {
   readonly mention?: typeof BySeverity.Type
 }
 

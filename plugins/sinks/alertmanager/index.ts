@@ -1,15 +1,6 @@
-import { Schema } from "effect"
-import { headersSchema, type Input } from "../../../core/plugin/index.ts"
+import type { Input } from "../../../core/plugin/index.ts"
 import { destinationPlugin } from "../../shared/destination/plugin.ts"
-
-const Config = Schema.Struct({
-  urls: Schema.Array(Schema.String)
-    .check(Schema.isBetweenLength(1, 10))
-    .annotateKey({ description: "The URL of each member of the cluster." }),
-  headers: Schema.optionalKey(Schema.NullOr(headersSchema(["content-type"]))).annotateKey({
-    description: "Further request headers, such as Authorization.",
-  }),
-})
+import { Config } from "./config.ts"
 
 export type AlertmanagerConfig = Input<typeof Config.Encoded>
 

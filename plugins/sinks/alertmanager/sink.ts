@@ -7,6 +7,7 @@ import { type Check, httpUrl, resolveSettings } from "../../shared/destination/s
 import { itemsOf, TIMEOUT_MS } from "../../shared/destination/sink.ts"
 import { type Alert, alertIn, alertOf, ended, LIFETIMES_MS, opened, type Posted, repeated } from "./alert.ts"
 import { makeCluster } from "./cluster.ts"
+import type { Config } from "./config.ts"
 import { makeMember } from "./member.ts"
 
 const ITEMS_PER_ATTEMPT = 250
@@ -15,10 +16,7 @@ const SEARCH_MS = 3_000
 const headerValue: Check = (value) =>
   isHeaderValue(value) ? null : "it holds characters that a header may not hold, such as a line break"
 
-export const make = Effect.fnUntraced(function* (config: {
-  readonly urls: ReadonlyArray<string>
-  readonly headers?: Readonly<Record<string, string>> | null
-}) {
+export const make = Effect.fnUntraced(function* (config: Config) {
   const { urls } = config
   const written = config.headers ?? {}
   const settings = yield* resolveSettings<string>({

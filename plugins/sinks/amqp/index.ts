@@ -1,16 +1,6 @@
-import { Schema } from "effect"
 import type { Input } from "../../../core/plugin/index.ts"
-import { brokerFields, brokerPlugin } from "../../shared/broker/plugin.ts"
-
-const Config = Schema.Struct({
-  ...brokerFields("amqps://host:5671/VIRTUAL_HOST"),
-  exchange: Schema.optionalKey(Schema.String).annotateKey({
-    description: "The exchange to publish to. It must exist. Without it, routing_key names a queue.",
-  }),
-  routing_key: Schema.optionalKey(Schema.String).annotateKey({
-    description: "The routing key of every message. A fanout exchange needs none.",
-  }),
-})
+import { brokerPlugin } from "../../shared/broker/plugin.ts"
+import { Config } from "./config.ts"
 
 export type AmqpConfig = Input<typeof Config.Encoded>
 

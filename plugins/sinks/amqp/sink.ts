@@ -1,14 +1,10 @@
 import { Effect } from "effect"
 import { PluginRefused } from "../../../core/plugin/index.ts"
-import { type BrokerConfig, resolveBroker, type UrlForm } from "../../shared/broker/settings.ts"
+import { resolveBroker, type UrlForm } from "../../shared/broker/settings.ts"
 import { brokerSink } from "../../shared/broker/sink.ts"
 import type { Check } from "../../shared/destination/settings.ts"
+import type { Config } from "./config.ts"
 import { connect } from "./connection.ts"
-
-export interface Config extends BrokerConfig {
-  readonly exchange?: string
-  readonly routing_key?: string
-}
 
 const URLS: UrlForm = { plain: ["amqp", 5672], secure: ["amqps", 5671], hasPath: true }
 

@@ -1,12 +1,6 @@
-import { Schema } from "effect"
 import type { Input } from "../../../core/plugin/index.ts"
-import { mentionKey } from "../../shared/destination/mention.ts"
 import { destinationPlugin } from "../../shared/destination/plugin.ts"
-
-const Config = Schema.Struct({
-  url: Schema.String.annotateKey({ description: "The URL of the channel's webhook." }),
-  mention: mentionKey("@here, @everyone, <@USER_ID> or <@&ROLE_ID>"),
-})
+import { Config } from "./config.ts"
 
 export type DiscordConfig = Input<typeof Config.Encoded>
 

@@ -1,11 +1,12 @@
 import { Effect, Schema } from "effect"
 import { Permanent, secretsOf } from "../../../core/plugin/index.ts"
 import { blocked, checkBy, makeClient, type Request, unproven } from "../../shared/destination/client.ts"
-import { type MentionConfig, resolveMentions } from "../../shared/destination/mention.ts"
+import { resolveMentions } from "../../shared/destination/mention.ts"
 import { makeRate } from "../../shared/destination/rate.ts"
 import { below, httpUrl, resolveSettings } from "../../shared/destination/settings.ts"
 import { channelSink } from "../../shared/destination/sink.ts"
 import { inDiscordVersion } from "../../shared/http.ts"
+import type { Config } from "./config.ts"
 import { bodyOf, MENTIONS } from "./format.ts"
 
 /** Discord fixes no rate. It usually allows a webhook 5 requests in 2 s, and a channel 30 messages a minute. */
@@ -33,7 +34,7 @@ const Refusal = Schema.Struct({
 })
 const Posted = Schema.Struct({ id: Schema.String })
 
-export const make = Effect.fnUntraced(function* (config: MentionConfig & { readonly url: string }) {
+export const make = Effect.fnUntraced(function* (config: Config) {
   const url = below((yield* resolveSettings({ url: [config.url, httpUrl] })).url, "")
   url.searchParams.delete("wait")
   const mentions = yield* resolveMentions(config, MENTIONS)

@@ -3,7 +3,7 @@ import { Clock, Effect, Schema, Semaphore } from "effect"
 import { Egress, secretsOf, Transient } from "../../../core/plugin/index.ts"
 import { makeClient } from "../../shared/destination/client.ts"
 import { makeRate } from "../../shared/destination/rate.ts"
-import type { OAuth2 } from "./settings.ts"
+import type { OAuth2 } from "./config.ts"
 
 const MICROSOFT_365 = "https://outlook.office365.com/.default"
 

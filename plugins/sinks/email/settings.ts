@@ -6,21 +6,7 @@ import { Array, Effect, Record } from "effect"
 import parseAddresses from "nodemailer/lib/addressparser"
 import { secretsOf } from "../../../core/plugin/index.ts"
 import { type Check, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
-
-export interface OAuth2 {
-  readonly token_url: string
-  readonly client_id: string
-  readonly client_secret: string
-  readonly refresh_token?: string | null
-  readonly scope?: string | null
-}
-
-export interface Config {
-  readonly url: string
-  readonly from: string
-  readonly to: string | ReadonlyArray<string>
-  readonly oauth2?: OAuth2 | null
-}
+import type { Config } from "./config.ts"
 
 export const CLEAR_TEXT = "?allow_clear_text_login=true"
 

@@ -4,9 +4,10 @@ import type { SendMailOptions } from "nodemailer"
 import { blocked, checkBy } from "../../shared/destination/client.ts"
 import { makeRate } from "../../shared/destination/rate.ts"
 import { channelSink, type Post } from "../../shared/destination/sink.ts"
+import type { Config } from "./config.ts"
 import { mailOf } from "./mail.ts"
 import { makeOutbox } from "./outbox.ts"
-import { type Config, resolveConfig } from "./settings.ts"
+import { resolveConfig } from "./settings.ts"
 import type { Refusal } from "./smtp.ts"
 
 /** Providers differ. This is the limit of Microsoft 365, which is among the lowest. */

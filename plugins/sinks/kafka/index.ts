@@ -1,15 +1,6 @@
-import { Schema } from "effect"
 import type { Input } from "../../../core/plugin/index.ts"
-import { brokerFields, brokerPlugin } from "../../shared/broker/plugin.ts"
-import { MECHANISMS } from "./settings.ts"
-
-const Config = Schema.Struct({
-  ...brokerFields("kafka://host:9092"),
-  topic: Schema.String.annotateKey({ description: "The topic, which must exist." }),
-  sasl_mechanism: Schema.optionalKey(Schema.Literals(MECHANISMS)).annotateKey({
-    description: "How to log in. The default is PLAIN.",
-  }),
-})
+import { brokerPlugin } from "../../shared/broker/plugin.ts"
+import { Config } from "./config.ts"
 
 export type KafkaConfig = Input<typeof Config.Encoded>
 

@@ -11,7 +11,7 @@ import {
 import type { Transient } from "../../../core/plugin/index.ts"
 import { type Endpoint, formatAddress } from "../../shared/broker/settings.ts"
 import { blocked } from "../../shared/destination/client.ts"
-import { type Mechanism, MECHANISMS } from "./settings.ts"
+import { type Mechanism, MECHANISMS } from "./config.ts"
 
 /** Logs in, or renews the login. Returns for how many ms it is valid, or 0 if it does not expire. */
 export const logIn = async (

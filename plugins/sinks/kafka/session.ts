@@ -13,8 +13,8 @@ import { Egress, Transient } from "../../../core/plugin/index.ts"
 import { type Endpoint, formatAddress } from "../../shared/broker/settings.ts"
 import { connectSocket, socketFailure } from "../../shared/broker/socket.ts"
 import { blocked } from "../../shared/destination/client.ts"
+import type { Mechanism } from "./config.ts"
 import { logIn, loginRefusalOf } from "./login.ts"
-import type { Mechanism } from "./settings.ts"
 import { connectionOver, NotKafka } from "./wire.ts"
 
 /** A connection that is logged in. */

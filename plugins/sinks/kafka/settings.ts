@@ -1,15 +1,8 @@
 import { Effect } from "effect"
 import { PluginRefused } from "../../../core/plugin/index.ts"
-import { type BrokerConfig, resolveBroker, type UrlForm } from "../../shared/broker/settings.ts"
+import { resolveBroker, type UrlForm } from "../../shared/broker/settings.ts"
 import type { Check } from "../../shared/destination/settings.ts"
-
-export const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] as const
-export type Mechanism = (typeof MECHANISMS)[number]
-
-export interface Config extends BrokerConfig {
-  readonly topic: string
-  readonly sasl_mechanism?: Mechanism
-}
+import type { Config, Mechanism } from "./config.ts"
 
 export interface Settings {
   readonly topic: string

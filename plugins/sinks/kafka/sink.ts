@@ -2,8 +2,9 @@ import { Array, Effect } from "effect"
 import { type Endpoint, formatAddress } from "../../shared/broker/settings.ts"
 import { brokerSink } from "../../shared/broker/sink.ts"
 import { openCluster } from "./cluster.ts"
+import type { Config } from "./config.ts"
 import { publisherOf } from "./publish.ts"
-import { type Config, resolveConfig } from "./settings.ts"
+import { resolveConfig } from "./settings.ts"
 
 export const make = Effect.fnUntraced(function* (config: Config) {
   const { endpoints, ...settings } = yield* resolveConfig(config)

@@ -1,14 +1,9 @@
 import { type Authenticator, credsAuthenticator } from "@nats-io/transport-node"
 import { Effect, Result } from "effect"
 import { PluginRefused } from "../../../core/plugin/index.ts"
-import { anyText, type BrokerConfig, type Endpoint, resolveBroker } from "../../shared/broker/settings.ts"
+import { anyText, type Endpoint, resolveBroker } from "../../shared/broker/settings.ts"
 import type { Check } from "../../shared/destination/settings.ts"
-
-export interface Config extends BrokerConfig {
-  readonly subject: string
-  readonly token?: string
-  readonly credentials?: string
-}
+import type { Config } from "./config.ts"
 
 export const DEFAULT_PORT = 4222
 

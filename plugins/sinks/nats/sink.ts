@@ -5,10 +5,11 @@ import { type Connection, countStored } from "../../shared/broker/connection.ts"
 import { addressOf, formatAddress } from "../../shared/broker/settings.ts"
 import { brokerSink } from "../../shared/broker/sink.ts"
 import { checkStream } from "./check.ts"
+import type { Config } from "./config.ts"
 import { type Client, connect, type Server } from "./connect.ts"
 import { isRefusal, publishFailure } from "./errors.ts"
 import { DELIVERY_ID, Publisher, type Store } from "./publish.ts"
-import { type Config, DEFAULT_PORT, resolveConfig } from "./settings.ts"
+import { DEFAULT_PORT, resolveConfig } from "./settings.ts"
 
 const connectionOf = (client: Client, server: Server, subject: string, store: Store): Connection => {
   let isSilent = false

@@ -1,13 +1,6 @@
-import { Schema } from "effect"
 import type { Input } from "../../../core/plugin/index.ts"
 import { destinationPlugin } from "../../shared/destination/plugin.ts"
-
-const Config = Schema.Struct({
-  url: Schema.String.annotateKey({ description: "The URL of the topic, such as https://ntfy.sh/my-topic." }),
-  token: Schema.optionalKey(Schema.NullOr(Schema.String)).annotateKey({
-    description: "An access token, if the topic is protected.",
-  }),
-})
+import { Config } from "./config.ts"
 
 export type NtfyConfig = Input<typeof Config.Encoded>
 

@@ -6,6 +6,7 @@ import { type Answer, blocked, checkBy, makeClient } from "../../shared/destinat
 import { makeRate } from "../../shared/destination/rate.ts"
 import { below, type Check, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
 import { channelSink, type Post } from "../../shared/destination/sink.ts"
+import type { Config } from "./config.ts"
 
 const REFILL_MS = 5_000
 /** ntfy allows 60 at once, and then one in 5 s. A smaller burst leaves room for a restart and for other senders. */
@@ -61,7 +62,7 @@ const notificationOf = (card: Card, plain: boolean) => ({
     }),
 })
 
-export const make = Effect.fnUntraced(function* (config: { readonly url: string; readonly token?: string | null }) {
+export const make = Effect.fnUntraced(function* (config: Config) {
   const settings = yield* resolveSettings<string>({
     url: [config.url, topicUrl],
     ...(typeof config.token === "string" && { token: [config.token, token] }),

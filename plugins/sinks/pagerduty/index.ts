@@ -1,13 +1,6 @@
-import { Schema } from "effect"
 import type { Input } from "../../../core/plugin/index.ts"
 import { destinationPlugin } from "../../shared/destination/plugin.ts"
-
-const Config = Schema.Struct({
-  routing_key: Schema.String.annotateKey({ description: "The integration key of the service's Events API v2." }),
-  api_url: Schema.optionalKey(Schema.NullOr(Schema.String)).annotateKey({
-    description: "https://events.pagerduty.com by default; https://events.eu.pagerduty.com for an account in the EU.",
-  }),
-})
+import { Config } from "./config.ts"
 
 export type PagerDutyConfig = Input<typeof Config.Encoded>
 

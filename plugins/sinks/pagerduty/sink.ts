@@ -6,6 +6,7 @@ import { changeOf, forIncidents } from "../../shared/destination/incident.ts"
 import { makeRate } from "../../shared/destination/rate.ts"
 import { below, type Check, httpUrl, resolveSettings } from "../../shared/destination/settings.ts"
 import { itemsOf, TIMEOUT_MS } from "../../shared/destination/sink.ts"
+import type { Config } from "./config.ts"
 import { triggerOf } from "./event.ts"
 
 const API_URL = "https://events.pagerduty.com"
@@ -20,10 +21,7 @@ const KEY_ADVICE = "set routing_key to the integration key of an Events API v2 i
 const routingKey: Check = (value) =>
   /^[!-~]{32}$/.test(value) ? null : `it does not have 32 characters; ${KEY_ADVICE}`
 
-export const make = Effect.fnUntraced(function* (config: {
-  readonly routing_key: string
-  readonly api_url?: string | null
-}) {
+export const make = Effect.fnUntraced(function* (config: Config) {
   const { routing_key, api_url } = yield* resolveSettings({
     routing_key: [config.routing_key, routingKey],
     api_url: [config.api_url ?? API_URL, httpUrl],

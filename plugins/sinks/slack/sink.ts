@@ -1,11 +1,12 @@
 import { Effect, Schema } from "effect"
 import { Permanent, secretsOf } from "../../../core/plugin/index.ts"
 import { type Answer, blocked, checkBy, makeClient, unproven } from "../../shared/destination/client.ts"
-import { type MentionConfig, resolveMentions } from "../../shared/destination/mention.ts"
+import { resolveMentions } from "../../shared/destination/mention.ts"
 import { makeRate, type Rate } from "../../shared/destination/rate.ts"
 import { below, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
 import { channelSink } from "../../shared/destination/sink.ts"
 import { webhookUrl } from "../../shared/http.ts"
+import type { Config } from "./config.ts"
 import { dialectOf, SLACK } from "./dialects.ts"
 import { bodyOf } from "./format.ts"
 
@@ -51,8 +52,6 @@ const Posted = Schema.Struct({ channel: Schema.String, ts: Schema.String })
 
 /** A method of the API that was taken for a webhook refuses with status 200. */
 const isAccepted = (answer: Answer) => answer.ok && answer.json(Outcome)?.ok !== false
-
-type Config = MentionConfig & Readonly<Partial<Record<"url" | "token" | "channel" | "api_url", string | null>>>
 
 const webhookSink = Effect.fnUntraced(function* (config: Config, rate: Rate) {
   const url = below((yield* resolveSettings({ url: [config.url!, httpUrl] })).url, "")

@@ -1,12 +1,6 @@
-import { Schema } from "effect"
 import type { Input } from "../../../core/plugin/index.ts"
-import { mentionKey } from "../../shared/destination/mention.ts"
 import { destinationPlugin } from "../../shared/destination/plugin.ts"
-
-const Config = Schema.Struct({
-  url: Schema.String.annotateKey({ description: "The URL of the workflow's webhook." }),
-  mention: mentionKey("sign-in addresses, such as alice@example.com"),
-})
+import { Config } from "./config.ts"
 
 export type TeamsConfig = Input<typeof Config.Encoded>
 

@@ -1,11 +1,12 @@
 import { Effect, Schema } from "effect"
 import { secretsOf } from "../../../core/plugin/index.ts"
 import { makeClient } from "../../shared/destination/client.ts"
-import { type MentionConfig, resolveMentions } from "../../shared/destination/mention.ts"
+import { resolveMentions } from "../../shared/destination/mention.ts"
 import { makeRate } from "../../shared/destination/rate.ts"
 import { httpUrl, resolveSettings } from "../../shared/destination/settings.ts"
 import { channelSink } from "../../shared/destination/sink.ts"
 import { statusInTeamsBody } from "../../shared/http.ts"
+import type { Config } from "./config.ts"
 import { bodyOf, MENTIONS } from "./format.ts"
 
 const BURST = 3
@@ -21,7 +22,7 @@ const ADVICE = "turn the workflow on, let anyone trigger it, and set url to its 
 /** A workflow answers 400 if it is turned off, or if the URL's query is cut short. */
 const ABOUT_WORKFLOW = /"code"\s*:\s*"\w*(?:Workflow|ApiVersion|Authoriz)/
 
-export const make = Effect.fnUntraced(function* (config: MentionConfig & { readonly url: string }) {
+export const make = Effect.fnUntraced(function* (config: Config) {
   const url = new URL((yield* resolveSettings({ url: [config.url, httpUrl] })).url)
   const rate = yield* makeRate(LIMITS)
   const client = yield* makeClient({ service: "Teams", advice: ADVICE, secrets: secretsOf({ url }), rate })

@@ -1,10 +1,11 @@
 import { Effect, Schema } from "effect"
 import { type DeliveryError, Permanent, secretsOf } from "../../../core/plugin/index.ts"
 import { blocked, checkBy, makeClient, unproven } from "../../shared/destination/client.ts"
-import { type MentionConfig, resolveMentions } from "../../shared/destination/mention.ts"
+import { resolveMentions } from "../../shared/destination/mention.ts"
 import { makeRate } from "../../shared/destination/rate.ts"
 import { below, type Check, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
 import { channelSink, type Post } from "../../shared/destination/sink.ts"
+import type { Config } from "./config.ts"
 import { bodyOf, MENTIONS } from "./format.ts"
 
 const CHAT_LIMIT = { requests: 1, windowMs: 1_000, burst: 1 }
@@ -69,13 +70,6 @@ const chatId: Check = (value) =>
     : "write the chat's number, such as -1001234567890, or a channel's @name"
 
 const threadId: Check = (value) => (/^\d{1,10}$/.test(value) ? null : "write the number of the topic")
-
-interface Config extends MentionConfig {
-  readonly token: string
-  readonly chat_id: string | number
-  readonly thread_id?: string | number | null
-  readonly api_url?: string | null
-}
 
 export const make = Effect.fnUntraced(function* (config: Config) {
   const settings = yield* resolveSettings({
