@@ -12,6 +12,15 @@ const present = (input: Input): Input =>
 /** Input fields that are not part of the definition. */
 const OPTIONS = new Set(["ifRevision", "validateOnly"])
 
+type KeyOfAny<Union> = Union extends unknown ? keyof Union : never
+
+/**
+ * The fields of the GraphQL input for a definition: one for each of its keys, and optionally the options of a put.
+ * Every such input `satisfies` this type, so that a new key does not compile until the API can set it.
+ */
+export type InputFields<Definition> = Record<KeyOfAny<Definition>, unknown> &
+  Partial<Record<"ifRevision" | "validateOnly", unknown>>
+
 /** Converts a resource input to a definition by dropping options and null fields. */
 export const toDefinition = (input: Input): Input =>
   Object.fromEntries(

@@ -2,6 +2,7 @@ import { Record } from "effect"
 import type { GateDefinition } from "../../../core/model/policy.ts"
 import { resolveGate } from "../../../core/rules/gates/resolve-gate.ts"
 import { builder } from "../builder.ts"
+import type { InputFields } from "../input.ts"
 
 const GateTypeType = builder.enumType("GateType", {
   description: "How a gate decides. Gates use event time, and treat each value of `by` separately.",
@@ -101,5 +102,5 @@ export const GateInput = builder.inputType("GateInput", {
       description:
         "A CEL expression, such as `args.from`, whose value is a string, an address, bytes, a bool or an integer; each value has a window of its own.",
     }),
-  }),
+  } satisfies InputFields<GateDefinition>),
 })

@@ -1,10 +1,11 @@
 import { Effect } from "effect"
 import { Refused } from "../../../core/definitions/error.ts"
+import type { ListDefinition } from "../../../core/model/resource.ts"
 import type { ListSummary } from "../../../core/services/resources/lists.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
-import { MAX_LIST_PAGE } from "../input.ts"
+import { type InputFields, MAX_LIST_PAGE } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 
 const PAGE = 1000
@@ -64,7 +65,7 @@ const ListInput = builder.inputType("ListInput", {
       required: false,
       description: 'CONFLICT unless the stored list has this revision. With "", it only creates.',
     }),
-  }),
+  } satisfies InputFields<ListDefinition>),
 })
 
 mutation("putList", {

@@ -4,7 +4,7 @@ import { MonitorDefinition, severityOf } from "../../../core/model/resource.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
-import { DISCARD, toDefinition, toMonitorInput, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { DISCARD, type InputFields, toDefinition, toMonitorInput, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { CursorType } from "./cursor.ts"
 import { GateInput, GateType } from "./gate.ts"
@@ -165,7 +165,7 @@ export const MonitorInput = builder.inputType("MonitorInput", {
       description: 'CONFLICT unless the stored monitor has this revision. With "", it only creates.',
     }),
     validateOnly: t.boolean(VALIDATE_ONLY),
-  }),
+  } satisfies InputFields<MonitorDefinition>),
 })
 
 mutation("putMonitor", {

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { NetworkDefinition } from "../../../core/model/resource.ts"
 import { type NetworkState, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { DISCARD, type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { revisionField } from "../revision.ts"
 import { CheckpointType, CursorType } from "./cursor.ts"
@@ -155,7 +155,7 @@ const NetworkInput = builder.inputType("NetworkInput", {
       description: 'CONFLICT unless the stored network has this revision. With "", it only creates.',
     }),
     validateOnly: t.boolean(VALIDATE_ONLY),
-  }),
+  } satisfies InputFields<NetworkDefinition>),
 })
 
 mutation("putNetwork", {

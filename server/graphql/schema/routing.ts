@@ -1,8 +1,8 @@
 import { Effect } from "effect"
-import { endOf, type SilenceMatch, startOf } from "../../../core/model/routing.ts"
+import { endOf, type RouteDefinition, type SilenceDefinition, type SilenceMatch, startOf } from "../../../core/model/routing.ts"
 import { Resources, type RouteView, type SilenceView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { SeverityType } from "./severity.ts"
 import { SinkType } from "./sink.ts"
@@ -50,7 +50,7 @@ export const MatcherInput = builder.inputType("MatcherInput", {
     watches: t.idList({ required: false, description: MATCH.watches }),
     addresses: t.stringList({ required: false, description: MATCH.addresses }),
     keys: t.stringList({ required: false, description: MATCH.keys }),
-  }),
+  } satisfies InputFields<SilenceMatch>),
 })
 
 const FAULT_SEVERITY =
@@ -124,7 +124,7 @@ const RouteInput = builder.inputType("RouteInput", {
       description: 'CONFLICT unless the stored route has this revision. With "", it only creates.',
     }),
     validateOnly: t.boolean(VALIDATE_ONLY),
-  }),
+  } satisfies InputFields<RouteDefinition>),
 })
 
 const SilenceInput = builder.inputType("SilenceInput", {
@@ -145,7 +145,7 @@ const SilenceInput = builder.inputType("SilenceInput", {
       description: 'CONFLICT unless the stored silence has this revision. With "", it only creates.',
     }),
     validateOnly: t.boolean(VALIDATE_ONLY),
-  }),
+  } satisfies InputFields<SilenceDefinition>),
 })
 
 mutation("putRoute", {

@@ -4,7 +4,7 @@ import { SinkDefinition } from "../../../core/model/resource.ts"
 import type { SinkCheck } from "../../../core/plugin/contract/sink.ts"
 import { Resources, type SinkState, type SinkView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { DISCARD, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { DISCARD, type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { revisionField } from "../revision.ts"
 
@@ -54,7 +54,7 @@ const RetryInput = builder.inputType("RetryInput", {
       required: false,
       description: "The maximum delay, in milliseconds. Default 30000.",
     }),
-  }),
+  } satisfies InputFields<Retry>),
 })
 
 const ThrottleType = builder.objectRef<Throttle>("Throttle").implement({
@@ -76,7 +76,7 @@ const ThrottleInput = builder.inputType("ThrottleInput", {
   fields: (t) => ({
     maxDeliveries: t.int({ required: false, description: "The maximum per window. Default 60." }),
     windowMs: t.int({ required: false, description: "The length of the window, in milliseconds. Default 60000." }),
-  }),
+  } satisfies InputFields<Throttle>),
 })
 
 const AggregateType = builder.objectRef<Aggregate>("Aggregate").implement({
@@ -102,7 +102,7 @@ const AggregateInput = builder.inputType("AggregateInput", {
       required: false,
       description: "The maximum number of matches in a digest. Default 100, at most 10000.",
     }),
-  }),
+  } satisfies InputFields<Aggregate>),
 })
 
 export const SinkType = builder.objectRef<SinkView>("Sink").implement({
@@ -201,7 +201,7 @@ const SinkInput = builder.inputType("SinkInput", {
       description: 'CONFLICT unless the stored sink has this revision. With "", it only creates.',
     }),
     validateOnly: t.boolean(VALIDATE_ONLY),
-  }),
+  } satisfies InputFields<SinkDefinition>),
 })
 
 mutation("putSink", {

@@ -1,7 +1,8 @@
 import { Effect } from "effect"
+import type { WatchDefinition, WatchedAddress } from "../../../core/model/watch.ts"
 import { Resources, type WatchedAddressView, type WatchView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { defined, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { defined, type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { MonitorType } from "./refs.ts"
 
@@ -88,7 +89,7 @@ const WatchedAddressInput = builder.inputType("WatchedAddressInput", {
     address: t.string({ description: "Its address, or an explorer's link to it." }),
     name: t.string({ required: false, description: ADDRESS.name }),
     presets: t.field({ type: "JSON", required: false, description: ADDRESS.presets }),
-  }),
+  } satisfies InputFields<WatchedAddress>),
 })
 
 const WatchInput = builder.inputType("WatchInput", {
@@ -102,7 +103,7 @@ const WatchInput = builder.inputType("WatchInput", {
       description: 'CONFLICT unless the stored watch has this revision. With "", it only creates.',
     }),
     validateOnly: t.boolean(VALIDATE_ONLY),
-  }),
+  } satisfies InputFields<WatchDefinition>),
 })
 
 mutation("putWatch", {
