@@ -44,6 +44,7 @@ const ALLOWED: Readonly<Record<string, ReadonlyArray<string>>> = {
     "core/base/decode-text.ts",
     "core/base/format.ts",
     "core/base/list-text",
+    "core/model/matching-keys.ts",
     "server/schema.d.ts",
   ],
   server: ["client", "core", "plugins"],

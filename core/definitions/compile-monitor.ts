@@ -1,4 +1,4 @@
-import { Predicate, Record, Result } from "effect"
+import { Predicate, Record, Result, Struct } from "effect"
 import { errorText } from "../base/error-text.ts"
 import { oncePerObject } from "../base/shared-values.ts"
 import type { MonitorLists } from "../flow/lists/monitor-lists.ts"
@@ -7,6 +7,7 @@ import { eventRenderer } from "../model/event-json.ts"
 import type { EventShape } from "../model/fields.ts"
 import { observesMisses, windowOf } from "../model/gate.ts"
 import { matchIdDeriver } from "../model/match-id.ts"
+import { MATCHING_KEYS } from "../model/matching-keys.ts"
 import { firstProblems, type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import { sharedJson, unshared } from "../model/shared-json.ts"
@@ -38,15 +39,11 @@ const withoutWording = (selector: unknown, wordingKeys: ReadonlyArray<string> = 
   wordingKeys.reduce((json, path) => without(json, path.split(".")), selector)
 
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
-export const matchRevisionOf = (
-  { network, selector, predicate, gate }: MonitorDefinition,
-  wordingKeys: ReadonlyArray<string> = [],
-): string =>
+export const matchRevisionOf = (definition: MonitorDefinition, wordingKeys: ReadonlyArray<string> = []): string =>
   revisionOf({
-    network,
-    selector: withoutWording(selector, wordingKeys),
-    predicate,
-    gate: gate && resolveGate(gate),
+    ...Struct.pick(definition, MATCHING_KEYS),
+    selector: withoutWording(definition.selector, wordingKeys),
+    gate: definition.gate && resolveGate(definition.gate),
   })
 
 /** The monitor as the catalog holds it: with one copy of what is large in equal selectors. */

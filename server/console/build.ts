@@ -23,6 +23,7 @@ const OTHER_INPUTS = [
   "core/base/explorer-link.ts",
   "core/base/decode-text.ts",
   "core/base/format.ts",
+  "core/model/matching-keys.ts",
   "package.json",
   "package-lock.json",
 ]

@@ -1,6 +1,7 @@
 import { Option, Predicate, Record, Schema, Struct } from "effect"
 import { pastedId } from "../../base/explorer-link.ts"
 import { canonicalJson, revisionOf } from "../../model/canonical.ts"
+import { MATCHING_KEYS } from "../../model/matching-keys.ts"
 import { MonitorDefinition, type ResourceKind } from "../../model/resource.ts"
 import { WatchDefinition } from "../../model/watch.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
@@ -48,12 +49,10 @@ const route: Merger = {
 
 const decodeMonitor = Schema.decodeUnknownOption(MonitorDefinition)
 
-/** The keys of a monitor that decide what it matches. They depend on each other, so a merge takes all from one side. */
-const MATCHING = ["network", "selector", "predicate", "gate"] as const
-
+/** Splits a monitor into the parts that are merged. The matching keys depend on each other, so they are one part. */
 const partsOf = (definition: Fields): Readonly<Record<string, Fields>> => ({
-  matching: Struct.pick(definition, MATCHING),
-  ...Record.map(Struct.omit(definition, MATCHING) as Fields, (value, key) => ({ [key]: value })),
+  matching: Struct.pick(definition, MATCHING_KEYS),
+  ...Record.map(Struct.omit(definition, MATCHING_KEYS) as Fields, (value, key) => ({ [key]: value })),
 })
 
 const generatedParts = ({ input, isGenerated }: Seed) =>

@@ -2,6 +2,7 @@ import { hash } from "node:crypto"
 import { Option, Predicate, Record, Schema } from "effect"
 import { firstFew, inWords } from "../../../base/text.ts"
 import { canonicalJson, revisionOf } from "../../../model/canonical.ts"
+import { MATCHING_KEYS } from "../../../model/matching-keys.ts"
 import { MonitorDefinition } from "../../../model/resource.ts"
 import type { PresetValues } from "../../../plugin/contract/preset.ts"
 import { fittedId, type GeneratedMonitor } from "../presets.ts"
@@ -40,7 +41,7 @@ export interface PlacedMonitor extends GeneratedMonitor {
 
 type Definition = ExistingMonitor["definition"]
 
-const MATCHING = ["selector", "predicate", "gate"]
+const MATCHING = MATCHING_KEYS.filter((key) => key !== "network")
 const COMPARED = [...MATCHING, "severity", "title", "message"]
 
 const decode = Schema.decodeUnknownOption(MonitorDefinition)

@@ -1,3 +1,4 @@
+import { MATCHING_KEYS } from "../../../../../core/model/matching-keys.ts"
 import type { graphql, Severity } from "../../api/graphql.ts"
 import type { Problem } from "../../api/request.ts"
 
@@ -170,8 +171,7 @@ export const fingerprint = (value: unknown): string =>
   )
 
 /** Equal for monitors that find the same matches. */
-export const matchingOf = ({ network, selector, predicate, gate }: MonitorInput): string =>
-  fingerprint([network, selector, predicate, gate])
+export const matchingOf = (input: MonitorInput): string => fingerprint(MATCHING_KEYS.map((key) => input[key]))
 
 /** The same without reminders. While it stays equal, the gate keeps its state and its alerts. */
 export const revisionOf = ({ gate, ...input }: MonitorInput): string =>
