@@ -15,7 +15,7 @@ export interface Connection {
     messages: ReadonlyArray<BrokerMessage>,
     unanswered: (message: BrokerMessage) => void,
   ) => Effect.Effect<number, DeliveryError>
-  /** Once this is false, the connection is closed and replaced. */
+  /** Whether the connection can still be used. Once this is false, it is closed and replaced. */
   readonly isOpen: () => boolean
   /** Verifies the target without publishing. May return what it could not verify. */
   readonly check: Effect.Effect<string | void, DeliveryError>

@@ -31,7 +31,7 @@ const isMissing = (error: unknown, packages: ReadonlyArray<string>): boolean =>
 
 const decodeManifest = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Struct({ version: Schema.String })))
 
-/** Null if the package is missing, or was bundled into a program. */
+/** The installed version of a package. Null if the package is missing, or was bundled into a program. */
 const installedVersion = (name: string): Effect.Effect<string | null> =>
   Effect.tryPromise(() => readFile(findPackageJSON(name, import.meta.url)!, "utf8")).pipe(
     Effect.flatMap(decodeManifest),
@@ -49,7 +49,7 @@ export const brokerPlugin = <Config>({
   client,
   load,
 }: Pick<SinkPlugin<Config>, "name" | "config"> & {
-  /** Besides those of `brokerFields`. */
+  /** The paths of the plugin's own secrets, besides those of `brokerFields`. */
   readonly sensitive?: ReadonlyArray<string>
   /** The client's packages, each with its minor version, because the sinks use more of them than is documented. */
   readonly client: Readonly<Record<string, string>>

@@ -5,7 +5,7 @@ import { PluginRefused } from "../../../core/plugin/index.ts"
 import { type Check, resolveSettings } from "../destination/settings.ts"
 import type { brokerFields } from "./plugin.ts"
 
-/** In PEM. */
+/** The certificates and the private key for TLS, in PEM. */
 export interface Certificates {
   readonly ca?: string
   readonly cert?: string
@@ -16,16 +16,16 @@ export interface Certificates {
 type BrokerConfig = Schema.Struct<ReturnType<typeof brokerFields>>["Type"]
 
 export interface Address {
-  /** An IPv6 address has no brackets. */
+  /** A host name or an IP address. An IPv6 address has no brackets. */
   readonly host: string
   readonly port: number
 }
 
 /** A server, and how to connect to it. */
 export interface Endpoint extends Address {
-  /** Null for clear text. */
+  /** The certificates for TLS, or null for clear text. */
   readonly tls: Certificates | null
-  /** From `username` and `password`, or from the URL. There, the password may be empty. */
+  /** The login from `username` and `password`, or else from the URL, where the password may be empty. */
   readonly login: { readonly username: string; readonly password: string } | null
   /** The URL's path without its first slash, decoded. */
   readonly path: string
@@ -69,7 +69,7 @@ const urlCheck =
 
 export const anyText: Check = () => null
 
-/** A form's field or a variable turns the line breaks of PEM into spaces or `\n`, or drops them. */
+/** Restores the line breaks of PEM. A form's field or a variable turns them into spaces or `\n`, or drops them. */
 const asPem = (text: string): string =>
   text.replaceAll(
     /(-----BEGIN [A-Z ]+-----)([^-]*)(-----END [A-Z ]+-----)(?:\s|\\[rn])*/g,

@@ -9,7 +9,7 @@ import { batchOf, type BrokerMessage, messageOf } from "./message.ts"
  * reorganisation. Messages that got no answer are remembered in memory only, until a restart or a change of the sink.
  */
 
-/** Enough to pass over a server that hangs, and then to wait for an answer. */
+/** The time limit of one attempt. It is enough to pass over a server that hangs, and then to wait for an answer. */
 const TIMEOUT_MS = 20_000
 
 /** The most messages in flight for a network. */
@@ -29,7 +29,10 @@ export const brokerSink = Effect.fnUntraced(function* (
   const scope = yield* Effect.scope
   /** The batches whose attempt was interrupted, as by a reorganisation. */
   const abandoned = new Set<Fiber.Fiber<number, DeliveryError>>()
-  /** What follows a refused message is sent again, so the batches to a full queue start small. */
+  /**
+   * The current size of a batch. What follows a refused message is sent again, so the batches to a full queue start
+   * small.
+   */
   let limit = MAX_BATCH
   const unansweredByNetwork = new Map<string, Unanswered>()
 
@@ -59,8 +62,9 @@ export const brokerSink = Effect.fnUntraced(function* (
   })
 
   /**
-   * A message without an answer can still arrive later, behind its retraction. So it is stored before any others of its
-   * network. The late one is then a duplicate, which the broker or its consumers drop.
+   * Publishes a batch, after it has published again the network's earlier messages that got no answer. Such a message
+   * can still arrive later, even behind its retraction. Once it is stored, the late copy is a duplicate, which the
+   * broker or its consumers drop.
    */
   const publish = Effect.fnUntraced(function* (messages: ReadonlyArray<BrokerMessage>) {
     if (abandoned.size > 0) yield* Fiber.awaitAll([...abandoned])

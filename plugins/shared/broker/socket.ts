@@ -7,7 +7,9 @@ import { type Address, type Certificates, formatAddress } from "./settings.ts"
 
 const CONNECT_MS = 4_000
 
-/** Without a listener, an error between two users of the socket would end the process. */
+/**
+ * Gives a socket a listener for errors. Without one, an error between two users of the socket would end the process.
+ */
 const ignoreErrors = <S extends Socket>(socket: S): S => socket.on("error", () => {})
 
 /** Opens a TCP connection that the egress policy allows. It ends with the scope. */

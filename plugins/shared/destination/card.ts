@@ -12,7 +12,7 @@ export const Card = Schema.Struct({
   fields: Schema.Array(Schema.Struct({ name: Schema.String, value: Schema.String, url: Schema.NullOr(Schema.String) })),
   /** The number of fields that were left out. */
   omitted: Schema.Int,
-  /** Only if it is combined: how many of the first fields, shown or not, are critical and still hold. */
+  /** In a combined card: how many of the first fields, shown or not, are critical and still hold. */
   critical: Schema.optionalKey(Schema.Int),
   links: Schema.Array(Schema.Struct({ name: Schema.String, url: Schema.String })),
   /** The network, time and labels. */
@@ -55,7 +55,7 @@ export const headingOf = ({ title, state, severity }: Pick<Card, "title" | "stat
 
 export const isStruck = ({ state, note }: Card): boolean => state === "retracted" && note !== null
 
-/** What is left out; empty if nothing is. */
+/** Says how many fields are left out, as in "3 more not shown". Empty if none is. */
 export const omissionOf = ({ omitted, critical = 0, fields }: Card): string => {
   if (omitted === 0) return ""
   const hidden = critical - fields.length
@@ -66,7 +66,7 @@ export const omissionOf = ({ omitted, critical = 0, fields }: Card): string => {
 export const footerOf = (card: Card): string =>
   [omissionOf(card), card.severity, card.context].filter(Boolean).join(" · ")
 
-/** A number, or an address or hash. Longer hex is data, and may be cut. */
+/** Matches what must not be cut: a number, an address or a hash. Longer hex is data, and may be cut. */
 const WHOLE = /0x[\da-f]+|\d+(?:[.,]\d+)*/gi
 const HASH_LENGTH = 66
 
@@ -93,7 +93,7 @@ const safeUrl = (text: string | null): string | null => {
   return href.length <= MAX_URL_LENGTH ? href : null
 }
 
-/** Each `divisor` leaves less of every text. */
+/** Cuts a card's texts, fields and links to their limits. The limits of the texts are divided by `divisor`. */
 const shortenCard = (card: Card, divisor: number): Card => {
   const cut = (text: string, limit: number) => shorten(text, Math.floor(limit / divisor)).toWellFormed()
   const shown = card.fields.slice(0, MAX_FIELDS)

@@ -22,9 +22,9 @@ export interface Answer {
   readonly status: number
   readonly headers: Readonly<Record<string, string | undefined>>
   readonly text: string
-  /** Null if the body is not JSON of this form. */
+  /** Decodes the body. Null if it is not JSON of this form. */
   readonly json: <A>(schema: Schema.Decoder<A>) => A | null
-  /** Who answered what, without secrets. `said` replaces the body. */
+  /** Says who answered what, without secrets. `said` is quoted instead of the body. */
   readonly reason: (said?: string) => string
 }
 
@@ -47,11 +47,14 @@ export interface Client {
   readonly fail: (answer: Answer, diagnosis?: Diagnosis) => Effect.Effect<never, DeliveryError>
 }
 
-/** Every delivery fails until somebody follows the advice, so none must be given up. */
+/**
+ * A failure that only a person can mend. Every delivery fails until somebody follows the advice, so none must be given
+ * up.
+ */
 export const blocked = (reason: string, advice: string): Transient =>
   new Transient({ reason: `${reason}; ${advice}`, blocked: true })
 
-/** A 5xx. Some services answer so to a message that they cannot process. */
+/** An answer with a 5xx status. Some services answer so to a message that they cannot process. */
 export class ServerError extends Transient {
   readonly status: number
   constructor(reason: string, status: number) {
@@ -60,17 +63,23 @@ export class ServerError extends Transient {
   }
 }
 
-/** The message may have arrived, or still be under way. The next attempt posts the same one, with the same `key`. */
+/**
+ * A failure after which the message may have arrived, or still be under way. The next attempt posts the same message,
+ * with the same `key`.
+ */
 export class Unconfirmed extends Transient {}
 
-/** For a check that found nothing wrong, but cannot tell whether a message would arrive. */
+/** The failure of a check that found nothing wrong, but cannot tell whether a message would arrive. */
 export const unproven = (whether: string): Transient =>
   new Transient({ reason: `only a test message shows whether ${whether}` })
 
-/** These statuses are about the address or the credentials, whatever the message. */
+/** Whether a status is about the sink's address or credentials, and so would be the same for any message. */
 const isAboutSink = (status: number): boolean => status < 400 || [401, 402, 403, 404, 405, 407, 410].includes(status)
 
-/** A link to a channel, or a proxy's login, answers any request with 200. Slack's `ok` has the type `text/html` too. */
+/**
+ * Matches the start of a web page. A link to a channel, or a proxy's login, answers any request with 200. The content
+ * type does not tell, because Slack's `ok` has `text/html` too.
+ */
 const WEB_PAGE = /^\s*<(?:!doctype html|html|head|!--)/i
 
 const parseJson = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
@@ -79,7 +88,7 @@ const parseJson = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknow
 export const makeClient = Effect.fnUntraced(function* (options: {
   readonly service: string
   readonly advice: string
-  /** From `secretsOf`. */
+  /** The texts to mask in a failure's reason, from `secretsOf`. */
   readonly secrets: ReadonlyArray<string>
   readonly rate: Rate
 }) {

@@ -40,14 +40,14 @@ const isAside = ({ message, reopens }: DeliveryItem): boolean =>
 /** The item that says how a group ends. */
 const endOf = (group: Group): DeliveryItem => group.findLast((item) => !isAside(item)) ?? Array.lastNonEmpty(group)
 
-/** Only a critical match has one. */
+/** The name of the incident that an item belongs to. Only a critical match has one. */
 const incidentOf = ({ matches: [match] }: DeliveryItem): string | undefined => (match?.alert ?? match)?.incident
 
 /** Whether an item resolves an alert whose incident only a person closes. */
 const leavesOpen = (item: DeliveryItem): boolean =>
   item.message.status === "resolved" && !item.message.retracted && incidentOf(item) !== undefined
 
-/** What stays open comes first, because a long text is cut. */
+/** An item's sentence. If its incident stays open, that is said first, because a long text is cut. */
 const textOf = (item: DeliveryItem): string => {
   const { lapsed, text } = item.message
   return leavesOpen(item) ? `The ${lapsed ? "loss" : "incident"} stays open until it is acknowledged. ${text}` : text
@@ -89,7 +89,7 @@ const hasTransaction = Schema.is(
 )
 const hasBlock = Schema.is(Schema.Struct({ block: Schema.Struct({ number: Schema.Int }) }))
 
-/** Leaves room for a hash, within the length at which a field is cut. */
+/** The length to which a sentence is cut if a hash follows it, so that both fit into a field. */
 const SENTENCE_LENGTH = 290
 
 /** A group's sentence in a combined card. Without links to an explorer, it says where to find the event. */
@@ -114,13 +114,13 @@ interface Entry {
 
 const STATES = ["active", "retracted", "ended", "resolved"] as const
 
-/** The most severe first, and then what still holds. */
+/** Orders entries: the most severe first, and then those that still hold. */
 const byUrgency = Order.combine(
   Order.mapInput(Order.Number, ({ card }: Entry) => -Severity.literals.indexOf(card.severity)),
   Order.mapInput(Order.Number, ({ card }: Entry) => STATES.indexOf(card.state)),
 )
 
-/** Such as "3 matches, 1 resolved". */
+/** Counts the matches of entries by their state, as in "3 matches, 1 resolved". */
 const tally = (entries: ReadonlyArray<Entry>): string =>
   STATES.flatMap((state) => {
     const count = entries.reduce((sum, entry) => sum + (entry.card.state === state ? entry.matches : 0), 0)
@@ -134,7 +134,9 @@ const tally = (entries: ReadonlyArray<Entry>): string =>
     return count === 0 ? [] : [`${formatCount(count)} ${words[state]}`]
   }).join(", ")
 
-/** Leaves room for the count of the other monitors, within the length at which a card's text is cut. */
+/**
+ * The most characters for the counts by monitor. It leaves room in a card's text for the count of the other monitors.
+ */
 const COUNTS_LENGTH = 800
 
 const countsOf = (monitors: ReadonlyArray<Array.NonEmptyArray<Entry>>): string => {
@@ -151,7 +153,7 @@ const countsOf = (monitors: ReadonlyArray<Array.NonEmptyArray<Entry>>): string =
 
 const SHOWN = 10
 
-/** Within an urgency, the first entries of all lists come before any second one. */
+/** Merges lists by urgency. Within one urgency, the first entries of all lists come before any second one. */
 const inTurns = (lists: ReadonlyArray<ReadonlyArray<Entry>>): ReadonlyArray<Entry> =>
   lists
     .flatMap((own) => own.map((entry, round) => ({ entry, round })))

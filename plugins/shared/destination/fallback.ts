@@ -6,19 +6,22 @@ import { ServerError } from "./client.ts"
 const isRefusal = (failure: DeliveryError): boolean =>
   failure._tag === "TooLarge" || (failure._tag === "Permanent" && failure.gone !== true)
 
-/** After so many server errors, the message may be their cause. Other statuses than 500 more often mean an outage. */
+/**
+ * The number of server errors after which the message is suspected to be their cause. Other statuses than 500 more
+ * often mean an outage.
+ */
 const patienceFor = ({ status }: ServerError): number => (status === 500 ? 3 : 6)
 
 interface Fallback<A> {
   readonly what: string
   readonly effect: Effect.Effect<A, DeliveryError>
-  /** Set if it loses too much to be tried on a suspicion. */
+  /** Whether only a refusal leads to this fallback, because it loses too much to be tried after server errors. */
   readonly needsRefusal?: boolean
 }
 
-/** What the attempts for one network's next message have learned. */
+/** Makes the memory of the attempts for one network's next message: which requests have given way to simpler ones. */
 export const makeFallbacks = () => {
-  /** A retry that spent the rate on these requests again might never get further. */
+  /** The requests that are not tried again. A retry that spent the rate on them might never get further. */
   const givenUp = new Set<string>()
   let serverErrors = 0
 
@@ -36,7 +39,10 @@ export const makeFallbacks = () => {
       )
     })
 
-  /** If the simplest request fails too, the others were not at fault, and the next attempt begins with them again. */
+  /**
+   * Runs the simplest request. If that fails too, the others were not at fault, and the next attempt begins with them
+   * again.
+   */
   const last = <A>(attempt: Effect.Effect<A, DeliveryError>) =>
     Effect.tapError(attempt, (failure) =>
       Effect.sync(() => {

@@ -10,8 +10,8 @@ export interface Change {
 }
 
 /**
- * Null if its incident stays as it is: for an alert that has ended, a retracted reminder, or a retracted resolution whose
- * alert does not fire again.
+ * What an item does to its incident. Null if the incident stays as it is: for an alert that has ended, a retracted
+ * reminder, or a retracted resolution whose alert does not fire again.
  */
 export const changeOf = (item: DeliveryItem): Change | null => {
   const { message, reopens } = item

@@ -26,13 +26,13 @@ export interface MentionSyntax {
   readonly advice: string
 }
 
-/** The most severe first. */
+/** The mentions of a sink, each with its severity. The most severe come first. */
 export type Mentions = ReadonlyArray<{ readonly severity: Severity; readonly mention: string }>
 
-/** Of all mentions together. It leaves room for the message in every service. */
+/** The most characters of all mentions together. It leaves room for the message in every service. */
 const MAX_LENGTH = 600
 
-/** A name within brackets may hold spaces. */
+/** Splits a text into mentions, at spaces and commas. A name within brackets may hold spaces. */
 const wordsOf = (text: string): ReadonlyArray<string> =>
   text.match(/<at>[^<]*<\/at>|<[^<>]*>|\[[^[\]]*\]\([^()]*\)|[^\s,]+/g) ?? []
 

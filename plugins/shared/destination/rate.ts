@@ -10,7 +10,7 @@ export interface Limit {
 
 /** Keeps one sink within its service's limits. */
 export interface Rate {
-  /** For `Sink.ready`. */
+  /** Waits until the rate allows a request. It serves as `Sink.ready`. */
   readonly ready: Effect.Effect<void>
   /** Runs a request when the rate allows it, and counts it. Fails if that is more than `MAX_WAIT_MS` away. */
   readonly spend: <A, E>(request: Effect.Effect<A, E>) => Effect.Effect<A, E | RateLimited>
@@ -23,10 +23,10 @@ export interface Rate {
 /** The longest that `spend` waits. A sink's `timeoutMs` must allow for it. */
 export const MAX_WAIT_MS = 8_000
 
-/** A service that asks for a longer pause is asked again after this time. */
+/** The longest pause. A service that asks for a longer one is asked again after this time. */
 const MAX_PAUSE_MS = 5 * 60_000
 
-/** The service's clock is not ours. */
+/** The factor by which a window is lengthened, because the service's clock is not ours. */
 const MARGIN = 1.02
 
 /** One server's token bucket. Its burst and what is refilled within a window add up to that server's share. */

@@ -20,7 +20,7 @@ export const receiptsOf = <Id extends Json>(address: string, id: Schema.Decoder<
   return {
     write: ({ id, card }: Original<Id>): Json =>
       card === undefined ? { to, id } : fitted<Json>(card, (card) => ({ to, id, card }), fits),
-    /** Null if it is missing, unreadable or from another channel. */
+    /** Reads a receipt. Null if it is missing, unreadable or from another channel. */
     read: (receipt: Json | undefined): Original<Id> | null =>
       receipt === undefined ? null : Option.getOrNull(decode(receipt)),
   }

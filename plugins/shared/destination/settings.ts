@@ -15,7 +15,7 @@ export type Check = (value: string) => string | null
 /** Removes what comes along when a value is pasted: whitespace and quotes around it. */
 const cleaned = (text: string): string => text.trim().replace(/^(["'])\s*(.*?)\s*\1$/s, "$2")
 
-/** `${NAME}` or `$NAME`, which would pass for a token. */
+/** Matches an unexpanded `${NAME}` or `$NAME`, which would otherwise pass for a token. */
 const VARIABLE = /^\$(?:\{.*\}|[A-Z_][A-Z\d_]*)$/
 
 const resolveSetting = Effect.fnUntraced(function* (path: string, written: string, check: Check) {

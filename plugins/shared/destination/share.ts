@@ -8,7 +8,7 @@ export interface Backlog {
   readonly kinds: ReadonlyArray<Kind>
   /** Whether a critical match waits. */
   readonly isUrgent: boolean
-  /** How long it has been going out in parts. */
+  /** How long the backlog has been going out in parts. */
   readonly behindMs: number
 }
 
@@ -20,7 +20,7 @@ const PATIENCE_MS = 25_000
 
 const isReply = (kind: Kind): boolean => kind !== "new" && kind !== "edit"
 
-/** The number of deliveries: one, the first run of one kind, or all. */
+/** How many deliveries of a backlog the next message takes: one, the first run of one kind, or all. */
 export const shareOf = ({ kinds, isUrgent, behindMs }: Backlog, rate: Pick<Rate, "waitFor">): number => {
   const first = kinds[0]!
   const runs = kinds.filter((kind, i) => kind !== kinds[i - 1])

@@ -12,12 +12,15 @@ import { type Kind, shareOf } from "./share.ts"
 import { type Original, receiptsOf } from "./receipt.ts"
 
 export interface Post<Id> {
-  /** The same in every attempt for the same deliveries. */
+  /** Identifies the message. It is the same in every attempt for the same deliveries. */
   readonly key: string
   readonly card: Card
   /** Whom to notify, in the service's syntax. */
   readonly mentions: ReadonlyArray<string>
-  /** Set after the service has refused the formatted card, or has kept answering it with a 5xx. */
+  /**
+   * Whether to leave out all markup: after the service has refused the formatted card, or has kept answering it with a
+   * 5xx.
+   */
   readonly plain: boolean
   /**
    * The message that this one corrects, to be replied to. Null if there is no single such message, if editing it was
@@ -36,16 +39,19 @@ export interface Channel<Id extends Json> {
   readonly address: string
   /** What identifies a posted message. */
   readonly id: Schema.Decoder<Id>
-  /** Returns null if the service gives no id. */
+  /** Posts a message and returns its id, or null if the service gives none. */
   readonly post: (post: Post<Id>) => Effect.Effect<Id | null, DeliveryError>
   readonly edit?: (id: Id, card: Card, plain: boolean) => Effect.Effect<void, DeliveryError>
   readonly check: Effect.Effect<SinkCheck>
 }
 
-/** Lets the rest of a block join the next message. */
+/** The pause after a combined message. It lets the rest of a block join the next message. */
 const AFTER_COMBINED_MS = 1_000
 
-/** A network's lease, and so its take-over, lasts twice as long as the longest attempt. */
+/**
+ * The time limit of one attempt. It is short because a network's lease, and so its take-over, lasts twice as long as
+ * the longest attempt.
+ */
 export const TIMEOUT_MS = 15_000
 
 /** A group of items, with the message that it corrects. */
@@ -74,14 +80,14 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
   /** The notes of the edits whose post is still to come, by message. A retry goes on where the failed attempt stopped. */
   const edited = new Map<string, string | null>()
   let edits = 0
-  /** By network, until its next post. */
+  /** The fallbacks of each network's next message. They are kept until that is posted. */
   const pending = new Map<string, Fallbacks>()
   /** The deliveries of each network's unconfirmed message. Combined with newer ones, they would be told twice. */
   const unconfirmed = new Map<string, ReadonlyArray<Delivery>>()
   /** Since when each network has been working off its backlog in parts. */
   const behindSince = new Map<string, number>()
 
-  /** Returns false if the service refuses, as for a message that is deleted or too old. */
+  /** Edits a message. Returns false if the service refuses, as for one that is deleted or too old. */
   const edit = (id: Id, card: Card, { orElse }: Fallbacks) => {
     const attempt = (plain: boolean) =>
       Effect.suspend(() => channel.edit!(id, card, plain)).pipe(

@@ -18,7 +18,7 @@ export interface Posted extends Alert {
   readonly endsAt: string
 }
 
-/** Null if the receipt is missing, or from another plugin. */
+/** The alert that a receipt holds. Null if the receipt is missing, or from another plugin. */
 export const alertIn = (receipt: Json | undefined): Alert | null =>
   Option.getOrNull(Schema.decodeUnknownOption(Alert)(receipt))
 
@@ -32,7 +32,7 @@ export const ID_LABEL = "alert_id"
 
 const validName = (name: string): string => name.replace(/\W/g, "_").replace(/^(?=\d|$)/, "_")
 
-/** Leaves the other half of a receipt to the annotations. */
+/** The most bytes of an alert's labels. It leaves the other half of a receipt to the annotations. */
 const MAX_LABEL_BYTES = MAX_RECEIPT_BYTES / 2
 
 /** The labels that fit, by name. Those that routing needs are short, so the longest are left out. */
@@ -96,7 +96,10 @@ export const repeated = (receipt: Json, now: number): ReadonlyArray<Posted> => {
   return Date.parse(receipt.endsAt) > now ? [{ ...alert, endsAt: receipt.endsAt }] : []
 }
 
-/** Alertmanager keeps the later of two ends if both are in its future, so an end allows for a clock that is behind. */
+/**
+ * An alert with its end. Alertmanager keeps the later of two ends if both are in its future, so the end is a minute
+ * ago, but not before the start. That allows for a clock that is behind.
+ */
 export const ended = (alert: Alert, why: string, now: number): Posted => ({
   ...alert,
   annotations: { ...alert.annotations, resolution: shorten(why, 1_000) },

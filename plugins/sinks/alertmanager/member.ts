@@ -5,7 +5,7 @@ import { makeRate } from "../../shared/destination/rate.ts"
 import { below } from "../../shared/destination/settings.ts"
 import { Alert, ID_LABEL, type Posted } from "./alert.ts"
 
-/** Keeps a request below 1 MB, the usual limit of a proxy. */
+/** The most alerts of one request. It keeps a request below 1 MB, the usual limit of a proxy. */
 const ALERTS_PER_REQUEST = 50
 
 const Receivers = Schema.NonEmptyArray(Schema.Struct({ name: Schema.String }))
@@ -27,7 +27,7 @@ export const makeMember = Effect.fnUntraced(function* (address: string, headers:
       answer.ok ? Effect.void : client.fail(answer),
     )
 
-  /** Its open alerts with this key. None if it does not say. */
+  /** Asks the member for its open alerts with this key. Returns none if it does not say. */
   const find = (key: string): Effect.Effect<ReadonlyArray<Alert>> => {
     const query = new URL(url)
     query.searchParams.set("filter", `${ID_LABEL}=${JSON.stringify(key)}`)
@@ -51,7 +51,7 @@ export const makeMember = Effect.fnUntraced(function* (address: string, headers:
 
   return {
     name,
-    /** Without the login, which may change. */
+    /** The member's URL without the login, which may change. */
     place: `${url.origin}${url.pathname}`,
     find,
     check: checkBy(check),

@@ -2,7 +2,7 @@ import type { ChannelModel, ConfirmChannel, Message } from "amqplib"
 import type { BrokerMessage } from "../../shared/broker/message.ts"
 
 export interface Target {
-  /** Empty for the default exchange, which routes to the queue that the key names. */
+  /** The exchange's name. It is empty for the default exchange, which routes to the queue that the key names. */
   readonly exchange: string
   readonly routingKey: string
 }
@@ -11,9 +11,9 @@ export interface Target {
 export type Refusal = "nacked" | "returned" | "lost"
 
 export interface Channel {
-  /** Calls back once, with null if all queues of the message have stored it. */
+  /** Publishes a message. `answer` is called once, with null if all queues of the message have stored it. */
   readonly publish: (message: BrokerMessage, answer: (failure: Refusal | Error | null) => void) => void
-  /** Rejects if the exchange is missing, or the queue for the default exchange. */
+  /** Looks for the exchange, or for the queue if that is the default exchange. Rejects if it is missing. */
   readonly findTarget: () => Promise<unknown>
 }
 
@@ -32,7 +32,10 @@ export const openChannel = async (
     onClose()
   })
 
-  /** An unroutable message is returned, and then confirmed like a stored one. One id can be in flight twice. */
+  /**
+   * How often each id was returned as unroutable. Such a message is then confirmed like a stored one, and one id can be
+   * in flight twice.
+   */
   const returned = new Map<string, number>()
   channel.on("return", ({ properties: { messageId } }: Message) => {
     returned.set(messageId, (returned.get(messageId) ?? 0) + 1)

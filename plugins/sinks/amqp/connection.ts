@@ -22,7 +22,7 @@ export const connect = Effect.fnUntraced(function* (
 
   let isOpen = true
   let alarm: Transient | null = null
-  /** Ends the wait for each unconfirmed message. */
+  /** For each unconfirmed message, the function that ends the wait for it. */
   const waiting = new Set<(failure: Transient) => void>()
   model.on("close", () => (isOpen = false))
   model.on("unblocked", () => (alarm = null))

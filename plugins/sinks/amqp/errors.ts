@@ -14,7 +14,7 @@ const loginAdviceOf = ({ login, tls }: Endpoint): string => {
     : "set username and password, or enable rabbitmq_auth_mechanism_ssl and add the certificate's name as a user"
 }
 
-/** The client gives no codes for these. */
+/** Explains a failed login. It goes by the error's message, because the client gives no codes for these errors. */
 export const loginFailure = (endpoint: Endpoint, error: Error): Transient => {
   const at = formatAddress(endpoint)
   if (/ACCESS.REFUSED|SASL mechanism/.test(error.message)) {

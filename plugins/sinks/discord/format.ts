@@ -17,7 +17,7 @@ const COLOURS = {
   retracted: 0x9ca3af,
 }
 
-/** The sentence is in `content`, because readers can turn embeds off. */
+/** A card as a message with an embed. The sentence is in `content`, because readers can turn embeds off. */
 const formatted = (card: Card) => ({
   content: [
     `**${escape(headingOf(card))}**`,
@@ -50,7 +50,7 @@ const unformatted = (card: Card) => ({
 
 type Body = ReturnType<typeof formatted>
 
-/** Beside the documented limits in characters there is one in bytes: an embed of 11 kB gets a 500. */
+/** The most bytes of a message. Discord documents only limits in characters, but an embed of 11 kB gets a 500. */
 const MAX_BYTES = 8_000
 
 const fits = (body: Body): boolean =>
@@ -63,7 +63,10 @@ export const MENTIONS: MentionSyntax = {
   advice: "write @here, @everyone, <@ID> for a user or <@&ID> for a role. Discord's developer mode lets you copy an id",
 }
 
-/** Only `content` notifies. `@here` and `@everyone` can only be allowed together, and a backslash stops neither. */
+/**
+ * Puts the mentions before `content`, which alone notifies. `@here` and `@everyone` can only be allowed together, and a
+ * backslash stops neither, so those in the text are broken up.
+ */
 const mentioning = (body: Body, mentions: ReadonlyArray<string>): Body =>
   mentions.length === 0
     ? body

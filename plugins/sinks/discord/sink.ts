@@ -9,7 +9,10 @@ import { inDiscordVersion } from "../../shared/http.ts"
 import type { Config } from "./config.ts"
 import { bodyOf, MENTIONS } from "./format.ts"
 
-/** Discord fixes no rate. It usually allows a webhook 5 requests in 2 s, and a channel 30 messages a minute. */
+/**
+ * The rate of requests. Discord fixes none, but usually allows a webhook 5 requests in 2 s, and a channel 30 messages a
+ * minute.
+ */
 const LIMITS = [{ requests: 30, windowMs: 60_000, burst: 4 }]
 
 const HEADERS = { "user-agent": "DiscordBot (https://www.npmjs.com/package/blockwatcher, 1)" }
@@ -43,7 +46,7 @@ export const make = Effect.fnUntraced(function* (config: Config) {
   // Without it, Discord answers before it has saved the message, and gives no id.
   const waiting = new URL(url)
   waiting.searchParams.set("wait", "true")
-  /** Only a post shows it. */
+  /** Whether the channel is a forum, which only the answer to a post shows. */
   let isForum = false
 
   const call = Effect.fnUntraced(function* (request: Request) {

@@ -4,7 +4,10 @@ import { type DeliveryError, Permanent, TooLarge, Transient } from "../../../cor
 import { blocked } from "../../shared/destination/client.ts"
 import { CLEAR_TEXT, type Server } from "./settings.ts"
 
-/** Providers refuse a sender or a used-up quota only after the text, as if the mail were at fault. */
+/**
+ * Matches a refusal of the sender, or of a used-up quota. Providers send these only after the text, as if the mail were
+ * at fault.
+ */
 const ABOUT_ACCOUNT = /\b5\.4\.5\b|quota|sending limit|not verified|unverified|send ?as|sender|from address/i
 
 /** The codes of Microsoft 365 and Google for an account that takes no password, or not its usual one. */

@@ -3,7 +3,7 @@ import { identity } from "effect"
 import { type Card, fitted, headingOf, omissionOf, plainLines, shorten, VIEW } from "../../shared/destination/card.ts"
 
 const MAX_SUBJECT_LENGTH = 160
-/** Gmail hides what is beyond 102 kB. */
+/** The most bytes of a mail's HTML. Gmail hides what is beyond 102 kB. */
 const MAX_HTML_BYTES = 100_000
 
 const COLORS = {
@@ -55,7 +55,10 @@ ${card.omitted === 0 ? "" : `<p style="margin:8px 0 0;${SMALL}">${omissionOf(car
 </html>`
 }
 
-/** The renderer has defused links from a chain. Those of the operator, such as to a runbook, should work. */
+/**
+ * A card as plain text. It is not defanged, because the renderer has defused links from a chain, and those of the
+ * operator, such as to a runbook, should work.
+ */
 const textOf = (card: Card): string => {
   const links = card.links.filter((link) => card.fields.every(({ url }) => url !== link.url))
   const lines = plainLines({ ...card, links }, identity)
@@ -64,7 +67,7 @@ const textOf = (card: Card): string => {
 
 const ENDINGS = { active: "", resolved: "[Resolved] ", ended: "[Ended] ", retracted: "[Retracted] " }
 
-/** An inbox shows only the start of a subject. */
+/** A card's subject line. Its state and title come first, because an inbox shows only the start. */
 const subjectOf = (card: Card): string =>
   `${headingOf({ ...card, title: ENDINGS[card.state] + card.title })}: ${card.text}`
 

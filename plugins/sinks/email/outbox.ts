@@ -12,13 +12,18 @@ import { TIMEOUT_MS } from "../../shared/destination/sink.ts"
 import type { Server } from "./settings.ts"
 import { makeSmtp, type Refusal } from "./smtp.ts"
 
-/** Ends before the attempt does. */
+/** How long one attempt waits for the conversation. It ends before the attempt's own limit. */
 const WAIT_MS = TIMEOUT_MS - 1_000
-/** Before the text, starting again repeats nothing. */
+/** The time limit of a conversation until it sends the text. Before that, starting again repeats nothing. */
 const UNTIL_TEXT_MS = 60_000
-/** Half of what RFC 5321 advises, because later alarms wait behind a dead connection. */
+/**
+ * How long the server may take to confirm the text. It is half of what RFC 5321 advises, because later alarms wait
+ * behind a dead connection.
+ */
 const UNTIL_CONFIRMED_MS = 300_000
-/** No attempt comes back for a test message, or for a delivery that was given up. */
+/**
+ * The most conversations that are kept. No attempt comes back for a test message, or for a delivery that was given up.
+ */
 const MAX_KEPT = 100
 
 interface Conversation {
@@ -52,7 +57,9 @@ export const makeOutbox = Effect.fnUntraced(function* (server: Server, rate: Rat
     return conversation
   })
 
-  /** Succeeds if one recipient is accepted. */
+  /**
+   * Sends a mail, or waits for the conversation that an earlier attempt began. Succeeds if one recipient is accepted.
+   */
   const send = Effect.fnUntraced(function* (mail: SendMailOptions) {
     const key = JSON.stringify([mail.messageId, mail.envelope])
     const { fiber, silence } = conversations.get(key) ?? (yield* begin(key, mail))

@@ -6,7 +6,7 @@ import { Array, Effect, Record } from "effect"
 import parseAddresses from "nodemailer/lib/addressparser"
 import { secretsOf } from "../../../core/plugin/index.ts"
 import { type Check, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
-import type { Config } from "./config.ts"
+import type { Config, OAuth2 } from "./config.ts"
 
 export const CLEAR_TEXT = "?allow_clear_text_login=true"
 
@@ -59,7 +59,10 @@ const OAUTH2_CHECKS: Readonly<Record<keyof OAuth2, Check>> = {
   scope: () => null,
 }
 
-/** Relays refuse a greeting without a full name, which a container does not have. */
+/**
+ * The name by which to greet the server: the host's full name, or else `domain`. Relays refuse a greeting without a
+ * full name, which a container does not have.
+ */
 const greetingFor = (domain: string): string => {
   const name = os.hostname()
   return /^(?:[a-z\d-]+\.)+(?!local(?:domain|host)?$)[a-z][a-z\d-]*$/i.test(name) ? name : domain

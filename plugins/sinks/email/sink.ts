@@ -10,7 +10,7 @@ import { makeOutbox } from "./outbox.ts"
 import { resolveConfig } from "./settings.ts"
 import type { Refusal } from "./smtp.ts"
 
-/** Providers differ. This is the limit of Microsoft 365, which is among the lowest. */
+/** The rate of mails. Providers differ, and this is the limit of Microsoft 365, which is among the lowest. */
 const LIMIT = { requests: 30, windowMs: 60_000, burst: 10 }
 
 /** The waits before a mail is offered again to a recipient that was deferred, as by greylisting. */
@@ -21,7 +21,7 @@ const TO_ADVICE = "correct or remove that address in to"
 
 const giveUp = ({ reason }: Refusal) => Effect.logError(`${reason}; ${TO_ADVICE}`)
 
-/** An earlier release needs the subject to read a receipt. */
+/** A sent mail, as its receipt holds it. Only the release c8cbbf5 uses `subject`, and needs it after a downgrade. */
 const Thread = Schema.Struct({ id: Schema.String, subject: Schema.String })
 type Thread = typeof Thread.Type
 
@@ -31,7 +31,10 @@ export const make = Effect.fnUntraced(function* (config: Config) {
   const outbox = yield* makeOutbox(server, rate)
   const resending = yield* FiberSet.make()
 
-  /** The others have the mail, so the delivery has succeeded, and one full mailbox holds up no later alert. */
+  /**
+   * Offers a mail again to a recipient that was deferred. The others have the mail, so the delivery has succeeded, and
+   * one full mailbox holds up no later alert.
+   */
   const resend = Effect.fnUntraced(function* (mail: SendMailOptions, refusal: Refusal) {
     yield* Effect.logWarning(`${refusal.reason}; it is offered again later`)
     const again = outbox.send({ ...mail, envelope: { from: from.address, to: [refusal.address] } })

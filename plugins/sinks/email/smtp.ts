@@ -83,7 +83,10 @@ export const makeSmtp = Effect.fnUntraced(function* (server: Server) {
     return { connection, step, fail, reasonOf }
   })
 
-  /** Succeeds if one recipient is accepted. After `onText`, the server may have the mail without having said so. */
+  /**
+   * Sends a mail, and succeeds if one recipient is accepted. After `onText`, the server may have the mail without
+   * having said so.
+   */
   const send = Effect.fnUntraced(function* (mail: SendMailOptions, onText: () => void) {
     const message = new MailComposer(mail).compile()
     const bytes = yield* Effect.promise(() => message.build())
@@ -111,7 +114,7 @@ export const makeSmtp = Effect.fnUntraced(function* (server: Server) {
     }))
   }, Effect.scoped)
 
-  /** Goes as far as a mail would before its text. */
+  /** Checks the login, the sender and the recipients, by going as far as a mail would before its text. */
   const verify = Effect.fnUntraced(function* (addresses: Pick<SendMailOptions, "from" | "to">) {
     const { from, to } = new MailComposer(addresses).compile().getEnvelope()
     const { connection, step, fail } = yield* open

@@ -17,9 +17,11 @@ export interface Cluster {
     messages: ReadonlyArray<BrokerMessage>,
     unanswered: () => void,
   ) => Effect.Effect<void, DeliveryError>
-  /** Logs in at the leader of each partition. */
+  /** Checks the cluster by logging in at the leader of each partition. */
   readonly check: Effect.Effect<void, DeliveryError>
-  /** False once the broker that tells of the others has not answered. */
+  /**
+   * Whether the metadata can still be renewed. It is false once the broker that tells of the others has not answered.
+   */
   readonly isKnown: () => boolean
 }
 
@@ -31,10 +33,13 @@ const NO_TOPIC = protocolErrors["UNKNOWN_TOPIC_OR_PARTITION"]!.code
 const NO_LEADER = protocolErrors["LEADER_NOT_AVAILABLE"]!.code
 const UNKNOWN = protocolErrors["UNKNOWN_SERVER_ERROR"]!.code
 
-/** The hash of Kafka's own producer. */
+/** The partition of a network's messages. It uses the same hash as Kafka's own producer. */
 const partitionOf = (network: string, partitions: number): number => (murmur2(network) & 0x7f_ff_ff_ff) % partitions
 
-/** Compaction keeps one message of each key. With the id as the key, it removes only duplicates. */
+/**
+ * A message as a record. Its key is the id, so that compaction, which keeps one record of each key, removes only
+ * duplicates.
+ */
 const recordOf = ({ id, type, network, body }: BrokerMessage, topic: string, partition: number): MessageRecord => ({
   topic,
   partition,
@@ -82,7 +87,7 @@ export const openCluster = Effect.fnUntraced(function* (
 
   let metadata = yield* askMetadata
 
-  /** By partition. */
+  /** The leader of each partition. The metadata is requested again once it has expired. */
   const leaders = Effect.gen(function* () {
     if ((yield* Clock.currentTimeMillis) >= metadata.expiresAt) metadata = yield* askMetadata
     const { errorCode, leaders } = metadata

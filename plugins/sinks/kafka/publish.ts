@@ -3,9 +3,12 @@ import type { Connection } from "../../shared/broker/connection.ts"
 import type { BrokerMessage } from "../../shared/broker/message.ts"
 import type { Cluster } from "./cluster.ts"
 
-/** Kafka's `max.message.bytes` applies to a whole batch, and is a little more than this by default. */
+/**
+ * The most bytes of a batch at first. Kafka's `max.message.bytes` applies to a whole batch, and is a little more than
+ * this by default.
+ */
 const BATCH_BYTES = 1_000_000
-/** Covers the framing of a record, its type, and the names of its headers. */
+/** The bytes that a record takes for its framing, its type, and the names of its headers. */
 const RECORD_BYTES = 50
 
 const sizeOf = ({ id, network, body }: BrokerMessage): number =>

@@ -20,13 +20,13 @@ import { connectionOver, NotKafka } from "./wire.ts"
 /** A connection that is logged in. */
 export interface Link {
   readonly connection: Connection
-  /** Only version 4 can forbid the broker to create a topic that is missing. */
+  /** The request for metadata. Only version 4 can forbid the broker to create a topic that is missing. */
   readonly metadata: typeof metadataV4.api
 }
 
 /** Talks to one broker, one request at a time, as Kafka handles them. It connects and logs in on demand. */
 export interface Session {
-  /** An answer with error codes is a success. A failure means that there was no answer. */
+  /** Sends a request. An answer with error codes is a success, and a failure means that there was no answer. */
   readonly ask: <A>(request: (link: Link) => Promise<A>) => Effect.Effect<A, Transient>
 }
 

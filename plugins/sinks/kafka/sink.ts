@@ -8,7 +8,7 @@ import { resolveConfig } from "./settings.ts"
 
 export const make = Effect.fnUntraced(function* (config: Config) {
   const { endpoints, ...settings } = yield* resolveConfig(config)
-  /** They are asked too, so that the cluster is found while the brokers in `urls` are down. */
+  /** The brokers that the cluster has named. They are asked too, so that it is found while those in `urls` are down. */
   let named: ReadonlyArray<Endpoint> = []
 
   return yield* brokerSink({

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net"
 import { type Connection, Reader, ResponseError, Writer } from "@platformatic/kafka"
 
-/** Metadata of one topic is far smaller. A larger size is the start of another protocol. */
+/** The largest answer. Metadata of one topic is far smaller, so a larger size is the start of another protocol. */
 const MAX_ANSWER_BYTES = 16 * 2 ** 20
 const SIZE_BYTES = 4
 
@@ -14,11 +14,12 @@ interface Request {
 }
 
 /**
- * The client's `Connection` and `Producer` dial by themselves, past the egress policy. So only its encoders and logins are
- * used, and they send through this. It supports the request versions without tagged fields.
+ * Makes a `Connection` that sends over our socket. The client's own `Connection` and `Producer` dial by themselves,
+ * past the egress policy, so only its encoders and logins are used. It supports the request versions without tagged
+ * fields.
  */
 export const connectionOver = (socket: Socket): Connection => {
-  /** Kafka answers in order. */
+  /** The requests that await an answer, oldest first. Kafka answers in order. */
   const requests: Array<Request> = []
   let lastId = 0
   let received: Buffer = Buffer.alloc(0)

@@ -16,7 +16,7 @@ const LogConfig = Schema.Struct({
 const lineOf = ({ severity, title, text, links }: Message): string =>
   [`[${severity}] ${title}: ${text}`, ...links.slice(0, 1).map(({ url }) => url)].join(" ")
 
-/** An event without a message, such as a reset, is written as JSON. */
+/** One line for each message of a delivery. An event without a message, such as a reset, is written as JSON. */
 const messageLines = ({ items, body }: Delivery) =>
   Effect.map(items ?? Effect.succeed([]), (all) =>
     all.length === 0 ? [body] : all.map(({ message }) => lineOf(message)),

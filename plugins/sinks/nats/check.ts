@@ -4,7 +4,7 @@ import { Transient } from "../../../core/plugin/index.ts"
 import type { Client } from "./connect.ts"
 import { causeOf } from "./errors.ts"
 
-/** Both questions end before the shared limit does. */
+/** The time limit of each of the check's two requests. Both end before the limit of the whole check. */
 const ASK_MS = 2_400
 
 /** The `err_code` of a message that expects another stream. */

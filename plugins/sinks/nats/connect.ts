@@ -18,7 +18,7 @@ export interface Server extends Endpoint {
   readonly certifiedAs?: string
 }
 
-/** `protocol` still knows the cluster's servers when the connection is closed. */
+/** A connection with its `protocol`, which still knows the cluster's servers when the connection is closed. */
 export type Client = NatsConnection & Pick<NatsConnectionImpl, "protocol">
 
 interface GuardedOptions extends ConnectionOptions {

@@ -5,11 +5,11 @@ import { type Address, formatAddress } from "../../shared/broker/settings.ts"
 import { socketFailure } from "../../shared/broker/socket.ts"
 import { blocked } from "../../shared/destination/client.ts"
 
-/** An error or one of its causes, because the client wraps most. */
+/** Finds the error of a type among an error and its causes, because the client wraps most errors. */
 export const causeOf = <E>(error: unknown, type: new (...args: never) => E): E | undefined =>
   error instanceof type ? error : error instanceof Error ? causeOf(error.cause, type) : undefined
 
-/** Core masks the secrets. */
+/** The start of an error's text. It masks no secrets, because core does. */
 const said = (error: unknown) => excerpt(errorText(error), { secrets: [], limit: 300, keep: "start" })
 
 export const connectFailure = (address: Address, error: unknown): Transient => {

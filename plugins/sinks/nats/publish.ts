@@ -8,15 +8,18 @@ import { causeOf } from "./errors.ts"
 
 export const DELIVERY_ID = "Blockwatcher-Delivery-Id"
 
-/** Ends before the shared limit does, to give a better reason. */
+/** How long a publish waits for its acknowledgement. It ends before the attempt does, to give a better reason. */
 const ACK_MS = 9_000
-/** Leaves the time to publish again. */
+/** The time limit for reading a stored message back. It leaves the time to publish again. */
 const READ_MS = 4_000
 
-/** Several batches, because those messages of a batch that follow a refused one are sent again. */
+/**
+ * How many stored messages are remembered. They are several batches, because those messages of a batch that follow a
+ * refused one are sent again.
+ */
 const REMEMBERED = 8_192
 
-/** Resolves once the subject holds the message. */
+/** Publishes a message, and resolves once the subject holds it. */
 export type Store = (message: BrokerMessage) => Promise<void>
 
 /**
@@ -39,7 +42,10 @@ export class Publisher {
     const subject = this.#subject
     const streams = jetstream(client, { timeout: ACK_MS })
     const manager = jetstreamManager(client, { checkAPI: false, timeout: READ_MS })
-    /** The server logs each refusal as an error. */
+    /**
+     * Whether this user may read stored messages. After a refusal none is read, because the server logs each as an
+     * error.
+     */
     let mayRead = true
 
     const publish = async ({ id, body }: BrokerMessage, msgID: string): Promise<PubAck> => {
@@ -53,7 +59,10 @@ export class Publisher {
       })
     }
 
-    /** False if it cannot be told, as when a work queue has deleted the message. A repeat is better than a loss. */
+    /**
+     * Whether the acknowledged message is on this sink's subject. False if that cannot be told, as when a work queue
+     * has deleted the message, since a repeat is better than a loss.
+     */
     const isOnSubject = async ({ stream, seq }: PubAck): Promise<boolean> => {
       try {
         return mayRead && (await (await manager).streams.getMessage(stream, { seq }))?.subject === subject

@@ -7,7 +7,7 @@ import type { Config } from "./config.ts"
 
 export const DEFAULT_PORT = 4222
 
-/** A server closes the connection at a command line of 4,096 bytes. */
+/** The longest subject. A server closes the connection at a command line of 4,096 bytes. */
 const MAX_SUBJECT_BYTES = 1_024
 
 const subject: Check = (value) => {
@@ -20,7 +20,9 @@ const subject: Check = (value) => {
     : null
 }
 
-/** The client finds the parts of a file only if each line ends with a line feed. */
+/**
+ * The login from the text of a credentials file. The client finds its parts only if each line ends with a line feed.
+ */
 const authenticatorOf = (file: string) => credsAuthenticator(Buffer.from(`${file.replaceAll("\r\n", "\n")}\n`))
 
 const credentials: Check = (value) =>

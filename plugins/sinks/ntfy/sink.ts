@@ -9,9 +9,12 @@ import { channelSink, type Post } from "../../shared/destination/sink.ts"
 import type { Config } from "./config.ts"
 
 const REFILL_MS = 5_000
-/** ntfy allows 60 at once, and then one in 5 s. A smaller burst leaves room for a restart and for other senders. */
+/**
+ * The rate of messages. ntfy allows 60 at once, and then one in 5 s. A smaller burst leaves room for a restart and for
+ * other senders.
+ */
 const LIMIT = { requests: 720, windowMs: 720 * REFILL_MS, burst: 20 }
-/** A longer message becomes an attachment. */
+/** The longest message. ntfy turns a longer one into an attachment. */
 const MAX_MESSAGE_BYTES = 4_095
 const MAX_REQUEST_BYTES = 8_191
 const MAX_ACTIONS = 3

@@ -11,7 +11,7 @@ import { triggerOf } from "./event.ts"
 
 const API_URL = "https://events.pagerduty.com"
 const LIMIT = { requests: 120, windowMs: 60_000, burst: 20 }
-/** PagerDuty's answer names no wait, but its documentation does. */
+/** The wait after PagerDuty has throttled a request. Its answer names none, but its documentation does. */
 const THROTTLED_MS = 30_000
 /** When the last request of an attempt must start, to end within it. */
 const LAST_START_MS = TIMEOUT_MS - REQUEST_TIMEOUT_MS - 500

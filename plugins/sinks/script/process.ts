@@ -25,7 +25,10 @@ const STDERR_WAIT_MS = 250
 
 const notStarted = (error: NodeJS.ErrnoException): RunEnd => ({ kind: "not-started", code: error.code ?? error.name })
 
-/** `spawn` throws some errors (arguments that are too long) and emits others as events. */
+/**
+ * Starts the process, or says why it did not start. `spawn` throws some errors, as for arguments that are too long, and
+ * emits others as events.
+ */
 const start = (options: Run) => {
   try {
     return spawn(options.file, options.args, {

@@ -18,7 +18,9 @@ interface Text {
 
 const escape = (text: string): string => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;")
 
-/** mrkdwn cannot escape its signs of style and emoji, so a text with one goes as `plain_text`. */
+/**
+ * Whether a text has a sign of a style or an emoji. mrkdwn cannot escape these, so such a text goes as `plain_text`.
+ */
 const hasSigns = (text: string): boolean => /[*~`]|(?<![a-z\d])_|_(?![a-z\d])|:[\w+'-]+:/i.test(text)
 
 const plain = (text: string) => ({ type: "plain_text", text: escape(text) || " ", emoji: false }) as const

@@ -7,8 +7,8 @@ const SIGNS = /[*~`\\[\]]|(?<![a-z\d])_|_(?![a-z\d])|&#?\w+;|:[\w+'-]+:/i
 const BLOCK = /^(?:[#>=]|[-+](?!\d)|\d+[.)](?: |$))/
 
 /**
- * The services share no escape, so signs go into a code span. Even there, Rocket.Chat finds `@all`, and Mattermost rewrites
- * `<!channel>` and `<URL|label>`.
+ * Makes a text show as it is written. The services share no escape, so signs go into a code span. Even there,
+ * Rocket.Chat finds `@all`, and Mattermost rewrites `<!channel>` and `<URL|label>`.
  */
 export const literal = (text: string): string => {
   const defused = defanged(text.trim())
@@ -31,7 +31,7 @@ const textOf = (card: Card, mentions: ReadonlyArray<string>): string =>
     [...card.links.map(({ name, url }) => link(name, url)), literal(footerOf(card))].join(" · "),
   ].join("\n")
 
-/** Mattermost may split a longer text, and Rocket.Chat refuses more than 5,000 characters. */
+/** The longest text. Mattermost may split a longer one, and Rocket.Chat refuses more than 5,000 characters. */
 const MAX_LENGTH = 4_000
 
 export const markdownOf = (card: Card, mentions: ReadonlyArray<string>): string =>

@@ -50,7 +50,9 @@ const statusOf = (error: string): number => {
 const Outcome = Schema.Struct({ ok: Schema.Boolean, error: Schema.optionalKey(Schema.String) })
 const Posted = Schema.Struct({ channel: Schema.String, ts: Schema.String })
 
-/** A method of the API that was taken for a webhook refuses with status 200. */
+/**
+ * Whether a webhook has accepted a message. A method of the API that was taken for a webhook refuses with status 200.
+ */
 const isAccepted = (answer: Answer) => answer.ok && answer.json(Outcome)?.ok !== false
 
 const webhookSink = Effect.fnUntraced(function* (config: Config, rate: Rate) {

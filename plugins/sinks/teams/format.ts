@@ -10,7 +10,10 @@ const COLOURS = {
   retracted: "Default",
 }
 
-/** Unlike a `TextBlock`, a `TextRun` has no Markdown. It does expand `{{DATE(…)}}` and `{{TIME(…)}}`. */
+/**
+ * A text as a `TextRun`, which unlike a `TextBlock` has no Markdown. It does expand `{{DATE(…)}}` and `{{TIME(…)}}`, so
+ * those are broken up.
+ */
 const run = (text: string, style: object = {}) => ({
   type: "TextRun",
   text: text.replace(/\{\{(?=DATE|TIME)/g, "{ {") || " ",
@@ -44,12 +47,15 @@ const formatted = (card: Card) => {
   }
 }
 
-/** A workflow accepts nothing but a card. */
+/** A card of plain lines. It is still a card, because a workflow accepts nothing else. */
 const unformatted = (card: Card) => ({
   body: [defanged(headingOf(card)), ...plainLines(card)].map((text) => line([run(text)])),
 })
 
-/** Teams allows about 28 KB, counted in UTF-16, and reports an excess only in the flow's history. */
+/**
+ * Whether a card is small enough. Teams allows about 28 KB, counted in UTF-16, and reports an excess only in the flow's
+ * history.
+ */
 const fits = (content: object): boolean => {
   const json = JSON.stringify(content)
   return Math.max(2 * json.length, Buffer.byteLength(json)) <= 24_000
@@ -74,7 +80,10 @@ interface Content {
   readonly msteams?: object
 }
 
-/** A mention needs an entity, and the entity's text in a `TextBlock`. Other text cannot add an entity. */
+/**
+ * Adds mentions to a card. Each needs an entity, and the entity's text in a `TextBlock`. Other text cannot add an
+ * entity.
+ */
 const mentioning = (content: Content, users: ReadonlyArray<string>): Content => {
   if (users.length === 0) return content
   const entities = users.map((id) => ({ type: "mention", text: `<at>${id}</at>`, mentioned: { id, name: id } }))

@@ -12,14 +12,14 @@ import { bodyOf, MENTIONS } from "./format.ts"
 const BURST = 3
 
 /**
- * The Flow bot posts 25 cards in five minutes. What exceeds that is accepted, and then lost. A restart or a change of the sink
- * allows a new burst, so there is room for two more.
+ * The rate of cards. The Flow bot posts 25 in five minutes, and what exceeds that is accepted and then lost. A restart
+ * or a change of the sink allows a new burst, so there is room for two more.
  */
 const LIMITS = [{ requests: 25 - 2 * BURST, windowMs: 300_000, burst: BURST }]
 
 const ADVICE = "turn the workflow on, let anyone trigger it, and set url to its whole current URL"
 
-/** A workflow answers 400 if it is turned off, or if the URL's query is cut short. */
+/** Matches a 400 that is about the workflow and not the card: it is turned off, or the URL's query is cut short. */
 const ABOUT_WORKFLOW = /"code"\s*:\s*"\w*(?:Workflow|ApiVersion|Authoriz)/
 
 export const make = Effect.fnUntraced(function* (config: Config) {

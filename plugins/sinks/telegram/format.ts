@@ -21,7 +21,7 @@ interface Run {
 /** What Telegram turns into a mention, tag, command, link or phone number, unless it is `code`. */
 const LIVE = /[@#$][\p{L}\d_]|(?<![\p{L}\d])\/\w|:\/\/|\S[.。]\p{L}|\d\.\d+\.\d+\.\d|\+\d/u
 
-/** From the first live word to the last, the text is `code`, which can have no other style. */
+/** Splits a text into runs. From the first `LIVE` word to the last, it is `code`, which can have no other style. */
 const runsOf = (text: string, type?: Run["type"]): ReadonlyArray<Run> => {
   const [before, live, after] = around(text, LIVE)
   return [
@@ -31,7 +31,10 @@ const runsOf = (text: string, type?: Run["type"]): ReadonlyArray<Run> => {
   ]
 }
 
-/** Telegram refuses a link to a name without a dot, such as `localhost`. A tap copies `code`. */
+/**
+ * The runs of a link. Telegram refuses one to a host without a dot, such as `localhost`, so that URL is shown as
+ * `code`, which a tap copies.
+ */
 const link = (text: string, url: string): ReadonlyArray<Run> =>
   /[.:]/.test(new URL(url).hostname)
     ? [{ text, type: "text_link", url }]
@@ -45,7 +48,7 @@ export const MENTIONS: MentionSyntax = {
   advice: "write each person as @username, or as [Name](tg://user?id=ID). Telegram has no mention for a whole chat",
 }
 
-/** Telegram finds a username by itself. */
+/** The runs of a mention. One by id is a link, and a username is plain text, which Telegram finds by itself. */
 const mentionRuns = (mention: string): ReadonlyArray<Run> => {
   const [, name, url] = BY_ID.exec(mention) ?? []
   return [url === undefined ? { text: mention } : { text: name!, type: "text_link", url }, { text: " " }]
@@ -84,7 +87,10 @@ const joined = (lines: ReadonlyArray<ReadonlyArray<Run>>) => {
 
 const unformatted = (card: Card) => [defanged(headingOf(card)), ...plainLines(card)].map((text) => [{ text }])
 
-/** Telegram drops the entities after the hundredth, which would leave text live. */
+/**
+ * Whether a message is within Telegram's limits. It drops the entities after the hundredth, which would leave text
+ * live.
+ */
 const fits = ({ text, entities }: ReturnType<typeof joined>): boolean => text.length <= 4_096 && entities.length <= 100
 
 export const bodyOf = (card: Card, isPlain: boolean, mentions: ReadonlyArray<string> = []) => ({

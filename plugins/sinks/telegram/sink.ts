@@ -89,7 +89,10 @@ export const make = Effect.fnUntraced(function* (config: Config) {
     rate,
   })
 
-  /** The old group names it again after a restart. */
+  /**
+   * The id of the supergroup that the chat has become, if any. It is not stored, because the old group names it again
+   * after a restart.
+   */
   let supergroup: number | null = null
 
   const call = Effect.fnUntraced(function* (method: string, json: object) {

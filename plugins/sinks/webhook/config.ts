@@ -20,7 +20,7 @@ const HttpUrl = Schema.String.check(
   ),
 )
 
-/** A config cannot override the headers that identify or sign a delivery. */
+/** The schema of `headers`. A config cannot override those that identify or sign a delivery. */
 const Headers = headersSchema([
   "idempotency-key",
   "webhook-id",

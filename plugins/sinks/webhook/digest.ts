@@ -2,7 +2,7 @@ import { Array, Clock, Effect } from "effect"
 import type { Match, Transient } from "../../../core/plugin/index.ts"
 import { Permanent, TooLarge } from "../../../core/plugin/index.ts"
 
-/** Matches that are tried together. Only those of a group that fails are tried alone. */
+/** How many matches are rendered together. Only those of a group that fails are tried alone. */
 const GROUP = 32
 
 /**

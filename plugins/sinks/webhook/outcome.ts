@@ -5,7 +5,7 @@ import { outcomeOfStatus, statusInTeamsBody } from "../../shared/http.ts"
 const TOO_LONG =
   /too[ _-]?(?:long|large|big)|or fewer in length|max(?:imum)?[ _-]?(?:length|size)|exceed.{0,40}(?:length|size|characters|bytes)|(?:length|size).{0,40}exceed|too_many_attachments|invalid_blocks/i
 
-/** Discord and Telegram give the wait in the body, in seconds. */
+/** The wait in ms that a body asks for. Discord and Telegram give it there, in seconds. */
 const waitInBody = (text: string): number | null => {
   const seconds = /"retry_after"\s*:\s*(\d{1,9}(?:\.\d+)?)/.exec(text)?.[1]
   return seconds === undefined ? null : Math.ceil(Number(seconds) * 1_000)

@@ -16,7 +16,7 @@ const signatures = (keys: ReadonlyArray<Uint8Array>, text: string, body: Uint8Ar
 
 interface Content {
   readonly id: string
-  /** In seconds. */
+  /** When the request is sent, in seconds since 1970. */
   readonly timestamp: number
   readonly body: Uint8Array | string
   readonly context: string | null
