@@ -2,10 +2,10 @@ import { Effect, Latch } from "effect"
 import type { SubscriptionListener } from "../evm-rpc/rpc/subscription.ts"
 import { readSighting, type Sighting } from "./pending.ts"
 
-/** Nodes usually limit a transaction to 128 KiB, and hex doubles that. */
+/** The largest message of the socket. Nodes usually limit a transaction to 128 KiB, and hex doubles that. */
 const MAX_BYTES = 2 ** 20
 
-/** Enough for a burst of messages, such as after a block. */
+/** The most messages that wait to be read. It is enough for a burst, such as after a block. */
 const MAX_WAITING = 8192
 
 /** With this many transactions buffered, the socket is not read until they are taken or the connection ends. */
@@ -21,7 +21,10 @@ const SILENT_LOSSES = 3
 export class PendingAnnouncements implements SubscriptionListener<Sighting> {
   readonly what = "pending transactions"
   readonly otherwise = "pending transactions are found by polling until it is back"
-  /** Whole transactions save a request each, but not all nodes send them. */
+  /**
+   * The parameters of the subscriptions to try, in order. Whole transactions save a request each, but not all nodes
+   * send them.
+   */
   readonly subscriptions = [["newPendingTransactions", true], ["newPendingTransactions"]]
   readonly maxBytes = MAX_BYTES
   readonly maxWaiting = MAX_WAITING
@@ -62,7 +65,7 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
     return this.#isOpen && this.#unannounced === 0
   }
 
-  /** Set once the connection has failed several times in a row. */
+  /** Why the connection is down, once it has failed several times in a row. */
   get error(): string | null {
     return this.#losses < SILENT_LOSSES ? null : `${this.#reason}; ${this.otherwise}`
   }
@@ -105,7 +108,10 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
     return sightings
   }
 
-  /** @param hasNews whether the poll found a transaction that was not seen before */
+  /**
+   * Notes the result of a poll, by which a silent connection is noticed.
+   * @param hasNews whether the poll found a transaction that was not seen before
+   */
   polled(hasNews: boolean): void {
     if (!this.#isOpen) return
     if (hasNews && !this.#hasAnnounced) {

@@ -56,7 +56,10 @@ const callFields = (
   transaction: transactionOf(pending),
 })
 
-/** @param arrival the transaction's number in the network's order of arrival */
+/**
+ * The events of a pending transaction, for the interests that select it or its calls.
+ * @param arrival the transaction's number in the network's order of arrival
+ */
 export const eventsOf = (
   pending: PendingTransaction,
   arrival: number,

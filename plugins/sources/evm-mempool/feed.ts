@@ -186,7 +186,7 @@ export class PendingFeed {
     yield* Effect.fromResult(polled)
   })
 
-  /** Nodes need not support polling while the subscription works. */
+  /** Polls a node for pending transactions. Nodes need not support that while the subscription works. */
   readonly #poll = Effect.gen({ self: this }, function* () {
     const sightings = yield* this.#nodes
       .use((node) => this.#polls.ask(node))

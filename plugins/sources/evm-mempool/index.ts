@@ -23,7 +23,7 @@ const { chain_id, url, urls, ws_url, poll_interval_ms, requests_per_second } = R
 const Config = Schema.Struct({ chain_id, url, urls, ws_url, poll_interval_ms, requests_per_second }).check(hasNodeUrl)
 type Config = typeof Config.Type
 
-/** This source reads no ranges. */
+/** The range of blocks that the nodes are made with. It does not matter, because this source reads no ranges. */
 const NO_RANGE = 1
 
 export * from "./monitors.ts"

@@ -9,13 +9,13 @@ export interface PendingTransaction {
   readonly nonce: number | null
   /** The gas limit. */
   readonly gas: bigint | null
-  /** In wei, like the two below. */
+  /** The price of gas, in wei like the two fees below. */
   readonly gasPrice: bigint | null
   readonly maxFeePerGas: bigint | null
   readonly maxPriorityFeePerGas: bigint | null
 }
 
-/** Throws `MalformedAnswer`. */
+/** Reads a pending transaction from a node's answer. Throws `MalformedAnswer`. */
 export const readPending = (answer: unknown): PendingTransaction => {
   const raw = readObject(answer, "a pending transaction")
   const calls = readTransaction(raw, 0)
@@ -35,7 +35,7 @@ export type Sighting = string | PendingTransaction
 
 export const hashOf = (sighting: Sighting): string => (typeof sighting === "string" ? sighting : sighting.hash)
 
-/** Throws `MalformedAnswer`, like the other readers in this file. */
+/** Reads a hash or a whole transaction. Throws `MalformedAnswer`, like the other readers in this file. */
 export const readSighting = (one: unknown): Sighting =>
   typeof one === "string" ? readHash(one, "the hash of a transaction") : readPending(one)
 

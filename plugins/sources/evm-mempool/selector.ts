@@ -8,7 +8,7 @@ import type { WatchedTransactions } from "../evm-rpc/selectors/transaction.ts"
 import { readTransactionSelector, signedTransaction, TransactionSelector } from "../evm-rpc/selectors/transaction.ts"
 import { HASH } from "../evm-rpc/wire/abi.ts"
 
-/** Selectors have the same form as those of `evm-rpc`. */
+/** What a monitor looks for. Selectors have the same form as those of `evm-rpc`. */
 export const Selector = Schema.Union([
   Schema.Struct({ ...CallSelector.fields, ...includeKey, ...readsKey, ...logsKey }),
   Schema.Struct({ ...TransactionSelector.fields, ...includeKey, ...readsKey }),
@@ -43,7 +43,9 @@ export const readSelector = (
   return problems.length > 0 ? { problems } : watched
 }
 
-/** A pending transaction has no position on the chain yet, but has the fees that it offers. */
+/**
+ * The type of the field `transaction`. A pending one has no position on the chain yet, but has the fees that it offers.
+ */
 const transaction: RecordType = {
   kind: "record",
   fields: {

@@ -7,20 +7,20 @@ import { valueAt } from "./path.ts"
 
 const MAX_PAGES = 100
 
-/** A page is retried on its own. Starting again from the first would never get past a rate limit. */
+/** How often a page is retried on its own. Starting again from the first would never get past a rate limit. */
 const RETRIES = 2
 const RETRY_MS = 1000
 
 /** What one poll has read. */
 export interface Answer {
-  /** By URL. */
+  /** The pages that were read, by URL. */
   readonly pages: Map<string, Page>
-  /** Set if the config has no `items`. */
+  /** The page that is the sample, if the config has no `items`. */
   sample: Page | null
   readonly elements: Elements
   /** Whether a `Link` header names a further page, and the config does not say whether to read it. */
   ignoresLink: boolean
-  /** Why it is incomplete, or null. */
+  /** Why the answer is incomplete, or null. */
   failure: ReadFailed | null
 }
 

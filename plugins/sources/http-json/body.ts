@@ -27,7 +27,9 @@ export interface Body {
   readonly errorKey: "errors" | "error" | null
 }
 
-/** Both protocols also have batches, which are lists of requests and of answers. */
+/**
+ * Whether the value at a path passes a test, in a message or in any of a batch. GraphQL and JSON-RPC both have batches.
+ */
 const someOf = (json: unknown, path: string, test: (value: unknown) => boolean): boolean =>
   [json].flat().some((one) => test(valueAt(one, path)))
 
@@ -37,7 +39,10 @@ const errorKeyOf = (json: unknown): Body["errorKey"] => {
   return isGraphql ? "errors" : null
 }
 
-/** Data next to errors counts too: a field that failed is null, and would look like a change or a quiet service. */
+/**
+ * Whether an answer reports errors. Data next to errors counts too: a field that failed is null, and would look like a
+ * change or a quiet service.
+ */
 export const reportsErrors = ({ errorKey }: Body, answer: unknown): boolean =>
   errorKey !== null &&
   someOf(answer, errorKey, (value) => (isContainer(value) ? Object.keys(value).length > 0 : Boolean(value)))

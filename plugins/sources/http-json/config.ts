@@ -28,7 +28,7 @@ const Every = Schema.String.check(
 
 export const MEBIBYTE = 2 ** 20
 
-/** No page is larger, and none is requested after so many bytes. */
+/** The limit of an answer's size: no page may be larger, and no further page is requested after so many bytes. */
 export const MAX_ANSWER_BYTES = 32 * MEBIBYTE
 
 export const Config = Schema.Struct({

@@ -6,7 +6,7 @@ import { keysOf, type Path, valueAt } from "./path.ts"
 
 const MAX_ELEMENTS = 10_000
 
-/** `10` and `1.0e1` are the same id. */
+/** A part of an id as text. The numbers `10` and `1.0e1` give the same text. */
 const textOf = (value: unknown): string =>
   value instanceof Digits ? String(parseInteger(value.text) ?? value.text) : String(value)
 
@@ -42,15 +42,15 @@ export const tooMuch = (what: string): string =>
 export interface Element {
   readonly id: string
   readonly json: unknown
-  /** Counted from 1. */
+  /** The number of the element's page, counted from 1. */
   readonly page: number
-  /** The id under which earlier releases remembered it, if they rounded its id. */
+  /** The id under which the release b9a265b remembered the element, if that rounded a number in its id. */
   roundedId?: string | undefined
 }
 
 /** The elements of the pages of one answer. Messages name no id, because they must not quote the body. */
 export class Elements {
-  /** Of an element that moved to a later page meanwhile, this holds the newer copy. */
+  /** The elements by id. Of one that moved to a later page meanwhile, this holds the newer copy. */
   readonly byId = new Map<string, Element>()
   /** Why elements were lost, or null. */
   error: string | null = null
@@ -83,7 +83,10 @@ export class Elements {
     return null
   }
 
-  /** Of the elements whose ids round alike, the last was remembered. */
+  /**
+   * Gives an element its rounded id. Of the elements whose ids round alike only the last keeps it, because that one was
+   * remembered.
+   */
   #setRoundedId(element: Element, roundedId: string): void {
     const before = this.#byRoundedId.get(roundedId)
     if (before !== undefined) before.roundedId = undefined
@@ -91,7 +94,10 @@ export class Elements {
     if (roundedId !== element.id) element.roundedId = roundedId
   }
 
-  /** Pages shift while they are read, so an element may return on a later page, and may have changed meanwhile. */
+  /**
+   * Reports an element whose id was read before. Pages shift while they are read, so an element may return on a later
+   * page, and may have changed meanwhile.
+   */
   #checkRepeat({ id, json, page }: Element): void {
     const before = this.byId.get(id)
     if (before === undefined) return

@@ -9,10 +9,10 @@ import { convertField, type ReadMember } from "./values.ts"
 
 const atPath: ReadMember = (json, { path, type }) => convertField(valueAt(json, path), type, atPath)
 
-/** A stored sample holds the members of its lists by name. */
+/** Reads a member by its name instead of its path, which is how a stored sample holds the members of its lists. */
 const atName: ReadMember = (json, { name, type }) => convertField(valueAt(json, [name]), type, atName)
 
-/** That does not show whether the path is right. */
+/** Whether a path with `*` gave an empty list, which does not show whether the path is right. */
 const collectsNothing = (path: Path, value: unknown): boolean =>
   Array.isArray(value) && value.length === 0 && keysOf(path).includes("*")
 
@@ -33,7 +33,7 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
   const problems = new Map<string, string | null>()
   const keyOf = (...id: ReadonlyArray<string>) => digest(formatJson([monitor, ...id]), 22)
 
-  /** Also notes whether the field has ever been readable. */
+  /** Reads a field from JSON, and notes whether it has ever been readable. */
   const readField = (json: unknown, { name, path, type }: SelectedField, prefix = "") => {
     const subject = prefix + name
     const raw = valueAt(json, path)
@@ -86,11 +86,14 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
     return text
   }
 
-  /** Null if the element is known and unchanged. Only hashes are remembered, because there can be many elements. */
+  /**
+   * The event for an element, or null if it is known and unchanged. Only hashes are remembered, because there can be
+   * many elements.
+   */
   const element = ({ id, json, roundedId }: Element, cursor: Cursor): SourceEvent | null => {
     const key = keyOf(id)
     const values = read(json)
-    // A mark begins with the rounded one, which is what earlier releases look for after a downgrade.
+    // A mark begins with the rounded one, which the release b9a265b looks for after a downgrade.
     const marks = values.map(({ tag, text, roundedText }) => {
       const mark = `${tag}:${digest(roundedText, 16)}`
       return { rounded: mark, exact: `${mark}${text === roundedText ? "" : digest(text, 16)},` }

@@ -23,7 +23,10 @@ export const parseInteger = (text: string): bigint | undefined => {
   return digits % scale === 0n ? digits / scale : undefined
 }
 
-/** Parsing with a reviver is several times slower, so it is used only if the text may need it. */
+/**
+ * Matches a text that may have a number which needs `Digits`. Only such a text is parsed with a reviver, which is
+ * several times slower.
+ */
 const MAY_HAVE_DIGITS = /(?:^|[:,[])\s*(?:-?(?:[\d.]{16}|[\d.]+e|\d+\.\d*0\b|0\.0{6})|-0(?!\.))/i
 
 const isLarge = (value: number): boolean => Math.abs(value) > Number.MAX_SAFE_INTEGER
@@ -50,7 +53,7 @@ export const formatJson = (value: unknown): string => {
   return `{${members.toSorted().join()}}`
 }
 
-/** A value as earlier releases read and remembered it: its numbers are doubles, except integers beyond 2^53. */
+/** A value as the release b9a265b read and remembered it: its numbers are doubles, except integers beyond 2^53. */
 export const rounded = (value: unknown): unknown => {
   if (value instanceof Digits) {
     const double = Number(value.text)

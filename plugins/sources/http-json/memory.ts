@@ -2,17 +2,20 @@ import { compareCursors, type Cursor, type RecordId, type SourceRecord } from ".
 
 const DAY_MS = 86_400_000
 
-/** An unchanged entry is written again only once a day, so an entry is kept for a day more than the promised 30. */
+/**
+ * How long an entry is kept after its last write. An unchanged one is written only once a day, so this is a day more
+ * than the promised 30.
+ */
 const KEEP_MS = 31 * DAY_MS
 
 const MAX_ENTRIES = 200_000
 
-/** A record holds up to 1,000 characters, so a text is stored in numbered parts. */
+/** The length of the numbered parts in which a text is stored, because a record holds up to 1,000 characters. */
 const PART = 990
 const DIGITS = 6
 
 export interface Entry {
-  /** ASCII, so that it can be split anywhere. */
+  /** What is remembered. It is ASCII, so that it can be split anywhere. */
   readonly text: string
   readonly cursor: Cursor
 }
@@ -29,7 +32,7 @@ const recordsOf = (key: string, { text, cursor }: Entry): Array<SourceRecord> =>
  * are committed together. The records that it replaces are deleted by a later batch: until then, the newest counts.
  */
 export class Memory {
-  /** Oldest first. */
+  /** The entries by key, oldest first. */
   readonly #entries = new Map<string, Entry>()
   readonly #unsaved: Array<SourceRecord> = []
   readonly #obsolete: Array<RecordId> = []
@@ -71,7 +74,10 @@ export class Memory {
     if (before?.text !== entry.text || entry.cursor.primary - before.cursor.primary >= DAY_MS) this.set(key, entry)
   }
 
-  /** Call it after each answer. Only a complete one shows what is no longer listed, so pass null for another. */
+  /**
+   * Forgets the entries that are no longer listed, and are too old or too many. Call it after each answer. Only a
+   * complete answer shows what is no longer listed, so pass null for another.
+   */
   expire(now: number | null): void {
     for (const [key, { cursor }] of this.#entries) {
       if ((now === null || now - cursor.primary < KEEP_MS) && this.#entries.size <= MAX_ENTRIES) break

@@ -20,12 +20,12 @@ type Element<Field> = Field extends { readonly fields: infer Inner }
 type KeysOf<Path> =
   Path extends ReadonlyArray<infer Key> ? Key : Path extends `${infer Key}.${infer Rest}` ? Key | KeysOf<Rest> : Path
 
-/** A path with `*` collects a list. */
+/** The type of a field's value. A path with `*` collects a list. */
 type Value<Field, Keys = Field extends { readonly path: infer Path } ? KeysOf<Path> : never> = "*" extends Keys
   ? ReadonlyArray<Element<Field>> | (string extends Keys ? Element<Field> : never)
   : Element<Field>
 
-/** A field is null if the answer lacks it, or has a value of another type. */
+/** The values of an event's fields. One is null if the answer lacks it, or has a value of another type. */
 type Values<Fields> = { readonly [Name in keyof Fields]: Value<Fields[Name]> | null } & {}
 
 export interface HttpJsonEvent<Fields> {

@@ -37,7 +37,7 @@ const TIMEOUT_MS = 30_000
 const MAX_ENCODINGS = 3
 const MAX_RETRY_AFTER_MS = 3_600_000
 
-/** `reason` holds neither the URL's path nor the body, because both can contain secrets. */
+/** A page could not be read. `reason` holds neither the URL's path nor the body, because both can contain secrets. */
 export class ReadFailed extends Schema.TaggedError<ReadFailed>()("ReadFailed", {
   reason: Schema.String,
   /** Set if repeating the request may help: the shortest wait that the service allows. */
@@ -47,7 +47,7 @@ export class ReadFailed extends Schema.TaggedError<ReadFailed>()("ReadFailed", {
 export interface Page {
   readonly json: unknown
   readonly text: string
-  /** Its unpacked size. */
+  /** The unpacked size of the page's body. */
   readonly bytes: number
   readonly etag: string | undefined
   /** The next page, as its `Link` header names it. */
@@ -58,7 +58,7 @@ const TOO_LARGE = "ask for smaller pages, or raise max_bytes"
 
 const sizeText = (bytes: number): string => (bytes % MEBIBYTE === 0 ? `${bytes / MEBIBYTE} MiB` : `${bytes} bytes`)
 
-/** Some services send `deflate` without its zlib header. */
+/** The decompressors to try for each content encoding. Some services send `deflate` without its zlib header. */
 const UNPACKERS = new Map([
   ["gzip", [gunzipSync]],
   ["x-gzip", [gunzipSync]],
@@ -66,7 +66,10 @@ const UNPACKERS = new Map([
   ["br", [brotliDecompressSync]],
 ])
 
-/** Null if the result is too large. A body that is not in this encoding stays as it is, because headers are often wrong. */
+/**
+ * Decompresses a body, or returns null if the result is too large. A body that is not in this encoding stays as it is,
+ * because headers are often wrong.
+ */
 const unpack = (body: Uint8Array | null, encoding: string, maxOutputLength: number): Uint8Array | null => {
   if (body === null) return null
   for (const unpacker of UNPACKERS.get(encoding.trim().toLowerCase()) ?? []) {

@@ -31,7 +31,7 @@ export const Selector = Schema.Struct({
 })
 export type Selector = typeof Selector.Type
 
-/** Its JSON is part of what is remembered, so the form of a kind must not change. */
+/** The type of a field. Its JSON is part of what is remembered, so the form of a kind must not change. */
 export type ValueType =
   | { readonly kind: Exclude<Type, "list"> }
   | { readonly kind: "list"; readonly items: ValueType }
@@ -45,7 +45,10 @@ export interface SelectedField {
 
 const STRINGS = { kind: "list", items: { kind: "string" } } as const
 
-/** Sorted, so that the order in the selector does not change what is remembered. */
+/**
+ * The type of a list of records. Their fields are sorted, so that the order in the selector does not change what is
+ * remembered.
+ */
 const recordsOf = (fields: Fields): ValueType => ({
   kind: "list",
   items: { kind: "record", fields: selectedFields({ fields }).toSorted((a, b) => (a.name < b.name ? -1 : 1)) },
@@ -73,7 +76,7 @@ export const recordTypeOf = (fields: ReadonlyArray<SelectedField>): RecordType =
   fields: Object.fromEntries(fields.map(({ name, type }) => [name, { ...fieldTypeOf(type), optional: true }])),
 })
 
-/** A name with a dot can mean two keys or one. */
+/** The paths that a field's name can mean, for a message. A name with a dot can mean two keys or one. */
 const pathsFor = (name: string): string =>
   (name.includes(".") ? [name, [name]] : [name]).map((path) => JSON.stringify(path)).join(" or ")
 

@@ -6,7 +6,7 @@ import type { Selector } from "./selector.ts"
 
 const ELEMENTS = ["new", "changed"]
 
-/** Without a config, the test tells whether the network has `items`. */
+/** Whether a test's event is an element instead of a sample. Without a config, what the test has written decides. */
 const isElement = ({ config, written }: TestEvent<Config, Selector>): boolean =>
   config === undefined
     ? written["id"] != null || ELEMENTS.includes(written["kind"] as string)
@@ -17,7 +17,7 @@ const valuesOf = (event: Fields) => event["fields"] as Fields
 const changedSince = (before: Fields | undefined, now: Fields): ReadonlyArray<string> =>
   Object.keys(valuesOf(now)).filter((name) => before && !isDeepStrictEqual(valuesOf(before)[name], valuesOf(now)[name]))
 
-/** An answer without any value, or with an invalid one, does not become `previous`. */
+/** Whether a sample can become `previous`. One without any value, or with an invalid one, cannot. */
 const isUsable = (sample: Fields): boolean =>
   Object.values(valuesOf(sample)).some((value) => value !== null) && isDeepStrictEqual(sample["invalid"], [])
 

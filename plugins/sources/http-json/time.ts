@@ -1,9 +1,13 @@
 import type { BlockTime } from "../../../core/plugin/index.ts"
 
-/** More than the pipeline can lag the source. */
+/** How many times of answers are kept. The pipeline cannot lag the source by that many. */
 const KEPT = 16
 
-/** A primary of this source is a time in ms. Event time stands still between answers, so an absence fires only at one. */
+/**
+ * The times of the last answers, which give the event time at a primary. A primary of this source is a time in ms.
+ * Event time stands still between answers: with answers at 10:00 and 10:05, an absence that is due at 10:02 fires at
+ * 10:05.
+ */
 export class AnswerTimes {
   #times: ReadonlyArray<number> = []
 

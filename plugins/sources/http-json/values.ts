@@ -5,7 +5,7 @@ import type { SelectedField, ValueType } from "./selector.ts"
 
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i
 
-/** As seconds this is the year 5138, and as ms 1973. */
+/** The least number that is read as a time in ms instead of seconds. As seconds it is the year 5138, and as ms 1973. */
 const LEAST_MS = 1e11
 
 const msOfIso = (text: string): number => {
@@ -15,7 +15,7 @@ const msOfIso = (text: string): number => {
   return Date.parse(`${date}T${time}${/^[+-]/.test(zone) ? zone.padEnd(5, "0") : "Z"}`)
 }
 
-/** Whole seconds since 1970. */
+/** Reads a time that is written in seconds, in ms or in ISO 8601. Returns whole seconds since 1970. */
 const timeOf = (text: string): number | undefined => {
   const number = /^(?:\d+(?:\.\d+)?(?:e\+?\d+)?|0x[\da-f]+)$/i.test(text) ? Number(text) : NaN
   const ms = Number.isNaN(number) ? msOfIso(text) : number < LEAST_MS ? number * 1000 : number

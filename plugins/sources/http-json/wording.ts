@@ -15,7 +15,7 @@ type Event = {
   readonly timestamp: number
 }
 
-/** The URL may be a secret, so it is never shown. */
+/** How events are worded in messages. The URL may be a secret, so it is never shown. */
 export const wording: Wording<Config, Selector> = {
   event: (json, { selector, ...book }): WordedEvent => {
     const { kind, id, fields, changed, invalid, previous, timestamp } = json as Event

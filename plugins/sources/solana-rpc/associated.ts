@@ -21,7 +21,7 @@ const isOnCurve = (bytes: Uint8Array): boolean => {
   }
 }
 
-/** Only a program can sign for any other address. */
+/** Whether an address can have a private key. Only a program can sign for any other. */
 export const canHaveKey = (address: string): boolean => isOnCurve(base58.decode(address))
 
 /** An owner's standard account for a mint: the first hash of these seeds that no private key can sign for. */
@@ -33,6 +33,9 @@ export const associatedAccount = (owner: string, mint: string, tokenProgram: str
   }
 }
 
-/** Both token programs are tried, because older blocks do not say which one a mint belongs to. */
+/**
+ * Whether an account is an owner's standard account for a mint. Both token programs are tried, because older blocks do
+ * not say which one a mint belongs to.
+ */
 export const isAssociated = (account: string, owner: string, mint: string): boolean =>
   TOKEN_PROGRAMS.some((program) => associatedAccount(owner, mint, program) === account)

@@ -7,9 +7,9 @@ import { BASE58 } from "./address.ts"
 export interface Header {
   readonly slot: number
   readonly hash: string
-  /** −1 for the first block of the chain. */
+  /** The slot of the block before it, or −1 for the first block of the chain. */
   readonly parentSlot: number
-  /** Null if the node lacks the parent. Some archives do at the start of each epoch. */
+  /** The parent's hash, or null if the node lacks the parent. Some archives do at the start of each epoch. */
   readonly parentHash: string | null
   /** How many blocks came before it. */
   readonly height: number | null
@@ -19,22 +19,22 @@ export interface Header {
 
 /** What the accounts of a transaction hold, by the index of their keys. */
 export interface Balances {
-  /** Integers, as numbers or text. */
+  /** The lamports of each account, as numbers or text. */
   readonly lamports: ReadonlyArray<unknown>
   readonly tokens: TokenBalances | null
 }
 
 export interface Transaction {
   readonly signature: string
-  /** In the whole block, with votes and failed transactions. */
+  /** The transaction's position in the whole block, counting votes and failed transactions. */
   readonly index: number
   readonly feePayer: string
-  /** The fee payer is the first. */
+  /** The addresses that signed. The fee payer is the first. */
   readonly signers: ReadonlyArray<string>
   readonly fee: bigint
-  /** In base58. */
+  /** The transaction's memos, in base58. */
   readonly memos: ReadonlyArray<string>
-  /** Only those whose balances change are known to be addresses. */
+  /** The accounts that the transaction lists. Only those whose balances change are known to be addresses. */
   readonly keys: ReadonlyArray<unknown>
   readonly before: Balances
   readonly after: Balances
@@ -42,7 +42,7 @@ export interface Transaction {
 
 interface BalanceChange {
   readonly transaction: Transaction
-  /** Unique among the transaction's changes of one kind. */
+  /** Tells the transaction's changes of one kind apart. Except in a credit, it is the index of the account's key. */
   readonly index: number
   readonly before: bigint
   readonly after: bigint
@@ -70,13 +70,16 @@ export interface TokenChange extends BalanceChange, Holding {
 export type Change = NativeChange | TokenChange
 
 export interface Block extends Header {
-  /** In the order of their transactions. */
+  /** The changes of balances, in the order of their transactions. */
   readonly changes: ReadonlyArray<Change>
-  /** Set if the node has not recorded a part of the block, so that `changes` may lack some of that kind. */
+  /**
+   * By kind of change: a part of the block that the node has not recorded, so that `changes` may lack some of that
+   * kind.
+   */
   readonly unknown: { readonly [kind in Change["kind"]]?: string }
 }
 
-/** The successful ones, in order. Each changes a balance, by its fee. */
+/** The successful transactions of a block, in order. Each has a change, because it pays a fee. */
 export const transactionsOf = ({ changes }: Block): ReadonlyArray<Transaction> => [
   ...new Set(changes.map(({ transaction }) => transaction)),
 ]
@@ -84,7 +87,7 @@ export const transactionsOf = ({ changes }: Block): ReadonlyArray<Transaction> =
 export const lamportsAt = ({ lamports }: Balances, index: number): bigint => BigInt(`${lamports[index]}`)
 
 export const MAX_ACCOUNTS = 256
-/** A transaction has at most 4,096 bytes. */
+/** The longest memo in base58. A transaction has at most 4,096 bytes. */
 const MAX_MEMO_LENGTH = 5600
 const NO_HASH = "1".repeat(32)
 const MEMO_PROGRAMS = new Set<unknown>([
@@ -111,12 +114,18 @@ const readBase58 = (value: unknown, what: string, least: number, most: number): 
     ? value
     : malformed(what)
 
-/** Also for a block's hash. Decoding every address of a block would take longer than all the rest. */
+/**
+ * Reads an address or a block's hash. It checks only the characters and the length, because decoding every address of a
+ * block would take longer than all the rest.
+ */
 export const readAddress = (value: unknown, what: string): string => readBase58(value, what, 32, 44)
 
 export const readSignature = (value: unknown): string => readBase58(value, "a signature", 64, 88)
 
-/** A number above 2^53 may be rounded, and is refused: `parseExactly` makes it a string. */
+/**
+ * Reads an amount from a number or a string. A number above 2^53 may be rounded, and is refused: `parseExactly` makes
+ * it a string.
+ */
 export const readAmount = (value: unknown, what: string): bigint => {
   if (typeof value !== "string") return BigInt(readCount(value, what))
   return /^\d{1,20}$/.test(value) && BigInt(value) < 2n ** 64n ? BigInt(value) : malformed(what)
@@ -148,7 +157,7 @@ const readMemos = (instructions: unknown, keys: ReadonlyArray<unknown>): Readonl
     return MEMO_PROGRAMS.has(program) ? [readBase58(data, "a memo", 0, MAX_MEMO_LENGTH)] : []
   })
 
-/** By the index of the account. Null if the node has not recorded them, or not their owners. */
+/** Reads token balances, by the index of their account. Null if the node has not recorded them, or not their owners. */
 const readTokenBalances = (entries: unknown, keys: ReadonlyArray<unknown>) => {
   if (entries == null) return null
   const balances = new Map<number, Holding & { readonly amount: bigint }>()
@@ -188,7 +197,10 @@ const addTokenChanges = (changes: Array<Change>, transaction: Transaction, pre: 
   }
 }
 
-/** Those of SOL come first. It cannot throw for a transaction of a block that was read. */
+/**
+ * The changes of balances in a transaction, those of SOL first. It cannot throw for a transaction of a block that was
+ * read.
+ */
 export const changesOf = (transaction: Transaction): ReadonlyArray<Change> => {
   const { keys } = transaction
   const { lamports: pre, tokens: preTokens } = transaction.before

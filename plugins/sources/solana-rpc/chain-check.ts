@@ -3,11 +3,14 @@ import type { ChainCheck, RpcClient } from "../../shared/json-rpc/index.ts"
 import { chainOf, type Config } from "./config.ts"
 import { getChain, getSlot, LAG_SLOTS } from "./rpc.ts"
 
-/** Their coins are free, so a stray URL among several must not decide the chain. */
+/** The public test chains. Their coins are free, so a stray URL among several must not decide the chain. */
 const TEST_CHAINS = new Set(["devnet", "testnet"])
 const FOLLOWED = "the chain that is followed"
 
-/** Without `chain`, the first node that answers decides. After a restart, the hashes of the stored blocks must link. */
+/**
+ * The check that all nodes serve the same chain. Without `chain`, the first node that answers decides. After a restart,
+ * the hashes of the stored blocks must link.
+ */
 export const chainCheck = ({ chain, url, urls }: Config): ChainCheck<string> => {
   const heads = { head: getSlot, caughtUpBlocks: LAG_SLOTS }
   if (chain !== undefined) return { ...heads, id: chainOf(chain), identify: getChain }

@@ -69,15 +69,18 @@ const readForRun = ({ answers = noAnswers, report = () => Effect.void }: SourceR
 
 /** Ways to read one chain. */
 interface Chains {
-  /** For blocks that are not needed again. */
+  /** Reads blocks that are not needed again. */
   readonly once: BlockChain<Selector>
-  /** Keeps the newest blocks, which a change of a list reads again. */
+  /** Reads blocks and keeps the newest, which a change of a list reads again. */
   readonly keeping: BlockChain<Selector>
-  /** For one run. It also finds what an index of signatures left out. */
+  /** Reads blocks for one run, and also finds what an index of signatures left out. */
   readonly following: (run: SourceRun<Selector>) => BlockChain<Selector>
 }
 
-/** @param mayUseSignatures whether the nodes' index of addresses may choose the blocks */
+/**
+ * Makes the readers of a network's chain.
+ * @param mayUseSignatures whether the nodes' index of addresses may choose the blocks
+ */
 export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
   const recent = new RecentBlocks()
   const head = makeHead(nodes)
@@ -94,7 +97,7 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
       return yield* client.failure("missing", `the node has not recorded ${unknown} in slot ${slot}`)
     })
 
-  /** Null if whole blocks must be read instead. */
+  /** Runs a read that needs the index of signatures. Null if that fails, so that whole blocks must be read instead. */
   const byIndex = <A>(read: Effect.Effect<A, RpcFailure | SourceRefused>) =>
     Effect.catchTag(
       read,

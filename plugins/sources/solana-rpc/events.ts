@@ -42,7 +42,10 @@ const otherChanges = ({ transaction, kind, index }: Change): ReadonlyArray<Field
       value: valueOf(other),
     }))
 
-/** @param include what any of the event's interests includes. Each sees only the fields of its own selector. */
+/**
+ * The fields of the event for a change.
+ * @param include what any of the event's interests includes. Each sees only the fields of its own selector.
+ */
 const fieldsOf = (change: Change, { slot, hash, timestamp }: Header, include: ReadonlyArray<Included>): Fields => {
   const paidIn = "paid" in change ? transactionFields(change.paid.transaction) : null
   const common = {
@@ -100,15 +103,16 @@ export const conditionsOf = ({ selector, lists }: Interest<ChangeSelector>): Rea
 
 interface Route {
   readonly id: string
-  /** Besides the key by which it is found. */
+  /** What a change must meet, besides the key by which the interest is found. */
   readonly conditions: ReadonlyArray<Condition>
 }
 
 /** Finds the interests that select a change. */
 export class Routing {
   /**
-   * Every selected change needs one of these among its transaction's keys, or a token account of `wallets`. Null if there
-   * are too many, or no such addresses: a transfer of tokens need not list their owner or their mint.
+   * The addresses whose signatures find every selected change: each needs one of these among its transaction's keys, or
+   * a token account of `wallets`. Null if there are too many, or no such addresses: a transfer of tokens need not list
+   * their owner or their mint.
    */
   readonly fewAddresses: ReadonlyArray<string> | null
   /** The mints whose accounts must be looked up, by wallet. */
@@ -118,7 +122,7 @@ export class Routing {
   readonly usesLists: boolean
   readonly funds = new FundsRouting()
   readonly #indexes = new Map<Change["kind"], Map<AddressKey, AddressIndex<Route>>>()
-  /** By interest. */
+  /** What each interest's selector includes, by its id. */
   readonly #included = new Map<string, ReadonlyArray<Included>>()
   #includesChanges = false
 

@@ -4,15 +4,18 @@ import { Routing } from "./events.ts"
 import type { Selector } from "./selector.ts"
 
 const DAY = 86_400_000
-/** For a chain that is too young to measure. */
+/** The time of a slot that is assumed for a chain that is too young to measure. */
 const USUAL_SLOT_MS = 200
 
 /** A poll by signatures takes this many calls besides the head, and one for each address. */
 const SIGNATURE_CALLS = 3
-/** Three find the token accounts of a wallet, which usually has one. */
+/** The calls of a poll for each wallet. Three find its token accounts, and it usually has one. */
 const WALLET_CALLS = 4
 
-/** Only finalized blocks are read, so no setting delays a match or lets it be retracted. */
+/**
+ * Estimates the requests that a network will send. Only finalized blocks are read, so no setting delays a match or lets
+ * it be retracted.
+ */
 export const forecast = (
   config: Config,
   interests: ReadonlyArray<Interest<Selector>>,

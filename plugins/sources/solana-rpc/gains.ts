@@ -14,7 +14,7 @@ export const ownerOf = (change: Change): string => (change.kind === "native_bala
 
 const positive = (amount: bigint): bigint => BigInts.max(0n, amount)
 
-/** Undefined unless the account is known to hold wrapped SOL. */
+/** The token balance of an account that is known to hold wrapped SOL. Undefined for any other. */
 export const wrappedAt = ({ tokens }: Balances, index: number): (Holding & { readonly amount: bigint }) | undefined => {
   const held = tokens?.get(index)
   return held !== undefined && WRAPPED_SOL.has(held.mint) ? held : undefined
@@ -22,10 +22,15 @@ export const wrappedAt = ({ tokens }: Balances, index: number): (Holding & { rea
 
 /** The bytes for which a token account pays rent: a plain one, and an associated one of Token-2022. */
 const RENTED_BYTES = [293n, 298n]
-/** At the first price of a byte, which has been lowered since. */
+/**
+ * The highest rent of a token account, in lamports. It uses the first price of a byte, which has been lowered since.
+ */
 export const HIGHEST_RENT = 298n * 6960n
 
-/** Blocks do not give an account's rent, but it is a whole price for each byte. */
+/**
+ * Whether an amount can be a token account's rent. Blocks do not give the rent, but it is a whole price for each byte:
+ * 2,039,280 lamports are 293 bytes at 6,960.
+ */
 export const isRent = (lamports: bigint): boolean =>
   lamports > 0n && lamports <= HIGHEST_RENT && RENTED_BYTES.some((bytes) => lamports % bytes === 0n)
 
@@ -49,7 +54,10 @@ interface Flow {
   rent: bigint
 }
 
-/** By asset and wallet. Of an account that changes hands, a fall is the old owner's, and a rise the new one's. */
+/**
+ * The flows of a transaction, by asset and wallet. Of an account that changes hands, a fall is the old owner's, and a
+ * rise the new one's.
+ */
 const flowsOf = oncePerObject(({ keys, before, after, fee }: Transaction) => {
   const flows = new Map<string, Map<string, Flow>>()
   const add = (asset: string, owner: string, amount: bigint): Flow => {
@@ -79,7 +87,11 @@ const flowsOf = oncePerObject(({ keys, before, after, fee }: Transaction) => {
   return flows
 })
 
-/** Rent is no payment. It is known to be the wallet's own money only if the wallet spent exactly that much. */
+/**
+ * What a wallet gained from others in a flow. Rent is no payment: if a stranger opens a token account for the wallet
+ * with 0.002 SOL, the gain is 0. The rent is known to be the wallet's own money only if the wallet spent exactly that
+ * much.
+ */
 const gainOf = ({ net, direct, rent }: Flow): bigint => positive(direct === -rent ? net : net - rent)
 
 /** The most that a change can have brought its wallet. */
@@ -138,7 +150,9 @@ interface UnsyncedPayment {
   readonly sender: string | null
 }
 
-/** A transaction that opens an account has counted all of its surplus as rent. */
+/**
+ * The payment of plain SOL in a transaction that opens an account. Its flows have counted all of the surplus as rent.
+ */
 const openingPaymentIn = (transaction: Transaction, index: number, owner: string, rent: bigint): UnsyncedPayment => {
   const flow = flowsOf(transaction).get(SOL)!.get(owner)!
   const arrived = positive(surplusAt(transaction.after, index) - (isRent(-flow.direct) ? -flow.direct : rent))
@@ -147,7 +161,10 @@ const openingPaymentIn = (transaction: Transaction, index: number, owner: string
   return { arrived, received, doubtful: 0n, sender: payerOf(transaction, SOL, received) }
 }
 
-/** `holding` and `rent` are what a later transaction shows of the account. */
+/**
+ * The plain SOL that a transaction paid into the account of wrapped SOL at `index`. `holding` and `rent` are what a
+ * later transaction shows of that account.
+ */
 export const unsyncedPaymentIn = (
   recorded: Transaction,
   index: number,

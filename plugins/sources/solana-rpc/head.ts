@@ -8,7 +8,7 @@ import { getHeader, getSlot, LAG_SLOTS } from "./rpc.ts"
 /** While the preferred node advances, the others are asked only once in so many polls. */
 const COMPARED_EVERY = 30
 
-/** A head after `believed` counts only if the node has its block. */
+/** Asks a node for its newest slot. A slot after `believed` counts only if the node has its block. */
 const headOf = Effect.fnUntraced(function* (node: RpcNode, believed: number) {
   const slot = yield* getSlot(node.client)
   if (slot > believed) yield* getHeader(node.client, slot)

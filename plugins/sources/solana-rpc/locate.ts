@@ -30,7 +30,10 @@ const getStatus = (client: RpcClient, signature: string) =>
     },
   )
 
-/** Asks every node, because one may lag or have a short history. */
+/**
+ * The status of a transaction, a final one if possible. It asks every node, because one may lag or have a short
+ * history.
+ */
 export const findStatus = Effect.fnUntraced(function* (nodes: Nodes, signature: string) {
   const answers = yield* Effect.forEach(nodes.list, (node) =>
     Effect.result(nodes.on(node, ({ client }) => getStatus(client, signature))),
@@ -47,7 +50,7 @@ const wordChange = (change: Change): string => {
     : `The token account ${change.account} (owner ${change.owner}, mint ${change.mint}) ${moves}`
 }
 
-/** The nearest misses of the selector first. */
+/** Describes changes for `explain`, the nearest misses of the selector first. */
 const describe = (changes: ReadonlyArray<Change>, slot: number, interest: Interest<Selector>): Array<string> => {
   const { selector } = interest
   if (selector.kind === "funds")

@@ -24,7 +24,7 @@ const KEY = "signatures"
 const Stored = Schema.fromJsonString(Schema.Array(Trail))
 const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
 
-/** Without `trusted`, which changes with every poll. */
+/** Trails as a text that tells whether they have changed. It leaves out `trusted`, which changes with every poll. */
 const stateOf = (trails: ReadonlyArray<Trail>) => encode(trails.map((trail) => ({ ...trail, trusted: 0 })))
 
 export type Blocks = ReadonlyArray<Block | Header>
@@ -37,7 +37,7 @@ export interface Reader {
     range: Range,
     earlier: ReadonlyArray<Watched>,
   ) => Effect.Effect<ReadonlyArray<Watched> | null, SourceError>
-  /** `listing` is set if they did. */
+  /** Reads the first blocks of a range. `listing` is set if signatures chose them. */
   readonly read: (
     range: Range,
     asked: ReadonlyArray<Asked> | null,
@@ -71,7 +71,10 @@ const findMissed = Effect.fnUntraced(function* (
   })
   yield* Effect.forEach(named, read, { concurrency: BLOCKS_AT_ONCE })
 
-  /** False if no node has the block. It may hold nothing, so the network does not wait for it. */
+  /**
+   * Reads a slot in search of a missed block. False if no node has the block: it may hold nothing, so the network does
+   * not wait for it.
+   */
   const search = (slot: number) =>
     read(slot).pipe(
       Effect.as(true),
@@ -102,7 +105,7 @@ const findMissed = Effect.fnUntraced(function* (
  */
 export const makeReadWithMissed = (answers: Answers) => {
   let known: ReadonlyArray<Trail> | undefined
-  /** Counts once the next read begins there. */
+  /** The trails after the last read. They become `known` only if the next read begins at `next`. */
   let ahead = { next: -1, trails: known }
   let stored = { slot: -Infinity, state: "[]" }
   let askedAt = -Infinity

@@ -55,7 +55,7 @@ export interface SolanaFunds {
     readonly trusted: bigint
     readonly block: { readonly number: number; readonly timestamp: number }
   }
-  /** Only with `long_window`. */
+  /** The higher balances within the long window, if the selector has `long_window`. */
   readonly peaks?: ReadonlyArray<SolanaFunds["highest"]>
   readonly percent: number
   readonly worst_percent: number

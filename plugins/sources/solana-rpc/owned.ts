@@ -14,7 +14,10 @@ import { BATCH_BLOCKS, BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
  * it closes one or gives it away, so its transactions since then show the others.
  */
 
-/** Anyone can give a wallet accounts, and each costs a request per poll. */
+/**
+ * The most token accounts that are read by signatures. Anyone can give a wallet accounts, and each costs a request per
+ * poll.
+ */
 const MAX_OWNED = 40
 /** A node without an index of owners fails slowly. The pause after a failure is so many times as long as that took. */
 const PAUSE_FACTOR = 10
@@ -26,7 +29,10 @@ interface Account {
   readonly owner: string
   /** The last slot in which the wallet may have had it; infinite if it still does. */
   readonly until: number
-  /** From the last two lists, because the newest can be ahead of the blocks that are read. */
+  /**
+   * What the last two lists say that the account held. Two are kept, because the newest can be ahead of the blocks that
+   * are read.
+   */
   readonly seen: ReadonlyArray<Seen>
 }
 
@@ -85,8 +91,7 @@ const extend = Effect.fnUntraced(function* (
 })
 
 /**
- * Null if whole blocks must be read instead.
- *
+ * Finds the token accounts that the wallets had in a range. Null if whole blocks must be read instead.
  * @param earlier what was watched before the range, of which an index that trails may still name more
  */
 export type FindOwned = (

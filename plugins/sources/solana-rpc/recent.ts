@@ -7,14 +7,14 @@ const MAX_BLOCKS = 4096
 
 const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 
-/** A small result is a view of a larger buffer, which the copy lets go. */
+/** Compresses a block. The result is copied, because a small one is a view that would keep a larger buffer alive. */
 export const pack = (block: Block): Uint8Array => new Uint8Array(zstdCompressSync(serialize(block), FAST))
 
 export const unpack = (packed: Uint8Array): Block => deserialize(zstdDecompressSync(packed)) as Block
 
 /** The newest blocks that were read, for changes of lists that read them again. Packed, so that their size is known. */
 export class RecentBlocks {
-  /** Oldest first. */
+  /** The packed blocks, oldest first. */
   readonly #kept: Array<{ readonly slot: number; readonly parentSlot: number; readonly packed: Uint8Array }> = []
   #bytes = 0
 

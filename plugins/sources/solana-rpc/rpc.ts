@@ -12,9 +12,9 @@ export const PARSED = { ...FINALIZED, encoding: "jsonParsed" } as const
 export const NEWEST_VERSION = 1
 export const UNSUPPORTED_VERSION = -32015
 
-/** A node answers with these for a slot that was skipped, and also for a block that it lacks. */
+/** The error codes for a slot that was skipped, and also for a block that the node lacks. */
 const NO_BLOCK = [-32004, -32007, -32009, -32014]
-/** Pruned, behind, without history, and behind again. */
+/** The error codes for a slot that the node cannot serve: it is pruned, behind, without history, and behind again. */
 const OUT_OF_REACH = [-32001, -32005, -32011, -32016]
 const NOT_YET = new Set([-32004, -32014, -32016])
 export const ARCHIVE_UNREACHABLE = -32019
@@ -31,7 +31,7 @@ const KINDS = new Map<number | null, FailureKind>([
   [ARCHIVE_UNREACHABLE, "overload"],
 ])
 
-/** This cannot match inside a string, where the quote would be escaped. */
+/** Matches a list of balances in a body's text. It cannot match inside a string, where the quote would be escaped. */
 const BALANCES = /(?:pre|post)Balances"\s*:\s*\[[\d,\s]*\]/g
 
 const at = (value: unknown, key: string): unknown => (Predicate.isObject(value) ? value[key] : undefined)
@@ -141,7 +141,9 @@ export type Fetch<A> = (client: RpcClient, slot: number) => Effect.Effect<A, Rpc
 export const getHeader: Fetch<Header> = fetchBlock("none", readHeader)
 export const getBlock: Fetch<Block> = fetchBlock("full", readBlock)
 
-/** Only the parent link of a later block can tell whether it was. */
+/**
+ * Whether a failure can mean that the slot was skipped. Only the parent link of a later block can tell whether it was.
+ */
 export const mayBeSkipped = ({ code }: RpcFailure): boolean => NO_BLOCK.includes(code!)
 
 /** Asks again if the node has not reached a slot that exists: behind a load balancer, each request meets another. */
@@ -167,9 +169,9 @@ export const brokenLink = (client: RpcClient, block: Header, last: Anchor | unde
   return client.failure("malformed", reason)
 }
 
-/** Most gaps are a few slots. */
+/** How many slots are listed first in search of the next block. Most gaps are a few slots. */
 const NEAR_SLOTS = 100
-/** The most that nodes list at once. */
+/** How far the next block is searched: the most slots that nodes list at once. */
 const FAR_SLOTS = 500_000
 const MAX_LISTS = 2000
 
@@ -210,5 +212,5 @@ export const headerUpTo: Fetch<Header> = (client, slot) =>
     }),
   )
 
-/** Nodes that are further apart than this do not just differ in their timing. */
+/** By how many slots a node may be behind another and still count as caught up. */
 export const LAG_SLOTS = 32

@@ -63,24 +63,27 @@ export const Selector = Schema.Union([
 export type Selector = typeof Selector.Type
 export type ChangeSelector = Exclude<Selector, FundsSelector>
 
-/** Whether it looks for payments to certain wallets or token accounts, as those of the preset `deposits` do. */
+/** Whether a selector looks for payments to certain wallets or token accounts, as those of the preset `deposits` do. */
 export const isOfTokenDeposits = (selector: Selector): boolean =>
   selector.kind === "token_balance" &&
   selector.direction === "in" &&
   selector.include?.includes("changes") === true &&
   (selector.owner ?? selector.account) !== undefined
 
-/** The mints that it names itself. */
+/** The mints that a selector names itself, and not through a list. */
 export const mintsOf = (selector: Selector): ReadonlyArray<string> =>
   selector.kind === "native_balance" ? [] : writtenAddresses(selector.mint)
 
-/** The wallets whose accounts for those mints are looked up, so that signatures can choose the blocks. */
+/** The wallets whose accounts for a selector's mints are looked up, so that signatures can choose the blocks. */
 export const walletsOf = (selector: Selector): ReadonlyArray<string> => {
   if (selector.kind !== "token_balance" || selector.account !== undefined) return []
   return isOfTokenDeposits(selector) && mintsOf(selector).length > 0 ? writtenAddresses(selector.owner) : []
 }
 
-/** Each selected transaction lists one of these, or an account of `walletsOf`. None if the selector does not tell. */
+/**
+ * The addresses of which each selected transaction lists one, unless it lists an account of `walletsOf`. None if the
+ * selector does not tell.
+ */
 export const listedBy = (selector: Selector): ReadonlyArray<string> => {
   if (selector.kind === "native_balance") return writtenAddresses(selector.address)
   return [
@@ -89,7 +92,7 @@ export const listedBy = (selector: Selector): ReadonlyArray<string> => {
   ]
 }
 
-/** Each is also the name of the field that it tests. */
+/** A key of a selector that names addresses. Each is also the name of the field that it tests. */
 export type AddressKey = "address" | "account" | "owner" | "mint"
 
 /** The keys that name addresses, the most selective first. */

@@ -6,7 +6,7 @@ import { anchorOf, BATCH_BLOCKS, BLOCKS_AT_ONCE, type Range } from "./whole-bloc
 
 /** The most slots of one batch. */
 export const BATCH_SLOTS = 50_000
-/** Enough for one poll of a quiet address. */
+/** The size of the first page of signatures. It is enough for one poll of a quiet address. */
 export const SHORT_PAGE = 20
 const PAGE = 1000
 const MAX_PAGES = 10
@@ -25,7 +25,7 @@ export interface Listed {
   readonly hasFailed: boolean
 }
 
-/** By address, newest first. */
+/** The transactions that the index names for each address, newest first. */
 export type Listing = ReadonlyMap<string, ReadonlyArray<Listed>>
 
 const getPage = (client: RpcClient, address: string, options: object) =>
@@ -66,7 +66,7 @@ const listOne = Effect.fnUntraced(function* (client: RpcClient, { address, open 
   return reached < from ? all() : null
 })
 
-/** Null if an address is too busy. */
+/** Lists the transactions of addresses up to the slot `to`. Null if an address is too busy. */
 export const listSignatures = (
   client: RpcClient,
   asked: ReadonlyArray<Asked>,

@@ -33,7 +33,7 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
   const nodes = yield* connectNodes(config, dialect, chainCheck(config))
   const { once, keeping, following } = makeChains(nodes, config.whole_blocks !== true)
 
-  /** A false head would skip every slot up to it. */
+  /** The newest finalized slot. A block must confirm it, because a false head would skip every slot up to it. */
   const latest = nodes.use(({ client }) => Effect.tap(getSlot(client), (slot) => headerUpTo(client, slot)))
 
   const measureSlotMs = nodes

@@ -27,7 +27,7 @@ const ownDefaults = (selector: Selector): Fields => {
   return { ...Object.fromEntries(addresses), direction: selector.direction ?? "in", value: leastOf(selector.min_value) }
 }
 
-/** For each of the other changes that a test writes. */
+/** The default fields for each of the other changes that a test writes. */
 const changeDefaults = ({ written }: Event): ReadonlyArray<Fields> => {
   const changes = Predicate.hasProperty(written["transaction"], "changes") ? written["transaction"].changes : []
   const other = someAddress("other")

@@ -5,7 +5,7 @@ import { BATCH_SLOTS, type Listed, SHORT_PAGE } from "./signatures.ts"
 
 /* What is known of an address that is read by signatures, to tell later what the index left out. Its size is bounded. */
 
-/** So many of the newest signatures are compared again. They leave room for new ones in a poll's page. */
+/** How many of the newest signatures are compared again. They leave room for new ones in a poll's page. */
 const COMPARED = SHORT_PAGE / 2
 const MAX_READ = 200
 /** The index is still asked about an address for so many slots after it last chose the blocks. */
@@ -21,7 +21,7 @@ export const keptAnswer = (key: string, slot: number, value: string): StoredAnsw
 export interface Seen {
   readonly slot: number
   readonly tokens: string
-  /** The list before it lacked the account. */
+  /** Whether the list before this one lacked the account. */
   readonly isNew: boolean
 }
 
@@ -32,7 +32,7 @@ export interface Watched {
   readonly seen?: ReadonlyArray<Seen>
 }
 
-/** Null is unknown. */
+/** What an address holds, in lamports and in tokens. Null means that it is unknown. */
 const Held = Schema.Struct({ lamports: Schema.NullOr(Schema.String), tokens: Schema.NullOr(Schema.String) })
 type Held = typeof Held.Type
 
@@ -47,7 +47,9 @@ export const Trail = Schema.Struct({
   trusted: Schema.Int,
   /** The slot of the last failed transaction that the index named. */
   failed: Schema.Int,
-  /** After the last transaction that was read, or as it was seen if no transaction explains that. */
+  /**
+   * What the address held after the last transaction that was read, or as it was seen if no transaction explains that.
+   */
   last: Schema.NullOr(Schema.Struct({ slot: Schema.Int, after: Held })),
 })
 export type Trail = typeof Trail.Type
@@ -82,7 +84,10 @@ export interface Gap {
 
 const agree = (a: string | null, b: string | null) => a === null || b === null || a === b
 
-/** @param seen oldest first, and not after the slots that were read */
+/**
+ * Finds the gaps in an address's trail: the slots over which its balance changed without a transaction that was read.
+ * @param seen oldest first, and not after the slots that were read
+ */
 export const gapsIn = (trail: Trail, blocks: Iterable<Block>, seen: ReadonlyArray<Seen>): ReadonlyArray<Gap> => {
   const { address, open, last, failed, trusted } = trail
   const visits = visitsOf(address, blocks).filter(({ slot }) => slot > (last?.slot ?? -1))
@@ -110,7 +115,10 @@ export const missedIn = ({ read }: Trail, listed: ReadonlyArray<Listed>, from: n
 export const unreadOf = ({ address, last, open }: Trail, blocks: Iterable<Block>): ReadonlyArray<number> =>
   visitsOf(address, blocks).flatMap(({ slot }) => (slot > (last?.slot ?? open - 1) ? [slot] : []))
 
-/** @param listed newest first; all of their slots must have been read */
+/**
+ * Moves a trail past the blocks that were read.
+ * @param listed newest first; all of their slots must have been read
+ */
 export const advance = (
   trail: Trail,
   listed: ReadonlyArray<Listed>,

@@ -20,17 +20,23 @@ import { listSlotsBefore } from "./signatures.ts"
 
 /** The most blocks that are read for one settlement. */
 const MAX_BLOCKS = 64
-/** One cheap transaction can list many accounts, whose settlements would each fetch its block. */
+/**
+ * How many blocks are cached. One cheap transaction can list many accounts, whose settlements would each fetch its
+ * block.
+ */
 const KEPT_BLOCKS = 2 * MAX_BLOCKS
 
 export interface History {
   /** The slots of an account's last transactions, or of those before one, newest first. Some may be missing. */
   readonly slotsBefore: (account: string, signature?: string) => Effect.Effect<ReadonlyArray<number>, SourceError>
-  /** Null if no node has it. */
+  /** The block of a slot, or null if no node has it. */
   readonly block: (slot: number) => Effect.Effect<Block | null, SourceError>
 }
 
-/** The network waits for a node that is down or busy, but not for history that it lacks. */
+/**
+ * Returns `fallback` if a read fails for good. The network waits for a node that is down or busy, but not for history
+ * that it lacks.
+ */
 const orElse = <A, B>(
   read: Effect.Effect<A, RpcFailure | SourceRefused>,
   fallback: B,
@@ -94,7 +100,7 @@ const walkBack = ({ account, transaction, index }: TokenChange, block: Block, hi
   let queue = ownIn(block).filter((other) => other.index < transaction.index)
   let [at, lamports, reads] = [block, lamportsAt(transaction.before, index), 0]
   let slots: ReadonlyArray<number> | undefined
-  /** So many blocks are read before the index is believed. */
+  /** How many parent blocks are searched before the index is believed. */
   let unindexed = 0
   const links = (one: Transaction | undefined): one is Transaction =>
     one !== undefined && lamportsAt(one.after, one.keys.indexOf(account)) === lamports
@@ -128,7 +134,7 @@ const walkBack = ({ account, transaction, index }: TokenChange, block: Block, hi
 }
 
 interface Traced {
-  /** One for each payment by others, oldest first. */
+  /** One credit for each payment by others, oldest first. */
   readonly credits: ReadonlyArray<TokenChange>
   /** The lamports of which it is not known whether others paid them. */
   readonly unknown: bigint

@@ -6,7 +6,7 @@ import { brokenLink, type Fetch, headerAfter, lacks, mayBeSkipped } from "./rpc.
 
 /** The most blocks of one batch. */
 export const BATCH_BLOCKS = 32
-/** Each answer takes about 7 MB. */
+/** How many blocks are requested at once. Each answer takes about 7 MB. */
 export const BLOCKS_AT_ONCE = 8
 
 /** The slots `from` to `to`, which follow the block `last`. */

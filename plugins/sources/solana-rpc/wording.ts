@@ -14,7 +14,7 @@ type Context = WordingContext<Config, Selector>
 type Event = {
   readonly direction: "in" | "out"
   readonly value: string
-  /** Stored matches may lack it. */
+  /** The part of `value` that other wallets paid. Stored matches may lack it. */
   readonly received?: string
   readonly sender?: string | null
   readonly balance: string
@@ -55,7 +55,7 @@ const causeOf = (event: Event): string => {
   return event.direction === "in" && event.received === "0" ? ", which is no gain from others" : ""
 }
 
-/** Blocks hold no symbols, so a token is called what the network's `names` call its mint. */
+/** The amount of an event. Blocks hold no symbols, so a token is called what the network's `names` call its mint. */
 const amountOf = (event: Event, { nameOf, selector }: Context): WordedAmount => {
   const path = isPartlyPaid(event) ? "received" : "value"
   const amount = { value: BigInt(event[path]!), path }

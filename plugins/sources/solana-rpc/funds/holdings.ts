@@ -8,20 +8,29 @@ import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
 
 /* Finds the tokens of a wallet, and chooses those to watch. */
 
-/** With the wallet, their accounts are few enough to be read by signatures. Further tokens are found by the wallet's. */
+/**
+ * The most tokens whose accounts are named. With the wallet, these are few enough to be read by signatures. Further
+ * tokens are found by the wallet's signatures.
+ */
 const MAX_TOKENS = 12
-/** Each takes up to two requests. */
+/** The most tokens that are examined, besides the major ones. Each takes up to two requests. */
 const MAX_CANDIDATES = 40
-/** Anyone can give a wallet further accounts. */
+/**
+ * How many of a token's fullest accounts are named, besides those with a delegate. Anyone can give a wallet further
+ * accounts.
+ */
 const MAX_ACCOUNTS = 4
-/** With more, no account can hold one whole token. */
+/** The most decimals of a usable token. With more, no account can hold one whole token. */
 const MAX_DECIMALS = 19
 
 export interface Token {
   readonly mint: string
   readonly decimals: number
   readonly amount: bigint
-  /** Those that its monitor names, the fullest first. Any other counts only in transactions that list the wallet. */
+  /**
+   * The token accounts that its monitor names, the fullest first. Any other counts only in transactions that list the
+   * wallet.
+   */
   readonly accounts: ReadonlyArray<string>
   /** Set if a stranger may have sent it to raise false alarms. Its loss must never page. */
   readonly warnsOnly?: boolean
@@ -29,12 +38,12 @@ export interface Token {
 
 export interface Holdings {
   readonly all: ReadonlyArray<Token>
-  /** With wrapped SOL. */
+  /** The tokens to watch, including wrapped SOL. */
   readonly watched: ReadonlyArray<Token>
   /** The tokens that their makers can take back. Only a watch guards them, with warnings. */
   readonly revocable?: ReadonlyArray<Token>
   readonly blindSpots: ReadonlyArray<string>
-  /** Set if the node did not list them. */
+  /** Set if the node did not list the wallet's token accounts. */
   readonly isUnlisted?: boolean
 }
 
@@ -72,7 +81,9 @@ export const getAccounts = (client: RpcClient, owner: string, programId: string,
   })
 }
 
-/** The maker of such a token can take it out of any account, and so set off an alarm at will. */
+/**
+ * Whether a mint has a permanent delegate, who can take the token out of any account, and so set off an alarm at will.
+ */
 const hasPermanentDelegate = (client: RpcClient, mint: string) =>
   client.getWith({ method: "getAccountInfo", params: [mint, PARSED] }, (answer) =>
     readList(infoOf(readObject(answer, "the answer")["value"])["extensions"] ?? [], "extensions").some((item) => {
@@ -81,7 +92,7 @@ const hasPermanentDelegate = (client: RpcClient, mint: string) =>
     }),
   )
 
-/** An account with spam has had one transaction. */
+/** Counts an account's transactions, up to ten. An account with spam has had one. */
 const getActivity = (client: RpcClient, account: string) =>
   client.getWith(
     { method: "getSignaturesForAddress", params: [account, { ...FINALIZED, limit: 10 }] },
@@ -95,7 +106,7 @@ const leftOut = (tokens: ReadonlyArray<Token>, why: string, watched = "watched")
     : [`Tokens ${why} are not ${watched} unless you name them under tokens: ${firstFew(mints, 5)}.`]
 }
 
-/** An empty account counts too, because a wallet that was swept is filled again. */
+/** Orders tokens with a balance before empty ones. Those count too, because a wallet that was swept is filled again. */
 const emptyLast = (a: Token, b: Token) => Number(a.amount === 0n) - Number(b.amount === 0n)
 
 export const findHoldings = Effect.fnUntraced(function* (

@@ -13,7 +13,9 @@ import { describeToken } from "./new-tokens.ts"
 import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
 import type { FundsEvent } from "./wording.ts"
 
-/** A tenth of a SOL covers thousands of fees, or the rent of 49 token accounts. */
+/**
+ * The amount of SOL that counts as dust. A tenth of a SOL covers thousands of fees, or the rent of 49 token accounts.
+ */
 const SOL_DUST = 10n ** 8n
 
 /** SOL or a token. */
@@ -121,7 +123,7 @@ export const fundsLeaving: Preset<Facts> = {
             ? ` || peaks.exists(p, p.fall > ${least} && ${passesBy("highest.fall")(isCritical)})`
             : ""
         const predicate = isLarge("highest.fall") + isDrained
-        // Monitors of earlier releases have a single level, and must keep their updates when they are generated again.
+        // Monitors from before 0.5.0 have a single level, and must keep their updates when they are generated again.
         const gate = hasLevels
           ? {
               repeatWhen: isNews({ ...STEP, dust: least }, isReachedBy),

@@ -31,7 +31,7 @@ const holdingsOf = ({ keys }: Transaction, { lamports, tokens }: Balances, mint?
 
 const totalOf = (holdings: ReadonlyArray<Holding>) => BigInts.sumAll(holdings.map(({ amount }) => amount))
 
-/** Null if none of its accounts changes. */
+/** What a transaction does to the funds of a selector. Null if none of its accounts changes. */
 const stepOf = (selector: FundsSelector, transaction: Transaction): BalanceStep | null => {
   const pre = holdingsOf(transaction, transaction.before, selector.mint)
   const post = holdingsOf(transaction, transaction.after, selector.mint)
@@ -86,7 +86,10 @@ export class FundsRouting {
       this.#byAddress.set(address, [...(this.#byAddress.get(address) ?? []), interest])
   }
 
-  /** By interest. Only transactions that list one of its addresses count, so that signatures find the same. */
+  /**
+   * The steps of each interest's funds, by its id. Only transactions that list one of its addresses count, so that
+   * reading by signatures finds the same.
+   */
   stepsOf(changes: ReadonlyArray<Change>): ReadonlyMap<string, ReadonlyArray<BalanceStep>> {
     const steps = new Map<string, Array<BalanceStep>>()
     if (!this.isUsed) return steps
