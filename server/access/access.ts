@@ -8,7 +8,7 @@ import { ANONYMOUS, type Caller, hasScope, SCOPES } from "./caller.ts"
 import { apiToken, namedTokens, type Tokens } from "./tokens.ts"
 import { sha256 } from "./tokens-file.ts"
 
-/** With none of these, anyone who can reach the server may do everything. */
+/** How callers are authenticated. With none of these options, anyone who can reach the server may do everything. */
 export interface AccessOptions {
   /** An admin token, or null. `file:PATH` follows the token in that file. */
   readonly token: Redacted.Redacted | null
@@ -34,7 +34,7 @@ export interface Session {
   readonly caller: Caller
   /** Checks the token again, and returns its caller as they are now. */
   readonly confirm: Effect.Effect<Caller, Refusal>
-  /** Equal for sessions of the same token and scope. */
+  /** Identifies the session. It is equal for sessions of the same token and scope. */
   readonly key: string
   /** Calls `end` at every check at which the token is invalid or has a lower scope. Returns a function to stop that. */
   readonly onRevoked: (end: () => void) => () => void

@@ -1,4 +1,4 @@
-/** From the lowest to the highest. Each includes those before it. */
+/** The scopes, from the lowest to the highest. Each includes those before it. */
 export const SCOPES = ["read", "operate", "admin"] as const
 export type Scope = (typeof SCOPES)[number]
 

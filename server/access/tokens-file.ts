@@ -28,7 +28,7 @@ export const readTokensText = (path: string): Result.Result<string | null, strin
   }
 }
 
-/** The audit log could not tell a token of such a name from the actor that has it. */
+/** The names that no token may have, because the audit log could not tell it from the actor of that name. */
 const RESERVED_NAMES = new Set([ANONYMOUS.name, API_TOKEN.name, ...Object.values(ACTORS)])
 
 const text = (pattern: RegExp) => Schema.is(Schema.String.check(Schema.isPattern(pattern)))
@@ -86,7 +86,9 @@ const tokensOf = (documents: ReadonlyArray<SeedDocument>): Result.Result<NamedTo
   return problems.length === 0 ? Result.succeed(tokens) : Result.fail(problems)
 }
 
-/** The parser is loaded lazily, so that a server without this file starts faster. */
+/**
+ * Parses a tokens file as JSON or YAML. The parser is loaded lazily, so that a server without this file starts faster.
+ */
 const parseFile = (path: string, source: string) =>
   Effect.promise(() =>
     /\.json$/i.test(path)

@@ -3,7 +3,7 @@ import type { Parsed } from "./reader.ts"
 
 export interface Declaration {
   readonly meaning: string
-  /** As a user would write it. */
+  /** The default value, as a user would write it. */
   readonly byDefault?: string
   /** Describes a default that depends on something else. */
   readonly otherwise?: string

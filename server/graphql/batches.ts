@@ -43,7 +43,10 @@ export const batched = <A, Args = void, Id = string>(
   }
 }
 
-/** Like `batched`, except in a subscription: a batch counts towards the size of one result, which that would exceed in time. */
+/**
+ * Like `batched`, but a subscription reads each id alone. A batch counts towards the size of one result, and a long
+ * subscription would exceed that limit.
+ */
 export const batchedDetail = <A, Id>(
   read: (ids: ReadonlyArray<Id>) => Effect.Effect<ReadonlyArray<A>, EngineError, Services>,
 ) => {

@@ -18,7 +18,10 @@ export interface GraphqlContext extends WithServices, Authenticated {
   readonly pages: PageReads
   readonly subscription: {
     readonly shared: SharedResults
-    /** The transport sets it first. `resumeAfter` is the position of a client that reconnects, and overrides `after`. */
+    /**
+     * The listener of the transport, which sets it before the subscription starts. `resumeAfter` is the position of a
+     * client that reconnects, and overrides `after`.
+     */
     transport?: FeedListener & { readonly resumeAfter?: string }
     /** A subscription to the feed puts its items here, for `withSerialised`. */
     items?: PacedItems<SharedEvent>

@@ -23,7 +23,7 @@ import type { GraphqlContext } from "./builder.ts"
 import { MAX_LIST_PAGE, MAX_PAGE } from "./input.ts"
 import type { ViewKind } from "./views.ts"
 
-/** What the executor needs, besides the text: for a field or an item of a list, and for a set of fields. */
+/** The bytes that the executor needs besides the text: for a field or an item of a list, and for a set of fields. */
 const VALUE_COST = 32
 const SELECTION_COST = 512
 

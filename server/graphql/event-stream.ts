@@ -38,7 +38,10 @@ class Writer {
 const withId = (json: string, event: SharedEvent | undefined): string =>
   event !== undefined && "position" in event ? `${json}\nid: ${event.position}` : json
 
-/** Yoga writes what `stringify` returns as the data of one event. Its id and further events are appended to that. */
+/**
+ * Makes the next server-sent events of a subscription. Yoga writes what `stringify` returns as the data of one event,
+ * so its id and further events are appended to that.
+ */
 const nextEvents =
   ({ items }: GraphqlContext["subscription"]): Next =>
   async (take, results) => {
@@ -50,7 +53,10 @@ const nextEvents =
     return { value: { data: null, stringify: () => text } }
   }
 
-/** An EventSource uses GET, and cannot see comments. The library graphql-sse posts, and fails at an event that it does not know. */
+/**
+ * A warning as an event for a GET, and otherwise as a comment. An EventSource uses GET, and cannot see comments. The
+ * library graphql-sse posts, and fails at an event that it does not know.
+ */
 const linesOf = (warning: FeedWarning, { method }: Request): string =>
   `${method === "GET" ? "event: warning\ndata:" : ": warning"} ${JSON.stringify(warning)}`
 

@@ -4,10 +4,12 @@ import type { Plugin } from "graphql-yoga"
 
 const MASK = "***"
 
-/** Booleans, null and short numbers stay. */
+/** Matches a quoted value that must be hidden. Booleans, null and short numbers stay. */
 const VALUE = String.raw`(?!(?:-?[\d.]{1,12}|true|false|null)\.?$).*?`
 
-/** Each has two groups: the text before the input, and the text after it. */
+/**
+ * The error messages that quote input. Each pattern has two groups: the text before the input, and the text after it.
+ */
 const QUOTING = [
   String.raw`^(Syntax Error: .*?\b(?:Name|Int|Float|String|BlockString) )".*"(\.)$`,
   String.raw`^((?:\w+|Enum "\w+") cannot represent [\w -]*value: )${VALUE}(\. Did you mean the enum value [\w", ]+\?|)$`,
@@ -35,7 +37,7 @@ export const withoutInput = (error: GraphQLError): GraphQLError => {
   return new GraphQLError(message, { nodes, source, positions, path, extensions })
 }
 
-/** Covers parsing and validation, whose errors do not pass `maskError` on every transport. */
+/** Hides input in the errors of parsing and validation, which do not pass `maskError` on every transport. */
 export const hideInput: Plugin = {
   onParse:
     () =>

@@ -59,7 +59,7 @@ export const toPutOptions = (input: {
 }): PutOptions => defined({ ifRevision: input.ifRevision, validateOnly: input.validateOnly })
 
 export const MAX_PAGE = 1000
-/** The same for the values of a list. */
+/** The largest page of a list's values. */
 export const MAX_LIST_PAGE = 10_000
 
 /** The size of a page. Throws INVALID outside 1 to 1000; null means the default. */
@@ -69,7 +69,7 @@ export const pageSize = (first: number | null | undefined, path = "first"): numb
   throw invalid([{ path, message: `is ${size}; a page holds 1 to ${MAX_PAGE} items` }])
 }
 
-/** Throws INVALID for a block number that is negative or not a safe integer. */
+/** Converts an argument to a block number. Throws INVALID if it is negative or not a safe integer. */
 export const blockNumber = (path: string, block: bigint): number => {
   if (block >= 0n && block <= BigInt(Number.MAX_SAFE_INTEGER)) return Number(block)
   throw invalid([{ path, message: `is ${block}; a block number must be between 0 and ${Number.MAX_SAFE_INTEGER}` }])

@@ -29,7 +29,10 @@ const onReject = [
   },
 ]
 
-/** The deepest useful query has 6 levels. Introspection may be deeper. */
+/**
+ * Limits the depth, aliases and directives of an operation. The deepest useful query has 6 levels, and introspection
+ * may be deeper.
+ */
 export const shapeLimits = () =>
   EnvelopArmorPlugin({
     maxDepth: { n: 10, flattenFragments: true, onReject },
@@ -41,7 +44,7 @@ export const shapeLimits = () =>
     blockFieldSuggestion: { enabled: false },
   })
 
-/** Runs before the parser, which is recursive. */
+/** Refuses an operation with too many tokens or too deep a nesting. It runs before the parser, which is recursive. */
 const checkTokens = (source: string | Source): void => {
   const lexer = new Lexer(typeof source === "string" ? new Source(source) : source)
   for (let count = 1, depth = 0; lexer.advance().kind !== TokenKind.EOF; count++) {
@@ -58,7 +61,10 @@ const checkTokens = (source: string | Source): void => {
 const MAX_VARIABLE_ERRORS = 50
 const MAX_REPEATED_BYTES = 20_000
 
-/** The executor repeats a whole object for each of its unknown or missing fields. */
+/**
+ * Finds the unknown and missing fields of large variables before the executor does, which would repeat a whole object
+ * for each of them.
+ */
 const wrongFieldsOfLarge = ({ schema, document, operationName, variableValues }: ExecutionArgs): Array<Problem> => {
   const problems: Array<Problem> = []
   if (jsonSize(variableValues, MAX_REPEATED_BYTES) <= MAX_REPEATED_BYTES) return problems
@@ -96,7 +102,10 @@ export const refusalOf = async (args: ExecutionArgs): Promise<GraphQLError | nul
   }
 }
 
-/** The WebSocket endpoint calls `refusalOf` itself, because its protocol has a message for refusals. */
+/**
+ * Stops an operation over HTTP that `refusalOf` refuses. The WebSocket endpoint calls that itself, because its protocol
+ * has a message for refusals.
+ */
 const refuseOverHttp = async (
   args: ExecutionArgs & { readonly contextValue: { readonly request?: Request } },
   stop: (result: { readonly errors: ReadonlyArray<GraphQLError> }) => void,
@@ -127,10 +136,10 @@ export const limits = (): Plugin => ({
   },
 })
 
-/** A parsed operation takes up to 200 bytes for each character. */
+/** The most characters of all cached operations. A parsed operation takes up to 200 bytes for each. */
 const MAX_CACHED_TEXT = 128 * 1024
 
-/** Yoga's own cache keeps 1,024 operations whatever their size. */
+/** A cache of parsed operations that is limited by their size. Yoga's own keeps 1,024 whatever their size. */
 export class DocumentCache {
   readonly #documents = new Map<string, DocumentNode>()
   #size = 0

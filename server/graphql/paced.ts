@@ -19,8 +19,8 @@ export async function* pacedList<A>(context: WithServices, items: Iterable<A>): 
 const MIN_WRITE = 8192
 
 /**
- * The same for a subscription, with one consumer. A single fiber runs the stream and pauses after each chunk;
- * `Stream.toAsyncIterable` would start two fibers per chunk.
+ * Like `pacedList`, for the stream of a subscription with one consumer. A single fiber runs the stream and pauses after
+ * each chunk; `Stream.toAsyncIterable` would start two fibers per chunk.
  */
 export class PacedItems<A> implements AsyncIterableIterator<A> {
   readonly #slices: TimeSlices

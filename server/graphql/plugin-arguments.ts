@@ -6,7 +6,10 @@ import { type Caller, hasScope } from "../access/caller.ts"
 import type { EngineError } from "./errors.ts"
 import { forbidden } from "./scopes.ts"
 
-/** Only an admin may choose the arguments of a plugin, which may send its secrets wherever they say. */
+/**
+ * Refuses a caller below `admin` whose input chooses the arguments of a plugin, which may send its secrets wherever
+ * they say.
+ */
 export const guardPluginArguments = Effect.fnUntraced(function* (
   caller: Caller,
   input: CallerInput,

@@ -22,7 +22,7 @@ import { schema } from "./schema.ts"
 import { forbidden } from "./scopes.ts"
 import type { WithServices } from "./services.ts"
 
-/** No limit of aliases has applied to such a request. */
+/** The most audit rows for one refused request, to which no limit of aliases has applied. */
 const MAX_ROWS = 50
 
 interface Params {

@@ -4,7 +4,10 @@ import { parseTime } from "../../core/model/time.ts"
 import { builder } from "./builder.ts"
 
 const INTEGER = /^[+-]?\d+$/
-/** More digits than any integer of a chain has; parsing time grows with the square of the length. */
+/**
+ * The most digits of a `BigInt`. No integer of a chain has that many, and parsing time grows with the square of the
+ * length.
+ */
 const MAX_DIGITS = 200
 
 const shown = (value: unknown): string => JSON.stringify(value)?.slice(0, 80) ?? String(value)

@@ -14,8 +14,8 @@ const SIZE_LIMIT = 512 * 1024
 const ENTRY_SIZE = 400
 
 /**
- * Equal for operations that give the same result for the same event. The subscription's own arguments, such as
- * `after`, only choose the events, so they and their variables are left out.
+ * A key that is equal for operations that give the same result for the same event. The subscription's own arguments,
+ * such as `after`, only choose the events, so they and their variables are left out.
  */
 const fingerprintOf = ({ schema, document, operationName, variableValues }: ExecutionArgs): string => {
   const types = new TypeInfo(schema)
@@ -43,11 +43,11 @@ const subjectOf = (event: SharedEvent): object => {
 
 /** A server's recent subscription results as JSON, so that equal operations are executed and serialised once. */
 export class SharedResults {
-  /** By subject, position and fingerprint. */
+  /** The results as JSON, by subject, position and fingerprint. */
   #results = new WeakMap<object, Map<string, Map<string, string>>>()
   #size = 0
 
-  /** The returned function gives an event's result, or null if the executor must report an error in it. */
+  /** Returns a function that gives an event's result as JSON, or null if the executor must report an error in it. */
   serialiserOf(args: ExecutionArgs): (event: SharedEvent) => string | null {
     const fingerprint = fingerprintOf(args)
     let project: ((event: SharedEvent) => string) | undefined

@@ -20,7 +20,7 @@ export const MAX_MESSAGE_BYTES = 1_000_000
 
 export type Yoga = YogaServerInstance<Authenticated, GraphqlContext>
 
-/** The GraphQL over HTTP specification requires this. Yoga would refuse the request. */
+/** Drops the unknown properties of a request, as the GraphQL over HTTP specification requires. Yoga would refuse it. */
 const ignoreUnknownProperties: Plugin = {
   onParams: ({ params, setParams }) => {
     if (typeof params === "object" && params !== null)
@@ -28,7 +28,7 @@ const ignoreUnknownProperties: Plugin = {
   },
 }
 
-/** Yoga would report a GET request whose `variables` or `extensions` are not JSON as a bug. */
+/** Answers 400 to a GET request whose `variables` or `extensions` are not JSON. Yoga would report it as a bug. */
 const refuseInvalidJson: Plugin = {
   onRequestParse: ({ request, url }) => {
     if (request.method !== "GET") return
@@ -43,7 +43,10 @@ const refuseInvalidJson: Plugin = {
   },
 }
 
-/** The WebSocket endpoint calls `recordRefused` itself, because this hook is only for HTTP. */
+/**
+ * Records the mutations of a refused HTTP request in the audit log. The WebSocket endpoint calls `recordRefused`
+ * itself.
+ */
 const auditRefused = (services: Context.Context<Services>): Plugin<object, Authenticated> => ({
   onExecutionResult: ({ result, context }) =>
     result !== undefined && wasRefused(result)
@@ -51,7 +54,7 @@ const auditRefused = (services: Context.Context<Services>): Plugin<object, Authe
       : undefined,
 })
 
-/** Yoga's message for a long request does not name the limit. */
+/** Names the limit in the error for a request that is too large, which Yoga's message does not. */
 const withSizeLimit = (error: GraphQLError, maxBytes: number): GraphQLError =>
   error.extensions["code"] === "REQUEST_ENTITY_TOO_LARGE"
     ? new GraphQLError(`The request is larger than ${maxBytes} bytes, which is the limit.`, {
@@ -59,7 +62,7 @@ const withSizeLimit = (error: GraphQLError, maxBytes: number): GraphQLError =>
       })
     : error
 
-/** An operation continues the trace of its request. Operations on a WebSocket have no request. */
+/** The context of one operation. It continues the trace of its request; operations on a WebSocket have none. */
 const contextOf = (
   engine: Context.Context<Services>,
   shared: SharedResults,

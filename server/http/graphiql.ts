@@ -21,7 +21,7 @@ const CONTENT_SECURITY_POLICY = [
   "frame-ancestors 'none'",
 ].join("; ")
 
-/** GraphiQL shifts a tab the first time it is pressed, which loses the click. */
+/** A style that keeps tabs in place. GraphiQL shifts a tab the first time it is pressed, which loses the click. */
 const TABS_STAY = "<style>.graphiql-tab:focus-within{transform:none!important}</style></head>"
 
 const render = async (

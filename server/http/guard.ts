@@ -18,16 +18,21 @@ export const isLoopback = (host: string): boolean =>
 
 export interface GuardOptions {
   readonly loopback: boolean
-  /** Other sites cannot know the token, so it makes the host and origin checks unnecessary. */
+  /** Whether requests need a token. Other sites cannot know it, so it makes the host and origin checks unnecessary. */
   readonly hasToken: boolean
-  /** If there are any, a server with a token refuses the pages of all others. */
+  /**
+   * The origins whose pages may use the API. If there are any, a server with a token refuses the pages of all others.
+   */
   readonly allowedOrigins: ReadonlyArray<string>
 }
 
 const isOwnOrigin = (origin: string, { host }: IncomingHttpHeaders): boolean =>
   URL.parse(origin)?.host === host?.toLowerCase()
 
-/** Browsers do not apply CORS to WebSockets, so the server enforces the list itself. */
+/**
+ * Refuses a request from a page whose origin is not allowed. Browsers do not apply CORS to WebSockets, so the server
+ * enforces the list itself.
+ */
 const refuseUnlisted = (allowed: ReadonlyArray<string>, headers: IncomingHttpHeaders): Refusal | null => {
   const { origin } = headers
   if (allowed.length === 0 || origin === undefined) return null
@@ -71,7 +76,10 @@ export const guard = (
   return null
 }
 
-/** Only JSON is accepted, because other sites can send forms and plain text without a CORS preflight. */
+/**
+ * Whether a request's body is JSON. Nothing else is accepted, because other sites can send forms and plain text without
+ * a CORS preflight.
+ */
 export const isJson = (headers: IncomingHttpHeaders): boolean =>
   /^application\/(graphql\+)?json\s*(;|$)/i.test(headers["content-type"] ?? "")
 

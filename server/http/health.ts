@@ -20,7 +20,7 @@ export interface ActionsHealth {
 /** How long a store may take to answer a health check. */
 const WAIT = "1 second"
 
-/** Never fails, and returns in time even if a store hangs. */
+/** Reads the unfinished work of the actions. It never fails, and returns in time even if a store hangs. */
 export const actionsHealth: Effect.Effect<ActionsHealth, never, Actions> = Effect.gen(function* () {
   const { overview } = yield* Actions
   const views = yield* overview(["waiting", "failed", "parked"])
@@ -42,13 +42,19 @@ export const actionsHealth: Effect.Effect<ActionsHealth, never, Actions> = Effec
   }),
 )
 
-/** Ready means that the database responds and no network has an error. */
+/** Whether the server is ready: the database responds, and no network has an error. */
 export const isReady = ({ networks, storage }: Health): boolean => storage === null && networks.every(isNetworkReady)
 
-/** The API needs only the database. It must stay reachable while a network has an error, to repair that network. */
+/**
+ * Whether the API can serve, for which it needs only the database. It must stay reachable while a network has an error,
+ * to repair that network.
+ */
 export const canServe = ({ storage }: Health): boolean => storage === null
 
-/** The body needs no token, so its size must not follow the number of monitors. */
+/**
+ * The most monitors' errors that the body lists for a network. It needs no token, so its size must not follow the
+ * number of monitors.
+ */
 const SHOWN_MONITORS = 20
 
 const isFlawless = ({ orphans, monitorErrors }: Health["networks"][number]): boolean =>

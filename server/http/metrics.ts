@@ -76,7 +76,9 @@ const actionOldest = (store: string, action: string) =>
     attributes: { store, action },
   })
 
-/** Uses a new registry per scrape, so that deleted resources leave no series. */
+/**
+ * Formats the metrics that `update` sets. It uses a new registry per scrape, so that deleted resources leave no series.
+ */
 const formatted = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<string, E, R> =>
   Effect.andThen(update, PrometheusMetrics.format()).pipe(
     Effect.provideServiceEffect(
@@ -122,10 +124,10 @@ const ofActions = Effect.gen(function* () {
   }
 })
 
-/** Well within Prometheus's default scrape timeout of 10 s. */
+/** How long a scrape waits for a database. It is well within Prometheus's default timeout of 10 s. */
 const DATABASE_WAIT = "4 seconds"
 
-/** Omits the gauges if their database fails or hangs. */
+/** Formats gauges that are read from a database, or omits them if that fails or hangs. */
 const fromDatabase = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<string, never, R> =>
   // Detached, because a timeout would wait for a transaction that cannot be interrupted.
   Effect.flatMap(Effect.forkDetach(formatted(update)), (fiber) =>

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http"
 
-/** Rejects a request before it reaches GraphQL. Sent in the shape of a GraphQL error. */
+/** Why a request is rejected before it reaches GraphQL. It is sent in the shape of a GraphQL error. */
 export interface Refusal {
   readonly status: number
   readonly code: string

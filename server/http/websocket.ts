@@ -16,7 +16,7 @@ import type { Services } from "../graphql/services.ts"
 import { MAX_MESSAGE_BYTES, type Yoga } from "../graphql/yoga.ts"
 import { guard, type GuardOptions } from "./guard.ts"
 
-/** A client that has not answered by the next ping is disconnected. */
+/** The time between pings. A client that has not answered by the next one is disconnected. */
 const PING_INTERVAL_MS = 12_000
 
 interface Extra {
@@ -45,7 +45,10 @@ const authorizationIn = (fields: Record<string, unknown>): unknown => {
   return name === undefined ? undefined : fields[name]
 }
 
-/** graphql-ws answers a ping with its payload. An operation gets an error of its own, which keeps the connection. */
+/**
+ * Whether a message is nested too deep for graphql-ws, which answers a ping with its payload. An operation is exempt:
+ * it gets an error of its own, which keeps the connection.
+ */
 const isTooDeepToEcho = (text: string): boolean => {
   if (text.length < 2 * MAX_NESTING) return false
   try {
@@ -105,7 +108,10 @@ const sendingSerialised = (
   return withSerialised(executed, args, next, toMessage)
 }
 
-/** Clients expect data in every result, and an error ends the subscription. Only a ping can carry something else. */
+/**
+ * Sends the feed's warnings as pings, which alone can carry them: clients expect data in every result, and an error
+ * ends the subscription.
+ */
 const sendWarnings = (id: string, { contextValue }: ExecutionArgs, { socket, request }: Extra): void => {
   const { subscription } = contextValue as GraphqlContext
   subscription.transport = {

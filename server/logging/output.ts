@@ -4,7 +4,7 @@ import { backoff } from "../../core/base/backoff.ts"
 import { Transient } from "../../core/plugin/contract/error.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 
-/** How much may wait for a slow reader. */
+/** The most bytes that may wait for a slow reader. */
 const MAX_QUEUED_BYTES = 2 ** 20
 /** Retries back off to this interval. A reader that takes nothing for so long counts as stalled. */
 const LONGEST_RETRY_MS = 500
@@ -19,7 +19,7 @@ const droppedLines = Metric.counter("blockwatcher_log_dropped_lines_total", {
 export interface LogOutput {
   /** Writes a line, queues it for a slow reader, or drops and counts it. Never throws. */
   readonly write: (text: string) => void
-  /** Succeeds once the whole line is written. */
+  /** Writes a line that must not be dropped, and succeeds once all of it is written. */
   readonly deliver: (text: string) => Effect.Effect<void, Transient>
 }
 

@@ -4,13 +4,15 @@ import type { Entry } from "./formats.ts"
 /** This many of a kind are logged at once, so that "paused, resumed, paused" still reads in order. */
 const BURST = 5
 
-/** Limits the memory. Entries of further kinds are logged without being counted. */
+/**
+ * The most kinds that are counted, which limits the memory. Entries of further kinds are logged without being counted.
+ */
 const MAX_KINDS = 2_000
 
 /** Numbers, and words with a digit that are long enough to be hashes or request ids. */
 const VARYING = /\b(?:\d+|(?=\w*\d)\w{8,})\b/g
 
-/** The same for entries that repeat each other. */
+/** A key that is the same for entries that repeat each other. */
 const kindOf = ({ level, messages, fields }: Entry): string => {
   const text = messages.join(" ")
   if ("match" in fields || "firstMatch" in fields || "delivery" in fields) {

@@ -22,7 +22,7 @@ const oneOf =
 
 const parseLevel = oneOf("Debug", "Info", "Warn", "Error")
 
-/** Adds invalid values to `problems`, and uses the defaults in their place. */
+/** Reads the log's level and format. Adds invalid values to `problems`, and uses the defaults in their place. */
 export const readLogSettings = (problems: Array<string>) =>
   Effect.all({
     level: readVariable<LogLevel.Severity>(problems, {

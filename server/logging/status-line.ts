@@ -10,7 +10,7 @@ const ERASE = "\r\u001B[J"
 /** Offsets the newline that the output appends, so that the cursor stays on the status line. */
 const UP = "\u001B[A"
 
-/** Inverted, and cut at the terminal's width. */
+/** The status line, inverted and cut at the terminal's width. */
 const styled = (status: string): string => `\u001B[?7l\u001B[7m ${status} \u001B[27m\u001B[?7h`
 
 /** Redraws the status line with each write. A scroll region would stay in effect after the process is killed. */

@@ -9,7 +9,7 @@ const TYPES = new Set<unknown>(["event", "function", "error", "constructor", "fa
 
 const FORMS = "expected an ABI, an artifact of Foundry or Hardhat, or an answer of Etherscan"
 
-/** Its problems quote nothing of the file, which may be a secret that was named by mistake. */
+/** Reads an ABI file. Its problems quote nothing of the file, which may be a secret that was named by mistake. */
 const readAbi = Effect.fnUntraced(
   function* (location: string) {
     const { entriesOf, MAX_ABI_BYTES } = yield* Effect.promise(

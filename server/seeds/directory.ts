@@ -10,17 +10,23 @@ import { holdsOnlySchemas, isSchemaFile } from "./schema-files.ts"
 
 export const FOLDERS = new Map(RESOURCE_KINDS.map((kind): [string, ResourceKind] => [pluralOf(kind), kind]))
 
-/** Hidden names are skipped silently, except `.json` files that are not from macOS (`._`), Kubernetes (`..`) or Emacs (`.#`). */
+/**
+ * Whether a name is skipped silently. Hidden names are, except `.json` files that are not from macOS (`._`), Kubernetes
+ * (`..`) or Emacs (`.#`).
+ */
 const isHidden = (name: string): boolean => (isJsonSeed({ path: name }) ? /^\.[_.#]/.test(name) : name.startsWith("."))
 
 /** A file or folder that is not a seed file. */
 export interface Ignored {
   readonly path: string
-  /** It includes the path. */
+  /** Why it is ignored, in a sentence that includes the path. */
   readonly message: string
 }
 
-/** @param abiFiles the locations of files that are neither seeds nor stray */
+/**
+ * Lists the seed files of a directory and what is ignored there, without reading any file.
+ * @param abiFiles the locations of files that are neither seeds nor stray
+ */
 const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyArray<string>) {
   const fileSystem = yield* FileSystem.FileSystem
   const { join, resolve, sep } = yield* Path.Path
@@ -40,7 +46,7 @@ const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyA
   for (const [folder, kind] of FOLDERS) {
     const names = yield* fileSystem.readDirectory(join(directory, folder)).pipe(
       Effect.catchTag("PlatformError", (error) => {
-        // An earlier release did not read these names, so one may be any file.
+        // Older releases did not read these names (0.4.0 not yet `watches`), so one may be any file.
         if (isLaterKind(kind) && error.reason._tag === "BadResource") ignore(folder, "it is not a folder")
         else if (error.reason._tag !== "NotFound")
           problems.push({ path: folder, message: `cannot be read: ${error.message}` })
@@ -60,7 +66,7 @@ const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyA
   return { found, problems, ignored }
 })
 
-/** Without the JSON Schemas that lie among the seeds. Unlike `list`, it reads files to recognise them. */
+/** Like `list`, but leaves out the JSON Schemas that lie among the seeds. It reads files to recognise them. */
 const listWithoutSchemas = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyArray<string>) {
   const { join } = yield* Path.Path
   const { found, problems, ignored } = yield* list(directory, abiFiles)
@@ -74,9 +80,9 @@ const listWithoutSchemas = Effect.fnUntraced(function* (directory: string, abiFi
 })
 
 export interface SeedsDirectory {
-  /** By kind, then by name. */
+  /** The seed files, sorted by kind and then by name. */
   readonly files: ReadonlyArray<SeedFile>
-  /** One for each file or folder that cannot be read. */
+  /** One problem for each file or folder that cannot be read. */
   readonly problems: ReadonlyArray<Problem>
   readonly ignored: ReadonlyArray<Ignored>
   /** The locations of the files that monitors name as their `abi`. */

@@ -7,7 +7,7 @@ export const schemaFileName = (kind: string): string => `${kind}.schema.json`
 
 const NAMES = new Set([...RESOURCE_KINDS, "test"].map(schemaFileName))
 
-/** The name alone is not enough, because a seed may have any. */
+/** Whether `blockwatcher schema` wrote a file. The name alone is not enough, because a seed may have any. */
 export const isSchemaFile = (location: string): Effect.Effect<boolean, never, FileSystem.FileSystem> =>
   NAMES.has(basename(location))
     ? FileSystem.FileSystem.use((files) => files.readFileString(location)).pipe(

@@ -4,7 +4,7 @@ import { type Problem, problemText } from "../../core/model/problem.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 
 export interface RefusedSeeds {
-  /** In ms since 1970. */
+  /** Since when the files are refused, in ms since 1970. */
   readonly since: number
   readonly problems: ReadonlyArray<Problem>
 }

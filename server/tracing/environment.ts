@@ -57,7 +57,7 @@ const decoded = (text: string): string | null => {
   }
 }
 
-/** The result is redacted because headers may contain credentials. */
+/** Parses the headers for the collector. The result is redacted, because they may contain credentials. */
 const parseHeaders = (text: string): Parsed<Redacted.Redacted<Readonly<Record<string, string>>>> => {
   const pairs = parsePairs(text)
   const areHeaders = pairs?.entries().every(([name, value]) => HEADER_NAME.test(name) && isHeaderValue(value)) ?? false
@@ -82,7 +82,7 @@ const parseShare = (text: string): Parsed<number> => {
 
 /** How traces are exported. */
 export interface TracingEnvironment {
-  /** Includes the path for traces. */
+  /** The collector's URL, including the path for traces. */
   readonly endpoint: URL
   readonly protocol: Protocol
   readonly compression: "gzip" | "none"
@@ -114,7 +114,10 @@ const DEFAULT_ENDPOINT = new URL("http://localhost:4318/v1/traces")
 
 const secret = () => "a value that is not shown"
 
-/** Other programs share these variables, so an unusable value only causes a warning, as OpenTelemetry specifies. */
+/**
+ * Reads an OTEL_ variable. Other programs share these, so an unusable value only causes a warning, as OpenTelemetry
+ * specifies.
+ */
 const read = Effect.fnUntraced(function* <A>(
   name: string,
   parse: Variable<A>["parse"],
@@ -127,7 +130,10 @@ const read = Effect.fnUntraced(function* <A>(
   return value
 })
 
-/** The variable for all signals is only read if the one for traces has no usable value. */
+/**
+ * Reads a setting of the exporter from its variable for traces, or from that for all signals if the first has no usable
+ * value.
+ */
 const readOtlp = Effect.fnUntraced(function* <A>(
   name: string,
   parse: Variable<A>["parse"],
@@ -143,7 +149,10 @@ const isSet = (name: string) => Effect.map(Config.withDefault(Config.String(`OTE
 const OWN_ENDPOINT = "EXPORTER_OTLP_TRACES_ENDPOINT"
 const SHARED_ENDPOINT = "EXPORTER_OTLP_ENDPOINT"
 
-/** Null if the endpoint is invalid. There is no fallback, which would send the headers to another collector. */
+/**
+ * Reads the collector's URL, or null if it is invalid. There is no fallback, which would send the headers to another
+ * collector.
+ */
 const readEndpoint = Effect.gen(function* () {
   if (yield* isSet(OWN_ENDPOINT)) return yield* read<URL | null>(OWN_ENDPOINT, parseEndpoint, null, shownUrl)
   if (!(yield* isSet(SHARED_ENDPOINT))) return DEFAULT_ENDPOINT

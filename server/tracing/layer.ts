@@ -38,7 +38,7 @@ const reasonOf = ({ reason }: HttpClientError.HttpClientError): string =>
 const collectorClient = ({ endpoint, timeoutMs }: TracingEnvironment): Layer.Layer<HttpClient.HttpClient> => {
   const where = endpoint.origin + endpoint.pathname
   let inFlight = 0
-  /** In ms; null while the collector is up. */
+  /** Since when the collector is down, in ms; null while it is up. */
   let downSince: number | null = null
 
   const down = (reason: string) =>

@@ -23,7 +23,7 @@ export const CursorInput = builder.inputType("CursorInput", {
   }),
 })
 
-/** Throws INVALID for a cursor that is out of range. */
+/** Converts a `CursorInput`. Throws INVALID if it is out of range. */
 export const toCursor = (
   path: string,
   { primary, secondary }: { readonly primary: bigint; readonly secondary?: number | null | undefined },

@@ -95,7 +95,10 @@ const AFTER =
 const isMatchEmitted = (item: FeedItem): item is MatchEmitted => item._tag === "MatchEmitted"
 const isMatchRetracted = (item: FeedItem): item is MatchRetracted => item._tag === "MatchRetracted"
 
-/** Subscribers share results, so a field below these must be synchronous and depend only on the item, or be `NOT_SHARED`. */
+/**
+ * Subscribes to the feed. Subscribers share results, so a field below such a subscription must be synchronous and
+ * depend only on the item, or be `NOT_SHARED`.
+ */
 const subscribeToFeed = async <A extends SharedEvent>(
   context: GraphqlContext,
   open: Parameters<typeof subscribe<A>>[1],

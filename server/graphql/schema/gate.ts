@@ -88,19 +88,20 @@ export const GateType = builder.objectRef<GateDefinition>("Gate").implement({
 
 export const GateInput = builder.inputType("GateInput", {
   description: "Decides which hits of a monitor become matches.",
-  fields: (t) => ({
-    type: t.field({ type: GateTypeType, description: "How it decides." }),
-    count: t.int({ required: false, description: "How many hits a threshold needs, 1 to 1000." }),
-    windowMs: t.int({
-      required: false,
-      description: "For THRESHOLD and MAX_ONCE: `window` in milliseconds.",
-    }),
-    ...Record.map(TEXTS, (description) => t.string({ required: false, description })),
-    keys: t.field({ type: "JSON", required: false, description: KEYS }),
-    by: t.string({
-      required: false,
-      description:
-        "A CEL expression, such as `args.from`, whose value is a string, an address, bytes, a bool or an integer; each value has a window of its own.",
-    }),
-  } satisfies InputFields<GateDefinition>),
+  fields: (t) =>
+    ({
+      type: t.field({ type: GateTypeType, description: "How it decides." }),
+      count: t.int({ required: false, description: "How many hits a threshold needs, 1 to 1000." }),
+      windowMs: t.int({
+        required: false,
+        description: "For THRESHOLD and MAX_ONCE: `window` in milliseconds.",
+      }),
+      ...Record.map(TEXTS, (description) => t.string({ required: false, description })),
+      keys: t.field({ type: "JSON", required: false, description: KEYS }),
+      by: t.string({
+        required: false,
+        description:
+          "A CEL expression, such as `args.from`, whose value is a string, an address, bytes, a bool or an integer; each value has a window of its own.",
+      }),
+    }) satisfies InputFields<GateDefinition>,
 })

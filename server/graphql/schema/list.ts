@@ -58,14 +58,15 @@ builder.queryFields((t) => ({
 
 const ListInput = builder.inputType("ListInput", {
   description: "A list with all its members.",
-  fields: (t) => ({
-    id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-    values: t.stringList({ description: "Its members." }),
-    ifRevision: t.string({
-      required: false,
-      description: 'CONFLICT unless the stored list has this revision. With "", it only creates.',
-    }),
-  } satisfies InputFields<ListDefinition>),
+  fields: (t) =>
+    ({
+      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
+      values: t.stringList({ description: "Its members." }),
+      ifRevision: t.string({
+        required: false,
+        description: 'CONFLICT unless the stored list has this revision. With "", it only creates.',
+      }),
+    }) satisfies InputFields<ListDefinition>,
 })
 
 mutation("putList", {

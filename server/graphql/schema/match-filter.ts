@@ -30,7 +30,10 @@ export const filterArgs = () => ({
   }),
 })
 
-/** Throws INVALID for a period that ends before it begins, and for a search that names no single value. */
+/**
+ * Converts the arguments to a filter. Throws INVALID for a period that ends before it begins, and for a search that
+ * names no single value.
+ */
 export const filterOf = (args: InputShapeFromFields<ReturnType<typeof filterArgs>>): MatchFilter => {
   const { since, until, severity, includeRetracted, ...rest } = args
   if (since != null && until != null && until < since)

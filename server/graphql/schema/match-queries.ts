@@ -23,7 +23,7 @@ type Found = Pick<FoundMatch, "match"> & Partial<FoundMatch>
 
 const nodeOf = ({ match, life, retracted = false }: Found): MatchNode => ({ ...match, life, retracted })
 
-/** The first match that is asked for its deliveries reads those of the whole page. */
+/** The edges of a page of matches. The first match that is asked for its deliveries reads those of the whole page. */
 const edgesOf = (context: GraphqlContext, { items }: MatchPage | AlertPage): ReadonlyArray<MatchEdge> => {
   const nodes = items.map(nodeOf)
   let ofPage: Promise<ReadonlyArray<ReadonlyArray<MatchDelivery>>> | undefined

@@ -72,7 +72,7 @@ export const HoldingSilenceType = builder.objectRef<HoldingSilence>("HoldingSile
 export interface MatchNode extends MatchView {
   readonly life?: number | undefined
   readonly retracted?: boolean
-  /** Set in a page, which reads the deliveries of all its matches at once. */
+  /** Loads the match's deliveries. It is set in a page, which reads those of all its matches at once. */
   readonly deliveries?: () => Promise<ReadonlyArray<MatchDelivery>>
 }
 

@@ -9,7 +9,7 @@ import { HoldingSilenceType } from "./match.ts"
 import { MonitorType } from "./refs.ts"
 import { RouteType } from "./routing.ts"
 
-/** One index for all monitors of an operation. */
+/** The index of routes that all monitors of one operation share. */
 const indexes = new WeakMap<object, MatchIndex<RouteView, ReadonlyArray<RouteView>>>()
 
 const indexOf = (routes: ReadonlyMap<string, RouteView>) => {

@@ -124,48 +124,49 @@ builder.queryFields((t) => ({
 
 export const MonitorInput = builder.inputType("MonitorInput", {
   description: "The monitor's complete definition.",
-  fields: (t) => ({
-    id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-    network: t.id({ description: "The network that it watches." }),
-    title: t.string({ required: false, description: "The heading of its messages; the id by default." }),
-    severity: t.field({ type: SeverityType, required: false, description: "WARNING by default." }),
-    labels: t.field({
-      type: "JSON",
-      required: false,
-      description: 'Names and values by which routes and silences select it, such as { team: "security" }.',
-    }),
-    message: t.string({
-      required: false,
-      description:
-        "A template for the sentence of its messages, such as `{{ event.args.value | units(6) }} USDC left`.",
-    }),
-    selector: t.field({
-      type: "JSON",
-      description:
-        'What to look for. On EVM one of { kind: "event", address: ["0x…"], event: "event Transfer(address indexed from, address indexed to, uint256 value)" }, ' +
-        '{ kind: "call", address: ["0x…"], function: "function transfer(address to, uint256 value)" }, ' +
-        '{ kind: "transaction", from: ["0x…"], min_value: "1000000000000000000" } and { kind: "block" }.',
-    }),
-    predicate: t.string({
-      required: false,
-      description: "A CEL expression, such as `args.value >= 1000 && args.to != args.from`. Null matches all.",
-    }),
-    gate: t.field({
-      type: GateInput,
-      required: false,
-      description: "Which of its hits become matches; all by default.",
-    }),
-    sinks: t.idList({
-      required: false,
-      description: "Ids of the sinks that matches are delivered to, besides those of routes.",
-    }),
-    enabled: t.boolean({ required: false, defaultValue: true, description: "Whether the monitor is active." }),
-    ifRevision: t.string({
-      required: false,
-      description: 'CONFLICT unless the stored monitor has this revision. With "", it only creates.',
-    }),
-    validateOnly: t.boolean(VALIDATE_ONLY),
-  } satisfies InputFields<MonitorDefinition>),
+  fields: (t) =>
+    ({
+      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
+      network: t.id({ description: "The network that it watches." }),
+      title: t.string({ required: false, description: "The heading of its messages; the id by default." }),
+      severity: t.field({ type: SeverityType, required: false, description: "WARNING by default." }),
+      labels: t.field({
+        type: "JSON",
+        required: false,
+        description: 'Names and values by which routes and silences select it, such as { team: "security" }.',
+      }),
+      message: t.string({
+        required: false,
+        description:
+          "A template for the sentence of its messages, such as `{{ event.args.value | units(6) }} USDC left`.",
+      }),
+      selector: t.field({
+        type: "JSON",
+        description:
+          'What to look for. On EVM one of { kind: "event", address: ["0x…"], event: "event Transfer(address indexed from, address indexed to, uint256 value)" }, ' +
+          '{ kind: "call", address: ["0x…"], function: "function transfer(address to, uint256 value)" }, ' +
+          '{ kind: "transaction", from: ["0x…"], min_value: "1000000000000000000" } and { kind: "block" }.',
+      }),
+      predicate: t.string({
+        required: false,
+        description: "A CEL expression, such as `args.value >= 1000 && args.to != args.from`. Null matches all.",
+      }),
+      gate: t.field({
+        type: GateInput,
+        required: false,
+        description: "Which of its hits become matches; all by default.",
+      }),
+      sinks: t.idList({
+        required: false,
+        description: "Ids of the sinks that matches are delivered to, besides those of routes.",
+      }),
+      enabled: t.boolean({ required: false, defaultValue: true, description: "Whether the monitor is active." }),
+      ifRevision: t.string({
+        required: false,
+        description: 'CONFLICT unless the stored monitor has this revision. With "", it only creates.',
+      }),
+      validateOnly: t.boolean(VALIDATE_ONLY),
+    }) satisfies InputFields<MonitorDefinition>,
 })
 
 mutation("putMonitor", {

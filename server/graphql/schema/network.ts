@@ -128,34 +128,35 @@ builder.queryFields((t) => ({
 
 const NetworkInput = builder.inputType("NetworkInput", {
   description: "The network's complete definition.",
-  fields: (t) => ({
-    id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-    module: t.string({ description: "The source plugin, such as `evm-rpc`; `plugins` lists them." }),
-    config: t.field({
-      type: "JSON",
-      description: "The plugin's config. Secrets are references: `env:NAME`, `file:PATH`.",
-    }),
-    journalDepth: t.int({
-      required: false,
-      description:
-        "For how many blocks before the checkpoint a reorganisation is followed and every match is kept. " +
-        "Defaults to the server's setting.",
-    }),
-    names: t.field({
-      type: "JSON",
-      required: false,
-      description: 'What messages call addresses. Pass it as a variable, such as { "0x…": "Treasury" }.',
-    }),
-    explorer: t.string({
-      required: false,
-      description: "The base URL of the explorer that messages link to. Well-known chains have a default.",
-    }),
-    ifRevision: t.string({
-      required: false,
-      description: 'CONFLICT unless the stored network has this revision. With "", it only creates.',
-    }),
-    validateOnly: t.boolean(VALIDATE_ONLY),
-  } satisfies InputFields<NetworkDefinition>),
+  fields: (t) =>
+    ({
+      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
+      module: t.string({ description: "The source plugin, such as `evm-rpc`; `plugins` lists them." }),
+      config: t.field({
+        type: "JSON",
+        description: "The plugin's config. Secrets are references: `env:NAME`, `file:PATH`.",
+      }),
+      journalDepth: t.int({
+        required: false,
+        description:
+          "For how many blocks before the checkpoint a reorganisation is followed and every match is kept. " +
+          "Defaults to the server's setting.",
+      }),
+      names: t.field({
+        type: "JSON",
+        required: false,
+        description: 'What messages call addresses. Pass it as a variable, such as { "0x…": "Treasury" }.',
+      }),
+      explorer: t.string({
+        required: false,
+        description: "The base URL of the explorer that messages link to. Well-known chains have a default.",
+      }),
+      ifRevision: t.string({
+        required: false,
+        description: 'CONFLICT unless the stored network has this revision. With "", it only creates.',
+      }),
+      validateOnly: t.boolean(VALIDATE_ONLY),
+    }) satisfies InputFields<NetworkDefinition>,
 })
 
 mutation("putNetwork", {

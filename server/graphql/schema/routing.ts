@@ -1,5 +1,11 @@
 import { Effect } from "effect"
-import { endOf, type RouteDefinition, type SilenceDefinition, type SilenceMatch, startOf } from "../../../core/model/routing.ts"
+import {
+  endOf,
+  type RouteDefinition,
+  type SilenceDefinition,
+  type SilenceMatch,
+  startOf,
+} from "../../../core/model/routing.ts"
 import { Resources, type RouteView, type SilenceView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
@@ -42,15 +48,16 @@ const MatcherType = builder.objectRef<SilenceMatch>("Matcher").implement({
 
 export const MatcherInput = builder.inputType("MatcherInput", {
   description: MATCH.type,
-  fields: (t) => ({
-    severity: t.field({ type: [SeverityType], required: false, description: MATCH.severity }),
-    labels: t.field({ type: "JSON", required: false, description: MATCH.labels }),
-    networks: t.idList({ required: false, description: MATCH.networks }),
-    monitors: t.idList({ required: false, description: MATCH.monitors }),
-    watches: t.idList({ required: false, description: MATCH.watches }),
-    addresses: t.stringList({ required: false, description: MATCH.addresses }),
-    keys: t.stringList({ required: false, description: MATCH.keys }),
-  } satisfies InputFields<SilenceMatch>),
+  fields: (t) =>
+    ({
+      severity: t.field({ type: [SeverityType], required: false, description: MATCH.severity }),
+      labels: t.field({ type: "JSON", required: false, description: MATCH.labels }),
+      networks: t.idList({ required: false, description: MATCH.networks }),
+      monitors: t.idList({ required: false, description: MATCH.monitors }),
+      watches: t.idList({ required: false, description: MATCH.watches }),
+      addresses: t.stringList({ required: false, description: MATCH.addresses }),
+      keys: t.stringList({ required: false, description: MATCH.keys }),
+    }) satisfies InputFields<SilenceMatch>,
 })
 
 const FAULT_SEVERITY =
@@ -113,39 +120,41 @@ builder.queryFields((t) => ({
 
 const RouteInput = builder.inputType("RouteInput", {
   description: "The route's complete definition.",
-  fields: (t) => ({
-    id: t.id({ description: ID_FORMAT }),
-    match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
-    sinks: t.idList({ description: "Ids of the sinks that it adds." }),
-    faults: t.boolean({ required: false, description: `${SENDS_FAULTS} Default: false.` }),
-    faultSeverity: t.field({ type: [SeverityType], required: false, description: FAULT_SEVERITY }),
-    ifRevision: t.string({
-      required: false,
-      description: 'CONFLICT unless the stored route has this revision. With "", it only creates.',
-    }),
-    validateOnly: t.boolean(VALIDATE_ONLY),
-  } satisfies InputFields<RouteDefinition>),
+  fields: (t) =>
+    ({
+      id: t.id({ description: ID_FORMAT }),
+      match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
+      sinks: t.idList({ description: "Ids of the sinks that it adds." }),
+      faults: t.boolean({ required: false, description: `${SENDS_FAULTS} Default: false.` }),
+      faultSeverity: t.field({ type: [SeverityType], required: false, description: FAULT_SEVERITY }),
+      ifRevision: t.string({
+        required: false,
+        description: 'CONFLICT unless the stored route has this revision. With "", it only creates.',
+      }),
+      validateOnly: t.boolean(VALIDATE_ONLY),
+    }) satisfies InputFields<RouteDefinition>,
 })
 
 const SilenceInput = builder.inputType("SilenceInput", {
   description: "The silence's complete definition.",
-  fields: (t) => ({
-    id: t.id({ description: ID_FORMAT }),
-    match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
-    from: t.field({ type: "DateTime", required: false, description: "When it starts; at once by default." }),
-    until: t.field({ type: "DateTime", description: "When it ends. It must be in the future." }),
-    comment: t.string({ required: false, description: "Why it exists." }),
-    sinks: t.idList({
-      required: false,
-      description: "Ids of the destinations for which it holds; all by default. Any other sink is refused.",
-    }),
-    faults: t.boolean({ required: false, description: `${HOLDS_FAULTS} Default: false.` }),
-    ifRevision: t.string({
-      required: false,
-      description: 'CONFLICT unless the stored silence has this revision. With "", it only creates.',
-    }),
-    validateOnly: t.boolean(VALIDATE_ONLY),
-  } satisfies InputFields<SilenceDefinition>),
+  fields: (t) =>
+    ({
+      id: t.id({ description: ID_FORMAT }),
+      match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
+      from: t.field({ type: "DateTime", required: false, description: "When it starts; at once by default." }),
+      until: t.field({ type: "DateTime", description: "When it ends. It must be in the future." }),
+      comment: t.string({ required: false, description: "Why it exists." }),
+      sinks: t.idList({
+        required: false,
+        description: "Ids of the destinations for which it holds; all by default. Any other sink is refused.",
+      }),
+      faults: t.boolean({ required: false, description: `${HOLDS_FAULTS} Default: false.` }),
+      ifRevision: t.string({
+        required: false,
+        description: 'CONFLICT unless the stored silence has this revision. With "", it only creates.',
+      }),
+      validateOnly: t.boolean(VALIDATE_ONLY),
+    }) satisfies InputFields<SilenceDefinition>,
 })
 
 mutation("putRoute", {

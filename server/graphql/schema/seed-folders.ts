@@ -68,7 +68,7 @@ const SeedPageType = builder.objectRef<SeedPage>("SeedPage").implement({
   }),
 })
 
-/** A page ends with the seed that takes it above this size. */
+/** The size of a page of seeds. A page ends with the seed that takes it above this. */
 const PAGE_BYTES = 8_000_000
 
 const pageOf = Effect.fnUntraced(function* (after: string | null) {
@@ -84,7 +84,7 @@ const pageOf = Effect.fnUntraced(function* (after: string | null) {
   return { seeds: all.slice(Number(from), end), next }
 })
 
-/** The library is loaded when it is first needed. */
+/** A seed's definition as YAML. The library is loaded when it is first needed. */
 const yamlOf = ({ definition }: Pick<ExportedSeed, "definition">) =>
   Effect.promise(async () => (await import("../../../core/definitions/seeds/write.ts")).seedYaml(definition))
 

@@ -44,17 +44,18 @@ const RetryType = builder.objectRef<Retry>("Retry").implement({
 
 const RetryInput = builder.inputType("RetryInput", {
   description: "The retry policy. Omitted fields use their defaults.",
-  fields: (t) => ({
-    maxAttempts: t.int({ required: false, description: "Total attempts. Default 8." }),
-    initialBackoffMs: t.int({
-      required: false,
-      description: "The limit of the first delay, in milliseconds. Default 200.",
-    }),
-    maxBackoffMs: t.int({
-      required: false,
-      description: "The maximum delay, in milliseconds. Default 30000.",
-    }),
-  } satisfies InputFields<Retry>),
+  fields: (t) =>
+    ({
+      maxAttempts: t.int({ required: false, description: "Total attempts. Default 8." }),
+      initialBackoffMs: t.int({
+        required: false,
+        description: "The limit of the first delay, in milliseconds. Default 200.",
+      }),
+      maxBackoffMs: t.int({
+        required: false,
+        description: "The maximum delay, in milliseconds. Default 30000.",
+      }),
+    }) satisfies InputFields<Retry>,
 })
 
 const ThrottleType = builder.objectRef<Throttle>("Throttle").implement({
@@ -73,10 +74,11 @@ const ThrottleInput = builder.inputType("ThrottleInput", {
   description:
     "Limits a sink's deliveries per network and time window. Excess matches become dead letters immediately, or " +
     "wait in a durable buffer.",
-  fields: (t) => ({
-    maxDeliveries: t.int({ required: false, description: "The maximum per window. Default 60." }),
-    windowMs: t.int({ required: false, description: "The length of the window, in milliseconds. Default 60000." }),
-  } satisfies InputFields<Throttle>),
+  fields: (t) =>
+    ({
+      maxDeliveries: t.int({ required: false, description: "The maximum per window. Default 60." }),
+      windowMs: t.int({ required: false, description: "The length of the window, in milliseconds. Default 60000." }),
+    }) satisfies InputFields<Throttle>,
 })
 
 const AggregateType = builder.objectRef<Aggregate>("Aggregate").implement({
@@ -93,16 +95,17 @@ const AggregateType = builder.objectRef<Aggregate>("Aggregate").implement({
 
 const AggregateInput = builder.inputType("AggregateInput", {
   description: "Collects matches and delivers them together as a digest.",
-  fields: (t) => ({
-    windowMs: t.int({
-      required: false,
-      description: "How long a match waits for others at most, in milliseconds. Default 30000, at most a day.",
-    }),
-    maxBatch: t.int({
-      required: false,
-      description: "The maximum number of matches in a digest. Default 100, at most 10000.",
-    }),
-  } satisfies InputFields<Aggregate>),
+  fields: (t) =>
+    ({
+      windowMs: t.int({
+        required: false,
+        description: "How long a match waits for others at most, in milliseconds. Default 30000, at most a day.",
+      }),
+      maxBatch: t.int({
+        required: false,
+        description: "The maximum number of matches in a digest. Default 100, at most 10000.",
+      }),
+    }) satisfies InputFields<Aggregate>,
 })
 
 export const SinkType = builder.objectRef<SinkView>("Sink").implement({
@@ -167,41 +170,42 @@ builder.queryFields((t) => ({
 
 const SinkInput = builder.inputType("SinkInput", {
   description: "The sink's complete definition.",
-  fields: (t) => ({
-    id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-    module: t.string({ description: "The sink plugin, such as `webhook`; `plugins` lists them." }),
-    config: t.field({
-      type: "JSON",
-      description: "The plugin's config. Secrets are references: `env:NAME`, `file:PATH`.",
-    }),
-    retry: t.field({ type: RetryInput, required: false, description: "How deliveries are retried." }),
-    throttle: t.field({
-      type: ThrottleInput,
-      required: false,
-      description: "Limits the deliveries per time window.",
-    }),
-    aggregate: t.field({ type: AggregateInput, required: false, description: "Collects matches into digests." }),
-    concurrency: t.int({
-      required: false,
-      defaultValue: 1,
-      description: "Concurrent deliveries per network, at most 100.",
-    }),
-    buffer: t.field({
-      type: BufferTypeType,
-      required: false,
-      description:
-        "Where deliveries wait. Default DURABLE for destinations such as `slack` and brokers such as `nats`, and MEMORY for other sinks.",
-    }),
-    resets: t.boolean({
-      required: false,
-      description: "Sends a `reset` after a restore. The receiver must understand it.",
-    }),
-    ifRevision: t.string({
-      required: false,
-      description: 'CONFLICT unless the stored sink has this revision. With "", it only creates.',
-    }),
-    validateOnly: t.boolean(VALIDATE_ONLY),
-  } satisfies InputFields<SinkDefinition>),
+  fields: (t) =>
+    ({
+      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
+      module: t.string({ description: "The sink plugin, such as `webhook`; `plugins` lists them." }),
+      config: t.field({
+        type: "JSON",
+        description: "The plugin's config. Secrets are references: `env:NAME`, `file:PATH`.",
+      }),
+      retry: t.field({ type: RetryInput, required: false, description: "How deliveries are retried." }),
+      throttle: t.field({
+        type: ThrottleInput,
+        required: false,
+        description: "Limits the deliveries per time window.",
+      }),
+      aggregate: t.field({ type: AggregateInput, required: false, description: "Collects matches into digests." }),
+      concurrency: t.int({
+        required: false,
+        defaultValue: 1,
+        description: "Concurrent deliveries per network, at most 100.",
+      }),
+      buffer: t.field({
+        type: BufferTypeType,
+        required: false,
+        description:
+          "Where deliveries wait. Default DURABLE for destinations such as `slack` and brokers such as `nats`, and MEMORY for other sinks.",
+      }),
+      resets: t.boolean({
+        required: false,
+        description: "Sends a `reset` after a restore. The receiver must understand it.",
+      }),
+      ifRevision: t.string({
+        required: false,
+        description: 'CONFLICT unless the stored sink has this revision. With "", it only creates.',
+      }),
+      validateOnly: t.boolean(VALIDATE_ONLY),
+    }) satisfies InputFields<SinkDefinition>,
 })
 
 mutation("putSink", {

@@ -84,26 +84,28 @@ builder.queryFields((t) => ({
 
 const WatchedAddressInput = builder.inputType("WatchedAddressInput", {
   description: ADDRESS.type,
-  fields: (t) => ({
-    network: t.id({ description: ADDRESS.network }),
-    address: t.string({ description: "Its address, or an explorer's link to it." }),
-    name: t.string({ required: false, description: ADDRESS.name }),
-    presets: t.field({ type: "JSON", required: false, description: ADDRESS.presets }),
-  } satisfies InputFields<WatchedAddress>),
+  fields: (t) =>
+    ({
+      network: t.id({ description: ADDRESS.network }),
+      address: t.string({ description: "Its address, or an explorer's link to it." }),
+      name: t.string({ required: false, description: ADDRESS.name }),
+      presets: t.field({ type: "JSON", required: false, description: ADDRESS.presets }),
+    }) satisfies InputFields<WatchedAddress>,
 })
 
 const WatchInput = builder.inputType("WatchInput", {
   description: "The watch's complete definition.",
-  fields: (t) => ({
-    id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-    addresses: t.field({ type: [WatchedAddressInput], description: WATCH.addresses }),
-    presets: t.field({ type: "JSON", required: false, description: WATCH.presets }),
-    ifRevision: t.string({
-      required: false,
-      description: 'CONFLICT unless the stored watch has this revision. With "", it only creates.',
-    }),
-    validateOnly: t.boolean(VALIDATE_ONLY),
-  } satisfies InputFields<WatchDefinition>),
+  fields: (t) =>
+    ({
+      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
+      addresses: t.field({ type: [WatchedAddressInput], description: WATCH.addresses }),
+      presets: t.field({ type: "JSON", required: false, description: WATCH.presets }),
+      ifRevision: t.string({
+        required: false,
+        description: 'CONFLICT unless the stored watch has this revision. With "", it only creates.',
+      }),
+      validateOnly: t.boolean(VALIDATE_ONLY),
+    }) satisfies InputFields<WatchDefinition>,
 })
 
 mutation("putWatch", {
