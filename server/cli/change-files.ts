@@ -14,12 +14,15 @@ const encodeLike = (old: Uint8Array, text: string): Uint8Array => {
 
 export interface Replacement {
   readonly location: string
-  /** The text that it had when it was read. */
+  /** The text that the file had when it was read. */
   readonly old: string
   readonly text: string
 }
 
-/** A server that follows the folder never sees half a file. A link stays a link. */
+/**
+ * Replaces a file's content in one step, so that a server that follows the folder never sees half of it. A link stays a
+ * link.
+ */
 const swap = Effect.fnUntraced(function* (location: string, bytes: Uint8Array) {
   const fileSystem = yield* FileSystem.FileSystem
   const target = yield* fileSystem.realPath(location)
@@ -42,7 +45,7 @@ const unchangedBytes = Effect.fnUntraced(function* ({ location, old }: Removal) 
 
 const hiddenBeside = (path: string): string => join(dirname(path), `.${basename(path)}.${process.pid}.tmp`)
 
-/** Puts the old content back if its scope fails. */
+/** Replaces the text of a file, and puts the old content back if its scope fails. */
 const replace = Effect.fnUntraced(function* ({ location, old, text }: Replacement) {
   const bytes = yield* unchangedBytes({ location, old })
   yield* Effect.acquireRelease(swap(location, encodeLike(bytes, text)), (_, exit) =>

@@ -1,6 +1,6 @@
 import { Command } from "effect/cli"
 
-/** By heading and name, in the order of --help. */
+/** The loaders of all commands, by heading and name, in the order of --help. */
 const GROUPS = {
   "Set up": {
     init: async () => (await import("./init.ts")).init,

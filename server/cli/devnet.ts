@@ -19,21 +19,25 @@ import type { Demo } from "./run-server.ts"
 import { untilSignal } from "./run-main.ts"
 import { loadServer } from "./serve.ts"
 
-/** Each run has a new chain, which makes earlier data useless, so the database is in memory by default. */
+/** The demo's defaults. Each run has a new chain, which makes earlier data useless, so the database is in memory. */
 const defaultsWith = (seeds: string): EnvironmentDefaults => ({
   database: { kind: "memory" },
   seedsDir: join(packageRoot, seeds),
 })
 
-/** The demo's messages link to its own console. Port 0 is resolved only after the engine is built. */
+/**
+ * Lets the demo's messages link to its own console, unless the port is 0, which is resolved only after the engine is
+ * built.
+ */
 const withLinks = (environment: Environment): Environment => {
   const { publicUrl, host, port } = environment
   return publicUrl !== null || port === 0 ? environment : { ...environment, publicUrl: originOf(host, port) }
 }
 
 /**
- * A `.env` whose seeds read other nodes, as that of `init`, is for `serve`. With its settings, the demo would take
- * the server's port, send its heartbeat, and run what its database holds, even if it is given seeds of its own.
+ * Ignores the settings of a `.env` whose seeds read other nodes, as that of `init`, which is for `serve`. With them,
+ * the demo would take the server's port, send its heartbeat, and run what its database holds, even if it is given seeds
+ * of its own.
  */
 const withoutServersDotEnv = ConfigProvider.layer(
   Effect.gen(function* () {
@@ -108,7 +112,7 @@ const lineOf = ({ id, monitor, event, alert }: Match): string => {
   return line.length > WIDTH ? `${line.slice(0, WIDTH - 1)}…` : line
 }
 
-/** It would double the length of each line. */
+/** Matches the link to the console in a message, which would double the length of each line. */
 const CONSOLE_LINK = / \S+\/#\/matches\/\w+$/gm
 
 /** Log sinks print messages without the console's link and JSON as short lines, unless the user chose a log format. */

@@ -4,7 +4,7 @@ import type { HelpDoc } from "effect/cli"
 import { colour } from "./colours.ts"
 
 const MAX_WIDTH = 100
-/** A longer name gets a line of its own. */
+/** The width of the column of names. A longer name gets a line of its own. */
 const MAX_NAME = 24
 
 type Row = readonly [name: string, text: string]

@@ -13,7 +13,7 @@ export const configuredSeeds = Config.String("BLOCKWATCHER_SEEDS_DIR").pipe(
 export const isSameDirectory = (one: string, other: string | null): boolean =>
   other !== null && resolve(one) === resolve(other)
 
-/** Starts a server on these seeds, given the directory that the environment names. */
+/** The shell command that starts a server on these seeds, given the directory that the environment names. */
 export const serveCommand = (directory: string, configured: string | null): string =>
   (isSameDirectory(directory, configured) ? "" : `BLOCKWATCHER_SEEDS_DIR=${shellWord(directory)} `) +
   (isSameDirectory(".", packageRoot) ? "npm run serve" : "npx blockwatcher serve")

@@ -11,7 +11,10 @@ import { runMain } from "./run-main.ts"
 // Not through the log: the file can configure the log, and some commands print JSON.
 for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)
 
-/** Usage errors get only a pointer to --help, whose text would scroll them out of view. */
+/**
+ * Prints help, the version and usage errors. An error gets only a pointer to --help, whose text would scroll it out of
+ * view.
+ */
 const usageLayer = Layer.succeed(CliOutput.Presenter, {
   present: (event) => {
     if (event._tag === "Version") return CliOutput.defaultPresenter.present(event)

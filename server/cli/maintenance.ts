@@ -30,7 +30,7 @@ const loadDatabase = Effect.gen(function* () {
   return loaded
 })
 
-/** The sources say which of their settings identify a chain. */
+/** Asks each source plugin which of its settings identify a chain. */
 const loadFixedFields = Effect.gen(function* () {
   const { pluginsDir } = yield* readEnvironment()
   const { Plugins } = yield* Effect.promise(() => import("../../core/plugin/registry.ts"))

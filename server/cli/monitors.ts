@@ -22,7 +22,7 @@ const SEARCH = operation(`query ($text: String, $network: ID, $after: String) {
     }
   }`)
 
-/** For a server of 0.4.0, which has no `isWaiting`. */
+/** The search for a server of 0.4.0, which has no `isWaiting`. */
 const EARLIER_SEARCH = textOf(SEARCH).replace(" isWaiting", "") as unknown as typeof SEARCH
 
 type Page = ResultOf<typeof SEARCH>

@@ -8,7 +8,7 @@ import { editorLine } from "./schema/editor-line.ts"
 
 /** A file that a command creates. */
 export interface NewFile {
-  /** Relative to the directory that is written. */
+  /** The file's path, relative to the directory that is written. */
   readonly path: string
   readonly text: string
   /** Only its owner may read it. */
@@ -22,7 +22,7 @@ const commentText = (paragraphs: ReadonlyArray<string>): string =>
 
 /** A definition with comments for the people who edit it. */
 export interface CommentedSeed {
-  /** Keys whose value is undefined are left out. */
+  /** The definition to write. Keys whose value is undefined are left out. */
   readonly definition: Readonly<Record<string, unknown>>
   /** Paragraphs above the definition. */
   readonly header?: ReadonlyArray<string>
@@ -46,7 +46,10 @@ export const seedFileWithSchema = (kind: ResourceKind, seed: CommentedSeed): New
 
 export interface Variable {
   readonly name: string
-  /** Without a carriage return or NUL, which no `.env` can hold. Undefined writes a comment for the user to complete. */
+  /**
+   * The value, without a carriage return or NUL, which no `.env` can hold. Undefined writes a comment for the user to
+   * complete.
+   */
   readonly value: string | undefined
   readonly comment?: string
 }

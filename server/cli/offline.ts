@@ -23,7 +23,9 @@ export const withVariables = (variables: Readonly<Record<string, string>>) =>
     }),
   )
 
-/** These commands choose their own seeds directory, so the server's need not exist. */
+/**
+ * The environment without the server's seeds directory, which need not exist, because these commands choose their own.
+ */
 export const offlineEnvironment = readEnvironment({ database: { kind: "memory" }, seedsDir: null }).pipe(
   withVariables({ BLOCKWATCHER_SEEDS_DIR: "" }),
 )

@@ -25,7 +25,9 @@ export const readSettings = Effect.fnUntraced(function* (written: ReadonlyArray<
 
 export const canAsk = (yes: boolean): boolean => !yes && process.stdin.isTTY && process.stdout.isTTY
 
-/** Ctrl-C at a question fails the command. All questions come before the first write. */
+/**
+ * Asks a question. Ctrl-C fails the command, and changes nothing, because all questions come before the first write.
+ */
 export const ask = <A>(prompt: Prompt.Prompt<A>) =>
   Effect.catchTag(prompt, "QuitError", () =>
     Effect.andThen(Console.log(""), new CommandFailed({ reason: "cancelled; nothing was written" })),

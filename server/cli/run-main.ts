@@ -43,8 +43,9 @@ export const runMain = <E>(program: Effect.Effect<void, E>): void => {
 }
 
 /**
- * Without a listener, any write to a full disk or a closed pipe ends the process, even a warning of Node or a plugin. A
- * command whose output was lost still fails, unless its reader left on purpose, as `head` does.
+ * Handles the errors of standard output and error. Without a listener, any write to a full disk or a closed pipe ends
+ * the process, even a warning of Node or a plugin. A command whose output was lost still fails, unless its reader left
+ * on purpose, as `head` does.
  */
 const surviveOutputErrors = () => {
   process.stderr.on("error", () => {})

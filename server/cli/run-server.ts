@@ -18,7 +18,7 @@ import { survivePluginErrors } from "./uncaught.ts"
 /** The share of the drain timeout that in-flight requests get at shutdown. */
 const REQUEST_SHARE = 0.25
 
-/** A plain timer, so that the exit does not depend on the Effect runtime. */
+/** Ends the process after a time. It uses a plain timer, so that the exit does not depend on the Effect runtime. */
 const forceExit = (afterMs: number): void =>
   void setTimeout(() => {
     console.error(`blockwatcher did not finish within ${afterMs} ms; forcing an exit`)
@@ -153,7 +153,7 @@ export const runServer = <E>(
     ),
   )
 
-/** Loaded lazily, so that a server without tracing starts faster. */
+/** The layer that exports traces. It is loaded lazily, so that a server without tracing starts faster. */
 const loadTracing = (environment: TracingEnvironment) =>
   Layer.unwrap(
     Effect.map(

@@ -23,7 +23,7 @@ export const intoBraces = (text: string, brace: number, firstKey: number | undef
   return spliced(text, brace + 1, `${added},`)
 }
 
-/** Where its last value ends, before any comment. */
+/** The offset at which a YAML node's last value ends, before any comment. */
 export const endOf = (node: unknown): number => {
   if (isMap(node) && !node.flow) return endOf(node.items.at(-1)!.value)
   if (isSeq(node) && !node.flow) return endOf(node.items.at(-1))
@@ -32,7 +32,7 @@ export const endOf = (node: unknown): number => {
 
 export const firstKeyOf = ({ items: [first] }: YAMLMap) => (isNode(first?.key) ? first.key.range![0] : undefined)
 
-/** Inserts lines after that in which an offset is, as deep as the keys of a map. */
+/** Inserts lines after the line that holds `offset`, indented like the keys of a map. */
 export const intoBlock = (text: string, map: YAMLMap, offset: number, lines: Lines): string => {
   const last = text.slice(0, offset).trimEnd().length
   const indent = " ".repeat(before(text, firstKeyOf(map)!).length)

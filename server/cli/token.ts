@@ -6,7 +6,10 @@ import { nameProblem, readTokens, sha256 } from "../access/tokens-file.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { withHelp } from "./help.ts"
 
-/** A repeated name would make the server refuse the file. A file that cannot be read may be on another machine. */
+/**
+ * Whether the tokens file has this name already, since the server would refuse a repeated one. False if the file cannot
+ * be read, because it may be on another machine.
+ */
 const isTaken = Effect.fnUntraced(
   function* (name: string) {
     const tokens = yield* readTokens(yield* Config.String("BLOCKWATCHER_TOKENS_FILE"))

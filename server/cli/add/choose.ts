@@ -107,7 +107,10 @@ const valuesByPreset = Effect.fnUntraced(function* (choice: Choice, given: Prese
 
 const isAdvisable = (monitor: OfferedMonitor): boolean => isDue(monitor) && !monitor.isNoise
 
-/** Noise is taken only if the preset was picked for nothing else. */
+/**
+ * The monitors of an offer to go on with: those that the user picked, or else those that exist already. Noise is taken
+ * only if the preset was picked for nothing else.
+ */
 const monitorsOf = ({ monitors }: Offer, isPicked: boolean): ReadonlyArray<OfferedMonitor> => {
   if (isPicked) return monitors.some(isAdvisable) ? monitors.filter(({ isNoise }) => !isNoise) : monitors
   return monitors.filter(({ state }) => state !== "new").map((one) => (isDue(one) ? { ...one, state: "exists" } : one))

@@ -3,7 +3,10 @@ import type { Existing } from "../../../core/services/presets/offers/existing.ts
 import { idOf, type ReadSeeds } from "../offline.ts"
 import { originOf } from "./stamp.ts"
 
-/** In a file with several monitors, nothing says which of them an origin belongs to. */
+/**
+ * The monitors of the seeds, each with its origin. In a file with several monitors they get none, because nothing says
+ * which of them an origin belongs to.
+ */
 export const existingIn = (seeds: ReadSeeds): Existing =>
   new Map(
     seeds

@@ -16,7 +16,7 @@ export interface Chosen {
   readonly monitors: ReadonlyArray<PlacedMonitor>
 }
 
-/** Nothing without lines. */
+/** A paragraph with a heading and indented lines. Without lines, there is no paragraph. */
 export const section = (heading: string, lines: ReadonlyArray<string>): ReadonlyArray<string> =>
   lines.length === 0 ? [] : [[heading, ...lines.map((line) => `  ${oneLine(line)}`)].join("\n")]
 

@@ -19,7 +19,10 @@ const decodeOrigin = Schema.decodeUnknownOption(
 const ORIGIN = /^# origin: (.*)$/m
 const CHECKSUM = /^# checksum: (\w+)/m
 
-/** Git and editors change line ends, trailing spaces and blank lines by themselves. Another schema is no edit either. */
+/**
+ * The checksum that shows whether a generated file was edited. It ignores line ends, trailing spaces and blank lines,
+ * which Git and editors change by themselves, and the line that names a schema.
+ */
 export const checksumOf = (text: string): string => {
   const lines = text
     .replace(EDITOR_LINE, "")

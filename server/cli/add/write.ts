@@ -16,7 +16,10 @@ interface Update extends Replacement {
   readonly why: string
 }
 
-/** Null if the file cannot take them safely. The monitors matter more than the names. */
+/**
+ * The change that adds names to the network's file. Null if the file cannot take them safely, because the monitors
+ * matter more than the names.
+ */
 const namesReplacement = Effect.fnUntraced(
   function* ({ resources, inspection }: Subject, seeds: ReadSeeds, names: Names) {
     const fileSystem = yield* FileSystem.FileSystem

@@ -17,7 +17,7 @@ export const refused = (directory: string, problems: ReadonlyArray<Problem>) =>
     ].join("\n"),
   })
 
-/** Room for the operation and its other variables. */
+/** The bytes of an upload that are reserved for the operation and its other variables. */
 const RESERVED_BYTES = 10_000
 
 /** Reads a seeds directory as the variables of `applySeeds`. Each ABI is sent once, however many monitors name it. */

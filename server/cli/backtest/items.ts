@@ -9,7 +9,7 @@ export interface ShownMatch {
   readonly time: number | null
   readonly payload: string
   readonly emission: string | null
-  /** Its message's sentence. */
+  /** The sentence of the match's message. */
   readonly text: Effect.Effect<string>
 }
 

@@ -23,7 +23,10 @@ const BACKTEST = operation(`subscription (${VARIABLES}) {
   backtest(${ARGUMENTS}) { ${FINDINGS} ... on BacktestProgress { ${PROGRESS} } }
 }`)
 
-/** A server of an earlier release refuses an operation that names `test` or `since`, even if a directive skips that. */
+/**
+ * The backtest with times and a saved test. It is a separate operation, because a server before 0.4.0 refuses one that
+ * names `test` or `since`, even if a directive skips that.
+ */
 const EXTENDED = operation(`subscription (${VARIABLES}, $since: DateTime, $until: DateTime, $saveTest: Boolean) {
   backtest(${ARGUMENTS}, since: $since, until: $until, saveTest: $saveTest) { ${FINDINGS} ... on BacktestProgress { ${PROGRESS} test testProblem } }
 }`)

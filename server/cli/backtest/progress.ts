@@ -10,7 +10,7 @@ const CLEAR_LINE = "\r\u001B[K"
 
 const REDRAW_MS = 100
 
-/** An estimate from less than this would jump about. */
+/** How long a scan runs before its remaining time is estimated. An earlier estimate would jump about. */
 const ESTIMATE_AFTER_MS = 1000
 
 const STALL_MS = 10_000
@@ -23,7 +23,10 @@ const durationText = (ms: number): string => {
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`
 }
 
-/** @param before the blocks that were scanned when the time began */
+/**
+ * The line that shows a scan's progress.
+ * @param before the blocks that were scanned when the time began
+ */
 const progressText = ({ scanned, total, matches, waitingFor }: Progress, elapsedMs: number, before = 0): string => {
   const share = `${Math.floor((100 * scanned) / total)}%`
   if (waitingFor !== null) return `${share}, waiting: ${oneLine(waitingFor)}`
@@ -50,7 +53,7 @@ export const makeProgressLine = Effect.gen(function* () {
   yield* Effect.addFinalizer(() => hide)
   if (stderr.isTTY) draw("finding the blocks")
 
-  /** Null after a stall was reported. */
+  /** When the last progress came. Null after a stall was reported. */
   let heardAt: number | null = yield* Clock.currentTimeMillis
   const reportStall = Effect.map(Clock.currentTimeMillis, (now) => {
     if (heardAt === null || waitingFor !== null || now - heardAt < STALL_MS) return

@@ -9,7 +9,9 @@ import type { MonitorTest } from "../../../core/model/monitor-test.ts"
 import { failed } from "../client/command-failed.ts"
 import { writeNewFiles } from "../new-files.ts"
 
-/** Runs before the backtest, which may take long. */
+/**
+ * Refuses a path for `--save-test` that is no test file, or exists. It runs before the backtest, which may take long.
+ */
 export const checkTestPath = (path: string) => {
   if (!isTestFile(path))
     return failed(
@@ -18,13 +20,16 @@ export const checkTestPath = (path: string) => {
   return existsSync(path) ? failed(`${path} exists already; remove it, or choose another name`) : Effect.void
 }
 
-/** What a chain's text may hold to act on a terminal, or to hide text in an editor. It occurs only in double quotes. */
+/**
+ * Matches characters with which a chain's text could act on a terminal, or hide text in an editor. They occur only in
+ * double quotes.
+ */
 const HIDDEN = /[\u007f-\u009f\u2028\u2029\ufffe\uffff\p{Cf}]/gu
 
 const escaped = (text: string): string =>
   text.replaceAll(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`)
 
-/** Each field of an event gets one line. */
+/** Tests as YAML, with one line for each field of an event. */
 const yamlOf = (tests: ReadonlyArray<MonitorTest>): string => {
   const document = new Document(tests, { aliasDuplicateObjects: false })
   visit(document, {
@@ -41,7 +46,7 @@ const yamlOf = (tests: ReadonlyArray<MonitorTest>): string => {
 export const testFileText = (path: string, tests: ReadonlyArray<MonitorTest>): string =>
   (/\.ya?ml$/i.test(path) ? yamlOf(tests) : `${JSON.stringify(tests, null, 2)}\n`).replaceAll(HIDDEN, escaped)
 
-/** Reports to standard error, because standard output may be JSON. */
+/** Writes the tests of backtests to a file. It reports to standard error, because standard output may be JSON. */
 export const saveTests = Effect.fnUntraced(function* (path: string, saved: ReadonlyMap<string, SavedTest>) {
   for (const [id, { test, problem }] of saved) {
     const state = test === null ? "is not saved" : "is incomplete"

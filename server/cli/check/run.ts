@@ -22,7 +22,7 @@ const open = Effect.fnUntraced(function* (directory: string) {
   return secrets
 })
 
-/** Returns the verdict. */
+/** Runs all checks, and returns the verdict. */
 const checkAll = Effect.fnUntraced(function* ({ directory, strict }: Options) {
   const named = Option.getOrUndefined(directory)
   const environment = yield* readEnvironment({ database: { kind: "memory" }, seedsDir: null }, named)
@@ -42,7 +42,10 @@ const checkAll = Effect.fnUntraced(function* ({ directory, strict }: Options) {
   return `The environment is fine, and so are ${files.length} seed files in ${seedsDir}.`
 })
 
-/** Counts what is logged, so that no source of warnings is forgotten. A quieter log level must not hide one. */
+/**
+ * Runs a check, and fails if it has logged a warning. It counts what is logged, so that no source of warnings is
+ * forgotten. A quieter log level must not hide one.
+ */
 const refusingWarnings = Effect.fnUntraced(function* <A, E, R>(check: Effect.Effect<A, E, R>) {
   const warnings = new Set(dotEnvWarnings())
   const collector = Logger.make(({ logLevel, message }) => {

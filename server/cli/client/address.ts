@@ -11,7 +11,7 @@ import { operation } from "./operation.ts"
 
 export type { Address }
 
-/** A server that listens on all addresses is reached through loopback. */
+/** The host at which to reach a server that listens on `host`. For all addresses, that is loopback. */
 const reachable = (host: string): string => {
   if (host === "0.0.0.0") return "127.0.0.1"
   if (host === "::") return "[::1]"

@@ -31,10 +31,16 @@ const Answer = Schema.Struct({
   ),
 })
 
-/** Only the names are typed: as an input, a scalar has more forms than its generated type, such as a number for BigInt. */
+/**
+ * The variables of an operation. Only their names are typed: as an input, a scalar has more forms than its generated
+ * type, such as a number for BigInt.
+ */
 type Variables<V> = { readonly [Name in keyof V]: unknown }
 
-/** Other JSON APIs answer with `data` too. One that has the operation's top fields is trusted to follow the schema. */
+/**
+ * Tests whether `data` is the result of an operation, since other JSON APIs answer with `data` too. One that has the
+ * operation's top fields is trusted to follow the schema.
+ */
 const isResultOf = <A, V>(operation: Operation<A, V>) => {
   const { selections } = getOperationAST(parse(textOf(operation)))!.selectionSet
   const keys = selections.flatMap((one) => (one.kind === Kind.FIELD ? [(one.alias ?? one.name).value] : []))
@@ -113,7 +119,7 @@ export const ask = <A, V>(
     Effect.flatMap((response) => readResult(address, response, isResultOf(operation))),
   )
 
-/** The same for a subscription, over server-sent events. The server waits while the stream is not read. */
+/** Like `ask`, for a subscription over server-sent events. The server waits while the stream is not read. */
 export const follow = <A, V>(
   address: Address,
   operation: Operation<A, V>,

@@ -4,9 +4,9 @@ import { Problem } from "../../../core/model/problem.ts"
 /** A command failed, completely or in part. */
 export class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandFailed", {
   reason: Schema.String,
-  /** That of the server's error. */
+  /** The code of the server's error. */
   code: Schema.optionalKey(Schema.String),
-  /** Those for which the server refused the input. */
+  /** The problems for which the server refused the input. */
   problems: Schema.optionalKey(Schema.Array(Problem)),
   cause: Schema.optionalKey(Schema.Defect()),
 }) {

@@ -6,10 +6,13 @@ import { canonicalJson, revisionOf } from "../../../core/model/canonical.ts"
 import { pluralOf, type ResourceKind } from "../../../core/model/resource.ts"
 import { type NewFile, seedFile } from "../new-files.ts"
 
-/** Windows has devices of these names, with any extension. */
+/** Matches the names of Windows' devices, which no file may have, with any extension. */
 const DEVICE = /^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i
 
-/** Names that stay apart on file systems that ignore case. No id has a `~`. */
+/**
+ * Returns a function that gives a seed's path without its extension. The paths stay apart on file systems that ignore
+ * case, by a suffix with `~`, which no id has.
+ */
 const stemsOf = (seeds: ReadonlyArray<ExportedSeed>) => {
   const alike = Map.groupBy(seeds, ({ kind, id }) => `${kind}/${id.toLowerCase()}`)
   return ({ kind, id }: ExportedSeed): string => {
@@ -19,7 +22,7 @@ const stemsOf = (seeds: ReadonlyArray<ExportedSeed>) => {
   }
 }
 
-/** The form that people edit best. */
+/** A seed's file in the form that people edit best: lines for a list, and otherwise YAML. */
 const preferredFile = (stem: string, { kind, definition, variables }: ExportedSeed): NewFile => {
   if (kind === "list") {
     const values = definition["values"] as ReadonlyArray<string>

@@ -15,7 +15,7 @@ import { filesOf } from "./files.ts"
 
 type Url = Option.Option<string>
 
-/** Kinds and ids become paths, so they are checked. */
+/** Whether a seed's kind and id are valid. They come from the server, and become a path. */
 const hasSafePath = Schema.is(Schema.Struct({ kind: Schema.Literals(RESOURCE_KINDS), id: ResourceId }))
 
 const SEEDS = operation(
@@ -39,7 +39,10 @@ const readDefinitions = Effect.fnUntraced(function* (url: Url) {
   return pages.flat().map((seed) => ({ ...seed, kind: seed.kind.toLowerCase() }) as ExportedSeed)
 })
 
-/** Values keep their order, so a list that changes meanwhile loses none of those that stay. */
+/**
+ * Reads all values of a list, page by page. Values keep their order, so a list that changes meanwhile loses none of
+ * those that stay.
+ */
 const readList = Effect.fnUntraced(function* (url: Url, id: string) {
   const values: Array<string> = []
   while (true) {

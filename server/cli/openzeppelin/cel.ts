@@ -21,7 +21,7 @@ export const celOf = (condition: Condition): string =>
         .join(` ${condition.operator} `)
     : String(condition)
 
-/** A comparison of a field with a literal. */
+/** Matches the start of a comparison of a field with a literal. */
 const EQUALITY = /^([\w.]+(?:\(\))?) == (?=(?:[-\w]+|'[^'\\]*')$)/
 
 export const not = (condition: Condition): Condition => {

@@ -25,7 +25,10 @@ const boundsOf = (text: string): { readonly floor: bigint; readonly ceiling: big
 
 const MAX_SPELLINGS = 32
 
-/** CEL lowers only ASCII, so each other letter is looked for in both cases. */
+/**
+ * The spellings of a text that a comparison which ignores case must look for. CEL lowers only ASCII, so each other
+ * letter comes in both cases.
+ */
 const spellingsOf = (text: string): ReadonlyArray<string> => {
   let spellings = [""]
   for (const char of text.toLowerCase()) {
@@ -116,7 +119,7 @@ const order = ({ cel, type }: Field, operator: "<" | "<=" | ">" | ">=", text: st
   return `${cel} ${operator} ${operator === ">" || operator === "<=" ? bounds.floor : bounds.ceiling}`
 }
 
-/** Null if the operator does not apply to such a field or value. Throws `Untranslatable`. */
+/** Translates one comparison. Null if the operator does not apply to such a field or value. Throws `Untranslatable`. */
 export const compare = (field: Field, operator: Operator, value: Value): Condition | null => {
   if (field.type.kind === "int" && !NUMBER.test(`${value}`)) return null
   if (field.type.kind === "bool" && !/^(true|false)$/i.test(`${value}`)) return null

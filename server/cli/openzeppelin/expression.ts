@@ -5,7 +5,7 @@ export class Untranslatable extends Error {
   override readonly name = "Untranslatable"
 }
 
-/** Numbers and booleans stay text, because the field decides what a value means. */
+/** A literal of an expression. Numbers and booleans stay text, because the field decides what a value means. */
 export type Value = string | ReadonlyArray<Value> | ReadonlyMap<string, Value>
 
 export type Operator = "==" | "!=" | "<" | "<=" | ">" | ">=" | "contains" | "starts_with" | "ends_with"
@@ -38,7 +38,7 @@ class Parser {
     this.#text = text
   }
 
-  /** AND binds tighter than OR. */
+  /** Parses a whole expression, in which AND binds tighter than OR. */
   expression(): Expression {
     return this.#chain("or", /or\b/iy, () => this.#chain("and", /and\b/iy, () => this.#operand()))
   }
@@ -126,7 +126,7 @@ class Parser {
   }
 }
 
-/** Throws `Untranslatable`. */
+/** Parses the text of a condition. Throws `Untranslatable`. */
 export const parseExpression = (text: string): Expression => {
   const parser = new Parser(text)
   const expression = parser.expression()

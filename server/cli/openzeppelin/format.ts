@@ -79,7 +79,10 @@ const trigger = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
     config: Schema.Struct({ ...fields, message: optional(Message), retry_policy: unused }),
   })
 
-/** A sink would read text of this form as a secret reference. */
+/**
+ * An email address. One that begins with `env:` or `file:` is refused, because a sink would read it as a secret
+ * reference.
+ */
 const Mailbox = matching(/^(?![\s"']*(?:env|file):)[^@]+@/, "an email address")
 
 export const TRIGGERS = {

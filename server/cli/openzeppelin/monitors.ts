@@ -26,7 +26,10 @@ export interface References {
   readonly sinks: ReadonlyMap<string, ImportedSink | null>
 }
 
-/** The logs of a transaction share their time, and a reorganisation removes the window with its match. */
+/**
+ * The gate that lets one match through for each transaction. Its logs share their time, so any window will do, and a
+ * reorganisation removes the window with its match.
+ */
 const ONCE_PER_TRANSACTION = { type: "max_once", window_ms: 1000, by: "transaction.hash" }
 
 const MAX_TITLE = 190

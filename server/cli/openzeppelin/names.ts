@@ -24,7 +24,7 @@ export class UniqueNames {
   }
 }
 
-/** Two of them and a suffix fit into an id. */
+/** The most characters that one text gives an id. Two such parts and a suffix must fit into it. */
 const MAX_WORDS = 50
 
 /** As much of a text as can be part of an id and a file name. */

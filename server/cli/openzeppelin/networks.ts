@@ -52,7 +52,7 @@ const convert = (source: Source, network: EvmNetwork, output: Output): string | 
   return id
 }
 
-/** Returns the id of each slug, or null if its network is left out. */
+/** Converts the networks. Returns the id for each slug, or null if its network is left out. */
 export const importNetworks = (sources: ReadonlyArray<Source>, output: Output): ReadonlyMap<string, string | null> => {
   const ids = new Map<string, string | null>()
   for (const source of sources) {

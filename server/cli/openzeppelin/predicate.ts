@@ -20,7 +20,10 @@ const ofTransaction = (key: string, type: FieldType, include?: Include): Named =
 
 const OPTIONAL_FEE = { ...UINT256, optional: true } as const
 
-/** Only what ordinary transactions can lack is optional. If a node omits another field, the monitor should say so. */
+/**
+ * The fields of a transaction that conditions can name. Only what ordinary transactions can lack is optional: if a node
+ * omits another field, the monitor should say so.
+ */
 const TRANSACTION = new Map<string, Named>([
   ["hash", ofTransaction("hash", HASH)],
   ["transaction_index", ofTransaction("index", UINT256)],

@@ -20,7 +20,7 @@ const droppedKeys = (input: unknown, decoded: unknown, path: string): ReadonlyAr
 
 /** A file of the configuration, or one trigger in it, and what the import has to say about it. */
 export class Source {
-  /** Relative to the config folder. */
+  /** The file's path, relative to the config folder. */
   readonly file: string
   /** The key of a trigger. */
   readonly key: string | null
@@ -94,7 +94,7 @@ const readFolder = Effect.fnUntraced(function* (root: string, folder: string) {
   )
 })
 
-/** A file of triggers holds several, by their keys. */
+/** Splits a file of triggers, which holds several by their keys, into a source for each. */
 const withTriggers = (file: Source): ReadonlyArray<Source> => {
   const triggers = Object.entries(file.json ?? {}).map(([key, json]) => {
     const source = new Source(file.file, key, Predicate.isObject(json) ? json : null)

@@ -10,7 +10,7 @@ import { type Declaration, declarationBy, declarationsIn } from "./signatures.ts
 
 /** A selector and its predicate. One monitor of OpenZeppelin Monitor may need several. */
 export interface Selection {
-  /** Tells its id from those of the others. */
+  /** The word that tells its id from those of the monitor's other selections. */
   readonly role: string
   readonly selector: { readonly kind: "event" | "call" | "transaction" } & Readonly<Record<string, unknown>>
   readonly condition: Condition
@@ -35,7 +35,10 @@ const joined = (junction: typeof all, filters: ReadonlyArray<Filter>): Filter =>
 
 const filter = (condition: Condition, ...include: ReadonlyArray<Include>): Filter => ({ condition, include })
 
-/** An expression without an equal lets everything pass, so that the monitor is not blind if it is enabled as it is. */
+/**
+ * Translates the expression of one condition. One that CEL cannot express lets everything pass, so that the monitor is
+ * not blind if it is enabled as it is.
+ */
 const filterOf = (
   path: string,
   expression: string | null | undefined,

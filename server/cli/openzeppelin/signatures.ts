@@ -9,9 +9,9 @@ import { type NamedParameter, nameParameters } from "../../../plugins/sources/ev
 /** An event or function with the names of its parameters. */
 export interface Declaration {
   readonly name: string
-  /** `Transfer(address,address,uint256)`. */
+  /** The canonical signature, such as `Transfer(address,address,uint256)`. */
   readonly signature: string
-  /** As a selector takes it. */
+  /** The declaration as a selector takes it. */
   readonly text: string
   readonly parameters: ReadonlyArray<NamedParameter>
 }

@@ -25,7 +25,7 @@ const OF_TRANSACTION = new Map([
   ["transaction.value", "event.transaction.value"],
 ])
 
-/** Null if matches have nothing like it. */
+/** What a `${name}` of a message becomes in a template. Null if matches have nothing like it. */
 const variableOf = (name: string): Variable | null => {
   if (name === "monitor.name") return `message.labels.${NAME_LABEL}`
   const [, list, index, argument] = OF_MATCH.exec(name) ?? []
@@ -52,7 +52,7 @@ export const unknownVariables = (message: Message): ReadonlyArray<string> =>
 export const listVariables = (message: Message): ReadonlyArray<string> =>
   ["${events}", "${functions}"].filter((variable) => textOf(message).includes(variable))
 
-/** As Slack, Discord and Telegram write them. */
+/** Matches a mention, as Slack, Discord and Telegram write them. */
 const MENTION = /<(?:@|!(?!date))[^<>\n]{1,100}>|(?<![\w/])@\w+|tg:\/\/user\?id=\d+/g
 
 export const mentionsIn = (message: Message): ReadonlyArray<string> => [...new Set(textOf(message).match(MENTION))]
@@ -61,7 +61,7 @@ export const mentionsIn = (message: Message): ReadonlyArray<string> => [...new S
 export const printsAddresses = (message: Message): boolean =>
   namesIn(textOf(message)).some((name) => /\.args\.|^transaction\.(from|to)$/.test(name))
 
-/** Splits at variables. One without an equal becomes nothing. */
+/** Converts a text with `${…}` variables to a template. A variable that matches have nothing like is left out. */
 const templateOf = (text: string, print: (variable: Variable) => string, escape = (part: string) => part): string =>
   text
     .split(VARIABLE)
@@ -72,7 +72,7 @@ const templateOf = (text: string, print: (variable: Variable) => string, escape 
     })
     .join("")
 
-/** Any monitor may use a webhook, so its template asks each match what it has. */
+/** Prints a variable only for the matches that have it, because any monitor may use a webhook. */
 const printIfPresent = (variable: Variable) =>
   typeof variable === "string"
     ? `{{ ${variable} }}`
@@ -90,7 +90,7 @@ export const webhookTemplate = ({ title, body }: Message): string =>
     "",
   ].join("\n")
 
-/** Destinations send one line, and never markup. */
+/** A text as one line without markup, which is all that a destination sends. */
 export const plainLine = (text: string): string =>
   text
     .replaceAll(/\[([^[\]\n]*)\]\((https?:[^\s()]*)\)/g, "$1: $2")

@@ -24,7 +24,7 @@ export interface ImportedSink {
 
 type Config<Type extends TriggerType> = Extract<Trigger, { readonly type: Type }>["config"]
 
-/** The sink takes the server and its login as one URL. */
+/** The `url` of an email sink, which holds both the server and its login. */
 const mailUrl = (config: Config<"email">, words: string, source: Source, variables: Variables): string => {
   const port = config.port ?? 465
   const isTls = port === 465 || port === 2465
@@ -143,7 +143,7 @@ const read = (source: Source): Trigger | null => {
   return null
 }
 
-/** Returns the sink of each key, or null if its trigger is left out. */
+/** Converts the triggers. Returns the sink for each key, or null if its trigger is left out. */
 export const importTriggers = (
   sources: ReadonlyArray<Source>,
   output: Output,

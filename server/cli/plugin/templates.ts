@@ -15,7 +15,7 @@ export const usageOf = (kind: Kind, name: string): string =>
     ? `in a selector of transfers: reads: { share: { plugin: ${functionName(name)}, args: [$address, $args.value] } }`
     : `in a ${kind === "sink" ? "sink" : "network"}: { "id": "${name}", "module": "${name}", "config": {} }`
 
-/** A signature allows neither `-` nor `.`, so `total-debt` holds the function `totalDebt`. */
+/** The name of a plugin's function. A signature allows neither `-` nor `.`, so `total-debt` holds `totalDebt`. */
 const functionName = (name: string): string => name.replaceAll(/[-.]+(.?)/g, (_, next: string) => next.toUpperCase())
 
 const sink = (name: string) => `import { Console, Effect, Schema } from "effect"

@@ -13,7 +13,10 @@ const loadPlugins = Plugins.useSync(({ reports, source, sink }): ReadonlyArray<P
   return names.flatMap((name) => [source(name), sink(name)]).filter((plugin) => plugin !== undefined)
 }).pipe(Effect.provide(offlinePlugins(builtInDirectories)))
 
-/** Nobody reads half a file, and a link among somebody else's seeds is not followed. */
+/**
+ * Writes a file through a rename, so that nobody reads half of it, and a link among somebody else's seeds is not
+ * followed.
+ */
 const replace = Effect.fnUntraced(function* (path: string, text: string) {
   const fileSystem = yield* FileSystem.FileSystem
   const temporary = join(dirname(path), `.schema.${process.pid}.tmp`)
@@ -23,7 +26,7 @@ const replace = Effect.fnUntraced(function* (path: string, text: string) {
   )
 })
 
-/** Returns the files, and whether each has changed. */
+/** Writes the JSON Schemas of all kinds of seeds. Returns the files, and whether each has changed. */
 const writeSchemas = Effect.fnUntraced(
   function* (directory: string) {
     const fileSystem = yield* FileSystem.FileSystem

@@ -42,13 +42,13 @@ const A_TIME = "a time with its zone, such as 2030-01-31T18:00Z"
 
 const timeIn = (text: string): Date | null => parseTime(text.replace(/ ?UTC$/i, "Z"))
 
-/** Null unless the text is a duration. */
+/** The time that is a written duration, such as `2h`, after `start`. Null unless the text is a duration. */
 const after = (start: Date, text: string): Date | null => {
   const end = new Date(start.getTime() + periodMs(text))
   return periodMs(text) > 0 && end.getUTCFullYear() <= 9999 ? end : null
 }
 
-/** In this machine's zone, in which a day may not have 24 hours. */
+/** The next midnight in this machine's zone, in which a day may not have 24 hours. */
 const nextMidnight = (time: Date): Date => new Date(time.getFullYear(), time.getMonth(), time.getDate() + 1)
 
 const isTomorrow = (text: string): boolean => text.trim().toLowerCase() === "tomorrow"
@@ -71,7 +71,10 @@ const readEnd = Effect.fnUntraced(function* ({ from, duration, until }: Wanted, 
   return end ?? (yield* failed(`--for is ${JSON.stringify(text)}; expected a duration such as 30m, 2h or 1w`))
 })
 
-/** A key of the user's own may look like an address with a prefix, as `pool:0x…` does. */
+/**
+ * The alert key that the user means. A link or an address with a chain's prefix gives the address, but a key of the
+ * user's own that only looks so, such as `pool:0x…`, stays.
+ */
 const keyOf = (written: string): string => {
   const isAddress = isLink(unwrapped(written)) || chainIdOf(readPrefixed(written)?.prefix ?? "") !== undefined
   return (isAddress && readExplorerLink(written)?.id) || written

@@ -37,10 +37,13 @@ export interface Status {
   readonly networks: ReadonlyArray<Network>
   readonly sinks: ReadonlyArray<Sink>
   readonly silences: Resources["silences"]
-  /** The first of `alertCount`. */
+  /** The first open alerts, of `alertCount` in all. */
   readonly alerts: ReadonlyArray<Alert>
   readonly alertCount: number
-  /** Both are null if the server did not tell, as an earlier release does not. */
+  /**
+   * The matches that nobody has acknowledged. This and `enabledMonitors` are null if the server did not tell, as one
+   * before 0.4.0 does not.
+   */
   readonly unacknowledged: ResultOf<typeof WATCH>["unacknowledged"] | null
   readonly enabledMonitors: number | null
   readonly hints: ReadonlyArray<Hint>
@@ -50,7 +53,7 @@ export interface Status {
 
 const WAIT = "20 seconds"
 
-/** Further alerts count as not silenced. */
+/** The most open alerts that are read. Further ones count as not silenced. */
 const MAX_ALERTS = 10_000
 
 const inTime = <A, E, R>(request: Effect.Effect<A, E, R>) =>
@@ -83,7 +86,7 @@ const readWatch = (url: Option.Option<string>) =>
     onFailure: () => UNTOLD,
   })
 
-/** The faults are asked for on their own, because the rest needs the database. */
+/** Reads all that `status` shows. The faults are asked for on their own, because the rest needs the database. */
 export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string>) {
   const { faults } = yield* inTime(send(url, FAULTS, {}))
   const rest = yield* Effect.result(readResources(url))

@@ -50,7 +50,10 @@ export const screenOf = (status: Status, now: number): string => {
   const faultyFirst = <R extends { readonly id: string }>(kind: string, resources: ReadonlyArray<R>) =>
     resources.toSorted((a, b) => Number(!faultOf(kind, a.id)) - Number(!faultOf(kind, b.id)))
 
-  /** RUNNING alone would reassure while the node or receiver fails. */
+  /**
+   * The state of a network or sink, or "failing" if it has a critical fault: "running" would reassure while the node or
+   * receiver fails.
+   */
   const stateOf = (kind: string, { id, state }: Network | Sink): Cell => {
     const fault = faultOf(kind, id)
     const name = state.toLowerCase()

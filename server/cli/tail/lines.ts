@@ -12,7 +12,7 @@ export interface Line {
   readonly network: string
   readonly monitor: string
   readonly block: string
-  /** Null if the retracted match is no longer stored. */
+  /** The match's message. Null if the match is retracted and no longer stored. */
   readonly message: Match["message"] | null
   readonly event?: unknown
 }
@@ -31,7 +31,10 @@ export const resetText = ({ network, after }: ResetEvent): string =>
     ),
   )
 
-/** @param now in ms, for a message without a time */
+/**
+ * A match or retraction as a line for the terminal.
+ * @param now in ms, for a message without a time
+ */
 export const lineText = (line: Line, now: number): string => {
   const { type, id, network, monitor, block, message } = line
   const [label, style] = labelOf(line)

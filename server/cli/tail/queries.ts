@@ -17,7 +17,7 @@ export const LIVE = operation(`subscription (${VARIABLES}, $after: String) {
   }
 }`)
 
-/** Leaves out what the last release would refuse. */
+/** An operation without `lapsed` and `strict`, which a server before 0.4.0 would refuse. */
 export const forEarlierRelease = <A, V>(current: Operation<A, V>): Operation<A, V> =>
   textOf(current).replaceAll(/ lapsed|, strict: true/g, "") as unknown as Operation<A, V>
 

@@ -5,7 +5,7 @@ import { readTestFile } from "../../../core/history/tests/file.ts"
 import { TESTS_FOLDER } from "../../../core/model/monitor-test.ts"
 import { readInput } from "../read-input.ts"
 
-/** Links can make a circle. */
+/** How deep folders are searched. There is a limit because links can make a circle. */
 const MAX_DEPTH = 8
 
 const isSeeds = (directory: string) => ["monitors", "networks"].every((name) => existsSync(join(directory, name)))

@@ -10,7 +10,7 @@ import { problemText } from "../../../core/model/problem.ts"
 import { ListDefinition } from "../../../core/model/resource.ts"
 import { idOf, type ReadSeeds } from "../offline.ts"
 
-/** A problem in the seeds is one of the test's `monitor`. */
+/** Reports the problems of the seeds at the test's key `monitor`. */
 const ofTest = (problems: Problems): Problems => problems.map((one) => ({ path: "monitor", message: problemText(one) }))
 
 const locatorOf = (seed: Seed) => (problems: Problems) =>
