@@ -36,7 +36,7 @@ type AsJson<Value> = Value extends bigint
       : { [Key in keyof Value]: AsJson<Value[Key]> }
 
 export interface Match<Event = AnyEvent> {
-  /** The same whenever the same monitor matches the same event. */
+  /** The match's id. It is the same whenever the same monitor matches the same event. */
   readonly id: string
   readonly monitor: string
   readonly network: string

@@ -51,7 +51,7 @@ interface Result<Item> {
 
 const WARNING = "warning "
 
-/** An answer that is no stream is read only this far. */
+/** How far an answer that is no stream is read. */
 const MAX_REFUSAL = 65_536
 
 const failed = (...details: ConstructorParameters<typeof FollowError>): Message<never> => ({
@@ -67,7 +67,7 @@ const parseResult = <Item>(text: string): Result<Item> | null => {
   }
 }
 
-/** Null if the text is not a result of the feed. */
+/** Reads the data of an event. Null if the text is not a result of the feed. */
 const messageOf = <Item extends Positioned>(text: string): Message<Item> | null => {
   const result = parseResult<Item>(text)
   const error = result?.errors?.[0]
@@ -101,7 +101,10 @@ export async function* connect<Item extends Positioned>(
   const connection = new AbortController()
   const close = () => connection.abort()
 
-  /** Only waiting for the server counts as silence, not the time that the consumer takes. */
+  /**
+   * Waits for the server, and aborts the connection after `timeoutMs`. The time that the consumer takes does not count
+   * as silence.
+   */
   const inTime = <A>(answer: Promise<A>): Promise<A> => {
     const timer = setTimeout(() => connection.abort(new Error(`it sent nothing for ${timeoutMs} ms`)), timeoutMs)
     return answer.finally(() => clearTimeout(timer))

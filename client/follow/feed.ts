@@ -9,7 +9,7 @@ const TRANSIENT = new Set(["DISCONNECTED", "UNAVAILABLE", "STORAGE_UNAVAILABLE"]
 const FIRST_DELAY_MS = 100
 const MAX_DELAY_MS = 3_000
 
-/** About once a minute. */
+/** One in so many failures in a row is logged, which is about once a minute. */
 const LOG_EVERY = 25
 
 const logRetry = ({ message }: FollowError, failures: number): void => {
@@ -20,7 +20,10 @@ const refuseWarning = ({ code, message }: Warning): never => {
   throw new FollowError(code, `correct the filter, or pass onWarning to wait for it. The server said: ${message}`)
 }
 
-/** The jitter keeps the subscribers of a restarted server from all returning at once. */
+/**
+ * Waits before the next attempt, longer after each failure. The jitter keeps the subscribers of a restarted server from
+ * all returning at once.
+ */
 const backOff = (failures: number, stopped: AbortSignal): Promise<void> =>
   new Promise((resolve) => {
     const wake = () => {
@@ -53,7 +56,7 @@ export const followFeed = <Item extends Positioned, A>(
   let failures = 0
   let { hasAnswered } = endpoint
 
-  /** Returns why the connection failed, if it did. */
+  /** Yields the items of one connection. Returns why it failed, if it did. */
   async function* readConnection(): AsyncGenerator<A | Reset, FollowError | void, undefined> {
     const body = JSON.stringify({ query, variables: { ...variables, after } })
     let connectedAt: number | null = null
@@ -73,7 +76,7 @@ export const followFeed = <Item extends Positioned, A>(
           break
         case "start":
         case "item": {
-          // Earlier releases send no start.
+          // Releases before 0.4.0 send no start.
           const start = message.type === "start" ? message.position : after
           if (connectedAt === null && start !== null) await onConnect?.(start)
           connectedAt ??= performance.now()

@@ -3,12 +3,15 @@ import { followFeed } from "./feed.ts"
 import { endpointOf, type FeedOptions } from "./options.ts"
 
 export interface FollowOptions extends FeedOptions {
-  /** A position is valid only with the `network` that it came from. */
+  /** Follows only this network. A position is valid only with the `network` that it came from. */
   readonly network?: string | undefined
   readonly monitor?: string | undefined
 }
 
-/** Store `position` in the transaction that carries out the change, and pass it as `after` at the next start. */
+/**
+ * A change with its place in the feed. Store `position` in the transaction that carries out the change, and pass it as
+ * `after` at the next start.
+ */
 export type FeedChange<Event = AnyEvent> = Change<Event> & { readonly position: string }
 
 const QUERY = `subscription ($network: ID, $monitor: ID, $after: String) {
@@ -57,7 +60,7 @@ const alertOf = ({ status, key, since, id, reminder, update, reason }: ApiAlert)
   ...(reason !== null && { reason }),
 })
 
-/** In the form that webhooks have. */
+/** Converts a match of the API to the form that webhooks have. */
 const matchOf = ({ cursor, alert, sum, count, ...same }: ApiMatch): Match => ({
   ...same,
   cursor: { primary: Number(cursor.primary), secondary: cursor.secondary },
@@ -66,7 +69,10 @@ const matchOf = ({ cursor, alert, sum, count, ...same }: ApiMatch): Match => ({
   ...(typeof count === "number" && { count }),
 })
 
-/** A restored database counts lives from the seconds since 2025. Reorganisations alone never get this far. */
+/**
+ * A life above this is of a restored database, which counts lives from the seconds since 2025. Reorganisations alone
+ * never get this far.
+ */
 const RESTORED_LIVES = 1_000_000
 
 const changesOf = (item: Item, before: string | null): ReadonlyArray<FeedChange> => {

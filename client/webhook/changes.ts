@@ -48,7 +48,10 @@ const isFromLostDatabase = async (records: Records, { match, life }: Member, tim
   )
 }
 
-/** A restored database fires its open alerts again. That undoes a resolution of the lost one, even before the reset's cursor. */
+/**
+ * Notes an alert's resolution, and takes it back if a restored database fires the alert again. That undoes a resolution
+ * of the lost database, even before the reset's cursor.
+ */
 const trackAlert = async (
   records: Records,
   { match: { id, alert }, life }: Member,
@@ -88,7 +91,10 @@ const apply = async (records: Records, member: Member, origin: Origin): Promise<
   return isNews ? [...changes, { type: "revert", matchId: id }, { type: "apply", match }] : changes
 }
 
-/** Within a generation, each reset goes further back than the one before. */
+/**
+ * Whether a known reset makes another one outdated. Within a generation, each reset goes further back than the one
+ * before.
+ */
 const supersedes = (known: Reset, { id, generation, after }: Reset): boolean => {
   if (known.generation === null || generation === null) return known.id === id
   return known.generation > generation || (known.generation === generation && !isAfter(known.after, after))

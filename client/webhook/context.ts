@@ -8,11 +8,11 @@ export const CONTEXT_SIGNATURE_HEADER = "blockwatcher-signature"
 export type Run = [count: number, life: number] | [count: number, life: number, primary: number, secondary: number]
 
 export interface Context {
-  /** For a match or digest. Left out if the runs do not fit into a header. */
+  /** The lives and cursors of a match or digest. Left out if the runs do not fit into a header. */
   readonly matches?: ReadonlyArray<Run>
   /** For a retraction: the highest life that it ends. */
   readonly life?: number
-  /** Set if the database was restored. Only lives that began after that are higher. */
+  /** The database's generation, if it was restored. Only lives that began after that are higher. */
   readonly generation?: number
 }
 

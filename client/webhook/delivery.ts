@@ -12,7 +12,7 @@ export interface Member {
 /** When a request was sent, and by which database. */
 export interface Origin {
   readonly timestamp: number
-  /** Null if the database was never restored, or the request had no context. */
+  /** The generation of the database. Null if it was never restored, or the request had no context. */
   readonly generation: number | null
 }
 
@@ -48,7 +48,10 @@ const isMatch = (value: unknown): value is SentMatch => {
 const lifeIn = (id: string, matchId: string): number =>
   Number(/-(\d+)(?:-r)?$/.exec(id.slice(matchId.length))?.[1] ?? 1)
 
-/** An older server sends no context. The id of its digest still proves it if all matches are in their first life. */
+/**
+ * Infers the lives of a delivery's matches from its id, because a server before 0.4.0 sends no context. The id of a
+ * digest proves them only if all matches are in their first life.
+ */
 const runsFromId = async (id: string, matches: ReadonlyArray<SentMatch>): Promise<Context["matches"]> => {
   if (matches.length === 1) return [[1, lifeIn(id, matches[0]!.id)]]
   const hash = await crypto.subtle.digest("SHA-256", utf8(matches.map((match) => match.id).join(" ")))

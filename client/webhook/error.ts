@@ -1,4 +1,7 @@
-/** A sink retries after 408, 409 and 500, splits a digest after 413, and keeps a dead letter after the others. */
+/**
+ * The HTTP status for each code. A sink retries after 408, 409 and 500, splits a digest after 413, and keeps a dead
+ * letter after the others.
+ */
 const STATUS = {
   BAD_SECRET: 500,
   BAD_STORE: 500,

@@ -10,8 +10,8 @@ export interface ReceiveOptions {
   /** The values of the sink's `signing_secrets`. One that fits is enough. Empty entries are skipped. */
   readonly secrets: Secrets
   /**
-   * Commit its writes together with what you make of the changes. It is used only once the request is verified. A `Map`
-   * will do only if your own state is in memory too.
+   * Where `receive` remembers what it has seen. Commit its writes together with what you make of the changes. It is
+   * used only once the request is verified. A `Map` will do only if your own state is in memory too.
    */
   readonly store: Store
   /** Whether your own data has a match now. Pass it if other code counted matches before this store was first used. */

@@ -10,7 +10,7 @@ export interface WebhookRequest {
   readonly rawBody?: unknown
 }
 
-/** Anyone can send a body, and it must be read before it can be verified. */
+/** The largest body, in MiB. Anyone can send one, and it must be read before it can be verified. */
 const MAX_MIB = 64
 
 export const headerOf = ({ headers }: WebhookRequest, name: string): string | null => {

@@ -14,19 +14,21 @@ export type Holds = (matchId: string) => boolean | PromiseLike<boolean>
 /** What a store holds as JSON, under the key `KIND:ID`. Users' databases keep this, so it must stay readable. */
 interface Kinds {
   readonly match: {
-    /** The highest that was seen. */
+    /** The highest life of the match that was seen. */
     readonly life: number
-    /** Missing if that life is retracted. `resets` is how many the network had had by then. */
+    /**
+     * Where the match was applied. Missing if that life is retracted. `resets` is how many the network had had by then.
+     */
     readonly applied?: { readonly network: string; readonly cursor: Cursor; readonly resets: number }
   }
-  /** By network, oldest first. */
+  /** The resets of a network, oldest first. */
   readonly resets: ReadonlyArray<Reset>
   /** By network: the highest cursor and timestamp of the matches that its newest restored database has found. */
   readonly progress: { readonly generation: number; readonly cursor: Cursor; readonly timestamp: number }
   readonly alert: {
-    /** The match that last resolved it. */
+    /** The id of the match that last resolved the alert. */
     readonly resolution?: string
-    /** That of the restored database which last fired it. */
+    /** The generation of the restored database that last fired the alert. */
     readonly generation?: number
   }
 }

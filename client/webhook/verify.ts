@@ -2,7 +2,10 @@ import { CONTEXT_HEADER, CONTEXT_SIGNATURE_HEADER, signedContext } from "./conte
 import { ReceiveError } from "./error.ts"
 import { concat, headerOf, readBody, utf8, type WebhookRequest } from "./request.ts"
 
-/** Unset entries are skipped, so that the variable for the next secret of a rotation may be missing. */
+/**
+ * One signing secret or several. Unset entries are skipped, so that the variable for the next secret of a rotation may
+ * be missing.
+ */
 export type Secrets = string | undefined | ReadonlyArray<string | undefined>
 
 /** The parts of a request whose signatures are right. */
@@ -33,7 +36,7 @@ const importKey = async (secret: string) => {
 
 type Key = Awaited<ReturnType<typeof importKey>>
 
-/** Takes the same time wherever the two differ. */
+/** Compares two signatures, in the same time wherever they differ. */
 const isSame = (expected: string, given: string): boolean => {
   let difference = expected.length ^ given.length
   for (let i = 0; i < expected.length; i++) difference |= expected.charCodeAt(i) ^ given.charCodeAt(i)
