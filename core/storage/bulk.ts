@@ -25,14 +25,17 @@ export interface HitRange {
   readonly consumed: 0 | 1
   readonly from: number
   readonly to: number
-  /** The hits may be left out if their amounts add up to no more than this. */
+  /**
+   * For a `sum` gate: how far the new hits stay below its limit. The stored hits may be left out if their amounts add
+   * up to no more than this.
+   */
   readonly room: bigint | null
 }
 
 export interface BulkInserts {
   /** Allocates `count` increasing numbers, and returns a function that gives the next. */
   readonly takeNumbers: (name: "match" | "delivery" | "died" | "hit", count: number) => () => number
-  /** Replaces stored anchors. Of several for one primary, the last counts. */
+  /** Stores anchors, replacing those of the same primaries. Of several for one primary, the last counts. */
   readonly putAnchors: (anchors: ReadonlyArray<Anchor>) => void
   readonly addMatches: (rows: Pick<CommittedRows, "matches" | "deliveries">, lateness: number, now: number) => void
   readonly addRetractions: (rows: ReadonlyArray<NewRetraction>, now: number) => void

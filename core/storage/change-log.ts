@@ -10,7 +10,10 @@ import { LOGGED_VERSIONS, RESOURCES } from "./operations/resources.ts"
 import { execute, select } from "./orm.ts"
 import { deletedIds, type ResourceChanges, type ResourceIds, type StampedVersion } from "./stored.ts"
 
-/** For SQLite, after definitions were replaced without a change: every process then reads them all. */
+/**
+ * The statements that restart SQLite's log after definitions were replaced without a change. Every process then reads
+ * them all.
+ */
 export const RESTART_LOG = `DELETE FROM main.resource_changes;
   INSERT INTO main.resource_changes
   SELECT value % ${LOGGED_VERSIONS}, value, hex(randomblob(16)), '{}' FROM main.counters WHERE name = '${RESOURCES}'`
@@ -64,7 +67,7 @@ export const stampOf = async (em: EntityManager, version: number): Promise<strin
 
 /**
  * The stamp of the latest version, and what changed after a known one. `ids` is null if the log cannot tell: the known
- * version is too old or was undone by a restore, or an earlier release made one of the changes.
+ * version is too old or was undone by a restore, or a release before c8cbbf5 made one of the changes.
  */
 export const readLog = async (
   em: EntityManager,

@@ -17,7 +17,7 @@ import { type Sql, sql } from "./sql.ts"
 export class Columns<A> implements Sql {
   readonly sqlite: string
   readonly postgres: string
-  /** Takes one value for each of its columns. */
+  /** Reads an `A` from a row, taking one value for each of its columns. */
   readonly read: (values: Iterator<unknown>) => A
 
   constructor({ sqlite, postgres }: Sql, read: (values: Iterator<unknown>) => A) {
@@ -53,7 +53,10 @@ export const computed = <A>(expression: Sql | string): Columns<A> =>
 
 type ColumnsOf<Row> = { readonly [K in keyof Row & string]: Columns<Exclude<Row[K], undefined>> }
 
-/** @param alias the table's name in the statement, if it has one */
+/**
+ * The columns of an entity's table, by the names of its properties.
+ * @param alias the table's name in the statement, if it has one
+ */
 export const columnsOf = <Entity extends { readonly meta: { readonly properties: object } }>(
   entity: Entity,
   alias?: string,

@@ -18,7 +18,7 @@ export interface NewDelivery {
   readonly sink: string
   readonly pk: number
   readonly cursor: Cursor
-  /** Only deliveries to the outbox sink start as delivered. */
+  /** The state in which the delivery is stored. Only deliveries to the outbox sink start as delivered. */
   readonly state: "pending" | "offered" | "delivered" | "dead" | "silenced"
   readonly slot: boolean
   readonly digest: string | null
@@ -31,7 +31,7 @@ export interface RowCounts {
   readonly match: number
   readonly delivery: number
   readonly died: number
-  /** Feed positions. */
+  /** How many feed positions they need. */
   readonly shown: number
 }
 

@@ -14,7 +14,7 @@ const prefixOf = (network: string): string => `letter:${network}:`
 export const deadLetterId = ({ network, seq }: Pick<DeadLetterRow, "network" | "seq">): string =>
   encode(`${prefixOf(network)}${seq}`)
 
-/** Null for a malformed id. */
+/** The network and the row's key in a dead letter's id. Null for a malformed id. */
 export const parseDeadLetterId = (id: string): { readonly network: string; readonly seq: number } | null => {
   const [, network] = Buffer.from(id, "base64url").toString().split(":")
   if (network === undefined) return null
@@ -25,5 +25,5 @@ export const parseDeadLetterId = (id: string): { readonly network: string; reado
 /** A page cursor. `died` numbers dead letters in the order of their creation. */
 export const deadLetterCursor = (died: number): string => encode(`died:${died}`)
 
-/** Null for a malformed cursor. */
+/** The `died` in a page cursor. Null for a malformed cursor. */
 export const parseDeadLetterCursor = (cursor: string): number | null => numberIn(cursor, "died:")

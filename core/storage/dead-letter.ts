@@ -59,7 +59,7 @@ export interface DeadLetterFilter {
   readonly monitor?: string
 }
 
-/** Also selects by kind and reason. */
+/** A filter of dead letters that also selects by kind and reason. */
 export interface LetterFilter extends DeadLetterFilter {
   readonly kind?: DeadLetterRow["kind"]
   /** Whether the match was retracted. */
@@ -88,7 +88,9 @@ export interface DeadRetraction {
   readonly life: number
   readonly reason: string
   readonly cause: DeadCause
-  /** As in a `DeliveryRow`: empty unless the match resolved an alert or has an `incident`. */
+  /**
+   * The match's payload. As in a `DeliveryRow`, it is empty unless the match resolved an alert or has an `incident`.
+   */
   readonly payload: string
   /**
    * Whether the match is canonical again in a later life, which has the same id at the receiver.

@@ -48,7 +48,7 @@ export interface FeedEnd {
   readonly position: number
 }
 
-/** With the newest trimmed position per monitor and kind. */
+/** A network's feed: its newest position, and the newest trimmed one per monitor and kind. */
 export interface FeedState extends FeedEnd {
   /** Set after a restore: lower positions belong to earlier generations. */
   readonly firstPosition?: number

@@ -4,7 +4,10 @@ import type { GateHit } from "../rules/gates/evaluation.ts"
 import { type Columns, columnsOf, cursorIn, rowOf } from "./columns.ts"
 import { GateHitEntity } from "./entities/rows.ts"
 
-/** @param alias the name of `gate_hits` in the statement, if it has one */
+/**
+ * The columns of a stored hit.
+ * @param alias the name of `gate_hits` in the statement, if it has one
+ */
 export const hitIn = (alias?: string): Columns<GateHit> => {
   const h = columnsOf(GateHitEntity, alias)
   return rowOf({

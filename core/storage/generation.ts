@@ -10,7 +10,10 @@ import type { StorageError } from "./error.ts"
 
 const ORIGIN_MS = Date.UTC(2025, 0, 1)
 
-/** Far more than a database uses, and small enough that all numbers are safe integers. */
+/**
+ * How many positions and row numbers a generation has for each second until the next restore. It is far more than a
+ * database uses, and small enough that all numbers are safe integers.
+ */
 const NUMBERS_PER_SECOND = 2 ** 22
 
 /** The row of `counters` that holds the generation. It is missing in generation 0. */
@@ -48,7 +51,7 @@ export type Counter = readonly [name: string, value: number]
 
 export const ALL_COUNTERS = "SELECT name, value FROM counters"
 
-/** Each restore leaves such a counter for the generation that it ends. */
+/** Finds the generation in the name of the counter that a restore leaves for the one that it ends. */
 const ENDED = /(?<=^generation )\d+(?= events$)/
 
 export const identityOf = (counters: ReadonlyArray<Counter>): Identity => {
@@ -62,9 +65,9 @@ export const identityOf = (counters: ReadonlyArray<Counter>): Identity => {
 
 export type Generations = Omit<Identity, "databaseId">
 
-/** A PostgreSQL database that loses commits starts a new generation while it is open. */
+/** Follows the generation of a PostgreSQL database, which starts a new one while it is open if it loses commits. */
 export interface Failover {
-  /** As they are now. */
+  /** The current and the earlier generations, as they are now. */
   readonly generations: Generations
   /** Waits until this process learns that the generation is over. Its leases and all that it has cached are then void. */
   readonly ended: Effect.Effect<void>

@@ -47,7 +47,7 @@ const namespace = (): string | null => {
   }
 }
 
-/** Signal 0 also finds the processes of other users, which /proc may hide. */
+/** Whether a process exists. It sends signal 0, which also finds the processes of other users that /proc may hide. */
 const isAlive = (pid: number): boolean => {
   try {
     return process.kill(pid, 0)

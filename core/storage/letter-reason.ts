@@ -17,14 +17,16 @@ export const letterReason = {
   gate: (why: string) => `permanent: gate: ${why}`,
 }
 
-/** It follows the class of the retraction's own failure. */
+/**
+ * The reason of a delivery that died behind a failed retraction. It follows the class of the retraction's own failure.
+ */
 export const behindRetraction = (why: string): string => `a retraction that must be sent first failed: ${why}`
 
 /** What a delivery shows once its dead letter is discarded. */
 export const discardedReason = (reason: string | null): string =>
   reason === null ? "discarded" : `discarded after ${reason}`
 
-/** The first that fits applies. */
+/** The code for each start of a reason. The first that fits applies. */
 const CODES = [
   ["sink_down", /^transient: sink down/],
   ["behind_retraction", /^\w+: a retraction that must be sent first/],
@@ -42,7 +44,10 @@ const CODES = [
 
 export type LetterCode = (typeof CODES)[number][0] | "permanent"
 
-/** @param reason of a dead or discarded delivery, or the summary of a group */
+/**
+ * Classifies a stored reason.
+ * @param reason of a dead or discarded delivery, or the summary of a group
+ */
 export const codeOfReason = (reason: string): LetterCode => {
   const stored = reason.replace(/^discarded after /, "")
   return CODES.find(([, start]) => start.test(stored))?.[0] ?? "permanent"
@@ -52,13 +57,16 @@ export const codeOfReason = (reason: string): LetterCode => {
 export const isUnjudgedReason = (reason: string): boolean =>
   ["unread_state", "predicate", "gate"].includes(codeOfReason(reason))
 
-/** The same for one dead letter of a match. Sources and receivers choose their own words, but a refusal follows an attempt. */
+/**
+ * Like `isUnjudgedReason`, for one dead letter of a match. Sources and receivers choose their own words, so a reason
+ * without a code counts too if no attempt was made: a receiver's refusal follows an attempt.
+ */
 export const isUnjudged = ({ attempts, reason }: { readonly attempts: number; readonly reason: string }): boolean =>
   attempts === 0 && (isUnjudgedReason(reason) || codeOfReason(reason) === "permanent")
 
 /**
- * Releases before migration 0008 stored no cause, and decided by the reason. These are their texts, so they stay whatever
- * today's reasons say.
+ * The cause of a dead letter. Releases before migration 0008 stored none, and decided by the reason. These are their
+ * texts, so they stay whatever today's reasons say.
  */
 export const causeOfLetter = (stored: DeadCause | null, reason: string): DeadCause => {
   if (stored !== null) return stored

@@ -13,7 +13,10 @@ export const valuesOf = (lines: string): ReadonlyArray<string> => (lines === "" 
 
 export const isAddition = (kind: ListEntry["kind"]): boolean => kind === "add" || kind === "seed"
 
-/** Such changes are frequent, so they do not make other processes reload all resources. */
+/**
+ * Whether changes only add to or remove from lists that exist. Those are frequent, so they do not make other processes
+ * reload all resources.
+ */
 export const changesOnlyValues = ({ lists = [], ...others }: ResourceChanges): boolean =>
   lists.length > 0 &&
   !lists.some(({ isNew }) => isNew) &&
@@ -29,7 +32,10 @@ export const hasStaleList = async (em: EntityManager, { lists = [] }: ResourceCh
   return false
 }
 
-/** In a primary that is partly committed, both the added and the removed values count. */
+/**
+ * Marks new entries on a network, so that they count from what it has not committed. In a primary that is partly
+ * committed, both the added and the removed values count.
+ */
 const MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_from, since, is_open)
   SELECT n.id, e.seq, COALESCE(p.minted_primary + CASE p.minted_secondary WHEN ${MAX_SECONDARY} THEN 1 ELSE 0 END, 0),
     COALESCE(p.minted_primary + 1, 0), CASE e.kind WHEN 'add' THEN CAST(? AS bigint) END, 1
@@ -41,7 +47,10 @@ const FIXED_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_fro
 
 /** Returns a function that gives fixed marks to the entries after `seq`. See `ListMark` for their numbers. */
 const fixedMarker = (em: EntityManager) => {
-  /** Read once, so that both halves of a move count from the same primary. */
+  /**
+   * The last committed primary of each network. It is read once, so that both halves of a move count from the same
+   * primary.
+   */
   const mintedOf = new Map<string, number>()
   return async (network: string, head: number, seq: number) => {
     if (!mintedOf.has(network)) {

@@ -11,7 +11,7 @@ const FORGET_MS = 20_000
 
 const SIZE_EVERY = "30 seconds"
 
-/** In order of precedence. */
+/** The kinds of outage, in order of precedence. */
 const OUTAGES = ["disk_full", "down", "locked"] as const
 type Outage = (typeof OUTAGES)[number]
 
@@ -48,7 +48,10 @@ export const withMetrics = Effect.fnUntraced(function* (
   yield* readSize
   yield* Effect.forkScoped(backgroundJob("measure the database", readSize, { before: SIZE_EVERY }))
 
-  /** By operation and network: a locked or full database still serves reads, and some writes. */
+  /**
+   * The current failures, by operation and network, because a locked or full database still serves reads, and some
+   * writes.
+   */
   const failing = new Map<string, { readonly cause: Outage; readonly at: number }>()
 
   const track = (key: string, exit: Exit.Exit<unknown, unknown>) => {

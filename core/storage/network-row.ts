@@ -25,7 +25,7 @@ export interface NetworkProgress {
   readonly network: string
   /** The cursor of the last stored batch. Null until the start is resolved. */
   readonly minted: Cursor | null
-  /** Everything at or before it is finished. Never after `minted`. */
+  /** The cursor at or before which everything is finished. It is never after `minted`. */
   readonly checkpoint: Cursor | null
   /** When the checkpoint was written, in ms. */
   readonly checkpointAt: number
@@ -40,7 +40,7 @@ export interface NetworkProgress {
 export interface History {
   /** Whether it has never advanced from its start. */
   readonly isUnread: boolean
-  /** No match, delivery or gate hit was pruned from this primary on. */
+  /** The first primary of the journal. No match, delivery or gate hit was pruned from there on. */
   readonly journalFrom: number
 }
 
@@ -172,7 +172,7 @@ export class NetworkRow {
     return NETWORK_FIELDS.map((name) => row[name])
   }
 
-  /** Null for a deleted network. */
+  /** The network's progress, or null if it is deleted. */
   get progress(): NetworkProgress | null {
     if (this.deleted) return null
     const { id: network, minted, checkpoint, checkpointAt, feedPosition, start, paused } = this
@@ -185,7 +185,10 @@ export class NetworkRow {
     return isInGap ? this.highestLife : this.lifeAfter(0)
   }
 
-  /** Higher than any life that a rollback has retracted, because each rollback ends at most one life of a match. */
+  /**
+   * A life that is higher than any that a rollback has retracted, because each rollback ends at most one life of a
+   * match.
+   */
   get highestLife(): number {
     return this.lifeAfter(0) + this.invalidations
   }
@@ -264,7 +267,10 @@ export class NetworkRow {
     return this.start !== null && this.minted !== null && !isAfter(this.minted, this.start) && this.invalidations === 0
   }
 
-  /** Earlier pruning may have used a different depth. */
+  /**
+   * The first primary of the journal. It is not before what was pruned, since earlier pruning may have used another
+   * depth.
+   */
   #journalFrom(journalDepth: number): number {
     return Math.max((this.highPrimary ?? -Infinity) - journalDepth, this.sweptPrimary ?? -Infinity)
   }
@@ -288,7 +294,7 @@ export class NetworkRow {
     this.dirty = true
   }
 
-  /** Forward only, and at most to `minted`. */
+  /** Moves the checkpoint forward, at most to `minted`. */
   advanceCheckpoint(to: Cursor, now: number): void {
     if (this.minted === null) return
     const target = isAfter(to, this.minted) ? this.minted : to
@@ -317,7 +323,7 @@ export class NetworkRow {
     return { to: this.minted, moved, gap, target }
   }
 
-  /** Returns whether the checkpoint moved. */
+  /** Moves the cursors back to `to`. Returns whether the checkpoint moved. */
   #moveBack(to: Cursor, now: number): boolean {
     const moved = this.checkpoint !== null && isAfter(this.checkpoint, to)
     if (moved) {

@@ -11,8 +11,8 @@ export type Write<A> = Effect.Effect<A, StorageError | NotOwner>
 type Scalar = string | number | null
 
 /**
- * Lists make a statement work on many rows, and must be equally long. PostgreSQL binds them as arrays, and SQLite runs
- * the statement for each position. With empty lists it does not run.
+ * A statement's parameter. Lists make it work on many rows, and must be equally long. PostgreSQL binds them as arrays,
+ * and SQLite runs the statement for each position. With empty lists it does not run.
  */
 export type Value = Scalar | ReadonlyArray<Scalar>
 
@@ -51,8 +51,8 @@ export interface BulkCall {
 }
 
 /**
- * For writes that must not be retried after an unknown outcome: a retry would skip the stored rows, leaving them
- * unsent.
+ * The option for writes that must not be retried after an unknown outcome: a retry would skip the stored rows, leaving
+ * them unsent.
  */
 export const ONCE = { repeatable: false }
 

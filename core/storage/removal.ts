@@ -54,7 +54,10 @@ const RESET_NETWORK = `UPDATE pipelines SET epoch = epoch + 1, deleted = 1,
   checkpoint_at = 0, start_primary = NULL, start_secondary = NULL, high_primary = NULL, swept_primary = NULL,
   pruned_primary = NULL, paused = 0, invalidations = 0, lease_until = 0, lease_owner = NULL WHERE network = ?`
 
-/** @param rows a table with a condition. `from` and `to` are its columns. */
+/**
+ * Widens the range that a deleted network leaves for each monitor, so that it covers these rows.
+ * @param rows a table with a condition. `from` and `to` are its columns.
+ */
 const widenDeleted = (from: string, to: string, rows: string): Sql =>
   sql`INSERT INTO pruned_ranges AS r (network, monitor, period, from_primary, to_primary)
     SELECT network, monitor, ${String(NETWORK_DELETED)}, min(${from}), max(${to}) FROM ${rows} GROUP BY network, monitor
@@ -115,7 +118,9 @@ export const removeReceipts = async (em: EntityManager, database: keyof Sql, sin
   }
 }
 
-/** On PostgreSQL, a delivery may start to run after it was chosen. */
+/**
+ * The condition that a delivery to an action has not started. On PostgreSQL, it may start to run after it was chosen.
+ */
 const STILL_OPEN: Sql = { sqlite: "", postgres: "AND state IN ('waiting', 'parked')" }
 
 /**

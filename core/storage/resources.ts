@@ -100,7 +100,10 @@ const parse = (definition: string): Result.Result<unknown, ReadonlyArray<Problem
     catch: (error) => [{ path: "", message: `is not JSON: ${errorText(error)}` }],
   })
 
-/** Rows that were edited by hand, or come from a backup of another version. */
+/**
+ * The error for stored definitions that do not validate: rows that were edited by hand, or come from a backup of
+ * another version.
+ */
 const invalid = (problems: ReadonlyArray<Problem>): StorageError => {
   const all = problems.map(({ path, message }) => `\n  ${path}: ${message}`).join("")
   return new StorageError({
@@ -124,7 +127,9 @@ const rowOf = ({ definition, revision }: Stored<{ readonly id: string }>): Resou
 /** Rows per statement. */
 const BATCH = 200
 
-/** On SQLite, a statement blocks everything else, so other fibers run in between. */
+/**
+ * Handles items in batches, and lets other fibers run in between, because on SQLite a statement blocks everything else.
+ */
 const inBatches = async <A>(items: ReadonlyArray<A>, write: (batch: ReadonlyArray<A>) => Promise<void>) => {
   for (let from = 0; from < items.length; from += BATCH) {
     if (from > 0) await setImmediate()
@@ -132,7 +137,10 @@ const inBatches = async <A>(items: ReadonlyArray<A>, write: (batch: ReadonlyArra
   }
 }
 
-/** One statement, without the entities that MikroORM would build and keep. The rows have different keys. */
+/**
+ * Inserts or replaces rows in one statement, without the entities that MikroORM would build and keep. The rows must
+ * have different keys.
+ */
 const upsert = async (em: EntityManager, table: string, key: string, rows: ReadonlyArray<object>): Promise<void> => {
   const columns = Object.keys(rows[0]!)
   const tuple = `(${columns.map(() => "?").join()})`
@@ -199,7 +207,10 @@ const putMonitors = async (em: EntityManager, monitors: ReadonlyArray<StoredMoni
   await upsert(em, "monitors", "id", [...rows.values()])
 }
 
-/** An edit resets `effectiveFrom`, but a backfill must still know from where the monitor has followed its lists. */
+/**
+ * Notes from where monitors have followed their lists. An edit resets `effectiveFrom`, but a backfill must still know
+ * that.
+ */
 const noteListUse = async (em: EntityManager, ids: ReadonlyArray<string>): Promise<void> => {
   await execute(
     em,

@@ -1,4 +1,7 @@
-/* What restores did to a network's feed. Each is the value of a source record, which earlier releases hide from sources too. */
+/*
+ * What restores did to a network's feed. Each is the value of a source record, which releases before 0.4.0 hide from
+ * sources too.
+ */
 import { type Cursor, minCursor } from "../model/cursor.ts"
 import type { SourceRecord } from "../plugin/contract/source.ts"
 import { RESET_RECORD, RESTORED_RECORD } from "./generation.ts"

@@ -53,7 +53,10 @@ export type * from "./operations/rereads.ts"
 export type * from "./operations/rollback.ts"
 export type { SinkNote } from "./operations/sink-activity.ts"
 
-/** @internal Tag each new member too, because an editor does not show this tag on members. */
+/**
+ * All operations of the storage.
+ * @internal Tag each new member too, because an editor does not show this tag on members.
+ */
 export interface StorageOperations
   extends
     NetworkOperations,
@@ -87,9 +90,9 @@ export interface StorageOperations
     ListOperations,
     ResourceOperations {
   readonly database: "sqlite" | "postgres"
-  /** Only on PostgreSQL. */
+  /** What a cluster needs from the database. Only PostgreSQL has it. */
   readonly cluster?: ClusterStorage
-  /** @internal Only on PostgreSQL. */
+  /** @internal Notices a loss of commits. Only PostgreSQL has it. */
   readonly failover?: Failover
   /**
    * Opens a MikroORM for a program's entities on this database, until the scope closes. On SQLite it shares the single

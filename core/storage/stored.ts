@@ -10,7 +10,7 @@ import type { ListChange } from "./operations/lists.ts"
 
 export interface Stored<D> {
   readonly definition: D
-  /** Changes with every change of the definition. */
+  /** A hash of the definition, which changes with every change of that. */
   readonly revision: string
 }
 
@@ -18,7 +18,7 @@ export interface Stored<D> {
 export interface SkippedRange extends Omit<Skipped, "interest"> {
   /** Set if it could read them, but this part of the selector did not decode its events. */
   readonly subject?: string
-  /** When the first and the last of them were skipped, in ms. Earlier releases store neither. */
+  /** When the first and the last of them were skipped, in ms. Releases before 0.5.0 store neither. */
   readonly since?: number
   readonly at?: number
   /** The calls that spare rechecks have spent on it. */
@@ -30,7 +30,10 @@ export interface StoredMonitor extends Stored<MonitorDefinition> {
   readonly matchRevision: string
   /** The cursor before the first batch that this `matchRevision` saw; null until then. */
   readonly effectiveFrom: Cursor | null
-  /** A put writes it only if the monitor starts afresh. Otherwise `putSkipped` does. */
+  /**
+   * What the source could not read for the monitor. A put writes it only if the monitor starts afresh. Otherwise
+   * `putSkipped` does.
+   */
   readonly skipped?: ReadonlyArray<SkippedRange>
 }
 
@@ -54,21 +57,24 @@ export interface StoredResources {
   readonly monitors: ReadonlyArray<StoredMonitor>
   readonly sinks: ReadonlyArray<StoredSink>
   readonly routes: ReadonlyArray<Stored<RouteDefinition>>
-  /** Some may have expired. */
+  /** The silences, of which some may have expired. */
   readonly silences: ReadonlyArray<Stored<SilenceDefinition>>
   readonly watches: ReadonlyArray<StoredWatch>
   readonly derivations: ReadonlyArray<Derivation>
-  /** Increases with every change of any resource. */
+  /** The version of the resources. It increases with every change of any of them. */
   readonly version: number
 }
 
 export interface StampedVersion {
   readonly version: number
-  /** Tells it from a version with the same number that a restore undid. Null if an earlier release made it. */
+  /**
+   * A random text that tells this version from one with the same number that a restore undid. Null if a release before
+   * c8cbbf5 made the version.
+   */
   readonly stamp: string | null
 }
 
-/** A derivation's id is its `addressKey`. */
+/** The ids of resources by kind. A derivation's id is its `addressKey`. */
 export type ResourceIds = Readonly<Record<ResourceKind | "derivation", ReadonlyArray<string>>>
 
 /** The resources that may have changed since some version, with their seeds. */
@@ -82,9 +88,9 @@ export interface ResourceUpdate extends StoredResources, StampedVersion {
 export interface SeedRecord {
   readonly kind: ResourceKind
   readonly id: string
-  /** Empty once the resource is deleted. */
+  /** The path of the seed's file. It is empty once the resource is deleted. */
   readonly path: string
-  /** That of the seed in the directory that servers follow; empty if there was none. */
+  /** The hash of the seed in the directory that servers follow; empty if there was none. */
   readonly hash: string
   /** What tells which parts of that seed have changed since. A record that is stored without it keeps the old one. */
   readonly base?: string
@@ -115,7 +121,7 @@ export interface ResourceChanges {
   readonly deleteRoutes?: ReadonlyArray<string>
   readonly deleteSilences?: ReadonlyArray<string>
   readonly deleteWatches?: ReadonlyArray<string>
-  /** By their `addressKey`. */
+  /** The derivations to delete, by their `addressKey`. */
   readonly deleteDerivations?: ReadonlyArray<string>
   /** Removes the networks and all their rows. Feed positions continue if a network is created again. */
   readonly deleteNetworks?: ReadonlyArray<string>
@@ -125,7 +131,7 @@ export interface ResourceChanges {
   readonly notices?: ReadonlyArray<OwedNotice>
   /** The rows of the audit log that describe this change. */
   readonly audit?: ReadonlyArray<AuditRow>
-  /** Each replaces the last one with its id. */
+  /** The backfills and rechecks to start. Each replaces the last one with its id. */
   readonly startRereads?: ReadonlyArray<NewReread>
   readonly cancelRereads?: ReadonlyArray<RereadId>
   /** Drops the backlog and dead letters of sinks or monitors. Pending rows are cancelled, and the others discarded. */

@@ -9,9 +9,9 @@ export type StandbyProgress = Pick<NetworkProgress, "checkpoint" | "checkpointAt
 
 export interface LeaseRow {
   readonly network: string
-  /** Null if the lease was released or has expired. */
+  /** Who holds the lease. Null if it was released or has expired. */
   readonly holder: string | null
-  /** For `parseProgress`. It is text, so that changes are cheap to detect. */
+  /** The network's progress, for `parseProgress`. It is text, so that changes are cheap to detect. */
   readonly progress: string
 }
 

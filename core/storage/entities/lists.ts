@@ -12,7 +12,7 @@ export const ListEntryEntity = defineEntity({
   },
 })
 
-/** Where such a piece counts on one network. */
+/** From which primaries a piece of a list's change counts on one network. */
 export const ListMarkEntity = defineEntity({
   name: "ListMark",
   tableName: "list_marks",

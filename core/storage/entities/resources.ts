@@ -42,7 +42,7 @@ export const SilenceEntity = defineEntity({
   properties: { id: p.text().primary(), definition: p.text(), revision: p.text() },
 })
 
-/** `canonical` is a JSON array with the canonical form of each of its addresses. */
+/** A watch resource. `canonical` is a JSON array with the canonical form of each of its addresses. */
 export const WatchEntity = defineEntity({
   name: "Watch",
   tableName: "watches",

@@ -12,21 +12,21 @@ import type { MatchReference } from "./lookups.ts"
 export interface Attention extends GradedMatch {
   readonly life: number
   readonly acknowledgement: Acknowledgement | null
-  /** It has no acknowledgement, and is no follow-up of an alert. */
+  /** Whether the match waits for a person: it has no acknowledgement, and is no follow-up of an alert. */
   readonly isUnacknowledged: boolean
   readonly isRetracted: boolean
-  /** It is in the feed, or spared. */
+  /** Whether the match is in the feed, or spared. */
   readonly isListed: boolean
 }
 
 export interface AcknowledgementOperations {
-  /** For the rows that still exist, in no order. */
+  /** The `Attention` of the matches whose rows still exist, in no order. */
   readonly attentionOf: (pks: ReadonlyArray<number>) => Read<ReadonlyArray<Attention>>
-  /** For all stored lives of each match, the newest first. */
+  /** The `Attention` of all stored lives of each match, the newest first. */
   readonly attentionOfLives: (matches: ReadonlyArray<MatchReference>) => Read<ReadonlyArray<ReadonlyArray<Attention>>>
-  /** @internal For the stored matches of a primary that have this `alert.incident`. */
+  /** @internal The `Attention` of the stored matches of a primary that have this `alert.incident`. */
   readonly attentionOfIncident: (network: string, primary: number, key: string) => Read<ReadonlyArray<Attention>>
-  /** Changes only the rows without an acknowledgement, and returns their number. Any server may call it. */
+  /** Acknowledges the matches that have no acknowledgement yet, and returns their number. Any server may call it. */
   readonly acknowledge: (network: string, pks: ReadonlyArray<number>, acknowledgement: Acknowledgement) => Read<number>
 }
 

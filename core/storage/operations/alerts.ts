@@ -52,11 +52,11 @@ export interface AlertOperations {
   readonly activeKeys: (network: string, series: number, from: string, limit: number) => Read<ReadonlyArray<KeyState>>
   /** Keys with a firing alert, in cursor order. */
   readonly firingKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
-  /** Those of them whose alert is `unsent`. */
+  /** The keys with a firing alert that is `unsent`. */
   readonly unsentKeys: (network: string, series: number, limit: number) => Read<ReadonlyArray<KeyState>>
   /** The distinct values of `silenced` among the firing keys. An ended series has none. */
   readonly silencedSinks: (network: string, series: number) => Read<ReadonlyArray<ReadonlyArray<string>>>
-  /** The firing keys with one of those values, in cursor order. */
+  /** The firing keys with this value of `silenced`, in cursor order. */
   readonly silencedKeys: (
     network: string,
     series: number,
@@ -210,7 +210,7 @@ export const alertSql = {
 }
 
 interface StoredSeries extends Series {
-  /** No row of it is after this primary; null until pruning has seen that it ended. */
+  /** A primary after which the series has no row. Null until pruning has seen that it ended. */
   readonly endPrimary: number | null
   readonly isFiring: boolean
 }
@@ -351,7 +351,7 @@ export function* statesByStatus(
   return yield* KEY_STATE.all(alertSql[status], ...values)
 }
 
-/** One lookup for each value, however many keys have it. */
+/** Reads the distinct values of `silenced` in a series, with one lookup for each value, however many keys have it. */
 function* silencedSinks(network: string, series: number): Queries<ReadonlyArray<ReadonlyArray<string>>> {
   const found: Array<string> = []
   while (true) {

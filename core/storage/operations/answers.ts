@@ -41,7 +41,10 @@ export const answerSql = {
   },
 }
 
-/** A statement may change a row only once. Of duplicates, the last value and the highest `keptUntil` count. */
+/**
+ * Merges duplicate answers, because a statement may change a row only once. The last value and the highest `keptUntil`
+ * count.
+ */
 const distinct = (answers: ReadonlyArray<StoredAnswer>): ReadonlyArray<Required<StoredAnswer>> =>
   Array.from(Map.groupBy(answers, ({ key, primary, hash }) => `${primary} ${hash} ${key}`).values(), (same) => ({
     ...same.at(-1)!,

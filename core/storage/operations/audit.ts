@@ -7,13 +7,13 @@ import { execute } from "../orm.ts"
 import { type Database, type Queries, type Read, run } from "../queries.ts"
 import { among, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
 
-/** `REFUSED` changed nothing. `FAILED` may have done a part of its work. */
+/** How an audited operation ended. `REFUSED` changed nothing, and `FAILED` may have done a part of its work. */
 export type AuditOutcome = "SUCCEEDED" | "REFUSED" | "FAILED" | "UNKNOWN"
 
 export interface AuditRow {
-  /** Chosen by the writer, so that any server can complete the row, and a repeated write adds none. */
+  /** The row's id. The writer chooses it, so that any server can complete the row, and a repeated write adds none. */
   readonly id: string
-  /** In ms since 1970. */
+  /** The time of the operation, in ms since 1970. */
   readonly time: number
   readonly actor: string
   readonly operation: string
@@ -37,7 +37,7 @@ export interface AuditFilter {
 export interface AuditOperations {
   /** Adds a row, or completes the one with its id. An outcome that is known stays. */
   readonly putAuditRow: (row: AuditRow) => Effect.Effect<void, StorageError>
-  /** Newest first. */
+  /** A page of the audit log, newest first. */
   readonly auditRows: (
     filter: AuditFilter,
     page: { readonly before: number; readonly limit: number },
@@ -76,7 +76,7 @@ const upsert = (rows: string): string => `INSERT INTO blockwatcher_audit (${COLU
     outcome = excluded.outcome, code = excluded.code, no_effect = excluded.no_effect
   WHERE blockwatcher_audit.outcome = 'UNKNOWN'`
 
-/** The indexes of PostgreSQL are on these expressions, so that only one of them fits each statement. */
+/** Two columns as the expressions that PostgreSQL's indexes are on, so that only one index fits each statement. */
 const [SEQ, NO_EFFECT] = [unindexed("seq"), unindexed("no_effect")]
 
 const newest = (index: string, filter: Sql | string): Sql =>
@@ -111,7 +111,10 @@ export function* putAuditRow(row: AuditRow): Queries<void> {
   yield* run(auditSql.putAuditRow, ...tupleOf(row))
 }
 
-/** The writes belong to no network. Each is one statement, which commits by itself, so `read` can run it. */
+/**
+ * The operations on the audit log. Its writes belong to no network. Each is one statement, which commits by itself, so
+ * `read` can run it.
+ */
 export const auditOperations = ({ read }: Database): AuditOperations => ({
   putAuditRow: (row) => read("putAuditRow", () => putAuditRow(row)),
 

@@ -90,7 +90,7 @@ function* storedLives(network: string, matches: ReadonlyArray<MatchKey>): Querie
   )
 }
 
-/** "has" includes a delivery that is on its way. */
+/** Whether a sink has a match. "has" includes a delivery that is on its way. */
 type Verdict = "has" | "lacks" | "deadLetter" | Doubt
 
 const verdictOf = (sink: string, { primary }: Cursor, stored: Life | undefined, pruned: PrunedHistory): Verdict => {
@@ -115,7 +115,10 @@ const verdictOf = (sink: string, { primary }: Cursor, stored: Life | undefined, 
   return covers(pruned.restored, primary) ? "RESTORED" : "lacks"
 }
 
-/** A match whose predicate had failed is replaced once it has no dead letters. Returns the lives of those. */
+/**
+ * Removes the rows that only record a failed predicate and have no dead letters left, so that the backfill's matches
+ * replace them. Returns their lives, by id.
+ */
 function* replaceUnseen(
   matches: ReadonlyArray<BackfilledMatch>,
   lives: Map<string, Life>,
@@ -148,7 +151,7 @@ interface Addressed extends OpenedMatch {
   readonly kept?: Cursor | null
 }
 
-/** A canonical match keeps its row, its life and its place in the feed. */
+/** Addresses a canonical match to further sinks. It keeps its row, its life and its place in the feed. */
 const again = (match: NewMatch, { pk, life, kept, payload }: Life): Addressed => ({
   match: { ...match, payload, isUnsilenced: true },
   life,
@@ -156,7 +159,10 @@ const again = (match: NewMatch, { pk, life, kept, payload }: Life): Addressed =>
   kept,
 })
 
-/** Members that are stored under different cursors, or that different sinks lack, cannot stay together. */
+/**
+ * Splits members into emissions. Those that are stored under different cursors, or that different sinks lack, cannot
+ * stay together.
+ */
 const toEmissions = (members: ReadonlyArray<Addressed>): ReadonlyArray<Emission> => {
   const groups = Map.groupBy(members, ({ kept, pk, match }) => JSON.stringify([kept ?? pk, match.sinks]))
   return Array.from(groups.values(), (group) => {

@@ -15,7 +15,7 @@ export interface BackfillStep extends Pick<Backfill, "monitor" | "run" | "next" 
   readonly state: Exclude<Backfill["state"], "cancelled">
   /** The `effectiveFrom` that the run was started for. */
   readonly effectiveFrom: Cursor
-  /** Where it ends. */
+  /** Where the backfill ends. */
   readonly to: Cursor
   /** The members of each emission, in order. */
   readonly emissions: ReadonlyArray<ReadonlyArray<BackfilledMatch>>

@@ -72,7 +72,7 @@ function* toCommit(
     return batch.map((match) => emissionOf([{ match, life: network.firstLife(match.cursor) }], holdsCheckpoint))
   }
   const stored = yield* newestLives(network.id, mayExist ? batch : [])
-  /** Null if the match is already canonical. */
+  /** The life that a match starts, or null if it is already canonical. */
   const nextLife = (match: NewMatch): number | null => {
     const newest = stored.get(match.id)
     if (newest === undefined) return network.firstLife(match.cursor)

@@ -19,7 +19,7 @@ export interface MintInput extends Partial<EventTerms> {
   /** The new checkpoint, if nothing before it is undelivered. At most `upTo`. */
   readonly checkpoint: Cursor | null
   readonly anchors: ReadonlyArray<Anchor>
-  /** In cursor order. */
+  /** The matches of the batch, in cursor order. */
   readonly matches: ReadonlyArray<NewMatch>
   readonly states?: StateChanges | undefined
   /** The newest entry of the lists that the matches were made with. Not set if no monitor uses a list. */

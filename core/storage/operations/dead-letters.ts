@@ -30,12 +30,12 @@ export interface DeadLetterOperations {
     filter: LetterFilter,
     page: { readonly after: number; readonly limit: number },
   ) => Read<ReadonlyArray<DeadLetterRow>>
-  /** The same page without reading the matches. */
+  /** Like `deadLetters`, but returns only keys, without reading the matches. */
   readonly deadLetterKeys: (
     filter: LetterFilter,
     page: { readonly after: number; readonly limit: number },
   ) => Read<ReadonlyArray<DeadLetterKey>>
-  /** The cost does not grow with the number of dead letters. */
+  /** Counts the dead letters that pass a filter. The cost does not grow with their number. */
   readonly deadLetterCount: (filter: LetterFilter) => Read<number>
   /** Counts up to `limit` dead letters in a range of `died`, and returns the last value. Reads only an index. */
   readonly deadLettersBetween: (
@@ -71,7 +71,7 @@ export interface DeadLetterOperations {
 /** The assignments that end a dead letter. */
 const NOT_DEAD = `died = NULL, dead_monitor = NULL, dead_kind = NULL, cause = NULL`
 
-/** The row that was found by its `seq` is a dead letter of this network. */
+/** The condition that a row which was found by its `seq` is a dead letter of this network. */
 const isLetterOf = (network: string) => sql`${unindexed("d.network")} = ${network} AND coalesce(d.died, 0) > 0`
 
 const REQUEUE = `UPDATE deliveries SET state = 'pending', attempts = 0, reason = NULL, settled_at = NULL, ${NOT_DEAD}`

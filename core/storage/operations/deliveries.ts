@@ -54,9 +54,9 @@ export interface Outcome {
   readonly state: "delivered" | "dead"
   readonly attempts: number
   readonly reason: string | null
-  /** Set if it is dead. */
+  /** Why the delivery is dead, if it is. */
   readonly cause?: DeadCause
-  /** Stored with it if it is delivered. */
+  /** The receipt to store with the outcome, if that is `delivered`. */
   readonly receipt?: Receipt
 }
 
@@ -65,7 +65,7 @@ export interface Original {
   readonly seq: number
   /** The id of the gate's emission that the match is a member of. */
   readonly emission: string | null
-  /** Empty unless the row is a retraction. */
+  /** The match's payload. It is empty unless the row is a retraction. */
   readonly payload: string
 }
 
@@ -138,7 +138,10 @@ export const DELIVERY_FIELDS = {
 
 const DELIVERY = rowOf(DELIVERY_FIELDS)
 
-/** Every row of a backlog passes here, so the fields are listed: copying the rest of an object is slow. */
+/**
+ * Converts the rows of a backlog. Every one passes here, so the fields are listed: copying the rest of an object is
+ * slow.
+ */
 export const toDeliveryRow =
   (network: string, sink: string) =>
   (row: RowOf<typeof DELIVERY>): DeliveryRow => ({

@@ -12,7 +12,7 @@ export interface FaultRow {
   readonly slot: string
   /** The process that may change the row. */
   readonly holder: string
-  /** As JSON. */
+  /** The row's content, as JSON. */
   readonly state: string
 }
 
@@ -23,7 +23,10 @@ export const noticeRow = (notice: OwedNotice): FaultRow => ({
   state: JSON.stringify(notice),
 })
 
-/** Each write returns false, and changes nothing, if the row has another holder. */
+/**
+ * The operations on the rows of fault alerts. Each write returns false, and changes nothing, if the row has another
+ * holder.
+ */
 export interface FaultAlertOperations {
   readonly faultRows: () => Read<ReadonlyArray<FaultRow>>
   readonly putFaultRow: (row: FaultRow) => Read<boolean>
@@ -42,7 +45,10 @@ export const faultAlertSql = {
   deleteFaultRow: sql`DELETE FROM blockwatcher_fault_alerts WHERE slot = $1 AND holder = $2`,
 } satisfies Record<keyof FaultAlertOperations, Sql>
 
-/** The writes belong to no network. Each is one statement, which commits by itself, so `read` can run it. */
+/**
+ * Implements `FaultAlertOperations`. The writes belong to no network. Each is one statement, which commits by itself,
+ * so `read` can run it.
+ */
 export const faultAlertOperations = ({ read }: Database): FaultAlertOperations => {
   const change = (operation: keyof FaultAlertOperations, ...values: ReadonlyArray<string>) =>
     read(operation, function* () {

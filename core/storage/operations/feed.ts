@@ -19,7 +19,7 @@ export interface FeedOperations {
   readonly feedGrowth: Stream.Stream<{ readonly network: string; readonly position: number }>
   /** The newest position of one network or of all, without deleted ones. */
   readonly feedEnds: (network?: string) => Read<ReadonlyArray<FeedEnd>>
-  /** The same with their trims. With `after`, only with the trims after these positions. */
+  /** Like `feedEnds`, with the trims of each feed. With `after`, only with the trims after these positions. */
   readonly feedStates: (network?: string, after?: ReadonlyMap<string, number>) => Read<ReadonlyArray<FeedState>>
 }
 
@@ -55,7 +55,10 @@ const TRIM = rowOf({ ...t, kind: t.kind.narrow<"match" | "retracted">() })
 const r = columnsOf(SourceRecordEntity)
 const RECORD = rowOf({ network: r.network, key: r.key, value: r.value, cursor: cursorIn(r) })
 
-/** A rollback removes the record of a reset. Until the next one is stored, the network's cursor stands for it. */
+/**
+ * Selects a network's records of restores and resets. A rollback removes the record of a reset, so until the next one
+ * is stored, the network's cursor stands for it.
+ */
 const restoreRecordsOf = (columns: string, network: string) => `SELECT ${columns} FROM (
   SELECT network, record_key, value, primary_pos, secondary_pos FROM source_records
   WHERE network = ${network} AND record_key IN ('${RESTORED_RECORD}', '${RESET_RECORD}')

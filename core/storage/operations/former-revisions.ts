@@ -16,11 +16,11 @@ import { all, type Database, type Queries, type Read, run } from "../queries.ts"
 import { anyOf, FENCE, hasText, indexedBy, sql } from "../sql.ts"
 
 export interface FormerRevisionOperations {
-  /** @internal Those of each monitor are in order. */
+  /** @internal The former revisions of all monitors. Those of each monitor are in order. */
   readonly formerRevisions: () => Read<ReadonlyArray<FormerRevision>>
   /** @internal The monitors of a network that have a text in a former definition, in any case. */
   readonly formerMonitorsWith: (network: string, text: string) => Read<ReadonlyArray<string>>
-  /** @internal Null if it is pruned, or is no valid definition. */
+  /** @internal The definition of a former revision. Null if it is pruned, or is no valid definition. */
   readonly formerDefinition: (revision: FormerRevision) => Read<MonitorDefinition | null>
 }
 
@@ -84,7 +84,7 @@ export const keepRevisionSql = (monitors: string): string => {
 
 const KEEP = keepRevisionSql("monitors")
 
-/** Call this before the monitor's row is changed or deleted. */
+/** Keeps a monitor's current revision as a former one. Call this before the monitor's row is changed or deleted. */
 export const keepRevision = (em: EntityManager, monitor: string, severity: Severity): Promise<unknown> =>
   execute(em, KEEP, severity, monitor)
 
@@ -93,13 +93,13 @@ interface Revisions {
   readonly current: Revision | undefined
 }
 
-/** Undefined if the network has no such monitor. */
+/** The match revision and severity that a monitor has now. Undefined if the network has no such monitor. */
 export function* currentRevisionOf(network: string, monitor: string): Queries<Revision | undefined> {
   const [row] = yield* all<[string, string]>(formerRevisionSql.currentRevision, network, monitor)
   return row && { matchRevision: row[0], severity: severityIn(row[1]) }
 }
 
-/** For those of the monitors that have former revisions. */
+/** The former and current revisions of those monitors that have former ones. */
 export function* revisionsOf(network: string, monitors: Iterable<string>): Queries<Map<string, Revisions>> {
   const found = yield* FORMER.all(formerRevisionSql.formerRevisionsOf, network, [...new Set(monitors)])
   const revisions = new Map<string, Revisions>()

@@ -38,7 +38,7 @@ export interface Hold {
 
 /** Where the note of a silenced delivery is stored. */
 export interface HeldPlace {
-  /** These three are those of the delivery. */
+  /** The delivery's `seq`. The next two fields are also those of the delivery. */
   readonly seq: number
   readonly keptAt: number
   readonly pk: number
@@ -49,7 +49,7 @@ export interface HeldMatch
   extends Hold, HeldPlace, Pick<NewMatch, "id" | "revision" | "cursor" | "time">, Pick<Match, "alert" | "incident"> {
   /** The id of its alert, or else its own. */
   readonly subject: string
-  /** Empty unless it has an `alert` or an `incident`. */
+  /** The match's payload. It is empty unless the match has an `alert` or an `incident`. */
   readonly payload: string
   readonly isRetracted: boolean
   readonly isAcknowledged: boolean

@@ -6,7 +6,7 @@ import { listedRows, sql } from "../sql.ts"
 
 /** Where one network has opened incidents. */
 export interface IncidentPlace {
-  /** Empty for the alerts about faults. */
+  /** The network's id. It is empty for the alerts about faults. */
   readonly network: string
   readonly sink: string
   /** One of `SinkRuntime.receivers`. */
@@ -21,7 +21,9 @@ export interface Incident {
 export interface IncidentOperations {
   readonly incidentPlaces: () => Read<ReadonlyArray<IncidentPlace & { readonly count: number }>>
   readonly incidentsAt: (place: IncidentPlace, limit: number) => Read<ReadonlyArray<Incident>>
-  /** These two are one statement each, which needs no owner and commits by itself. */
+  /**
+   * Notes an open incident. Like `forgetIncidents`, it is one statement, which needs no owner and commits by itself.
+   */
   readonly addIncident: (place: IncidentPlace, incident: Incident) => Read<void>
   readonly forgetIncidents: (place: IncidentPlace) => Read<void>
 }
@@ -59,7 +61,10 @@ export interface IncidentChange {
   readonly isOpen: boolean
 }
 
-/** @param changes in the order of their deliveries */
+/**
+ * Stores which alerts are open at their receivers.
+ * @param changes in the order of their deliveries
+ */
 export function* putIncidents(network: string, changes: ReadonlyArray<IncidentChange>): Queries<void> {
   const newest = new Map(changes.map((one) => [`${one.alertId} ${one.sink} ${one.receiver}`, one]))
   const { open, closed } = Object.groupBy(newest.values(), ({ isOpen }) => (isOpen ? "open" : "closed"))

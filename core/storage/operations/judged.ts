@@ -9,7 +9,7 @@ import { newestLives } from "./newest-lives.ts"
 import { recipientsOf } from "./recipients.ts"
 
 export interface JudgedEvent extends Pick<NewMatch, "id" | "cursor"> {
-  /** Null if it does not match. With `failure`, it still cannot be judged. */
+  /** The event's match, or null if it does not match. With `failure`, it still cannot be judged. */
   readonly match: NewMatch | null
 }
 
@@ -19,15 +19,18 @@ export const judgedSql = {
 }
 
 interface Replacement {
-  /** It has no row any more, so it passes its gate and enters the feed like any late match. */
+  /** The match, if its row was removed. It then passes its gate and enters the feed like any late match. */
   readonly matches: ReadonlyArray<NewMatch>
-  /** For a match that keeps its row, because a sink was sent it unjudged. */
+  /** The deliveries of a match that keeps its row, because a sink was sent it unjudged. */
   readonly emissions: ReadonlyArray<Emission>
 }
 
 const NOTHING: Replacement = { matches: [], emissions: [] }
 
-/** A match goes to the sinks that still have a dead letter of it. Its row is canonical, so it needs no hash. */
+/**
+ * Replaces the dead letters of an unjudged event with its verdict. A match goes to the sinks that still have such a
+ * letter. Its row is canonical, so it needs no hash.
+ */
 export function* replaceJudged(network: string, judged: JudgedEvent | undefined): Queries<Replacement> {
   const stored = judged && (yield* newestLives(network, [judged])).get(judged.id)
   if (judged === undefined || stored === undefined || stored.isEnded) return NOTHING

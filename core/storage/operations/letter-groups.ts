@@ -18,7 +18,7 @@ export interface LetterGroup {
   readonly networks: ReadonlyArray<string>
   readonly oldestAt: number
   readonly newestAt: number
-  /** That of the newest. */
+  /** The whole reason of the newest dead letter. */
   readonly reason: string
 }
 

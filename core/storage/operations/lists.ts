@@ -28,7 +28,7 @@ export interface ListEntry {
   readonly list: string
   /** `seed` and `unseed` add and remove on behalf of a seed file. */
   readonly kind: "create" | "add" | "remove" | "seed" | "unseed" | "delete"
-  /** One value per line. */
+  /** The values, one per line. */
   readonly lines: string
 }
 

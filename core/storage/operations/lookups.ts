@@ -25,7 +25,7 @@ export interface StoredMatch {
 export type MatchPlace = Pick<StoredMatch, "cursor" | "id" | "life">
 
 export interface CanonicalMatch extends Pick<StoredMatch, "id" | "cursor" | "revision" | "payload"> {
-  /** Rises in the order in which a process commits. */
+  /** The row's key. It rises in the order in which a process commits. */
   readonly pk: number
   readonly time: number | null
   readonly emission: string | null
@@ -38,7 +38,7 @@ export type DeliveryState = "WAITING" | "DELIVERED" | "DEAD" | "SILENCED" | "RET
 /** What became of one event at one sink. */
 export interface DeliveryProgress {
   readonly state: DeliveryState
-  /** As far as they are stored, which may be only with the outcome. */
+  /** The number of attempts, as far as they are stored, which may be only with the outcome. */
   readonly attempts: number
   /** Why it is dead, or how far its retraction is. */
   readonly reason: string | null
@@ -51,7 +51,7 @@ export interface MatchDelivery extends DeliveryProgress {
   readonly sink: string
   /** The id of its dead letter, while it is one. */
   readonly deadLetter: string | null
-  /** Null unless the match is retracted and the sink may have got it. */
+  /** What became of the match's retraction. Null unless it is retracted and the sink may have got it. */
   readonly retraction: DeliveryProgress | null
 }
 
@@ -84,7 +84,7 @@ export interface LookupOperations {
   readonly matchDeliveries: (
     matches: ReadonlyArray<MatchReference>,
   ) => Read<ReadonlyArray<ReadonlyArray<MatchDelivery>>>
-  /** Matches and rows of gates before this primary may be pruned; null if none ever was. */
+  /** The primary before which matches and rows of gates may be pruned; null if none ever was. */
   readonly prunedBefore: (network: string) => Read<number | null>
   /** A key's hits with event times `from` to `to`, in no order: the newest `limit` of the held and of the consumed. */
   readonly gateHits: (
@@ -104,7 +104,7 @@ const MATCH = rowOf({
   isRetracted: m.ended.map(Boolean),
 })
 
-/** Only the wanted matches have a payload. */
+/** The columns of a page of matches. Only the wanted matches have a payload. */
 const OF_PAGE = rowOf({
   ...Struct.pick(m, ["id", "life", "pk", "revision", "emission"]),
   cursor: cursorIn(m),
@@ -113,7 +113,7 @@ const OF_PAGE = rowOf({
   payload: computed<string | null>("CASE WHEN monitor = $2 AND ended = 0 THEN payload END"),
 })
 
-/** It counts the matches of all monitors, which bounds the time of a page. */
+/** The rows of one page. The matches of all monitors count, which bounds the time of a page. */
 const PAGE = 500
 
 const OF_DELIVERY = Struct.pick(d, ["sink", "kind", "state", "attempts", "reason", "settledAt", "seq"])
@@ -163,7 +163,10 @@ const progressOf = ({ state, attempts, reason, settledAt }: Delivery): DeliveryP
   return { ...progress, state: "DEAD", reason: discardedReason(reason) }
 }
 
-/** @param rows of one sink, oldest first */
+/**
+ * What became of a match at one sink, according to its delivery rows.
+ * @param rows of one sink, oldest first
+ */
 const deliveryOf = (network: string, rows: ReadonlyArray<Delivery>): MatchDelivery => {
   const row = rows.findLast(({ kind }) => kind === "match") ?? rows[0]!
   const { ended, sink, state: stored, seq } = row

@@ -65,7 +65,7 @@ export class MatchRemoval {
     this.#bound = bound
   }
 
-  /** Returns the keys of those that it removed. */
+  /** Removes those of these matches that nothing needs, and returns their keys. */
   *among(pks: ReadonlyArray<number>): Queries<ReadonlySet<number>> {
     if (pks.length === 0) return new Set()
     const { id } = this.#network

@@ -62,13 +62,13 @@ export interface MatchSearchOperations {
   ) => Read<TextScan>
   /** The position of a range's first match with `since` <= event time < `until`, or null. */
   readonly positionInPeriod: (range: PositionRange, since: number, until: number) => Read<number | null>
-  /** The rows that still exist, in no order. */
+  /** The rows with these keys that still exist, in no order. */
   readonly matchRows: (pks: ReadonlyArray<number>) => Read<ReadonlyArray<MatchRow>>
   /** The newest life of a match, also if it has left the feed. Null if that life is pruned, or may be. */
   readonly matchById: (id: string) => Read<MatchRow | null>
 }
 
-/** As in the indexes `matches_id` and `matches_time`. */
+/** How many keys, and below how many positions, make one span of the indexes `matches_id` and `matches_time`. */
 const ID_SPAN = "16384"
 const TIME_SPAN = "8192"
 
@@ -120,7 +120,10 @@ const spared = (
 /** What one step of a scan for a text may read. An index of the payloads would slow down every commit. */
 const SCAN = { rows: 2048, bytes: 4_000_000 }
 
-/** Both databases know the size of a payload without reading it. */
+/**
+ * Selects the last position and the total bytes of the next matches. Both databases know the size of a payload without
+ * reading it.
+ */
 const extent = (order: Order) => sql`SELECT ${order === "ASC" ? "max" : "min"}(position), sum(size) FROM (
   SELECT position, octet_length(payload) AS size FROM matches ${indexedBy("matches_position")}
   WHERE ${IN_RANGE} ORDER BY position ${order} LIMIT $4) n`
@@ -128,7 +131,10 @@ const extent = (order: Order) => sql`SELECT ${order === "ASC" ? "max" : "min"}(p
 const keysWithText = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedBy("matches_position")}
   WHERE ${IN_RANGE} AND (${hasText("payload", "$5")} OR monitor ${amongJson("$6")}) ORDER BY position ${order} LIMIT $4`
 
-/** Steps from span to span, past the gaps that pruning and restores leave, and asks each for the period. */
+/**
+ * Selects the first position of a period. It steps from span to span, past the gaps that pruning and restores leave,
+ * and asks each for the period.
+ */
 const inPeriod = (order: Order): Sql => {
   const spanOfFirst = (where: string) => sql`(SELECT position FROM matches ${indexedBy("matches_position")}
     WHERE ${where} ORDER BY position ${order} LIMIT 1) / ${TIME_SPAN}`
@@ -250,7 +256,10 @@ function* scanFor(range: PositionRange, limit: number, wanted: Wanted, rows = SC
   return { keys: found, reached: found[limit - 1]?.position ?? end }
 }
 
-/** Call it after reading the feed. A match that is spared in between is then found twice, and not missed. */
+/**
+ * The keys of the spared matches in a range. Call it after reading the feed: a match that is spared in between is then
+ * found twice, and not missed.
+ */
 function* sparedKeys(
   { network, after, upTo, newestFirst, withSpared }: PositionRange,
   limit: number,

@@ -20,7 +20,7 @@ export interface MonitorActivity {
   readonly matches: number
   readonly lastEventAt: number | null
   readonly lastMatchAt: number | null
-  /** Null unless its events are samples. */
+  /** The monitor's last sample. Null unless its events are samples. */
   readonly lastSample: Json
 }
 
@@ -35,14 +35,14 @@ export const IDLE_MONITOR: MonitorActivity = {
 
 /** What is to be added to a monitor's stored activity. */
 export interface Tally {
-  /** If the monitor no longer has this match revision, only `minutes` is stored. */
+  /** The match revision that was counted. If the monitor no longer has it, only `minutes` is stored. */
   readonly revision: string
   events: number
   hits: number
   matches: number
   eventAt: number | null
   matchAt: number | null
-  /** JSON. */
+  /** The last sample, as JSON. */
   sample: string | null
   readonly minutes: Minutes
 }
@@ -66,7 +66,7 @@ export interface Tallies {
 }
 
 export interface MonitorActivityOperations {
-  /** Monitors that have seen nothing are missing. */
+  /** The activity of monitors, by id. Those that have seen nothing are missing. */
   readonly monitorActivity: (monitors: ReadonlyArray<string>) => Read<ReadonlyMap<string, MonitorActivity>>
 }
 
@@ -186,7 +186,7 @@ const tallyLateEvent = (tally: Tally): void => {
 
 const OF_MONITOR = "network = (SELECT network FROM monitors WHERE id = ?) AND monitor = ?"
 
-/** Call this before the monitor's row is changed or deleted. */
+/** Deletes a monitor's activity. Call this before the monitor's row is changed or deleted. */
 export const resetActivity = (em: EntityManager, monitor: string): Promise<unknown> =>
   execute(em, `DELETE FROM monitor_activity WHERE ${OF_MONITOR}`, monitor, monitor)
 

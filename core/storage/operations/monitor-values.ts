@@ -21,13 +21,13 @@ export interface ValuesPart {
 export interface MonitorValuesOperations {
   /** The thinned history of one revision. */
   readonly monitorValues: (network: string, monitor: string, revision: string) => Read<ValueHistory>
-  /** Returns the monitors whose rows should now be replaced. Adding a part twice does no harm. */
+  /** Appends values, and returns the monitors whose rows should now be replaced. Adding a part twice does no harm. */
   readonly addValues: (owner: Owner, parts: ReadonlyArray<ValuesPart>) => Write<ReadonlyArray<string>>
   /** Replaces the rows of all revisions, unless they have been deleted. */
   readonly replaceValues: (owner: Owner, whole: ValuesPart) => Write<void>
 }
 
-/** In points. */
+/** What a row weighs besides its points, and the weight at which a monitor's rows are replaced, both in points. */
 const WEIGHT = { row: 100, limit: 6_000 }
 
 const PART = rowOf(Struct.pick(columnsOf(MonitorValuesEntity), ["toPrimary", "history"]))

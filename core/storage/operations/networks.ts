@@ -31,7 +31,10 @@ export interface NetworkOperations {
   readonly begin: (owner: Owner, start: Cursor) => Write<void>
   /** Moves start, `minted` and checkpoint. Changes nothing if a network that has advanced would have to move. */
   readonly changeStart: (owner: Owner, change: StartChange) => Write<void>
-  /** Is queued with the writes, so that it sees the result of any pruning in progress. */
+  /**
+   * How much of the network's past is stored. It is queued with the writes, so that it sees the result of any pruning
+   * in progress.
+   */
   readonly history: (owner: Owner, journalDepth: number) => Write<History>
   /** Moves the checkpoint forward; at most to `minted`, never back. */
   readonly checkpoint: (owner: Owner, cursor: Cursor) => Write<void>
@@ -92,7 +95,9 @@ export function* keepRecords(
   )
 }
 
-/** Each database has its own `claim` and `renew`, because leases go by its clock. */
+/**
+ * The operations on networks, except `claim` and `renew`. Each database has its own, because leases go by its clock.
+ */
 export const networkOperations = ({ read, write }: Database): Omit<NetworkOperations, "claim" | "renew"> => {
   /** A write that needs only the network's row. */
   const update = <A>(operation: string, owner: Owner, change: (network: NetworkRow, now: number) => A): Write<A> =>

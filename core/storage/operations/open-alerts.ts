@@ -15,17 +15,17 @@ export interface AlertFilter {
   readonly monitor?: string
 }
 
-/** The order of open alerts. */
+/** An open alert's place in the order of pages. */
 export type AlertPlace = readonly [network: string, primary: number, secondary: number, series: number, key: string]
 
 export interface OpenAlert extends Pick<Firing, "alert" | "event" | "time"> {
-  /** That of its escalation, or else of its firing match. */
+  /** The id of the alert's escalation, or else of its firing match. */
   readonly id: string
   readonly place: AlertPlace
   readonly network: string
   readonly monitor: string
   readonly cursor: Cursor
-  /** It counts only once the firing match is pruned. */
+  /** The acknowledgement that the alert's state holds. It counts only once the firing match is pruned. */
   readonly acknowledgement: Acknowledgement | null
 }
 
@@ -35,7 +35,7 @@ export interface OpenAlertOperations {
   readonly openAlertCount: (filter: AlertFilter) => Read<number>
   /** How many alerts are open, for each monitor that has any. */
   readonly firingMonitors: () => Read<ReadonlyMap<string, number>>
-  /** By its id, or that of its escalation. */
+  /** Finds an open alert by its id, or by that of its escalation. */
   readonly openAlert: (id: string) => Read<OpenAlert | null>
   /** Like `acknowledge`, for an open alert whose `match` is pruned. */
   readonly acknowledgeAlert: (alert: string, match: string, acknowledgement: Acknowledgement) => Read<number>
@@ -49,7 +49,7 @@ const monitorOf = (state: string) =>
   `(SELECT a.monitor FROM alert_series a WHERE a.network = ${state}.network AND a.series = ${state}.series AND ${IS_LIVE})`
 const MONITOR = monitorOf("s")
 
-/** `$1` and `$2` are the first and the last network. */
+/** The firing states `s` that pass a condition. `$1` and `$2` are the first and the last network. */
 const firing = (where: string) =>
   sql`FROM alert_states s ${indexedBy("alert_states_open")}
     WHERE s.status = 'firing' AND s.expires IS NULL AND ${where} AND s.network <= $2`
@@ -124,7 +124,8 @@ function* findAlert(id: string): Queries<OpenAlert | null> {
 }
 
 /**
- * The acknowledgement of a warning does not count for its escalation.
+ * Acknowledges an open alert in its state, and returns 1 if it did. The acknowledgement of a warning does not count for
+ * its escalation.
  * @param acknowledgement as JSON
  */
 export function* acknowledgeAlert(alert: string, match: string, acknowledgement: string): Queries<number> {

@@ -22,7 +22,7 @@ export interface Outbox {
 }
 
 export interface OutboxOperations {
-  /** Set by the layer of a program that has actions. */
+  /** The outbox, which the layer of a program with actions sets. */
   readonly outbox?: Outbox
   /**
    * Turns up to `limit` undelivered rows of the outbox sink into events, and returns their number. Such rows are stored
@@ -31,7 +31,7 @@ export interface OutboxOperations {
   readonly emitOwed: (owner: Owner, terms: EventTerms, limit: number) => Write<number>
   /** Emits after each commit of this process that wrote events of matches. */
   readonly newEvents: Stream.Stream<void>
-  /** Null if the match has no event, or its events were pruned. */
+  /** The current state of a match. Null if it has no event, or its events were pruned. */
   readonly matchState: (matchId: string) => Read<MatchState | null>
 }
 

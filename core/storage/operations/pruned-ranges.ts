@@ -15,7 +15,7 @@ import { PrunedMatchesEntity, PrunedRangeEntity } from "../entities/rereads.ts"
 import { all, type Queries, run } from "../queries.ts"
 import { anyOf, insertedRows, sql } from "../sql.ts"
 
-/** Both ends are included. */
+/** A range of primaries. Both ends are included. */
 export interface PrimaryRange {
   readonly from: number
   readonly to: number
@@ -101,7 +101,7 @@ const addTo = (details: Details, matches: ReadonlyArray<PrunedMatch>): Details =
   return { retracted: widen(details.retracted, retracted), sinks: [...sinks] }
 }
 
-/** Call it in the transaction that removes these matches. */
+/** Notes the primaries and sinks of pruned matches. Call it in the transaction that removes them. */
 export function* notePruned(network: string, matches: ReadonlyArray<PrunedMatch>): Queries<void> {
   const monitors = [...new Set(matches.map(({ monitor }) => monitor))]
   const found = yield* PRUNED.all(prunedRangeSql.prunedMatches, network, monitors)
@@ -126,7 +126,7 @@ export interface PrunedHistory {
   readonly ofSink: (sink: string) => Ranges
   /** Where a retracted life may be pruned, so that its delivery id is used up. */
   readonly retracted: Ranges
-  /** Where an earlier release may have pruned the deliveries of matches that are still stored. */
+  /** Where a release before 0.4.0 may have pruned the deliveries of matches that are still stored. */
   readonly earlierDeliveries: Ranges
   /** The part of that in which the matches may be gone too. */
   readonly earlierMatches: Ranges

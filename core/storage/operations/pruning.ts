@@ -15,7 +15,7 @@ import { type IsCritical, releaseSpared, spare } from "./spared-matches.ts"
 import { makeSweep, type Swept, sweptAt } from "./sweep.ts"
 
 export interface PruneInput {
-  /** In primaries. */
+  /** The length of the journal, in primaries. */
   readonly journalDepth: number
   /** Extends the journal back to this primary. */
   readonly keepFrom?: number
@@ -23,7 +23,7 @@ export interface PruneInput {
   readonly deferralKey?: string | undefined
   /** How long the events of matches are kept after their deliveries to actions finish, in ms. */
   readonly actionRetention: number
-  /** In feed items. */
+  /** How many feed items are kept. */
   readonly feedRetention: number
   /** Selects the matches that outlast the feed while they are unacknowledged. By default, none. */
   readonly isCritical?: IsCritical
@@ -107,7 +107,7 @@ export const pruneSql = {
   deleteEvents: sql`DELETE FROM blockwatcher_events WHERE seq ${anyOf("$1")}`,
 }
 
-/** A match and the deliveries to two sinks. */
+/** The rows that a match is taken to have: its own, and the deliveries to two sinks. */
 const ROWS_PER_MATCH = 3
 
 const matchesIn = (rows: number): number => Math.max(1, Math.floor(rows / ROWS_PER_MATCH))

@@ -22,7 +22,7 @@ export interface Receipt {
   readonly status: "plain" | "firing" | "resolved" | "unresolved" | "retracted"
   /** The `key` of the alert. */
   readonly alertKey: string | null
-  /** As JSON. Null if the sink kept nothing for this life, which hides the receipts of earlier ones. */
+  /** What the sink kept, as JSON. Null if it kept nothing for this life, which hides the receipts of earlier ones. */
   readonly value: string | null
   /** Until when a plain match is refreshed, in ms. It is stored, but not read back. */
   readonly lastsUntil?: number | undefined
@@ -91,7 +91,10 @@ const REPLACE = `ON CONFLICT (network, sink, receipt_key, life) DO UPDATE SET pr
   match_pk = excluded.match_pk, seq = excluded.seq, status = excluded.status, value = excluded.value,
   lasts_until = excluded.lasts_until`
 
-/** Each `ORDER BY` follows an index, so that PostgreSQL picks that index even when it plans for an empty table. */
+/**
+ * The statements for receipts. Each `ORDER BY` follows an index, so that PostgreSQL picks that index even when it plans
+ * for an empty table.
+ */
 export const receiptSql = {
   anyReceipt: sql`SELECT 1 FROM receipts WHERE network = $1 AND sink = $2 ORDER BY receipt_key LIMIT 1`,
   receipts: {

@@ -16,7 +16,7 @@ import { NOTHING_WITHHELD, type Withheld } from "./withheld.ts"
 
 export interface RereadId {
   readonly network: string
-  /** Empty for a recheck, which concerns all monitors. */
+  /** The monitor of a backfill. It is empty for a recheck, which concerns all monitors. */
   readonly monitor: string
 }
 
@@ -43,7 +43,7 @@ export interface RecheckPlan {
   readonly monitors: ReadonlyArray<{ readonly id: string; readonly checkedFrom: number | null }>
 }
 
-/** A recheck that reads cheaply, beside the network. Earlier releases run it like any other. */
+/** A recheck that reads cheaply, beside the network. Releases before 0.5.0 run it like any other. */
 export interface SpareRecheck {
   readonly monitors: ReadonlyArray<string>
   /** The calls that were spent on its blocks, also by earlier rechecks. */
@@ -82,20 +82,26 @@ export interface NewReread extends RereadId {
   /** Where it ends. For a backfill, it is null until the first step. */
   readonly to: Cursor | null
   readonly recheck: RecheckState | null
-  /** A recheck has none. Nor has a backfill of an earlier release, which ends at its monitor's `effectiveFrom`. */
+  /**
+   * What a backfill was asked for. A recheck has none. Nor has a backfill from before 0.4.0, which ends at its
+   * monitor's `effectiveFrom`.
+   */
   readonly request?: BackfillRequest
 }
 
 interface StoredReread extends NewReread {
-  /** Rises when the job is replaced, or a rollback reaches it. What an earlier run has read is refused. */
+  /**
+   * The number of the job's run. It rises when the job is replaced, or a rollback reaches it. What an earlier run has
+   * read is refused.
+   */
   readonly run: number
   readonly state: "running" | "done" | "cancelled" | "failed"
   /** Why it failed. For a backfill that is done: why it could not read its blocks again. */
   readonly reason: string | null
-  /** All matches before this primary are committed. */
+  /** The next primary to read. All matches before it are committed. */
   readonly next: number
   readonly matches: number
-  /** Holds the alerts that a backfill has opened. */
+  /** The series that holds the alerts that a backfill has opened. */
   readonly series: number | null
   readonly findings: RereadFindings
   readonly withheld: Withheld
@@ -161,11 +167,17 @@ export function* updateReread({ network, monitor, to, findings, recheck, ...job 
   yield* run(rereadSql.updateReread, network, monitor, ...progress, job.series, ...texts)
 }
 
-/** A running recheck extends the journal back to where it was, and to the blocks that it has yet to read. */
+/**
+ * The primary back to which a running recheck extends the journal: where that began, or the next block that it has yet
+ * to read.
+ */
 export const heldFrom = ({ recheck, next }: Pick<Reread, "recheck" | "next">): number =>
   recheck === null ? Infinity : Math.min(next, recheck.plan?.journalFrom ?? 0)
 
-/** A rollback retracts what a running recheck has found after `from`, and the network may miss it again. */
+/**
+ * Notes the blocks after `from` as skipped in a running recheck. A rollback retracts what it has found there, and the
+ * network may miss that again.
+ */
 export function* rollBackRecheck(network: string, from: Cursor): Queries<void> {
   const job = (yield* runningRereads(network)).find((one) => one.recheck !== null)
   if (job === undefined || !isAfter(job.to, from)) return

@@ -20,18 +20,21 @@ export interface ResourceOperations {
   readonly resources: Read<StoredResources>
   /** Reads only what changed after a version. It reads everything if that is unknown, or without a version. */
   readonly resourcesSince: (known: StampedVersion | null) => Read<ResourceUpdate>
-  /** Null if the version is not among the logged ones. */
+  /** The stamp of a version of the resources. Null if the version is not among the logged ones. */
   readonly resourcesStamp: (version: number) => Read<string | null>
   /** The current version of the stored resources. */
   readonly resourcesVersion: Read<number>
-  /** For the monitors of one or more networks. Much cheaper than `resources`, because it decodes no definitions. */
+  /**
+   * The progress of the monitors of one or more networks. It is much cheaper than `resources`, because it decodes no
+   * definitions.
+   */
   readonly monitorProgress: (networks: ReadonlyArray<string>) => Read<ReadonlyArray<MonitorProgress>>
   /** Like `monitorProgress`, for the next monitors by id. */
   readonly monitorProgressPage: (
     networks: ReadonlyArray<string>,
     page: { readonly after: string; readonly limit: number },
   ) => Read<ReadonlyArray<MonitorProgress>>
-  /** Returns the new version. */
+  /** Applies changes of resources in one transaction, and returns the new version. */
   readonly change: (changes: ResourceChanges) => Effect.Effect<number, StorageError | StaleResources>
   readonly seeds: Read<ReadonlyArray<SeedRecord>>
   /** Counts what a deletion would drop: undelivered rows, dead letters and unfinished deliveries to actions. */
@@ -107,7 +110,7 @@ function* readNumber(statement: Sql, ...values: ReadonlyArray<string | undefined
   return row![0]
 }
 
-/** Those that go through MikroORM. */
+/** The operations on resources that go through MikroORM. */
 export type OrmOperation = "resources" | "resourcesSince" | "seeds" | "change"
 
 export const resourceOperations = ({ read }: Database): Omit<ResourceOperations, OrmOperation> => ({

@@ -144,8 +144,8 @@ const findCanonical = (network: string, { primary, secondary }: Cursor, limit: n
   CANONICAL.all(rollbackSql.standing, network, primary, secondary, limit)
 
 /**
- * The sinks that may hold a match whose deliveries an earlier release has pruned, by its key. They are those that would
- * get its next life: a needless retraction does no harm, but a missing one makes them count the match twice.
+ * The sinks that may hold a match whose deliveries a release before 0.4.0 has pruned, by its key. They are those that
+ * would get its next life: a needless retraction does no harm, but a missing one makes them count the match twice.
  */
 function* presumedSinks(
   { id, sweptPrimary }: NetworkRow,
@@ -301,7 +301,10 @@ function* finishRollback(
 }
 
 export const rollbackOperations = ({ read, write, storable }: Database): RollbackOperations => {
-  /** By network, so that steps do not rescan. After a restart, the scan starts at the invalidated cursor. */
+  /**
+   * Where the retraction of each network has got to, so that steps do not rescan. After a restart, the scan starts at
+   * the invalidated cursor.
+   */
   const progress = new Map<string, Reached>()
 
   return {

@@ -15,7 +15,7 @@ export interface Release {
   readonly done: ReadonlyArray<HeldPlace>
   /** Those of them whose notes stay, each with its successor. */
   readonly superseded: ReadonlyArray<HeldNote>
-  /** The lists of critical matches. */
+  /** The notices that list the critical matches which were held back. */
   readonly notices: ReadonlyArray<OwedNotice>
 }
 

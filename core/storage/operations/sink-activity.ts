@@ -38,9 +38,12 @@ export interface SinkNote {
 }
 
 export interface SinkActivityOperations {
-  /** Ignores sinks that do not exist. It is written apart from the outcomes, so a crash can lose the last second. */
+  /**
+   * Stores what was learnt about sinks, and ignores those that do not exist. It is written apart from the outcomes, so
+   * a crash can lose the last second.
+   */
   readonly noteSinks: (owner: Owner, notes: ReadonlyMap<string, SinkNote>) => Write<void>
-  /** By sink. Sinks that were never used are missing. */
+  /** The activity of each sink, by id. Sinks that were never used are missing. */
   readonly sinkActivity: () => Read<ReadonlyMap<string, SinkActivity>>
 }
 

@@ -10,7 +10,10 @@ import { attentionOf, needsAcknowledgement } from "./acknowledgements.ts"
 /** A monitor keeps this many of its oldest, which show how a flood began, and as many of its newest. */
 const SPARED_AT_EACH_END = 100
 
-/** A match must not vanish under the hands of the person who has just acknowledged it. */
+/**
+ * How long a match stays spared after its acknowledgement, so that it does not vanish under the hands of that person.
+ * One that is acknowledged on Monday at 09:00 stays at least until Tuesday at 09:00.
+ */
 const SPARED_AFTER_ACKNOWLEDGEMENT_MS = 24 * 60 * 60 * 1000
 
 export type IsCritical = (monitor: string, match: GradedMatch) => boolean

@@ -24,7 +24,7 @@ export type UnknownMatch = WithheldMatch<Doubt>
 export const mayHaveOtherId = (reason: Doubt): boolean => reason === "EDITED" || reason === "RENAMED"
 
 export interface Withheld {
-  /** The first of them. A match counts once for each sink. */
+  /** The first matches of which it is unknown whether a sink has them. A match counts once for each sink. */
   readonly unknown: ReadonlyArray<UnknownMatch>
   readonly unknownCount: number
   /** The first primary with each obstacle. */

@@ -1,6 +1,9 @@
 import { unescape } from "node:querystring"
 
-/** Unlike the URL standard, libpq allows a user or a port without a host: `postgres://user@/db?host=/socket`. */
+/**
+ * Matches the start of a URL without a host. Unlike the URL standard, libpq allows a user or a port there:
+ * `postgres://user@/db?host=/socket`.
+ */
 const BEFORE_MISSING_HOST = /^postgres(?:ql)?:\/\/(?:[^/?#]*@)?(?=(?::\d+)?\/)/
 
 /** Fills in the default host where the URL has none. The parameter `host` still overrides it. */

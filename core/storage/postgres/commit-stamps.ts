@@ -13,7 +13,10 @@ const PREFIX = "commit "
 /** How long a row is kept after its last commit. A missing row proves a loss for half as long, because clocks differ. */
 const KEPT_MS = 86_400_000
 
-/** A network gets a new row whenever it is claimed or rolled back. The row's name has the cursor from which it reads on. */
+/**
+ * The cursor from which a network reads on, as the name of its row has it. A network gets a new row whenever it is
+ * claimed or rolled back.
+ */
 interface Reading {
   readonly network: string
   readonly from: Cursor
@@ -25,7 +28,7 @@ const readingOf = (name: string): Reading | null => JSON.parse(name.slice(name.i
 
 const stampsIn = (counters: ReadonlyArray<Counter>) => new Map(counters.filter(([name]) => name.startsWith(PREFIX)))
 
-/** Goes by the database's own age, so that a long outage hides nothing. */
+/** The time of the newest stamp, but not after now. Ages are measured from it, so that a long outage hides nothing. */
 const newestOf = (stamps: ReadonlyMap<string, number>): number =>
   Math.min(
     Date.now(),
@@ -33,9 +36,9 @@ const newestOf = (stamps: ReadonlyMap<string, number>): number =>
   )
 
 export interface Stamp {
-  /** To be run in the transaction. */
+  /** The statement that writes the stamp. Run it in the transaction. */
   readonly statement: string
-  /** To be called once the commit is confirmed. */
+  /** Remembers the stamp. Call it once the commit is confirmed. */
   readonly committed: () => void
 }
 
@@ -67,19 +70,25 @@ export class CommitStamps {
     return () => this.#stamp(name)
   }
 
-  /** The following commits of a network read on from this cursor. */
+  /** Notes that the following commits of a network read on from this cursor. */
   readFrom(network: string, epoch: number, from: Cursor | null): void {
     this.#networks.set(network, { epoch, name: nameOf(from && { network, from }) })
   }
 
-  /** @param before the network's `minted` when the transaction began */
+  /**
+   * The stamp for a commit of a network.
+   * @param before the network's `minted` when the transaction began
+   */
   ofNetwork({ id, epoch, minted }: NetworkRow, before: Cursor | null): Stamp {
     if (before !== null && minted !== null && isAfter(before, minted)) this.readFrom(id, epoch, minted)
     else if (this.#networks.get(id)?.epoch !== epoch) this.readFrom(id, epoch, before)
     return this.#stamp(this.#networks.get(id)!.name)
   }
 
-  /** Call this before the counters are read, and its result with them. If nothing is lost, they are remembered. */
+  /**
+   * Returns a function that finds a loss in the counters, and remembers them if there is none. Call this before the
+   * counters are read, and its result with them.
+   */
   compare(): (counters: ReadonlyArray<Counter>) => Loss | null {
     const seen = this.#seen
     const expected = [...seen]

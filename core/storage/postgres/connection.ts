@@ -10,12 +10,12 @@ const CONFLICTS = 5
 
 /** Runs statements in order on one connection. */
 export interface Session {
-  /** Rows as arrays in the order of the columns. */
+  /** Returns the rows of a statement, as arrays in the order of its columns. */
   readonly all: <Row extends ReadonlyArray<unknown>>(
     text: string,
     values: ReadonlyArray<Value>,
   ) => Effect.Effect<ReadonlyArray<Row>, QueryFailed>
-  /** Returns the number of changed rows. */
+  /** Runs a statement, and returns the number of changed rows. */
   readonly run: (text: string, values: ReadonlyArray<Value>) => Effect.Effect<number, QueryFailed>
   /** Sends statements without parameters in one message. Returns the rows of the last one. */
   readonly say: <Row extends ReadonlyArray<unknown>>(

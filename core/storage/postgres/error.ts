@@ -43,7 +43,10 @@ const transient = [...losses, "53", "55P03", "57014", "25006", "40", "58030"]
 const driverLoss =
   /^(Connection terminated|Client (has encountered|was closed)|timeout exceeded|timeout expired|Cannot use a pool)/
 
-/** Ends a connection on which the server has stopped answering. MikroORM copies the fields of an error, not its class. */
+/**
+ * The error that ends a connection on which the server has stopped answering. It has a field that says so, because
+ * MikroORM copies the fields of an error, not its class.
+ */
 export class Silence extends Error {
   readonly isSilence = true
 }

@@ -18,16 +18,25 @@ import { clientOptions, SETTINGS } from "./session.ts"
 
 const CHECK_EVERY_MS = 1_000
 
-/** Other servers must not read the renumbered rows before they know the generation. Those of other roles learn it by polling. */
+/**
+ * Ends the sessions of other servers, which must not read the renumbered rows before they know the generation. Those of
+ * other roles learn it by polling.
+ */
 const END_SESSIONS = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
   WHERE usename = session_user AND pid IN (${MARKED_SESSIONS} AND objid = ${SCHEMA_OID})`
 
-/** Adds a last row that changes with a restart or failover of the server, and if the database or its table is replaced. */
+/**
+ * Selects the counters, and a last row that changes with a restart or failover of the server, and if the database or
+ * its table is replaced.
+ */
 const COUNTERS_AND_ORIGIN = `${ALL_COUNTERS} UNION ALL SELECT concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()),
   (SELECT oid FROM pg_database WHERE datname = current_database()), pg_relation_filenode('counters')), NULL
   ORDER BY value NULLS LAST`
 
-/** The code is PostgreSQL's own for a server that does not accept connections yet. */
+/**
+ * The failure of a connection while commits are missing. Its code is PostgreSQL's own for a server that does not accept
+ * connections yet.
+ */
 const refusal = () =>
   new QueryFailed({ code: "57P03", reason: "the database has lost commits, and no new generation has started yet" })
 
@@ -83,7 +92,10 @@ export const makeFailover = Effect.gen(function* () {
     return yield* refusal()
   })
 
-  /** On a connection of its own, without a timeout: renumbering the feed can take long. */
+  /**
+   * Starts a new generation after lost commits. It uses a connection of its own, without a timeout, because renumbering
+   * the feed can take long.
+   */
   const recover = Effect.fnUntraced(function* ({ Client }: NativePool) {
     const client = yield* Effect.acquireRelease(
       Effect.sync(() => new Client(clientOptions("migrations"))),
@@ -118,16 +130,19 @@ export const makeFailover = Effect.gen(function* () {
 
   return {
     stamps,
-    /** Known once a connection was admitted. */
+    /** The database's identity, which is known once a connection was admitted. */
     identity: () => identity!,
     ended: Effect.suspend(() => ended.next),
-    /** Rejects if the connection must not be used. */
+    /** Checks a new connection, and rejects if it must not be used. */
     admit: async (client: NativeClient): Promise<void> => {
       await Effect.runPromiseWith(context)(verify(sessionOn(client)))
       admitted.add(client)
       client.on("end", () => admitted.delete(client))
     },
-    /** Also reads the stamps of other processes, so that their losses are noticed even if they do not survive. */
+    /**
+     * Looks for lost commits in the background, and makes up for them. It also reads the stamps of other processes, so
+     * that their losses are noticed even if they do not survive.
+     */
     watch: ({ session }: Connection, pool: NativePool): Effect.Effect<void, never, Scope.Scope> => {
       const work = Effect.suspend((): Effect.Effect<void, QueryFailed> =>
         // The operations of the storage report an outage.

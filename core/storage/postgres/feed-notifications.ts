@@ -12,7 +12,7 @@ const GATHER = "20 millis"
 /** How often an idle connection is checked. */
 const PING = "3 seconds"
 
-/** Channels belong to the whole database, and their names must be short. */
+/** The channel of a schema's notifications. Channels belong to the whole database, and their names must be short. */
 const channelOf = (schema: string): string =>
   schema === "public" ? "blockwatcher_feed" : `blockwatcher_feed_${hash("sha1", schema)}`
 

@@ -16,7 +16,10 @@ import type { Loss } from "./commit-stamps.ts"
 /** Rows of `counters`, in ms: from when changes may be lost, and when the fault about that ends. */
 const [LOST_SINCE, SHOWN_UNTIL] = ["commits lost since", "commits lost shown until"]
 
-/** Nothing shows whether an operator has repeated the lost changes. */
+/**
+ * How long lost commits stay a fault. It is a fixed time, because nothing shows whether an operator has repeated the
+ * lost changes.
+ */
 const SHOWN_MS = 86_400_000
 
 /** The renewal of a lease may be lost too, so its holder gets this long to notice that it must stop sending. */
@@ -46,7 +49,10 @@ function* rewind({ network, from }: Loss["rewinds"][number]): Queries<void> {
   yield* run(rollbackSql.putInvalidation, network, primary, secondary, "the database has lost commits")
 }
 
-/** Call it in a transaction, while nobody else writes. */
+/**
+ * Starts a new generation after a loss, and rewinds the networks that must read again. Call it in a transaction, while
+ * nobody else writes.
+ */
 export function* recoverFrom(loss: Loss, counters: ReadonlyArray<Counter>, generation: number, now: number) {
   for (const one of loss.rewinds) yield* rewind(one)
   const networks = (yield* all<[string]>(sql`SELECT id FROM networks`)).flat()

@@ -54,7 +54,7 @@ const NUMERIC = 1700
 
 const asText = (text: string): string => text
 
-/** For statements of the hot path; MikroORM has its own. */
+/** The type parsers for the statements of the hot path. MikroORM has its own. */
 export const types: TypeParsers = {
   getTypeParser: (oid) => (oid === INT8 || oid === INT4 || oid === NUMERIC ? Number : asText),
 }

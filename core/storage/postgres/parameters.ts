@@ -1,8 +1,8 @@
 import type { Value } from "./native.ts"
 
-/**
- * The driver quotes and escapes every item of an array, and the server parses that again. For the rows of a commit, which hold
- * JSON, this is a large part of the cost on both sides.
+/*
+ * Encodes the parameters of statements. The driver quotes and escapes every item of an array, and the server parses
+ * that again. For the rows of a commit, which hold JSON, this is a large part of the cost on both sides.
  */
 
 type Items = Extract<Value, ReadonlyArray<unknown>>
@@ -38,7 +38,7 @@ export const encoderOf = (statement: string): ((values: ReadonlyArray<Value>) =>
     })
 }
 
-/** For statements that share a message, which can have no parameters. */
+/** A value as an SQL literal, for statements that share a message, which can have no parameters. */
 export const literal = (value: string | number | null): string => {
   if (value === null) return "NULL"
   if (typeof value === "number") return `${value}`

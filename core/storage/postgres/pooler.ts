@@ -15,7 +15,10 @@ export interface Backend {
 const BACKEND = `SELECT pg_backend_pid() AS pid, host(inet_server_addr()) AS host, current_setting('port') AS port,
   current_database() AS database`
 
-/** Several, because a pooler may consist of several processes, each with its own pool. */
+/**
+ * How many other clients connect to look for a shared backend. It takes several, because a pooler may consist of
+ * several processes, each with its own pool.
+ */
 const OTHER_CLIENTS = 5
 
 const backendOf = (client: Client): Effect.Effect<Backend, QueryFailed> =>

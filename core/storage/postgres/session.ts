@@ -17,8 +17,9 @@ const IDLE_MS = 8_000
 const CONNECTIONS = 12
 
 /**
- * Tables fill faster than their statistics are updated. Every statement is written for index scans and nested loops,
- * and is planned once. A plan made for an empty table must still be fast when the table is large.
+ * The settings of the planner. Tables fill faster than their statistics are updated, so every statement is written for
+ * index scans and nested loops, and is planned once. A plan made for an empty table must still be fast when the table
+ * is large.
  */
 const planner = [
   "SET plan_cache_mode = force_generic_plan",
@@ -58,7 +59,10 @@ const start: Readonly<Record<ClientUse, OnConnect>> = {
   program: startProgramSession,
 }
 
-/** Without an application name, which a pooler would set on a shared session. */
+/**
+ * The options of a connection that only probes the server. It has no application name, which a pooler would set on a
+ * shared session.
+ */
 export const probeOptions = { connectionTimeoutMillis: CONNECT_MS, query_timeout: SILENCE_MS }
 
 export const clientOptions = (use: ClientUse, onConnect?: OnConnect) => ({

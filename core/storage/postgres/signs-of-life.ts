@@ -4,7 +4,10 @@ import { SERVER_SESSIONS } from "./schema.ts"
 
 const NOW_MS = "extract(epoch FROM clock_timestamp()) * 1000"
 
-/** Longer than the three seconds after which every release checks the connection on which it listens. */
+/**
+ * How long a listening session counts as alive after its last statement. Every release checks that connection after
+ * three seconds.
+ */
 const QUIET_MS = 6_000
 
 /**

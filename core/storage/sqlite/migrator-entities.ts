@@ -2,8 +2,9 @@ import { EntitySchema } from "@mikro-orm/core"
 import { Effect } from "effect"
 
 /**
- * MikroORM's migrator defines an entity for each of its statements, in a registry that lasts as long as the process. Each
- * backtest migrates a scratch database, and would leave about 70 kB behind.
+ * Runs migrations, and then removes the entity that MikroORM's migrator defines for each of its statements from a
+ * registry that lasts as long as the process. Each backtest migrates a scratch database, and would leave about 70 kB
+ * behind.
  */
 export const forgettingMigratorEntities = <A, E, R>(migrate: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.suspend(() => {

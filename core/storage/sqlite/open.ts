@@ -15,12 +15,13 @@ import { forgettingMigratorEntities } from "./migrator-entities.ts"
 import { type Native, rows } from "./native.ts"
 import { createTables, isEmpty } from "./template.ts"
 
-/** A long read, such as a backup, makes the write-ahead log grow. It shrinks to this size afterwards. */
+/** The size to which the write-ahead log shrinks after a long read, such as a backup, has made it grow. */
 const WAL_BYTES = 8 * 2 ** 20
 
 /**
- * Enough for the pages that commits keep using. A larger cache slows them down: after a split has renumbered pages, SQLite
- * walks the whole cache at the commit. The operating system caches the other pages.
+ * The size of the page cache, which is enough for the pages that commits keep using. A larger cache slows them down:
+ * after a split has renumbered pages, SQLite walks the whole cache at the commit. The operating system caches the other
+ * pages.
  */
 const CACHE_KIB = 8192
 
@@ -48,7 +49,10 @@ const unusable = (database: string, cause: unknown): DatabaseUnusable =>
     cause,
   })
 
-/** Definitions can hold secrets, so only the owner can read a new file. SQLite gives its logs the same mode. */
+/**
+ * Creates a missing file and its folder. Definitions can hold secrets, so only the owner can read the file. SQLite
+ * gives its logs the same mode.
+ */
 const createFile = (path: string): Effect.Effect<void, DatabaseUnusable> =>
   path === ":memory:"
     ? Effect.void

@@ -44,7 +44,7 @@ class SharedDialect extends NodeSqliteDialect {
     const shared = new SharedConnection(native)
     const run = (statement: string) => async () => void native.exec(statement)
 
-    /** Release `mutex` while waiting for another connection's lock. */
+    /** Begins a transaction, and releases `mutex` while it waits for another connection's lock. */
     const begin = Effect.suspend(() => {
       let waits = false
       return Effect.suspend(() => (waits ? mutex.take(1) : Effect.void)).pipe(

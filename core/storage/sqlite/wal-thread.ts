@@ -25,7 +25,7 @@ export const makeWalThread = Effect.fnUntraced(function* (
   const fork = yield* FiberSet.makeRuntime()
   const log = rows<readonly [busy: number, pages: number]>(native, "PRAGMA wal_checkpoint(NOOP)")
   let worker: Worker | null = null
-  /** Stays set if the thread fails. */
+  /** Whether the thread is copying. It stays set if the thread fails. */
   let isCopying = false
   /** The length of the log when the current measurement began. */
   let before = { pages: Infinity, at: 0 }

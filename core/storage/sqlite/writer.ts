@@ -10,7 +10,10 @@ import { makeWalThread } from "./wal-thread.ts"
 
 const GROUP_MS = 5
 
-/** These cost less than a commit of their own would, so they may still join a group for `OVERTIME_MS` when its time is up. */
+/**
+ * The operations that cost less than a commit of their own would. They may still join a group for `OVERTIME_MS` when
+ * its time is up.
+ */
 const SHORT_OPERATIONS = new Set(["settle", "checkpoint"])
 const OVERTIME_MS = 2
 

@@ -6,7 +6,7 @@ import { sql } from "./sql.ts"
 /** The sequences: match keys, delivery `seq`, dead-letter order and gate hit keys. */
 export type NumberName = "match" | "delivery" | "died" | "hit"
 
-/** Must equal the increment of the sequences in the migrations. */
+/** How many numbers are reserved at once. It must equal the increment of the sequences in the migrations. */
 const BLOCK = 10_000
 
 /**

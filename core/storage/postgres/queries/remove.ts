@@ -48,7 +48,7 @@ const deleteRows = async (em: EntityManager, table: string, network: string): Pr
   }
 }
 
-/** Works in chunks, ordered by the column `order`. */
+/** Cancels or discards the deliveries that pass a condition. It works in chunks, ordered by the column `order`. */
 const cancelOrDiscard = async (
   em: EntityManager,
   order: "seq" | "died",

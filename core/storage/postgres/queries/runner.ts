@@ -31,7 +31,10 @@ const storableScalar = <A>(value: A) => (typeof value === "string" ? storable(va
 const storableValue = (value: Value): Value =>
   Array.isArray(value) ? value.map(storableScalar) : storableScalar(value)
 
-/** Reads look for names that come from outside. One that the database cannot store finds nothing, and does not fail. */
+/**
+ * Like `runQueries`, for reads, which look for names that come from outside. A name that the database cannot store
+ * finds nothing, and does not fail.
+ */
 export const runReads = <A>(session: Session, queries: Queries<A>): Running<A> =>
   resume(queries, (query) => execute(session, { ...query, values: query.values.map(storableValue) }))
 

@@ -2,7 +2,7 @@ import { computed, rowOf } from "../../columns.ts"
 import { ENCODING } from "../../events.ts"
 import { hitIn } from "../../gate-rows.ts"
 
-/** `place` is the number of the hit's range, from 1. */
+/** The columns of a stored hit, with `place`, which is the number of its range, from 1. */
 export const SESSION_HIT = rowOf({ place: computed<number>("u.place"), hit: hitIn("n") })
 
 /**

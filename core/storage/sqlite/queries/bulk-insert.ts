@@ -3,7 +3,7 @@ import type { Native, Statement, Value } from "../native.ts"
 
 type Row = ReadonlyArray<Value>
 
-/** Fewer rows are inserted one by one. */
+/** The fewest rows for a multi-row statement. Fewer are inserted one by one. */
 const MIN_ROWS = 8
 
 /** The most rows per statement. Each statement copies the pages that it changes, so one large one beats several small ones. */

@@ -5,7 +5,10 @@ import { bulkInsert } from "./bulk-insert.ts"
 import { type Native, rows } from "../native.ts"
 import { hitColumns, sql } from "./sql.ts"
 
-/** SQLite adds in floating point. This is far more than its rounding error. */
+/**
+ * The factor by which a total is raised before it is compared. SQLite adds in floating point, and this is far more than
+ * its rounding error.
+ */
 const MARGIN = 1.000_001
 
 /** Prepares the statements for the hits of gates. */

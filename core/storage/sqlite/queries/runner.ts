@@ -2,7 +2,10 @@ import { type Bulk, callBulk } from "../../bulk.ts"
 import type { Queries, Query, Writes } from "../../queries.ts"
 import type { Native, Statement, Value } from "../native.ts"
 
-/** The driver binds by position, so each `$n` becomes a `?`. `order` has the index of the value for each. */
+/**
+ * Turns each `$n` of a statement into a `?`, because the driver binds by position. `order` has the index of the value
+ * for each.
+ */
 export const byPosition = (text: string): { readonly text: string; readonly order: ReadonlyArray<number> } => ({
   // SQLite compiles a statement again for every run if its limit is a bare parameter.
   text: text.replaceAll(/\$\d+/g, "?").replaceAll("LIMIT ?", "LIMIT +?"),
