@@ -58,7 +58,7 @@ const assumedLength = ({ name }: Field, args: Arguments, outer: Arguments): numb
 }
 
 /** The result of a mutation, as far as its arguments tell. Later fields of the operation see what it stores. */
-const foreseen = ({ views }: GraphqlContext, { type }: Field, { id, input }: Arguments): unknown => {
+const predictedResult = ({ views }: GraphqlContext, { type }: Field, { id, input }: Arguments): unknown => {
   const kind = KINDS[getNamedType(type).name]
   if (kind === undefined || kind === "lists") return UNKNOWN
   if (!Predicate.isObject(input)) return { id }
@@ -80,7 +80,7 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
 
   const resolverOf = (parentType: GraphQLObjectType, field: Field, args: Arguments): ((source: unknown) => unknown) => {
     const type = getNamedType(field.type)
-    if (parentType === schema.getMutationType()) return () => foreseen(context, field, args)
+    if (parentType === schema.getMutationType()) return () => predictedResult(context, field, args)
     const isInMemory = type.name in KINDS || PAGES_IN_MEMORY.has(type.name) || isIntrospectionType(type)
     if (parentType === root && !isInMemory) return () => UNKNOWN
     if (field.extensions["readsDatabase"] === true) return () => UNKNOWN

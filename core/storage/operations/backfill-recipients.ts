@@ -152,7 +152,7 @@ interface Addressed extends OpenedMatch {
 }
 
 /** Addresses a canonical match to further sinks. It keeps its row, its life and its place in the feed. */
-const again = (match: NewMatch, { pk, life, kept, payload }: Life): Addressed => ({
+const readdressed = (match: NewMatch, { pk, life, kept, payload }: Life): Addressed => ({
   match: { ...match, payload, isUnsilenced: true },
   life,
   pk,
@@ -224,7 +224,7 @@ export function* addressMatches(
     const stored = lives.get(id)
     if (isStored && (!stored?.isCanonical || mayBeFailure(stored))) return []
     const match = { id, monitor, revision, cursor, time, payload, sinks: sinks.filter((sink) => goesTo(one, sink)) }
-    if (stored?.isCanonical) return match.sinks.length === 0 ? [] : [again(match, stored)]
+    if (stored?.isCanonical) return match.sinks.length === 0 ? [] : [readdressed(match, stored)]
     return match.sinks.length === 0 && sinks.length > 0 ? [] : [{ match, life: newLife(one, stored) }]
   }
 
@@ -246,6 +246,6 @@ export function* completeBackfilled(network: string, late: ReadonlyArray<NewMatc
     const sinks = live.filter((sink) => !stored.recipients.some((one) => one.sink === sink))
     return sinks.length === 0
       ? []
-      : toEmissions([again({ id, monitor, revision, cursor, time, payload, sinks }, stored)])
+      : toEmissions([readdressed({ id, monitor, revision, cursor, time, payload, sinks }, stored)])
   })
 }

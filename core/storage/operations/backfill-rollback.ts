@@ -5,7 +5,7 @@ import { liveSinksOf } from "./recipients.ts"
 import { type Backfill, readRereads, updateReread } from "./rereads.ts"
 
 /** The sinks of a monitor's backfills that may get retractions from a rollback, but not what replaces those matches. */
-function* leftBehind(job: Backfill, end: Cursor, from: Cursor, target: Cursor): Queries<ReadonlyArray<string>> {
+function* sinksLeftWithoutMatches(job: Backfill, end: Cursor, from: Cursor, target: Cursor): Queries<ReadonlyArray<string>> {
   const live = yield* liveSinksOf(job.network, job.monitor)
   const readsAgain = job.state === "running" || (job.state === "done" && job.reason === null)
   const reached = readsAgain || job.next > nextOf(from) ? job.sinks : []
@@ -25,7 +25,7 @@ export function* rollBackBackfills(network: string, from: Cursor, target: Cursor
   const warnings: Array<string> = []
   for (const job of yield* readRereads(network)) {
     if (job.recheck !== null || job.to === null || !isAfter(job.to, from)) continue
-    const sinks = yield* leftBehind(job, job.to, from, target)
+    const sinks = yield* sinksLeftWithoutMatches(job, job.to, from, target)
     const first = nextOf(from)
     const shortened = isAfter(job.to, target) ? ", which shortened this backfill's range" : ""
     // The sinks of earlier backfills may have had blocks before this one's.

@@ -233,7 +233,7 @@ function* rollBackGates(network: string, from: Cursor, limit: number): Queries<n
 }
 
 /** Where the next step resumes. The matches between `from` and `next` are already retracted. */
-interface Reached {
+interface RetractionProgress {
   readonly epoch: number
   readonly from: Cursor
   readonly next: Cursor
@@ -242,11 +242,11 @@ interface Reached {
 /** One step of `retract`. `known` is what the last one reached. */
 function* retractStep(
   network: NetworkRow,
-  known: Reached | undefined,
+  known: RetractionProgress | undefined,
   limit: number,
   terms: EventTerms | undefined,
   now: number,
-): Writes<Retracted & { readonly reached?: Reached }> {
+): Writes<Retracted & { readonly reached?: RetractionProgress }> {
   const { id, epoch } = network
   const recorded = yield* readInvalidation(id)
   if (recorded === null || recorded.retracted) {
@@ -305,7 +305,7 @@ export const rollbackOperations = ({ read, write, storable }: Database): Rollbac
    * Where the retraction of each network has got to, so that steps do not rescan. After a restart, the scan starts at
    * the invalidated cursor.
    */
-  const progress = new Map<string, Reached>()
+  const progress = new Map<string, RetractionProgress>()
 
   return {
     invalidate: (owner, { from, cause, moveStart }) =>

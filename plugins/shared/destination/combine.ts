@@ -34,11 +34,11 @@ export const groupsOf = (items: ReadonlyArray<DeliveryItem>): ReadonlyArray<Grou
 const FIRING_AGAIN = "Firing again, because a reorganisation removed the resolution"
 
 /** Whether an item retracts the resolution of an alert that does not fire again. The alert's own retraction says more. */
-const isAside = ({ message, reopens }: DeliveryItem): boolean =>
+const retractsOnlyResolution = ({ message, reopens }: DeliveryItem): boolean =>
   message.retracted && message.status === "resolved" && reopens === undefined
 
 /** The item that says how a group ends. */
-const endOf = (group: Group): DeliveryItem => group.findLast((item) => !isAside(item)) ?? Array.lastNonEmpty(group)
+const endOf = (group: Group): DeliveryItem => group.findLast((item) => !retractsOnlyResolution(item)) ?? Array.lastNonEmpty(group)
 
 /** The name of the incident that an item belongs to. Only a critical match has one. */
 const incidentOf = ({ matches: [match] }: DeliveryItem): string | undefined => (match?.alert ?? match)?.incident
@@ -78,7 +78,7 @@ export const isNews = (group: Group): boolean => {
 /** What the original message of a group should show now. Null if it stays as it is. */
 export const corrected = (original: Card, group: Group): Card | null => {
   const end = endOf(group)
-  if (isAside(end)) return null
+  if (retractsOnlyResolution(end)) return null
   if (end.reopens !== undefined) return { ...original, state: "active", note: FIRING_AGAIN }
   if (end.message.retracted) return { ...original, state: "retracted", note: "Removed by a reorganisation" }
   return { ...original, state: leavesOpen(end) ? "active" : stateOf(end.message), note: textOf(end) }

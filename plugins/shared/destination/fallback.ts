@@ -10,7 +10,7 @@ const isRefusal = (failure: DeliveryError): boolean =>
  * The number of server errors after which the message is suspected to be their cause. Other statuses than 500 more
  * often mean an outage.
  */
-const patienceFor = ({ status }: ServerError): number => (status === 500 ? 3 : 6)
+const serverErrorLimitFor = ({ status }: ServerError): number => (status === 500 ? 3 : 6)
 
 interface Fallback<A> {
   readonly what: string
@@ -31,7 +31,7 @@ export const makeFallbacks = () => {
       if (givenUp.has(key)) return fallback.effect
       return attempt.pipe(
         Effect.catch((failure): Effect.Effect<A, DeliveryError> => {
-          const isSuspect = failure instanceof ServerError && ++serverErrors >= patienceFor(failure)
+          const isSuspect = failure instanceof ServerError && ++serverErrors >= serverErrorLimitFor(failure)
           if (!isRefusal(failure) && (!isSuspect || fallback.needsRefusal)) return Effect.fail(failure)
           givenUp.add(key)
           return Effect.andThen(Effect.logWarning(`${fallback.what}: ${failure.reason}`), fallback.effect)

@@ -21,7 +21,7 @@ export const changeOf = (item: DeliveryItem): Change | null => {
 }
 
 /** An item as if it belonged to no alert. */
-const alone = (item: DeliveryItem, key: string, status: Message["status"]): DeliveryItem => ({
+const withoutAlert = (item: DeliveryItem, key: string, status: Message["status"]): DeliveryItem => ({
   ...item,
   key,
   matches: item.matches.map(Struct.omit(["alert"])),
@@ -41,14 +41,14 @@ export const forIncidents = (item: DeliveryItem): ReadonlyArray<DeliveryItem> =>
     if (alert?.status === "resolved") return alert.escalation !== undefined && item.receipt !== undefined ? [item] : []
     // Only `closeIncident` ends it, and a reminder would open it again after a person has closed it.
     const isNews = !isCorrection(item) && (alert?.reminder === undefined || alert.update === true)
-    return isNews ? [{ ...alone(item, incident, "firing"), hasEnded: false }] : []
+    return isNews ? [{ ...withoutAlert(item, incident, "firing"), hasEnded: false }] : []
   }
   if (match === undefined || alert === undefined) return [item]
-  if (alert.update === true && alert.escalation !== match.id) return [alone(item, match.id, "match")]
+  if (alert.update === true && alert.escalation !== match.id) return [withoutAlert(item, match.id, "match")]
   if (alert.escalation === undefined) return [item]
   // The runtime stores what is kept for an escalation under this key. The item's receipt is that of the warning.
   const escalation = { ...item, key: `${alert.id}-critical`, receipt: undefined }
-  if (alert.escalation === match.id) return [alone(escalation, escalation.key, "firing")]
+  if (alert.escalation === match.id) return [withoutAlert(escalation, escalation.key, "firing")]
   const page = { ...escalation, keep: () => Effect.void }
   if (alert.status === "firing") return [page]
   if (item.reopens === undefined) return [item, page]

@@ -16,12 +16,12 @@ export interface Backlog {
 const SOON_MS = 5_000
 
 /** How long edits and separate replies may hold up the rest. With the last message, it all takes less than a minute. */
-const PATIENCE_MS = 25_000
+const MAX_HOLD_UP_MS = 25_000
 
 const isReply = (kind: Kind): boolean => kind !== "new" && kind !== "edit"
 
 /** How many deliveries of a backlog the next message takes: one, the first run of one kind, or all. */
-export const shareOf = ({ kinds, isUrgent, behindMs }: Backlog, rate: Pick<Rate, "waitFor">): number => {
+export const deliveriesInNextMessage = ({ kinds, isUrgent, behindMs }: Backlog, rate: Pick<Rate, "waitFor">): number => {
   const first = kinds[0]!
   const runs = kinds.filter((kind, i) => kind !== kinds[i - 1])
   const replies = runs.filter(isReply)
@@ -35,6 +35,6 @@ export const shareOf = ({ kinds, isUrgent, behindMs }: Backlog, rate: Pick<Rate,
   let edits = first === "edit" ? 1 : 0
   // One request is kept in reserve, because requests take time too.
   while (edits > 0 && edits < run && rate.waitFor(edits + 3) <= MAX_WAIT_MS) edits++
-  if (behindMs + rate.waitFor(runs.length + edits) > (isUrgent ? SOON_MS : PATIENCE_MS)) return kinds.length
+  if (behindMs + rate.waitFor(runs.length + edits) > (isUrgent ? SOON_MS : MAX_HOLD_UP_MS)) return kinds.length
   return first === "edit" ? edits : run
 }

@@ -8,7 +8,7 @@ import { cardOfGroup, combined, corrected, escalates, isCorrection, groupsOf, ty
 import { type Fallbacks, makeFallbacks } from "./fallback.ts"
 import { type Mentions, mentionsFor, mentionWarnings } from "./mention.ts"
 import { MAX_WAIT_MS, type Rate } from "./rate.ts"
-import { type Kind, shareOf } from "./share.ts"
+import { type Kind, deliveriesInNextMessage } from "./share.ts"
 import { type Original, receiptsOf } from "./receipt.ts"
 
 export interface Post<Id> {
@@ -208,7 +208,7 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     const isRepeat = earlier !== undefined && keyOf(earlier) === keyOf(readable.slice(0, earlier.length))
     const count = isRepeat
       ? earlier.length
-      : shareOf({ kinds: deliveries.map(kindOf), isUrgent, behindMs: now - since }, rate)
+      : deliveriesInNextMessage({ kinds: deliveries.map(kindOf), isUrgent, behindMs: now - since }, rate)
     const editsBefore = edits
     // Only after a plain `Transient` does the runtime assume that people may have seen more than the first delivery.
     yield* Effect.mapError(send(readable.slice(0, count), deliveries.slice(0, count).flat()), (failure) =>

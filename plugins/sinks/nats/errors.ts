@@ -10,12 +10,12 @@ export const causeOf = <E>(error: unknown, type: new (...args: never) => E): E |
   error instanceof type ? error : error instanceof Error ? causeOf(error.cause, type) : undefined
 
 /** The start of an error's text. It masks no secrets, because core does. */
-const said = (error: unknown) => excerpt(errorText(error), { secrets: [], limit: 300, keep: "start" })
+const errorExcerpt = (error: unknown) => excerpt(errorText(error), { secrets: [], limit: 300, keep: "start" })
 
 export const connectFailure = (address: Address, error: unknown): Transient => {
   if (error instanceof Transient) return error
   const at = formatAddress(address)
-  const text = said(error)
+  const text = errorExcerpt(error)
   if (error instanceof errors.AuthorizationError || error instanceof errors.UserAuthenticationExpiredError) {
     return blocked(`${at} refused the login (${text})`, "set a valid username and password, token or credentials")
   }
@@ -51,7 +51,7 @@ export const isRefusal = (error: unknown): boolean =>
 export const publishFailure = (address: Address, subject: string, error: unknown): DeliveryError => {
   if (error instanceof Transient) return error
   const at = formatAddress(address)
-  const text = said(error)
+  const text = errorExcerpt(error)
   if (causeOf(error, errors.NoRespondersError)) return noStream(subject)
   if (causeOf(error, errors.PermissionViolationError)) {
     return blocked(`${at}: ${text}`, `allow this user to publish to ${subject} and to subscribe to _INBOX.>`)

@@ -1,5 +1,5 @@
 /* A card for Mattermost and Rocket.Chat, which ignore `blocks` and always read `text` as Markdown. */
-import { around, type Card, defanged, fitted, footerOf, headingOf, VIEW } from "../../shared/destination/card.ts"
+import { type Card, defanged, fitted, footerOf, headingOf, splitAround, VIEW } from "../../shared/destination/card.ts"
 
 /** A word with a sign of a style, link, entity or emoji. */
 const SIGNS = /[*~`\\[\]]|(?<![a-z\d])_|_(?![a-z\d])|&#?\w+;|:[\w+'-]+:/i
@@ -15,7 +15,7 @@ export const literal = (text: string): string => {
     .replace(/@(?!\])/g, "[@]")
     .replace(/<(?![ =])/g, "< ")
     .replaceAll("|", "¦")
-  const [before, signs, after] = around(defused, BLOCK.test(defused) ? /./ : SIGNS)
+  const [before, signs, after] = splitAround(defused, BLOCK.test(defused) ? /./ : SIGNS)
   return signs === "" ? before : `${before}\`${signs.trimEnd().replaceAll("`", "'")}\` ${after}`.trimEnd()
 }
 

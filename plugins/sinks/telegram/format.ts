@@ -1,5 +1,4 @@
 import {
-  around,
   type Card,
   defanged,
   fitted,
@@ -8,6 +7,7 @@ import {
   isStruck,
   plainLines,
   VIEW,
+  splitAround,
 } from "../../shared/destination/card.ts"
 import type { MentionSyntax } from "../../shared/destination/mention.ts"
 
@@ -23,7 +23,7 @@ const LIVE = /[@#$][\p{L}\d_]|(?<![\p{L}\d])\/\w|:\/\/|\S[.。]\p{L}|\d\.\d+\.\d
 
 /** Splits a text into runs. From the first `LIVE` word to the last, it is `code`, which can have no other style. */
 const runsOf = (text: string, type?: Run["type"]): ReadonlyArray<Run> => {
-  const [before, live, after] = around(text, LIVE)
+  const [before, live, after] = splitAround(text, LIVE)
   return [
     { text: before, type },
     { text: live, type: "code" },

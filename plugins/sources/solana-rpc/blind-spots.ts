@@ -2,7 +2,7 @@ import { Clock, Effect, Schema } from "effect"
 import type { Answers, Finding, Interest } from "../../../core/plugin/index.ts"
 import type { TokenChange } from "./block.ts"
 import { listedBy, type Selector, walletsOf } from "./selector.ts"
-import { type Gap, keptAnswer, STORED_EVERY, type Watched } from "./trail.ts"
+import { type Gap, keptAnswer, STORED_EVERY, type WatchedAddress } from "./trail.ts"
 
 /* Signs that a monitor has missed a payment. Each can be harmless, so they are warnings. */
 
@@ -13,7 +13,7 @@ export interface BlindSpot {
   readonly problem: string
 }
 
-export const unsearched = ({ address, owner }: Watched, { from, to }: Gap): BlindSpot => ({
+export const unsearched = ({ address, owner }: WatchedAddress, { from, to }: Gap): BlindSpot => ({
   concerns: ({ selector }) => listedBy(selector).includes(address) || walletsOf(selector).some((one) => one === owner),
   problem: `the balance of ${address} changed in the slots ${from} to ${to}, but the node's index names no transaction there. Unless that was a reward, recheck these slots`,
 })
@@ -37,24 +37,24 @@ const KEY = "blind spots"
 const SHOWN_MS = 7 * 86_400_000
 const MAX_KEPT = 200
 
-const Kept = Schema.Struct({
+const StoredBlindSpot = Schema.Struct({
   interest: Schema.Struct({ id: Schema.String, revision: Schema.String }),
   problem: Schema.String,
   until: Schema.Number,
 })
-type Kept = typeof Kept.Type
-const Stored = Schema.fromJsonString(Schema.Array(Kept))
+type StoredBlindSpot = typeof StoredBlindSpot.Type
+const Stored = Schema.fromJsonString(Schema.Array(StoredBlindSpot))
 const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
 
 /** Reports the blind spots of a run and those of earlier runs. Call it after each read, with the slot that it reached. */
 export const makeWarn = (answers: Answers, report: (finding: Finding) => Effect.Effect<void>) => {
-  let stored: { readonly slot: number; readonly all: ReadonlyArray<Kept> } | undefined
+  let stored: { readonly slot: number; readonly all: ReadonlyArray<StoredBlindSpot> } | undefined
   let shownTo: Interests | undefined
 
   const load = Effect.map(answers.before(KEY, Number.MAX_SAFE_INTEGER), ([last]) =>
     last === undefined ? { slot: 0, all: [] } : { slot: last.primary, all: decode(last.value) },
   )
-  const show = ({ interest, problem: subject }: Kept, problem: string | null) =>
+  const show = ({ interest, problem: subject }: StoredBlindSpot, problem: string | null) =>
     report({ interest, subject, level: "warning", problem })
 
   return Effect.fnUntraced(function* (spots: ReadonlyArray<BlindSpot>, interests: Interests, reached: number) {
@@ -63,7 +63,7 @@ export const makeWarn = (answers: Answers, report: (finding: Finding) => Effect.
     const added = spots.flatMap(({ concerns, problem }) =>
       interests
         .filter(concerns)
-        .map(({ id, revision = "" }): Kept => ({ interest: { id, revision }, problem, until: now + SHOWN_MS })),
+        .map(({ id, revision = "" }): StoredBlindSpot => ({ interest: { id, revision }, problem, until: now + SHOWN_MS })),
     )
     const both = [...new Map([...old, ...added].map((one) => [`${one.interest.id} ${one.problem}`, one])).values()]
     const all = both.filter(({ until }) => until > now).slice(-MAX_KEPT)

@@ -5,9 +5,9 @@ import { isTransient } from "../../shared/json-rpc/index.ts"
 import { type BlindSpot, unlisted, unsearched } from "./blind-spots.ts"
 import type { Block, Header } from "./block.ts"
 import { ownedIn, type Wallets } from "./owned.ts"
-import type { Asked, Listing } from "./signatures.ts"
+import type { SignatureQuery, Listing } from "./signatures.ts"
 import { advance, gapsIn, GRACE_SLOTS, keptAnswer, missedIn, newTrail, STORED_EVERY, Trail, unreadOf } from "./trail.ts"
-import type { Seen, Watched } from "./trail.ts"
+import type { ListedBalance, WatchedAddress } from "./trail.ts"
 import { BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /*
@@ -35,16 +35,16 @@ export interface Reader {
   /** The addresses whose signatures may choose the blocks of a range; null if none may. */
   readonly watched: (
     range: Range,
-    earlier: ReadonlyArray<Watched>,
-  ) => Effect.Effect<ReadonlyArray<Watched> | null, SourceError>
+    earlier: ReadonlyArray<WatchedAddress>,
+  ) => Effect.Effect<ReadonlyArray<WatchedAddress> | null, SourceError>
   /** Reads the first blocks of a range. `listing` is set if signatures chose them. */
   readonly read: (
     range: Range,
-    asked: ReadonlyArray<Asked> | null,
+    asked: ReadonlyArray<SignatureQuery> | null,
   ) => Effect.Effect<{ readonly blocks: Blocks; readonly listing?: Listing }, SourceError>
   readonly wholeBlocks: (range: Range) => Effect.Effect<Blocks, SourceError>
   /** What the index names before a slot; null if it fails. */
-  readonly list: (asked: ReadonlyArray<Asked>, next: number) => Effect.Effect<Listing | null, SourceError>
+  readonly list: (asked: ReadonlyArray<SignatureQuery>, next: number) => Effect.Effect<Listing | null, SourceError>
 }
 
 /** The rest of a read. If it fails, the blocks do not count as found. */
@@ -58,7 +58,7 @@ const findMissed = Effect.fnUntraced(function* (
   trails: ReadonlyArray<Trail>,
   named: ReadonlySet<number>,
   found: Map<number, Block>,
-  seenOf: (trail: Trail) => ReadonlyArray<Seen>,
+  seenOf: (trail: Trail) => ReadonlyArray<ListedBalance>,
 ) {
   const spots: Array<BlindSpot> = []
   const addresses = new Set<unknown>(trails.map(({ address }) => address))

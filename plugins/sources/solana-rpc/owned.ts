@@ -6,7 +6,7 @@ import { type Block, transactionsOf } from "./block.ts"
 import { getAccounts } from "./funds/holdings.ts"
 import { type Fetch, untilReached } from "./rpc.ts"
 import { listSignatures } from "./signatures.ts"
-import { GRACE_SLOTS, type Seen, type Watched } from "./trail.ts"
+import { GRACE_SLOTS, type ListedBalance, type WatchedAddress } from "./trail.ts"
 import { BATCH_BLOCKS, BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /*
@@ -33,11 +33,11 @@ interface Account {
    * What the last two lists say that the account held. Two are kept, because the newest can be ahead of the blocks that
    * are read.
    */
-  readonly seen: ReadonlyArray<Seen>
+  readonly seen: ReadonlyArray<ListedBalance>
 }
 
 /** Every account of the slots `from` to `to`. */
-interface Known {
+interface KnownAccounts {
   readonly from: number
   readonly to: number
   readonly accounts: ReadonlyMap<string, Account>
@@ -53,10 +53,10 @@ export const ownedIn = (wallets: Wallets, block: Block): ReadonlyArray<{ account
 const extend = Effect.fnUntraced(function* (
   client: RpcClient,
   wallets: Wallets,
-  known: Known,
+  known: KnownAccounts,
   { from, to }: Range,
   fetch: Fetch<Block>,
-): Effect.fn.Return<Known | null, RpcFailure> {
+): Effect.fn.Return<KnownAccounts | null, RpcFailure> {
   const lists = yield* Effect.forEach(
     [...wallets.keys()].flatMap((owner) => TOKEN_PROGRAMS.map((program) => getAccounts(client, owner, program, to))),
     untilReached,
@@ -96,21 +96,21 @@ const extend = Effect.fnUntraced(function* (
  */
 export type FindOwned = (
   range: Range,
-  earlier: ReadonlyArray<Watched>,
-) => Effect.Effect<ReadonlyArray<Watched> | null, RpcFailure | SourceRefused>
+  earlier: ReadonlyArray<WatchedAddress>,
+) => Effect.Effect<ReadonlyArray<WatchedAddress> | null, RpcFailure | SourceRefused>
 
 export const makeFindOwned = (nodes: Nodes, wallets: Wallets, fetch: Fetch<Block>): FindOwned => {
-  let last: Known | null = null
+  let last: KnownAccounts | null = null
   let pausedUntil = -Infinity
 
-  const startFrom = (from: number, earlier: ReadonlyArray<Watched>): Known => {
+  const startFrom = (from: number, earlier: ReadonlyArray<WatchedAddress>): KnownAccounts => {
     const accounts = new Map<string, Account>()
     for (const { address, owner } of earlier)
       if (owner !== undefined && wallets.has(owner)) accounts.set(address, { owner, until: Infinity, seen: [] })
     return { from, to: -Infinity, accounts }
   }
 
-  const extendOrPause = Effect.fnUntraced(function* (known: Known, range: Range) {
+  const extendOrPause = Effect.fnUntraced(function* (known: KnownAccounts, range: Range) {
     const began = yield* Clock.currentTimeMillis
     if (began < pausedUntil) return null
     const pause = Effect.map(Clock.currentTimeMillis, (now) => (pausedUntil = now + (now - began) * PAUSE_FACTOR))

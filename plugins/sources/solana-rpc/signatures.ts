@@ -14,19 +14,19 @@ const MAX_PAGES = 10
 const MAX_LISTS = 200
 
 /** An address, and the first slot of which its transactions are wanted. */
-export interface Asked {
+export interface SignatureQuery {
   readonly address: string
   readonly open: number
 }
 
 /** A transaction that the index names. */
-export interface Listed {
+export interface ListedTransaction {
   readonly slot: number
   readonly hasFailed: boolean
 }
 
 /** The transactions that the index names for each address, newest first. */
-export type Listing = ReadonlyMap<string, ReadonlyArray<Listed>>
+export type Listing = ReadonlyMap<string, ReadonlyArray<ListedTransaction>>
 
 const getPage = (client: RpcClient, address: string, options: object) =>
   client.getWith({ method: "getSignaturesForAddress", params: [address, { ...FINALIZED, ...options }] }, (answer) =>
@@ -47,8 +47,8 @@ export const listSlotsBefore = (
   )
 
 /** The transactions of an address up to the slot `to`. Null if the pages do not even reach back to `from`. */
-const listOne = Effect.fnUntraced(function* (client: RpcClient, { address, open }: Asked, from: number, to: number) {
-  const listed = new Map<string, Listed>()
+const listOne = Effect.fnUntraced(function* (client: RpcClient, { address, open }: SignatureQuery, from: number, to: number) {
+  const listed = new Map<string, ListedTransaction>()
   const all = () => [...listed.values()].toSorted((a, b) => b.slot - a.slot)
   let before: string | undefined
   let [wasFull, reached] = [false, Infinity]
@@ -69,7 +69,7 @@ const listOne = Effect.fnUntraced(function* (client: RpcClient, { address, open 
 /** Lists the transactions of addresses up to the slot `to`. Null if an address is too busy. */
 export const listSignatures = (
   client: RpcClient,
-  asked: ReadonlyArray<Asked>,
+  asked: ReadonlyArray<SignatureQuery>,
   from: number,
   to: number,
 ): Effect.Effect<Listing | null, RpcFailure> =>
@@ -99,7 +99,7 @@ const listSlots = Effect.fnUntraced(function* (client: RpcClient, from: number, 
 export const readBySignatures = Effect.fnUntraced(function* (
   client: RpcClient,
   { from, to, last }: Range,
-  addresses: ReadonlyArray<Asked>,
+  addresses: ReadonlyArray<SignatureQuery>,
   fetch: Fetch<Block>,
 ): Effect.fn.Return<{ readonly blocks: ReadonlyArray<Block | Header>; readonly listing?: Listing } | null, RpcFailure> {
   const end = yield* untilReached(

@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import type { StoredAnswer } from "../../../core/plugin/index.ts"
 import { type Balances, type Block, transactionsOf } from "./block.ts"
-import { BATCH_SLOTS, type Listed, SHORT_PAGE } from "./signatures.ts"
+import { BATCH_SLOTS, type ListedTransaction, SHORT_PAGE } from "./signatures.ts"
 
 /* What is known of an address that is read by signatures, to tell later what the index left out. Its size is bounded. */
 
@@ -18,7 +18,7 @@ export const keptAnswer = (key: string, slot: number, value: string): StoredAnsw
 }
 
 /** What a list of a wallet's accounts says that one of them held after a slot. */
-export interface Seen {
+export interface ListedBalance {
   readonly slot: number
   readonly tokens: string
   /** Whether the list before this one lacked the account. */
@@ -26,15 +26,15 @@ export interface Seen {
 }
 
 /** An address whose signatures choose blocks. The other keys are set for a token account that was looked up. */
-export interface Watched {
+export interface WatchedAddress {
   readonly address: string
   readonly owner?: string
-  readonly seen?: ReadonlyArray<Seen>
+  readonly seen?: ReadonlyArray<ListedBalance>
 }
 
 /** What an address holds, in lamports and in tokens. Null means that it is unknown. */
-const Held = Schema.Struct({ lamports: Schema.NullOr(Schema.String), tokens: Schema.NullOr(Schema.String) })
-type Held = typeof Held.Type
+const HeldBalances = Schema.Struct({ lamports: Schema.NullOr(Schema.String), tokens: Schema.NullOr(Schema.String) })
+type HeldBalances = typeof HeldBalances.Type
 
 export const Trail = Schema.Struct({
   address: Schema.String,
@@ -50,7 +50,7 @@ export const Trail = Schema.Struct({
   /**
    * What the address held after the last transaction that was read, or as it was seen if no transaction explains that.
    */
-  last: Schema.NullOr(Schema.Struct({ slot: Schema.Int, after: Held })),
+  last: Schema.NullOr(Schema.Struct({ slot: Schema.Int, after: HeldBalances })),
 })
 export type Trail = typeof Trail.Type
 
@@ -58,7 +58,7 @@ export const newTrail = (address: string, from: number): Trail => {
   return { address, open: from, read: [], trusted: -1, failed: -1, last: null }
 }
 
-const heldIn = ({ lamports, tokens }: Balances, index: number): Held => ({
+const heldIn = ({ lamports, tokens }: Balances, index: number): HeldBalances => ({
   lamports: String(lamports[index]),
   // A transaction that lists no token program has no token balances.
   tokens: tokens?.size ? String(tokens.get(index)?.amount ?? 0n) : null,
@@ -88,7 +88,7 @@ const agree = (a: string | null, b: string | null) => a === null || b === null |
  * Finds the gaps in an address's trail: the slots over which its balance changed without a transaction that was read.
  * @param seen oldest first, and not after the slots that were read
  */
-export const gapsIn = (trail: Trail, blocks: Iterable<Block>, seen: ReadonlyArray<Seen>): ReadonlyArray<Gap> => {
+export const gapsIn = (trail: Trail, blocks: Iterable<Block>, seen: ReadonlyArray<ListedBalance>): ReadonlyArray<Gap> => {
   const { address, open, last, failed, trusted } = trail
   const visits = visitsOf(address, blocks).filter(({ slot }) => slot > (last?.slot ?? -1))
   const gaps = visits.flatMap(({ slot, before }, i) => {
@@ -108,7 +108,7 @@ export const gapsIn = (trail: Trail, blocks: Iterable<Block>, seen: ReadonlyArra
 }
 
 /** The slots before `from` that the index names only now. */
-export const missedIn = ({ read }: Trail, listed: ReadonlyArray<Listed>, from: number): ReadonlyArray<number> =>
+export const missedIn = ({ read }: Trail, listed: ReadonlyArray<ListedTransaction>, from: number): ReadonlyArray<number> =>
   listed.flatMap(({ slot, hasFailed }) => (slot < from && !hasFailed && !read.includes(slot) ? [slot] : []))
 
 /** The slots of those blocks that list the address, and come after what was read of it. */
@@ -121,9 +121,9 @@ export const unreadOf = ({ address, last, open }: Trail, blocks: Iterable<Block>
  */
 export const advance = (
   trail: Trail,
-  listed: ReadonlyArray<Listed>,
+  listed: ReadonlyArray<ListedTransaction>,
   blocks: Iterable<Block>,
-  now: Seen | undefined,
+  now: ListedBalance | undefined,
 ): Trail => {
   const visits = visitsOf(trail.address, blocks)
   const slots = [...visits, ...listed.filter(({ hasFailed }) => !hasFailed)].map(({ slot }) => slot)
