@@ -1,5 +1,5 @@
 import { formatCount } from "../../base/format.ts"
-import { mayHaveOtherId, type UnknownMatch, type Withheld } from "../../storage/operations/withheld.ts"
+import { mayHaveOtherId, type UnknownMatch, type Withheld } from "../../storage/operations/withheld-matches.ts"
 import type { Reread, RereadFindings } from "../../storage/storage.ts"
 
 /** The newest backfill of a monitor, or the newest recheck of a network. */

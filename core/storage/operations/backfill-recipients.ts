@@ -15,7 +15,7 @@ import { matchRemovalSql } from "./match-removal.ts"
 import { covers, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
 import { hasFailed, isUnseen, type Recipient, recipientsOf } from "./recipients.ts"
 import type { Backfill } from "./rereads.ts"
-import { type Doubt, isDoubt, mayHaveOtherId, type Obstacle, type WithheldMatch } from "./withheld.ts"
+import { type Doubt, isDoubt, mayHaveOtherId, type Obstacle, type WithheldMatch } from "./withheld-matches.ts"
 
 type MatchKey = Pick<NewMatch, "id" | "cursor">
 

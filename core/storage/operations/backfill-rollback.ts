@@ -5,7 +5,12 @@ import { liveSinksOf } from "./recipients.ts"
 import { type Backfill, readRereads, updateReread } from "./rereads.ts"
 
 /** The sinks of a monitor's backfills that may get retractions from a rollback, but not what replaces those matches. */
-function* sinksLeftWithoutMatches(job: Backfill, end: Cursor, from: Cursor, target: Cursor): Queries<ReadonlyArray<string>> {
+function* sinksLeftWithoutMatches(
+  job: Backfill,
+  end: Cursor,
+  from: Cursor,
+  target: Cursor,
+): Queries<ReadonlyArray<string>> {
   const live = yield* liveSinksOf(job.network, job.monitor)
   const readsAgain = job.state === "running" || (job.state === "done" && job.reason === null)
   const reached = readsAgain || job.next > nextOf(from) ? job.sinks : []

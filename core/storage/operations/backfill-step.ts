@@ -8,7 +8,7 @@ import { addSeries, newestStates, readSeries, storeStates } from "./alerts.ts"
 import type { KeyState } from "../../rules/gates/alert-state.ts"
 import { addressMatches, type BackfilledMatch } from "./backfill-recipients.ts"
 import { type Backfill, type RereadFindings, runningBackfills, updateReread } from "./rereads.ts"
-import { addWithheld } from "./withheld.ts"
+import { addWithheld } from "./withheld-matches.ts"
 
 /** What a backfill stores in one transaction. Storing it again changes nothing. */
 export interface BackfillStep extends Pick<Backfill, "monitor" | "run" | "next" | "reason"> {

@@ -9,7 +9,7 @@ import type { StateChanges } from "../../rules/gates/alert-state.ts"
 import type { BackfillStep } from "./backfill-step.ts"
 import type { DeliveryRow } from "./deliveries.ts"
 import type { Hold } from "./held-matches.ts"
-import type { JudgedEvent } from "./judged.ts"
+import type { JudgedEvent } from "./judged-events.ts"
 import type { Tallies } from "./monitor-activity.ts"
 import type { Release } from "./silenced.ts"
 

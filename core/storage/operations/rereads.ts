@@ -12,7 +12,7 @@ import { execute, select } from "../orm.ts"
 import { type Database, type Queries, type Read, run, type Write } from "../queries.ts"
 import { amongJson, sql } from "../sql.ts"
 import { type PrimaryRange, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
-import { NOTHING_WITHHELD, type Withheld } from "./withheld.ts"
+import { NOTHING_WITHHELD, type Withheld } from "./withheld-matches.ts"
 
 export interface RereadId {
   readonly network: string

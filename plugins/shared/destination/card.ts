@@ -145,7 +145,10 @@ export const defanged = (text: string): string =>
     )
 
 /** Splits a text into what is before the first word with `pattern`, what reaches to the last such word, and the rest. */
-export const splitAround = (text: string, pattern: RegExp): readonly [before: string, within: string, after: string] => {
+export const splitAround = (
+  text: string,
+  pattern: RegExp,
+): readonly [before: string, within: string, after: string] => {
   const words = text.split(/(?<= )/)
   const from = words.findIndex((word) => pattern.test(word))
   if (from === -1) return [text, "", ""]

@@ -38,7 +38,8 @@ const retractsOnlyResolution = ({ message, reopens }: DeliveryItem): boolean =>
   message.retracted && message.status === "resolved" && reopens === undefined
 
 /** The item that says how a group ends. */
-const endOf = (group: Group): DeliveryItem => group.findLast((item) => !retractsOnlyResolution(item)) ?? Array.lastNonEmpty(group)
+const endOf = (group: Group): DeliveryItem =>
+  group.findLast((item) => !retractsOnlyResolution(item)) ?? Array.lastNonEmpty(group)
 
 /** The name of the incident that an item belongs to. Only a critical match has one. */
 const incidentOf = ({ matches: [match] }: DeliveryItem): string | undefined => (match?.alert ?? match)?.incident

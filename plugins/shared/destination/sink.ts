@@ -8,7 +8,7 @@ import { cardOfGroup, combined, corrected, escalates, isCorrection, groupsOf, ty
 import { type Fallbacks, makeFallbacks } from "./fallback.ts"
 import { type Mentions, mentionsFor, mentionWarnings } from "./mention.ts"
 import { MAX_WAIT_MS, type Rate } from "./rate.ts"
-import { type Kind, deliveriesInNextMessage } from "./share.ts"
+import { type Kind, deliveriesInNextMessage } from "./backlog-share.ts"
 import { type Original, receiptsOf } from "./receipt.ts"
 
 export interface Post<Id> {

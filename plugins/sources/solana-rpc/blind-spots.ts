@@ -61,9 +61,11 @@ export const makeWarn = (answers: Answers, report: (finding: Finding) => Effect.
     const { slot, all: old } = (stored ??= yield* load)
     const now = yield* Clock.currentTimeMillis
     const added = spots.flatMap(({ concerns, problem }) =>
-      interests
-        .filter(concerns)
-        .map(({ id, revision = "" }): StoredBlindSpot => ({ interest: { id, revision }, problem, until: now + SHOWN_MS })),
+      interests.filter(concerns).map(({ id, revision = "" }): StoredBlindSpot => ({
+        interest: { id, revision },
+        problem,
+        until: now + SHOWN_MS,
+      })),
     )
     const both = [...new Map([...old, ...added].map((one) => [`${one.interest.id} ${one.problem}`, one])).values()]
     const all = both.filter(({ until }) => until > now).slice(-MAX_KEPT)

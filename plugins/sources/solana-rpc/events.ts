@@ -2,7 +2,7 @@ import type { Fields, Interest, SourceEvent } from "../../../core/plugin/index.t
 import { isListReference } from "../../../core/plugin/index.ts"
 import { AddressIndex, writtenAddresses } from "../../shared/blocks/addresses.ts"
 import { SOL_DECIMALS } from "./address.ts"
-import { isAssociated } from "./associated.ts"
+import { isAssociated } from "./associated-accounts.ts"
 import { type Block, type Change, changesOf, type Header } from "./block.ts"
 import { FundsRouting } from "./funds/steps.ts"
 import { ownerOf, receivedIn, senderOf } from "./gains.ts"

@@ -47,7 +47,12 @@ export const listSlotsBefore = (
   )
 
 /** The transactions of an address up to the slot `to`. Null if the pages do not even reach back to `from`. */
-const listOne = Effect.fnUntraced(function* (client: RpcClient, { address, open }: SignatureQuery, from: number, to: number) {
+const listOne = Effect.fnUntraced(function* (
+  client: RpcClient,
+  { address, open }: SignatureQuery,
+  from: number,
+  to: number,
+) {
   const listed = new Map<string, ListedTransaction>()
   const all = () => [...listed.values()].toSorted((a, b) => b.slot - a.slot)
   let before: string | undefined

@@ -6,7 +6,7 @@ import { afterStep, type History, NO_HISTORY, worstSince } from "../../shared/bl
 import { balanceFields } from "../../shared/blocks/balances.ts"
 import { fieldAt, leastOf, madeUp, placeOf, withChoices } from "../../shared/test-events.ts"
 import { SOL_DECIMALS } from "./address.ts"
-import { associatedAccount, isAssociated, TOKEN_PROGRAMS } from "./associated.ts"
+import { associatedAccount, isAssociated, TOKEN_PROGRAMS } from "./associated-accounts.ts"
 import type { Change } from "./block.ts"
 import { conditionsOf } from "./events.ts"
 import { watchedFunds } from "./funds/steps.ts"

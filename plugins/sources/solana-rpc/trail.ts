@@ -88,7 +88,11 @@ const agree = (a: string | null, b: string | null) => a === null || b === null |
  * Finds the gaps in an address's trail: the slots over which its balance changed without a transaction that was read.
  * @param seen oldest first, and not after the slots that were read
  */
-export const gapsIn = (trail: Trail, blocks: Iterable<Block>, seen: ReadonlyArray<ListedBalance>): ReadonlyArray<Gap> => {
+export const gapsIn = (
+  trail: Trail,
+  blocks: Iterable<Block>,
+  seen: ReadonlyArray<ListedBalance>,
+): ReadonlyArray<Gap> => {
   const { address, open, last, failed, trusted } = trail
   const visits = visitsOf(address, blocks).filter(({ slot }) => slot > (last?.slot ?? -1))
   const gaps = visits.flatMap(({ slot, before }, i) => {
@@ -108,7 +112,11 @@ export const gapsIn = (trail: Trail, blocks: Iterable<Block>, seen: ReadonlyArra
 }
 
 /** The slots before `from` that the index names only now. */
-export const missedIn = ({ read }: Trail, listed: ReadonlyArray<ListedTransaction>, from: number): ReadonlyArray<number> =>
+export const missedIn = (
+  { read }: Trail,
+  listed: ReadonlyArray<ListedTransaction>,
+  from: number,
+): ReadonlyArray<number> =>
   listed.flatMap(({ slot, hasFailed }) => (slot < from && !hasFailed && !read.includes(slot) ? [slot] : []))
 
 /** The slots of those blocks that list the address, and come after what was read of it. */

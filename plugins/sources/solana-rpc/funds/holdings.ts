@@ -1,7 +1,7 @@
 import { BigInt as BigInts, Effect, Predicate, Result } from "effect"
 import { firstFew } from "../../../../core/plugin/index.ts"
 import type { Nodes, RpcClient } from "../../../shared/json-rpc/index.ts"
-import { TOKEN_PROGRAMS } from "../associated.ts"
+import { TOKEN_PROGRAMS } from "../associated-accounts.ts"
 import { readAddress, readAmount, readCount, readList, readObject } from "../block.ts"
 import { FINALIZED, PARSED } from "../rpc.ts"
 import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"

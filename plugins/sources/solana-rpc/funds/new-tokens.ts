@@ -6,7 +6,7 @@
 import { Effect, Option, Schema } from "effect"
 import type { Arrival, InspectOptions, Json, SourceError, WatchedHolder } from "../../../../core/plugin/index.ts"
 import { type Nodes, orUnavailable } from "../../../shared/json-rpc/index.ts"
-import { TOKEN_PROGRAMS } from "../associated.ts"
+import { TOKEN_PROGRAMS } from "../associated-accounts.ts"
 import { getAccounts, type Holdings, type Token } from "./holdings.ts"
 import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
 

@@ -5,7 +5,7 @@ import { draftsFrom, EXCLUDE, INCIDENT_COMMENT, levelParameters, type Values } f
 import { adviseTrusting, cautionAbout, itemsOf, payoutsOf, TRUSTED } from "../../../shared/trusted.ts"
 import { shortAddress } from "../../../shared/worded-values.ts"
 import { SOL_DECIMALS } from "../address.ts"
-import { associatedAccount } from "../associated.ts"
+import { associatedAccount } from "../associated-accounts.ts"
 import { type Facts, idPart, type Inspected, unlessMint } from "../inspect.ts"
 import { MAX_WINDOW_DAYS } from "../selector.ts"
 import type { Token } from "./holdings.ts"

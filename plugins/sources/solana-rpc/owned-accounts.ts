@@ -1,7 +1,7 @@
 import { Clock, Effect } from "effect"
 import type { SourceRefused } from "../../../core/plugin/index.ts"
 import type { Nodes, RpcClient, RpcFailure } from "../../shared/json-rpc/index.ts"
-import { TOKEN_PROGRAMS } from "./associated.ts"
+import { TOKEN_PROGRAMS } from "./associated-accounts.ts"
 import { type Block, transactionsOf } from "./block.ts"
 import { getAccounts } from "./funds/holdings.ts"
 import { type Fetch, untilReached } from "./rpc.ts"

@@ -21,7 +21,10 @@ const MAX_HOLD_UP_MS = 25_000
 const isReply = (kind: Kind): boolean => kind !== "new" && kind !== "edit"
 
 /** How many deliveries of a backlog the next message takes: one, the first run of one kind, or all. */
-export const deliveriesInNextMessage = ({ kinds, isUrgent, behindMs }: Backlog, rate: Pick<Rate, "waitFor">): number => {
+export const deliveriesInNextMessage = (
+  { kinds, isUrgent, behindMs }: Backlog,
+  rate: Pick<Rate, "waitFor">,
+): number => {
   const first = kinds[0]!
   const runs = kinds.filter((kind, i) => kind !== kinds[i - 1])
   const replies = runs.filter(isReply)
