@@ -1,7 +1,7 @@
 import { Deferred, Effect, Fiber } from "effect"
 import { graphql } from "../support/graphql.ts"
 import { type BeforeUpgrade, CHAIN_AT_UPGRADE } from "./before-upgrade.ts"
-import { startOnCall, startTriage } from "./later-steps.ts"
+import { loadWatches, startOnCall, startTriage } from "./later-steps.ts"
 import { type Database, type Program, startProgram } from "./program.ts"
 import { isSince, type Release } from "./releases.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
@@ -97,12 +97,14 @@ export const afterUpgrade = Effect.fnUntraced(function* (
   const services = isSince(release, "b9a265b") ? yield* servicesAfterUpgrade : undefined
   const onCall = yield* startOnCall(release, "servicesAfterUpgrade")
   const triage = yield* startTriage(release, "servicesAfterUpgrade")
+  const watchSteps = yield* loadWatches(release)
+  const watches = watchSteps && (yield* watchSteps.startAfterUpgrade(before.watches!))
   const start = yield* Deferred.make<void>()
   const program = yield* startProgram({
     release,
     storage,
-    secrets: { ...services?.secrets, ...onCall?.services.secrets, ...triage?.services.secrets },
-    plugins: [...(onCall?.services.plugins ?? []), ...(triage?.services.plugins ?? [])],
+    secrets: { ...services?.secrets, ...onCall?.services.secrets, ...triage?.services.secrets, ...watches?.secrets },
+    plugins: [...(onCall?.services.plugins ?? []), ...(triage?.services.plugins ?? []), ...(watches?.plugins ?? [])],
     chain: CHAIN_AT_UPGRADE,
     date: "2026-01-02",
     actionsFail: false,
@@ -125,6 +127,7 @@ export const afterUpgrade = Effect.fnUntraced(function* (
   const storedRules = services && (yield* readRules(program))
   const storedOnCall = onCall && (yield* onCall.read(program))
   const storedTriage = triage && (yield* triage.read(program))
+  const storedWatches = watchSteps && (yield* watchSteps.read(program))
 
   yield* Deferred.succeed(start, undefined)
   const rules = services && (yield* Effect.forkChild(continueRules(program, services, releasedRules)))
@@ -177,6 +180,8 @@ export const afterUpgrade = Effect.fnUntraced(function* (
     metrics: metricsOf(yield* Effect.promise(async () => (await fetch(new URL("/metrics", program.url))).text())),
     storedTriage,
     triage: triage && (yield* triage.resume(program, triage.services)),
+    storedWatches,
+    watches: watches && (yield* watches.resume(program, releasedRules === undefined)),
   }
 }, Effect.scoped)
 

@@ -1,6 +1,6 @@
-import { Effect, Record } from "effect"
+import { Effect, Fiber, Record } from "effect"
 import { respond } from "../support/receiver.ts"
-import { startOnCall, startTriage } from "./later-steps.ts"
+import { loadWatches, startOnCall, startTriage } from "./later-steps.ts"
 import { resources as ofOnCall } from "./on-call/resources.ts"
 import { type Database, startProgram } from "./program.ts"
 import { isSince, type Release } from "./releases.ts"
@@ -20,19 +20,29 @@ export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, stor
   const services = isSince(release, "b9a265b") ? yield* servicesBeforeUpgrade : undefined
   const onCall = yield* startOnCall(release, "servicesBeforeUpgrade")
   const triage = yield* startTriage(release, "servicesBeforeUpgrade")
+  const watchSteps = yield* loadWatches(release)
+  const watches = watchSteps && (yield* watchSteps.startBeforeUpgrade)
   const program = yield* startProgram({
     release,
     storage,
-    resources: merged([resources, services ? ofRules : {}, onCall ? ofOnCall : {}, triage ? ofTriage : {}]),
-    secrets: { ...services?.secrets, ...onCall?.services.secrets, ...triage?.services.secrets },
-    plugins: [...(onCall?.services.plugins ?? []), ...(triage?.services.plugins ?? [])],
+    resources: merged([
+      resources,
+      services ? ofRules : {},
+      onCall ? ofOnCall : {},
+      triage ? ofTriage : {},
+      watches?.resources ?? {},
+    ]),
+    secrets: { ...services?.secrets, ...onCall?.services.secrets, ...triage?.services.secrets, ...watches?.secrets },
+    plugins: [...(onCall?.services.plugins ?? []), ...(triage?.services.plugins ?? []), ...(watches?.plugins ?? [])],
     chain: [0, 1, 2, 3, 4, 5],
     date: "2026-01-01",
     actionsFail: true,
   })
   const { ask, node } = program
-  // First, because a fault is sent only after a minute, and the other steps leave work that must not go on.
+  // These two come first, because a gap takes half a minute and a fault a whole one, and the other steps leave work that must not go on.
+  const watching = watches && (yield* Effect.forkChild(watches.fill(program)))
   const triaged = triage && (yield* triage.fill(program, triage.services))
+  const watched = watching && (yield* Fiber.join(watching))
   const statuses = new Map<string, number>()
   program.receiver.always(({ path }) => respond(statuses.get(path.slice(1)) ?? 200))
   yield* program.untilCheckpoint("main", 5)
@@ -85,6 +95,7 @@ export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, stor
     deliveries: program.takeDeliveries(),
     onCall: onCall && (yield* onCall.fill(program, onCall.services)),
     triage: triaged,
+    watches: watched,
     rules: services && (yield* fillRules(program, services)),
   }
 }, Effect.scoped)

@@ -210,4 +210,46 @@ describe.each(casesOf(cases.filter(isFirst), further))("a %s of %s", (name, rele
       opened.map((request) => request.replace("trigger", "resolve")),
     )
   })
+
+  if (!isSince(release, "db2deb18")) return
+
+  // A later release may derive more monitors for a stored watch, so these checks let additions pass.
+  const { loss, gap, levels, matches, paged } = before.watches!
+
+  it("shows the same watches, derived monitors, open loss and later silence", () => {
+    assert.deepStrictEqual(today.storedWatches, released.storedWatches)
+  })
+
+  it("keeps the ids and levels of derived monitors through the next inspection, and they still page", () => {
+    const { inspected, secondLoss } = today.watches!
+    assert.include(inspected.levels, levels)
+    assert.include(secondLoss, { monitor: released.watches!.secondLoss.monitor, severity: "CRITICAL" })
+  })
+
+  it("keeps the gap until a node serves it, and then finds its event once", () => {
+    assert.deepStrictEqual(today.watches!.gaps, released.watches!.gaps)
+    const inGap = ({ watches }: AfterUpgrade) => watches!.matches.filter(({ block }) => block === gap)
+    assert.lengthOf(inGap(released), 1)
+    assert.deepStrictEqual(inGap(today), inGap(released))
+  })
+
+  it("reports nothing twice, and pages for nothing, when it inspects the addresses again", () => {
+    const { inspected } = today.watches!
+    assert.includeDeepMembers(inspected.matches, matches)
+    const known = new Set(matches.map(({ id }) => id))
+    assert.isEmpty(inspected.matches.filter(({ id, block }) => !known.has(id) && block !== gap))
+    // An open incident may be triggered again, which changes nothing at the pager.
+    assert.includeMembers(paged, inspected.paged)
+  })
+
+  it("resolves the open loss once, and closes the release's incident when that is acknowledged", () => {
+    const alerts = today.watches!.matches.filter(({ monitor }) => monitor === loss.monitor).map(({ alert }) => alert)
+    assert.deepStrictEqual(alerts, [loss.alert, { id: loss.alert!.id, status: "RESOLVED" }])
+    assert.include(today.watches!.paged, paged[0]!.replace("trigger", "resolve"))
+  })
+
+  it("starts the later silence at its time, and only for its address", () => {
+    assert.strictEqual(today.watches!.secondLoss.delivery, "DELIVERED")
+    assert.deepStrictEqual(today.watches!.newOwners, { reserve: "SILENCED", treasury: "DELIVERED" })
+  })
 })

@@ -3,6 +3,7 @@ import { FACTORY, POOL_CREATED, RECIPIENT, SENDER, SWAP, TOKEN, TOTAL_ASSETS, TR
 import { onCallSeeds } from "./on-call/every-key.ts"
 import { isSince, type Release } from "./releases.ts"
 import { triageSeeds } from "./triage/every-key.ts"
+import { watchSeeds } from "./watches/every-key.ts"
 
 const FUNCTION = "function transfer(address to, uint256 value)"
 const abi = parseAbi([TRANSFER, FUNCTION])
@@ -158,4 +159,5 @@ export const seedsWithEveryKey = (release: Release, url: string): Record<string,
   ...(isSince(release, "b9a265b") && laterSeeds(url)),
   ...(isSince(release, "c8cbbf5") && onCallSeeds(url)),
   ...(isSince(release, "c7e196f") && triageSeeds(url)),
+  ...(isSince(release, "db2deb18") && watchSeeds),
 })

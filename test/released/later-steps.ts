@@ -15,3 +15,6 @@ export const startTriage = Effect.fnUntraced(function* (release: Release, when: 
   const steps = yield* Effect.promise(() => import("./triage/steps.ts"))
   return { ...steps, services: yield* steps[when] }
 })
+
+export const loadWatches = (release: Release) =>
+  isSince(release, "db2deb18") ? Effect.promise(() => import("./watches/steps.ts")) : Effect.undefined

@@ -40,7 +40,10 @@ const clockFrom = (real: Clock.Clock, date: string) => {
   /** Lets this much of the program's time pass quickly. */
   const hurry = (ms: number) =>
     Effect.andThen(setSpeed(HURRY.speed), Effect.andThen(real.sleep(Duration.millis(ms / HURRY.speed)), setSpeed(1)))
-  return { clock, hurry }
+  /** Sets the clock forward to a date, as when a laptop wakes. */
+  const skipTo = (later: string) =>
+    Effect.sync(() => void ([from, realFrom] = [Date.parse(later), real.currentTimeMillisUnsafe()]))
+  return { clock, hurry, skipTo }
 }
 
 /** While `failing`, these leave one delivery each: parked, failed after a recorded call, and waiting for a retry. */
@@ -98,7 +101,7 @@ export const startProgram = Effect.fnUntraced(function* (given: Options) {
     eventStore: example.eventStore,
     settings: { drainTimeoutMs: 2_000 },
   })
-  const { clock, hurry } = clockFrom(yield* Clock.Clock, date)
+  const { clock, hurry, skipTo } = clockFrom(yield* Clock.Clock, date)
   const services = yield* GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 100 }).pipe(
     Layer.provideMerge(runtime),
     Layer.provide(
@@ -111,6 +114,11 @@ export const startProgram = Effect.fnUntraced(function* (given: Options) {
   const { url } = Context.get(services, GraphqlServer)
   const ask = (query: string) => Effect.promise(() => graphqlData(url, query))
   const until = (query: string, holds: (data: any) => boolean) => waitFor(query, ask(query), holds, PATIENCE_MS)
+  const untilCheckpoint = (id: string, block: number) =>
+    until(
+      `{ network(id: "${id}") { state error checkpoint { cursor { primary } } } }`,
+      ({ network }) => Number(network.checkpoint?.cursor.primary) === block,
+    )
   return {
     ...receivers,
     url,
@@ -118,15 +126,17 @@ export const startProgram = Effect.fnUntraced(function* (given: Options) {
     providerCalls,
     ask,
     hurry,
+    skipTo,
     until,
     deposits: Effect.promise(() => Context.get(services, EventStore).orm.em.fork().findAll(example.Deposit)).pipe(
       Effect.map((rows) => rows.map(({ amount }) => Number(amount)).toSorted((a, b) => a - b)),
     ),
-    untilCheckpoint: (id: string, block: number) =>
-      until(
-        `{ network(id: "${id}") { state error checkpoint { cursor { primary } } } }`,
-        ({ network }) => Number(network.checkpoint?.cursor.primary) === block,
-      ),
+    untilCheckpoint,
+    /** Waits until a network has come to a block, with this many events that wait for reads. Since db2deb18, its checkpoint stays before them. */
+    untilDeferred: (id: string, block: number, count: number) =>
+      isSince(release, "db2deb18")
+        ? until(`{ network(id: "${id}") { inFlightEvents } }`, ({ network }) => network.inFlightEvents === count)
+        : untilCheckpoint(id, block),
     untilActionsDone: (waiting: number) =>
       until("{ actionDeliveries(first: 200) { edges { node { state } } } }", (data) => {
         const open = JSON.stringify(data).match(/WAITING|RUNNING/g) ?? []

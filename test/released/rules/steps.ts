@@ -62,7 +62,7 @@ export const fillRules = Effect.fnUntraced(function* (program: Program, services
   yield* services.untilSent(DEFERRED, 3)
   services.stuck.hangCalls()
   services.stuck.setChain(AT_UPGRADE.stuck)
-  yield* program.untilCheckpoint("stuck", 5)
+  yield* program.untilDeferred("stuck", 5, 4)
   return services.takeDeliveries()
 })
 

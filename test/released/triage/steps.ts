@@ -45,7 +45,7 @@ export const fill = Effect.fnUntraced(function* (program: Program, services: Ser
   services.unread.hangCalls()
   for (const head of [5, HEADS.unread]) {
     services.unread.setChain(chainTo(head))
-    yield* program.untilCheckpoint("unread", head)
+    yield* program.untilDeferred("unread", head, head - 3)
   }
   return { webhooks: services.takeDeliveries(), paged: yield* untilPaged(services, "trigger", 2) }
 })
@@ -61,7 +61,7 @@ export const read = Effect.fnUntraced(function* ({ ask }: Program) {
   return [matches.edges, groups, monitorValues].flat().map((row) => JSON.stringify(row))
 })
 
-/** Continues from the recorded database, and returns what each step sent. It hurries the clock, so it comes last. */
+/** Continues from the recorded database, and returns what each step sent. It hurries the clock, so it comes after the steps that depend on the time. */
 export const resume = Effect.fnUntraced(function* (program: Program, services: Services) {
   yield* untilReceived(services, "unread", HEADS.unread - 3)
   const started = services.takeDeliveries()
