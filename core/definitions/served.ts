@@ -3,7 +3,7 @@ import type { Served } from "../model/match-index.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import type { SourcePlugin } from "../plugin/contract/source.ts"
 import { stringsOf } from "./monitor-search.ts"
-import type { Owner } from "./watches/watch-table.ts"
+import type { DerivingAddress } from "./watches/watch-table.ts"
 
 /** The addresses that a monitor is about, in their canonical form. */
 const subjectsOf = (plugin: SourcePlugin, { id, selector }: MonitorDefinition): ReadonlyArray<string> => {
@@ -19,7 +19,7 @@ const groups = (...all: ReadonlyArray<ReadonlyArray<string>>) => all.filter(({ l
  */
 export const servedBy = (
   monitor: MonitorDefinition,
-  owners: ReadonlyArray<Owner>,
+  owners: ReadonlyArray<DerivingAddress>,
   plugin: SourcePlugin | undefined,
 ): Served => {
   const subjects = plugin === undefined ? [] : subjectsOf(plugin, monitor)

@@ -19,7 +19,7 @@ import { deliveredRange, rollBack, settleAll, started, type Test } from "./steps
 
 const SEVERITIES: Record<string, Severity> = { busy: "info", rare: "critical", rarer: "critical", once: "warning" }
 
-const monitors = new MonitorTable()
+const monitors = new MonitorTable(() => false)
 for (const [id, severity] of Object.entries(SEVERITIES)) {
   const stored = monitor(id, { severity })
   monitors.set(id, { stored, active: Result.fail([]), effectiveFrom: null, waitsFor: null, error: null })
