@@ -21,7 +21,7 @@ import { comparedWith, keepLastValues } from "./last-value.ts"
 import { peaksOf } from "./peaks.ts"
 import { decodeSample, type MemberAnswers, type Sample, type SampleBlock } from "./sample.ts"
 import { Step } from "./step.ts"
-import { extremesOf } from "./window.ts"
+import { extremesOf, previousForWatch } from "./window.ts"
 
 /** Returns the cursor of a block's sample, which comes after everything that happened in the block. */
 export const sampleCursor = ({ number }: Pick<SampleBlock, "number">): Cursor => ({
@@ -234,12 +234,16 @@ export class DueSample {
           block: before.block,
           answers: Object.fromEntries(requests.map(({ key }, i) => [key, compared(i).answers[key] ?? null])),
         }
+      const previousOf = (earlier: MemberAnswers) => {
+        const decoded = this.#decode(requests, earlier)
+        return watched.window === null ? decoded : previousForWatch(decoded, watched, member, [before!, now])
+      }
       const fields = (earlier = sampled()) => ({
         kind: "state",
         key: this.route.fieldOf(key),
         ...origin,
         ...this.#decode(requests, now),
-        previous: earlier === undefined ? null : this.#decode(requests, earlier),
+        previous: earlier === undefined ? null : previousOf(earlier),
         ...extremes,
         peaks: peaks.field,
       })

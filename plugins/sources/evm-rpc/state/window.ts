@@ -3,8 +3,8 @@ import { highestOf, lowestOf, type Point } from "../../../shared/extremes.ts"
 import type { Member } from "../reading/state/read-check.ts"
 import { hasIntegers } from "../selectors/state-window.ts"
 import type { WatchedState } from "../selectors/state.ts"
-import { totalLost, internalTransfersIn, withInternalTransfers } from "./internal-transfers/stored.ts"
-import type { Sample, SampleBlock } from "./sample.ts"
+import { internalTransfersIn, lossBesideFall, totalLost, withInternalTransfers } from "./internal-transfers/stored.ts"
+import type { MemberAnswers, Sample, SampleBlock } from "./sample.ts"
 import { readingsIn, Step, valueIn } from "./step.ts"
 
 /** The value of a read in one sample of a window. */
@@ -77,4 +77,23 @@ export const extremesOf = (watched: WatchedState, member: Member, window: Readon
     fields.trusted[name] = hasValue ? points.at(-1)!.trusted : 0n
   }
   return { ...fields, forwarded }
+}
+
+/**
+ * Corrects the field `previous` for internal transfers, so that a balance differs from it by what the watch has lost since.
+ * Otherwise an open alert would page again when the rest of the funds is moved to safety.
+ */
+export const previousForWatch = (
+  previous: Fields,
+  { reads, trusted }: WatchedState,
+  { requests }: Member,
+  [before, now]: readonly [MemberAnswers, MemberAnswers],
+): Fields => {
+  const values = { ...(previous["reads"] as Fields) }
+  for (const [index, { name }] of reads.entries()) {
+    const value = values[name]
+    if (typeof value === "bigint")
+      values[name] = value + lossBesideFall(before, now, requests[index]!, trusted.get(name))
+  }
+  return { ...previous, reads: values }
 }

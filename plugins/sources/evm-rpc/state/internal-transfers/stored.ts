@@ -70,6 +70,25 @@ export const totalLost = (transfers: ReadonlyArray<InternalTransfer>): bigint =>
   BigInts.sumAll(transfers.map(({ left }) => left))
 
 /**
+ * Returns how much the internal transfers of a step hide of its loss, or add to it. If A sends 400 to B, its balance falls
+ * although nothing is lost, and this is -400. If B is robbed of them in a later step, A's balance stays, and this is 400.
+ */
+export const lossBesideFall = (
+  before: MemberAnswers,
+  after: MemberAnswers,
+  request: StateRequest,
+  trusted: ReadonlySet<string> | undefined,
+): bigint => {
+  const earlier = internalTransfersIn(before, request, trusted)
+  const changes = internalTransfersIn(after, request, trusted).map((transfer) => {
+    const { block, receiver, left } = transfer
+    if (block.number === before.block.number) return -totalHeld([transfer])
+    return left - (earlier.find((one) => one.block.number === block.number && one.receiver === receiver)?.left ?? left)
+  })
+  return BigInts.sumAll(changes)
+}
+
+/**
  * Corrects the points of a window for internal transfers: what the watch still holds counts as sent to a trusted
  * receiver.
  *
