@@ -7,6 +7,7 @@ import { allowsRouting } from "./routing/routing.ts"
 import { hasRules } from "./rules/rules.ts"
 import { runSeed } from "./run-seed.ts"
 import { parseKind } from "./schedule.ts"
+import { playWatch } from "./watches/play.ts"
 
 /*
  * node test/simulation/simulate.ts --seeds N [--from K]   plays N seeds on all cores, and lists the failures
@@ -18,6 +19,8 @@ import { parseKind } from "./schedule.ts"
  * --repairs an operator who makes mistakes and repairs them;
  * --more-rules plays only seeds with rules, and adds further monitors; --functions plays the same seeds with a
  * plugin's function; --postgres uses PostgreSQL.
+ *
+ * --watches plays the life of a watch instead, which watches/oracle.ts judges. It takes none of the flags that add to a seed.
  */
 
 const { values } = parseArgs({
@@ -35,6 +38,7 @@ const { values } = parseArgs({
     "more-rules": { type: "boolean", default: false },
     functions: { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
+    watches: { type: "boolean", default: false },
     workers: { type: "string" },
   },
 })
@@ -47,6 +51,9 @@ if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRoutin
   throw new Error(
     "--routing, --backfills and --repairs need a seed with one node and no rules, such as 1, 6, 7, 8 or 12",
   )
+
+if (values.watches && (needsRules || needsPlainSeed || values.postgres || (values.mutant ?? values.only) !== undefined))
+  throw new Error("--watches can be combined only with --seed, --seeds, --from, --repeat and --workers")
 
 const options = {
   routing: values.routing,
@@ -67,7 +74,9 @@ interface Played {
 
 const play = async (seed: number, trace?: (text: string) => void): Promise<Played> => {
   const startedAt = performance.now()
-  const violations = await runSeed(seed, trace === undefined ? options : { ...options, trace })
+  const violations = await (values.watches
+    ? playWatch(seed, trace)
+    : runSeed(seed, trace === undefined ? options : { ...options, trace }))
   return { seed, ms: Math.round(performance.now() - startedAt), violations }
 }
 

@@ -153,6 +153,11 @@ export class SimulatedNode {
     return this.counts.get(method) ?? 0
   }
 
+  /** Answers the body of a request at once, for a client in the same process. Pauses and delays do not apply. */
+  respond(text: string): Response {
+    return this.#respond(JSON.parse(text), () => undefined)
+  }
+
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     // A killed client can disconnect at any moment.
     response.on("error", () => {})
