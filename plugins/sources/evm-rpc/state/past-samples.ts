@@ -3,13 +3,15 @@
  * there. They are deferred, so they are read in the background, come before its live samples, and outlast a restart.
  */
 import { Effect } from "effect"
-import type { Skipped } from "../../../../core/plugin/index.ts"
+import type { Answers, Skipped } from "../../../../core/plugin/index.ts"
 import type { Chain } from "../reading/chain.ts"
 import { isBlock } from "../reading/gaps.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import type { Interval } from "../selectors/state.ts"
 import type { Header } from "../wire/header.ts"
+import { withoutEarlierWatch } from "./earlier-watch.ts"
 import { Fork } from "./fork.ts"
+import { sampleKey } from "./sample.ts"
 import { countSampled, sampledBlocks } from "./sampled-blocks.ts"
 
 /** The most past samples of a monitor, whose live samples wait for them. A longer past is sampled more thinly. */
@@ -52,19 +54,40 @@ export interface PastSamples {
   readonly skipped: ReadonlyArray<Skipped>
 }
 
-/** Plans the samples before the block `from` for routes that have a `since`. Routes that begin together share a plan. */
+/** A route, with the block of its first past sample. */
+export interface Beginning {
+  readonly route: StateRoute
+  readonly since: number
+}
+
+/**
+ * Returns the block at which a replaced monitor begins: that of its last sample up to `since`, or else `since`. Its next
+ * sample has stored its internal transfers against that one. From a new sample between the two, they would look like losses.
+ */
+export const lastSampledUpTo = Effect.fnUntraced(function* (
+  stored: Answers,
+  route: StateRoute,
+  since: number,
+  from: number,
+) {
+  const answers = yield* withoutEarlierWatch(stored, route, from)
+  const [last] = yield* answers.before(sampleKey(route.id), since + 1)
+  return last?.primary ?? since
+})
+
+/** Plans the samples before the block `from` for routes that begin earlier. Routes that begin together share a plan. */
 export const planPastSamples = Effect.fnUntraced(function* (
   chain: Chain,
   fork: Fork,
-  routes: ReadonlyArray<StateRoute>,
+  beginnings: ReadonlyArray<Beginning>,
   from: number,
 ) {
   const planned: Array<PastSamples> = []
-  const groups = Map.groupBy(routes, ({ since, watched: { every } }) => `${since} ${every.length} ${every.unit}`)
+  const groups = Map.groupBy(beginnings, ({ since, route }) => `${since} ${JSON.stringify(route.watched.every)}`)
   for (const alike of groups.values()) {
-    const [since, to] = [alike[0]!.since!, from - 1]
-    const { blocks, problem: reason } = yield* planPast(chain, fork, since, to, alike[0]!.watched.every)
-    for (const { id: interest } of alike) {
+    const [since, to] = [alike[0]!.since, from - 1]
+    const { blocks, problem: reason } = yield* planPast(chain, fork, since, to, alike[0]!.route.watched.every)
+    for (const interest of alike.map(({ route }) => route.id)) {
       const skipped = reason === null ? [] : [{ interest, from: since, to, count: from - since, reason }]
       planned.push({ interest, blocks, skipped })
     }

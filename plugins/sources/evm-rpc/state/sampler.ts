@@ -23,7 +23,7 @@ import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { disownSamples } from "./earlier-watch.ts"
 import { Fork } from "./fork.ts"
 import { History, type Linked } from "./history.ts"
-import { type PastSamples, planPastSamples } from "./past-samples.ts"
+import { type Beginning, lastSampledUpTo, type PastSamples, planPastSamples } from "./past-samples.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
 import { countSampled, sampledBlocks, testedBlocks } from "./sampled-blocks.ts"
@@ -67,6 +67,8 @@ interface InterestProgress {
   history?: History | undefined
   /** Whether the interest still waits for the sample that puts it into effect. */
   isPending: boolean
+  /** Whether a watch has replaced its monitor, which has samples of its own from before. */
+  isReplaced?: boolean
   /** Whether the samples that the interest had in an earlier watch are marked as such. */
   isSeparated?: boolean
   revision?: string | undefined
@@ -169,23 +171,27 @@ export class Sampler {
     deferred: BatchDeferrals,
   ) {
     this.track(routing)
-    const routes = yield* this.#withPast(routing, from)
-    if (routes.length === 0) return []
+    const beginnings = yield* this.#withPast(routing, from)
+    if (beginnings.length === 0) return []
     const fork = new Fork(this.#chain, yield* this.#chain.headers(from - 1, from - 1))
-    return this.#beginWith(yield* planPastSamples(this.#chain, fork, routes, from), deferred)
+    return this.#beginWith(yield* planPastSamples(this.#chain, fork, beginnings, from), deferred)
   })
 
   /** Separates the new routes of watches from their earlier samples, and returns those that begin before `from`. */
   readonly #withPast = Effect.fnUntraced(function* (this: Sampler, { states }: Routing, from: number) {
     const routes = states.filter(({ id, since }) => since !== undefined && this.#progress.get(id)!.isPending)
-    for (const { id, since } of routes) {
-      const progress = this.#progress.get(id)!
+    const { answers } = this.#chain
+    const beginnings: Array<Beginning> = []
+    for (const route of routes) {
+      const progress = this.#progress.get(route.id)!
+      const since = progress.isReplaced ? yield* lastSampledUpTo(answers, route, route.since!, from) : route.since!
+      if (since < from) beginnings.push({ route, since })
       if (progress.isSeparated) continue
-      yield* disownSamples(this.#chain.answers, id, Math.min(since!, from - 1))
+      yield* disownSamples(answers, route.id, Math.min(since, from - 1))
       progress.history = undefined
       progress.isSeparated = true
     }
-    return routes.filter(({ since }) => since! < from)
+    return beginnings
   })
 
   /** Defers past samples, which puts their monitors into effect. Returns what they leave unjudged. */
@@ -248,6 +254,7 @@ export class Sampler {
       if (mustBeOnTime && revision !== progress.revision) progress.isPending = true
       // A watch has replaced the monitor, and wants it to judge earlier blocks again.
       if (since !== undefined && revision !== progress.revision) {
+        progress.isReplaced = progress.revision !== undefined
         progress.isPending = true
         progress.history = undefined
       }

@@ -1,7 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { callData } from "../../../support/standard-contracts.ts"
 import { startCustodyWorld } from "./custody-world.ts"
-import { THIEF, wait } from "./refresh-world.ts"
+import { THIEF, usd, wait } from "./refresh-world.ts"
 
 it.live("funds have not left while another Safe of the watch holds them, and have once it passes them on", () =>
   Effect.gen(function* () {
@@ -34,5 +35,19 @@ it.live("a rescue of what a thief has left is no further loss, until the receive
       [yield* alarmsAfter(a, THIEF, 600), yield* alarmsAfter(a, b, 400), yield* alarmsAfter(b, THIEF, 400)],
       [1, 1, 2],
     )
+  }),
+)
+
+it.live("an airdrop that a Safe moves to another begins to page, but not for that move", () =>
+  Effect.gen(function* () {
+    const world = yield* startCustodyWorld()
+    const { a, b, token, chain, contracts } = world
+    yield* world.mint(a, 1000)
+    yield* world.declare([{ address: a }, { address: b, presets: { "funds-leaving": { tokens: token } } }])
+    // So the block before the move has no sample.
+    yield* wait(() => chain.mine(2))
+    yield* wait(() => contracts.execute(a, token, callData("transfer(address,uint256)", b, usd(900))))
+    yield* world.told(/Its loss can now page/)
+    yield* world.expectAlarms({})
   }),
 )
