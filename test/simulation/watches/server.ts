@@ -1,5 +1,5 @@
 /* The server of a watch's simulated life, with its node, its pager and its chat. No request leaves the process. */
-import { Clock, Context, Effect, Layer, Logger, Metric, Random, References, Schema, Scope } from "effect"
+import { Clock, Context, Effect, Exit, Layer, Logger, Metric, Random, References, Schema, Scope } from "effect"
 import {
   Blockwatcher,
   type Fault,
@@ -122,8 +122,11 @@ export class Server implements Told {
     this.faults.push(...shown)
   }
 
-  stop(): Promise<void> {
-    return this.#run(this.#life!.stop)
+  async stop(): Promise<void> {
+    const life = this.#life!
+    await this.#run(Scope.close(life.scope, Exit.void))
+    life.isOver = true
+    await this.#bury(life)
   }
 
   /** Kills the server in the middle of its work: after some more calls of its database, or else after a block. */
@@ -132,25 +135,34 @@ export class Server implements Told {
     this.#callsLeft = afterCalls
     await this.#options.clock.pass(BLOCK_SECONDS)
     life.die()
-    await this.#run(life.bury)
+    await this.#bury(life)
   }
 
+  /** Closes the database while no simulated time passes. That may wait for a thread, which the clock takes for idleness. */
+  #bury(life: Life): Promise<void> {
+    return this.#begin(life.bury)
+  }
+
+  /** Runs an effect, and lets simulated time pass until it ends. */
   #run<A>(effect: Effect.Effect<A, unknown>): Promise<A> {
+    return this.#options.clock.until(this.#begin(effect))
+  }
+
+  /** Starts an effect with the services of the present runtime. */
+  #begin<A>(effect: Effect.Effect<A, unknown>): Promise<A> {
     const { clock, seed, trace } = this.#options
     const life = this.#life!
     const logger = Logger.make(({ message }) => life.isOver || trace?.(`    log: ${String(message)}`))
-    return clock.until(
-      effect.pipe(
-        Effect.provideService(
-          Clock.Clock,
-          clock.service(() => life.isDead),
-        ),
-        Effect.provideService(Metric.MetricRegistry, this.#metrics),
-        Effect.provide(Logger.layer([logger])),
-        Effect.provideService(References.MinimumLogLevel, trace === undefined ? "None" : "Info"),
-        Random.withSeed(seed),
-        Effect.runPromise,
+    return effect.pipe(
+      Effect.provideService(
+        Clock.Clock,
+        clock.service(() => life.isDead),
       ),
+      Effect.provideService(Metric.MetricRegistry, this.#metrics),
+      Effect.provide(Logger.layer([logger])),
+      Effect.provideService(References.MinimumLogLevel, trace === undefined ? "None" : "Info"),
+      Random.withSeed(seed),
+      Effect.runPromise,
     )
   }
 
