@@ -9,13 +9,25 @@ const isWorking = (entry: MonitorEntry | undefined): boolean =>
   entry?.stored.definition.enabled === true &&
   problemsOf(entry).every(({ code }) => CAUSES[code].severity === "warning")
 
+/** Whether an address may still get keepers that a source does not know yet. */
+const isAwaited = ({ watches, monitors }: Catalog, key: string): boolean => {
+  const { inspectedAt = null, keepers = [] } = watches.derivations.get(key) ?? {}
+  return inspectedAt === null || keepers.some((id) => monitors.get(id)?.effectiveFrom === null)
+}
+
 /**
  * Tells a source which watch a monitor belongs to, and whether it is a keeper. Undefined outside a watch. Custody is no
  * part of a definition, so a change of the watch's addresses restarts no monitor.
  */
-export const custodyOf = ({ watches, monitors }: Catalog, monitor: string): Custody | undefined => {
+export const custodyOf = (catalog: Catalog, monitor: string): Custody | undefined => {
+  const { watches, monitors } = catalog
   const [owner] = watches.ownersOf(monitor)
   if (owner === undefined) return undefined
   const { keepers = [] } = watches.derivations.get(addressKey(owner))!
-  return { watch: owner.watch, isKeeper: keepers.includes(monitor) && isWorking(monitors.get(monitor)) }
+  const awaited = () =>
+    [...watches.addresses].flatMap(([key, { watch, network, address }]) => {
+      const isSibling = watch === owner.watch && network === owner.network && address !== owner.address
+      return isSibling && isAwaited(catalog, key) ? [address] : []
+    })
+  return { watch: owner.watch, isKeeper: keepers.includes(monitor) && isWorking(monitors.get(monitor)), awaited }
 }

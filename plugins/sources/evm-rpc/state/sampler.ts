@@ -17,6 +17,7 @@ import { readBaselines } from "./baseline.ts"
 import { findAnnouncements } from "./causes/announcements.ts"
 import { findCauses } from "./causes/cause.ts"
 import { findDeployments } from "./causes/deployments.ts"
+import { awaitReceivers } from "./internal-transfers/awaited-wallets.ts"
 import { followInternalTransfers } from "./internal-transfers/follow.ts"
 import { findTrusted } from "./causes/trusted.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
@@ -71,6 +72,8 @@ interface InterestProgress {
   isReplaced?: boolean
   /** Whether the samples that the interest had in an earlier watch are marked as such. */
   isSeparated?: boolean
+  /** Whether it has given up waiting for the monitors of another address. It then waits no more, so that waits do not add up. */
+  hasWaitedInVain?: boolean
   revision?: string | undefined
   /** The head when the monitor was added. It misses nothing by having no samples up to there. */
   readonly addedAt: number
@@ -223,10 +226,11 @@ export class Sampler {
       ? [known]
       : yield* this.reader.read(fork, [{ route, block, members: route.membersAt(block.number) }])
     return Effect.gen({ self: this }, function* () {
-      const progress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
+      const progress: InterestProgress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
       const history = yield* this.#historyOf(progress, fork, route, block.number)
       yield* history.prepare(fork, due)
       yield* findTrusted(this.#chain, fork, [{ history, due }])
+      progress.hasWaitedInVain ||= !(yield* awaitReceivers(this.#chain, { history, due }))
       yield* followInternalTransfers(this.#chain, fork, this.#states ?? [], [{ history, due }])
       const { events, changed, tooEarly } = history.link(due, reach())
       yield* answers.put(changed.map(encodeSample))

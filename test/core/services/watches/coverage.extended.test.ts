@@ -106,6 +106,28 @@ describe("coverage begins when a watch is stored", () => {
     }),
   )
 
+  it.live("and a move to a wallet of the watch that is inspected later is no loss", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { contracts, safe, token, node } = world
+      const other = yield* wait(() => contracts.safe("1.3.0"))
+      yield* world.add(safe, other)
+      yield* wait(() => contracts.execute(safe, token, callData("transfer(address,uint256)", other, usd(900))))
+      yield* world.pass(30)
+      const isOfOther = (request: string) => request.toLowerCase().includes(other.slice(2).toLowerCase())
+      node.mood.of = (request) => (isInspection(request) && isOfOther(request) ? "fail" : "answer")
+      const balanceOfOther = callData("balanceOf(address)", other).slice(2).toLowerCase()
+      const isJudged = () => node.asked.some((one) => one.includes(balanceOfOther)) || world.pages().length > 0
+      yield* world.until("the sender judges the move", () => Effect.sync(isJudged))
+      yield* world.inspect
+      yield* world.until("both are watched", () => Effect.map(world.monitorsOf(other), (all) => all.length > 0))
+      yield* world.sampled
+      assert.isEmpty(world.alarms(/USD is leaving/))
+      yield* wait(() => contracts.execute(other, token, callData("transfer(address,uint256)", THIEF, usd(900))))
+      yield* world.told(new RegExp(`^critical: USD is leaving [^.]*${safe.slice(-4)}`, "i"))
+    }),
+  )
+
   it.live("although the node was down at that time, and the chain makes no further block", () =>
     Effect.gen(function* () {
       const world = yield* startLateWorld

@@ -139,7 +139,7 @@ const newTransfers = Effect.fnUntraced(function* (wallets: WatchWallets, own: Ho
 })
 
 /** Returns the steps that end in a monitor's new samples, or none if the monitor watches no balance. */
-const walletStepsOf = ({ history, due }: Series): ReadonlyArray<WalletStep> => {
+export const walletStepsOf = ({ history, due }: Series): ReadonlyArray<WalletStep> => {
   const route = due[0]?.route
   const own = route && holdingOf(route)
   const member = due.flatMap(({ complete }) => complete)[0]
