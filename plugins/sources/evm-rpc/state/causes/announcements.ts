@@ -17,7 +17,8 @@ import { type ChangedSample, runSearches } from "./searches.ts"
 
 /* Finds out whether a contract has logged a change between two samples. In any doubt it has not, so that none is missed. */
 
-const TIMEOUT = "5 seconds"
+/** How long the search may take. It needs several requests in a row, and if it is cut short, one change pages twice. */
+const TIMEOUT = "10 seconds"
 
 /** What a contract's events say about one change of a read. */
 type Announcement = {
