@@ -27,6 +27,9 @@ const COUNT_TRIES = { whileHealthy: 3, atMost: 10 }
 /** The order in which addresses get the node. Null is an address whose stored inspections lack something. */
 const URGENCY: ReadonlyArray<Due | null> = ["event", "look", "first", null, "routine"]
 
+/** Orders first inspections. A controller's monitor begins with the first address that needs it, so the oldest goes first. */
+const addedAt = (derivation: Derivation | undefined): number => derivation?.added?.at ?? 0
+
 const toInspect = ({ key }: WatchTarget) => `inspect ${key}`
 const toLook = ({ key }: WatchTarget) => `follow the transfers of ${key}`
 const toCount = ({ key }: WatchTarget) => `backtest the monitors of ${key}`
@@ -116,7 +119,7 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     })
     const inspections = all
       .filter(({ pending, due }) => due !== null || progress.stillLacks(pending))
-      .toSorted((a, b) => URGENCY.indexOf(a.due) - URGENCY.indexOf(b.due))
+      .toSorted((a, b) => URGENCY.indexOf(a.due) - URGENCY.indexOf(b.due) || addedAt(a.derivation) - addedAt(b.derivation))
       .map(({ target, pending, derivation, due }) =>
         due === "look" && !progress.stillLacks(pending)
           ? ([
