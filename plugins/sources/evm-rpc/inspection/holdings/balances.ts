@@ -7,13 +7,12 @@ import { readState } from "../../reading/state/reader.ts"
 import { divide, GOES_ALONE, sharedOutput } from "../../reading/state/shared-call.ts"
 import { unavailable } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
+import { BALANCE_OF } from "../../selectors/reads/read.ts"
 import { type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
 import { addressTopic } from "../../wire/token-transfer.ts"
 import { toQuantity } from "../../wire/values.ts"
 
 /* Looks for balances of tokens that have no monitor yet. It needs no logs, and usually one call for a whole watch. */
-
-const BALANCE_OF = "0x70a08231"
 
 /** A token and one of its possible holders, both in lower case. */
 export interface Pair {
