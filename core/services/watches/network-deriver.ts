@@ -119,7 +119,9 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     })
     const inspections = all
       .filter(({ pending, due }) => due !== null || progress.stillLacks(pending))
-      .toSorted((a, b) => URGENCY.indexOf(a.due) - URGENCY.indexOf(b.due) || addedAt(a.derivation) - addedAt(b.derivation))
+      .toSorted(
+        (a, b) => URGENCY.indexOf(a.due) - URGENCY.indexOf(b.due) || addedAt(a.derivation) - addedAt(b.derivation),
+      )
       .map(({ target, pending, derivation, due }) =>
         due === "look" && !progress.stillLacks(pending)
           ? ([
