@@ -172,7 +172,10 @@ export const deriveAddress = Effect.fnUntraced(function* (
   const create = Effect.fnUntraced(function* (id: string, version: Version) {
     if (!(yield* put(version, version.monitor.definition))) return
     list(id, { ...derivedMonitorOf(version), ...addition })
-    since.set(id, sinceOf(version))
+    const own = sinceOf(version)
+    // An address that was added earlier and is inspected later may have the same controller, and then shares this monitor.
+    const mayBeShared = own !== undefined && version.monitor.upkeep?.isOfController === true
+    since.set(id, mayBeShared ? Math.min(own, draft.earliestWaiting()) : own)
   })
 
   /**

@@ -57,6 +57,14 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
     stored: (id: string): MonitorDefinition | undefined =>
       (changed.get(id) ?? catalog.monitors.get(id))?.stored.definition,
     derive: (ids: ReadonlyArray<string>) => ids.forEach((id) => derived.add(id)),
+    /** The earliest primary at which an address of the network was added that still waits for its first monitors. */
+    earliestWaiting: () =>
+      catalog.watches.derivations
+        .values()
+        .reduce(
+          (earliest, one) => Math.min(earliest, (one.network === network ? one.added?.head : null) ?? Infinity),
+          Infinity,
+        ),
     awaitsEffect: (id: string) => catalog.monitors.get(id)?.effectiveFrom === null,
     isDerived: (id: string) => derived.has(id) || catalog.watches.isDerived(id),
     /** Whether a monitor changes in this commit, and no address before the present one has it. */

@@ -106,6 +106,23 @@ describe("coverage begins when a watch is stored", () => {
     }),
   )
 
+  it.live("for a controller that an address shares with a newer one, which is inspected first", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { contracts, safe, owned, node } = world
+      const newer = yield* wait(() => contracts.deploy(control.OwnedWriter))
+      yield* world.giveAway(safe)
+      yield* wait(() => contracts.send(newer, "transferOwnership(address)", safe))
+      const isOfOlder = (request: string) => request.toLowerCase().includes(owned.slice(2).toLowerCase())
+      node.mood.of = (request) => (isInspection(request) && isOfOlder(request) ? "fail" : "answer")
+      yield* world.put([owned])
+      yield* wait(() => contracts.execute(safe, safe, callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)))
+      yield* world.pass(30)
+      yield* world.put([owned, newer])
+      yield* world.told(new RegExp(`^critical: .*Safe.*${THIEF.slice(-4)}`, "is"))
+    }),
+  )
+
   it.live("and a move to a wallet of the watch that is inspected later is no loss", () =>
     Effect.gen(function* () {
       const world = yield* startLateWorld
