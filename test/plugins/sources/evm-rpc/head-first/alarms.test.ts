@@ -30,7 +30,8 @@ describe("a theft and a new owner during eight hours of sleep give their alarms 
         yield* world.until("both alarms", () => receiver.of("funds").length * receiver.of("owner").length > 0, 60)
 
         world.chain.mine(1, [transfer(1, 2, 3, 4)])
-        yield* world.until("an event at the head", () => receiver.of("transfers").length > 0, 20)
+        // The blocks since the wake-up come first, which takes 20 s at the rate of QuickNode.
+        yield* world.until("an event at the head", () => receiver.of("transfers").length > 0, 30)
         yield* world.pass(40)
         assert.deepStrictEqual([receiver.of("funds").length, receiver.of("owner").length], [1, 1])
         const faults = yield* world.faults
