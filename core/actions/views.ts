@@ -64,7 +64,7 @@ export interface CallView {
   readonly key: string
   /** `intent`: its outcome is unknown. `done`: its result is recorded. `failed`: it was refused or counts as not done. */
   readonly state: "intent" | "done" | "failed"
-  /** When the call was sent, in ms since 1970. */
+  /** When the call was sent, in ms since 1970. A repeat after an unknown outcome keeps the first time. */
   readonly sentAt: number
 }
 

@@ -27,8 +27,8 @@ export interface Template {
   /** Whether it reads the variable `message`, and the `message` of a digest's matches or of `reopens`. */
   readonly messageUse: { readonly own: boolean; readonly ofMatches: boolean }
   /**
-   * The time that a rendering may take. Add it to the sink's timeout, so that a slow template fails for good before the
-   * attempt times out.
+   * The time to allow for a rendering, which is twice its usual limit of processor time. Add it to the sink's timeout,
+   * so that a slow template fails for good before the attempt times out.
    */
   readonly timeoutMs: number
 }

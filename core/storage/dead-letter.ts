@@ -89,7 +89,8 @@ export interface DeadRetraction {
   readonly reason: string
   readonly cause: DeadCause
   /**
-   * The match's payload. As in a `DeliveryRow`, it is empty unless the match resolved an alert or has an `incident`.
+   * The match's payload. As in a `DeliveryRow`, it is empty unless the match resolved or escalated an alert, or has an
+   * `incident`.
    */
   readonly payload: string
   /**

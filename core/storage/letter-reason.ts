@@ -58,8 +58,8 @@ export const isUnjudgedReason = (reason: string): boolean =>
   ["unread_state", "predicate", "gate"].includes(codeOfReason(reason))
 
 /**
- * Like `isUnjudgedReason`, for one dead letter of a match. Sources and receivers choose their own words, so a reason
- * without a code counts too if no attempt was made: a receiver's refusal follows an attempt.
+ * Whether the dead letter of a match is of an unjudged event. It must have had no attempt, because a receiver's refusal
+ * follows one. Sources choose their own words, so a reason without a code then counts too.
  */
 export const isUnjudged = ({ attempts, reason }: { readonly attempts: number; readonly reason: string }): boolean =>
   attempts === 0 && (isUnjudgedReason(reason) || codeOfReason(reason) === "permanent")

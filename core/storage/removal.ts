@@ -119,7 +119,8 @@ export const removeReceipts = async (em: EntityManager, database: keyof Sql, sin
 }
 
 /**
- * The condition that a delivery to an action has not started. On PostgreSQL, it may start to run after it was chosen.
+ * The condition that a delivery to an action is still waiting or parked. On PostgreSQL, it may start to run after it
+ * was chosen.
  */
 const STILL_OPEN: Sql = { sqlite: "", postgres: "AND state IN ('waiting', 'parked')" }
 

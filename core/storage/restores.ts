@@ -1,6 +1,6 @@
 /*
- * What restores did to a network's feed. Each is the value of a source record, which releases before 0.4.0 hide from
- * sources too.
+ * What restores did to a network's feed. Each is the value of a source record that every release since b9a265b hides
+ * from sources.
  */
 import { type Cursor, minCursor } from "../model/cursor.ts"
 import type { SourceRecord } from "../plugin/contract/source.ts"

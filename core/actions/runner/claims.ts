@@ -126,7 +126,8 @@ export const makeClaim = (
   let passedOver = false
 
   /**
-   * Runs a claim in a transaction. Keys apply across stores, so it holds the lock of the store that actions write to.
+   * Runs work in a transaction of one store. Keys apply across stores, so claims with keys take their lock only in the
+   * store that actions write to.
    */
   const inTransaction = <A>(of: Store, work: (session: Session) => Promise<A>) =>
     of.writeInParallel("claim deliveries", async (session) =>

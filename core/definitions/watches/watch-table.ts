@@ -35,7 +35,10 @@ export class WatchTable {
   readonly all: ReadonlyMap<string, StoredWatch> = this.#all
   /** The addresses of all watches, by their `addressKey`. */
   readonly addresses: ReadonlyMap<string, WatchEntry> = this.#addresses
-  /** The derivations, by the `addressKey` of their address. An address that version 0.5.0 stored has none until it is inspected. */
+  /**
+   * The derivations, by the `addressKey` of their address. An address that the release db2deb18 stored has none until
+   * it is inspected.
+   */
   readonly derivations: ReadonlyMap<string, Derivation> = this.#derivations
   /** Increases whenever a watch or a derivation changes. */
   changes = 0

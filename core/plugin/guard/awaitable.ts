@@ -3,7 +3,7 @@ import type { Awaitable } from "../contract/hook.ts"
 import { hookSignal, outsideHooks } from "./hook-call.ts"
 
 /**
- * An Effect that `await` runs. It does nothing with a plain one, so an `async` hook would skip its work without any
+ * An Effect that `await` runs. Awaiting a plain Effect does nothing, so an `async` hook would skip its work without any
  * error.
  */
 class AwaitableEffect<A, E> extends Effectable.Class<A, E> implements PromiseLike<A> {

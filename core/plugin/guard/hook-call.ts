@@ -10,8 +10,8 @@ import { isThenable, WrongResult } from "./shape.ts"
 const calls = new AsyncLocalStorage<HookCall | undefined>()
 
 /**
- * How often one call may be seen to await an Effect. A returned Effect is noticed once for each promise that it passes.
- * More is a loop, which would block the process.
+ * How often one call may be seen to await an Effect that has not run since. A returned Effect is noticed once for each
+ * promise that it passes. More is a loop, which would block the process.
  */
 const MAX_NOTICED = 100
 

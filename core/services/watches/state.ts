@@ -35,7 +35,7 @@ export type Marks = {
    * The time of the last sample that was read. Unlike its primary, a time does not come again after a reorganisation.
    */
   readonly fellAt: number
-  /** The primary up to which the source was asked for arrivals. Version 0.5.0 did not store it. */
+  /** The primary up to which the source was asked for arrivals. The release db2deb18 did not store it. */
   readonly arrivalsTo?: number
 }
 

@@ -68,7 +68,7 @@ export interface MatchSearchOperations {
   readonly matchById: (id: string) => Read<MatchRow | null>
 }
 
-/** How many keys, and below how many positions, make one span of the indexes `matches_id` and `matches_time`. */
+/** The size of one span: in keys for the index `matches_id`, and in positions for `matches_time`. */
 const ID_SPAN = "16384"
 const TIME_SPAN = "8192"
 
@@ -132,8 +132,8 @@ const keysWithText = (order: Order) => sql`SELECT ${KEY} FROM matches ${indexedB
   WHERE ${IN_RANGE} AND (${hasText("payload", "$5")} OR monitor ${amongJson("$6")}) ORDER BY position ${order} LIMIT $4`
 
 /**
- * Selects the first position of a period. It steps from span to span, past the gaps that pruning and restores leave,
- * and asks each for the period.
+ * Selects the first or, in descending order, the last position of a period. It steps from span to span, past the gaps
+ * that pruning and restores leave, and asks each for the period.
  */
 const inPeriod = (order: Order): Sql => {
   const spanOfFirst = (where: string) => sql`(SELECT position FROM matches ${indexedBy("matches_position")}

@@ -17,8 +17,8 @@ const WAIT_MS = TIMEOUT_MS - 1_000
 /** The time limit of a conversation until it sends the text. Before that, starting again repeats nothing. */
 const UNTIL_TEXT_MS = 60_000
 /**
- * How long the server may take to confirm the text. It is half of what RFC 5321 advises, because later alarms wait
- * behind a dead connection.
+ * The time limit of a conversation that has sent the text, counted from its start. It is half of what RFC 5321 advises
+ * for the confirmation, because later alarms wait behind a dead connection.
  */
 const UNTIL_CONFIRMED_MS = 300_000
 /**

@@ -42,7 +42,10 @@ export interface Transaction {
 
 interface BalanceChange {
   readonly transaction: Transaction
-  /** Tells the transaction's changes of one kind apart. Except in a credit, it is the index of the account's key. */
+  /**
+   * Tells the transaction's changes of one kind apart. It is the index of the account's key, plus a multiple of
+   * `MAX_ACCOUNTS` in a credit, and in the loss of an account's former owner or mint.
+   */
   readonly index: number
   readonly before: bigint
   readonly after: bigint

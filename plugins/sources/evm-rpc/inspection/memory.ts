@@ -17,7 +17,9 @@ const Memory = Schema.Struct({
   heads: Schema.Array(Schema.Struct({ number: Schema.Finite, hash: Schema.String })),
   /** The last block whose transfers need no further search. */
   searchedTo: Schema.Finite,
-  /** The block after which the watch answers for losses. Version 0.5.0 stored neither this nor the next two keys. */
+  /**
+   * The block after which the watch answers for losses. The release db2deb18 stored neither this nor the next two keys.
+   */
   coveredFrom: Schema.optionalKey(Schema.Finite),
   /** What the address was recognised as. */
   kinds: Schema.optionalKey(Schema.Array(Schema.String)),
@@ -91,7 +93,7 @@ export const recall = Effect.fnUntraced(function* (
 })
 
 /**
- * Returns the block after which a watch answers for the losses of an address. For a memory of version 0.5.0, that is the
+ * Returns the block after which a watch answers for the losses of an address. For a memory of db2deb18, that is the
  * end of its last search, so that nothing earlier is reported.
  */
 export const coverageStart = (memory: Memory | undefined, since: number | undefined, head: Header): number => {
@@ -132,7 +134,7 @@ export const remember = (before: Memory | undefined, found: Found, { number, has
   return {
     heads: [{ number, hash }, ...(before?.heads ?? [])].slice(0, KEPT_HEADS),
     searchedTo: holdings.isUnsearched ? (before?.searchedTo ?? -1) : number,
-    // A stored watch of version 0.5.0 searches its past until that has succeeded once.
+    // A watch that the release db2deb18 stored searches its past until that has succeeded once.
     ...((before === undefined || before.coveredFrom !== undefined || !holdings.isUnsearched) && {
       coveredFrom: found.coveredFrom,
     }),
