@@ -17,7 +17,9 @@ const EFFECTS: Record<Destination, (body: any, url: URL) => Array<string>> = {
   slack: ({ ts, thread_ts }) => inChat(ts, thread_ts),
   discord: (_, { pathname }) => inChat(/messages\/(\d+)/.exec(pathname)?.[1]),
   telegram: ({ message_id, reply_parameters }) => inChat(message_id, reply_parameters?.message_id),
-  pagerduty: ({ event_action, dedup_key }) => [`${event_action} ${dedup_key}`],
+  // No release up to db2deb18 lists what a silence has held back. That list has a random key, and comes in its own time.
+  pagerduty: ({ event_action, dedup_key, payload }) =>
+    payload?.summary.includes("A silence held back") ? [] : [`${event_action} ${dedup_key}`],
   // It also gets open alerts again at any time, so only their ends count.
   alertmanager: (alerts: Array<any>) =>
     alerts.filter(({ annotations }) => annotations.resolution).map(({ labels }) => `end ${JSON.stringify(labels)}`),
