@@ -73,7 +73,8 @@ export const matchIdEncoder = (
   scratch.byte(VERSION)
   scratch.string(scope.network)
   scratch.string(scope.monitor)
-  const head = Buffer.from(scratch.bytes())
+  // A small Buffer would keep the whole pool alive from which it was cut.
+  const head = scratch.bytes().slice()
   return (cursor, index, fields) => {
     scratch.clear()
     scratch.raw(head)

@@ -69,15 +69,15 @@ const relation = (op: Relation, left: Code<Int>, right: Code<Int>): Code<boolean
   }
 }
 
-const equal = (compiler: Compiler, type: CelType, left: Code, right: Code): Code<boolean> => {
+const equal = ({ budget }: Compiler, type: CelType, left: Code, right: Code): Code<boolean> => {
   if (type.kind !== "list" && !isNumeric(type)) return (fields) => left(fields) === right(fields)
-  const same = equality(type, compiler.budget)
+  const same = equality(type, budget)
   return (fields) => same(left(fields), right(fields))
 }
 
-const different = (compiler: Compiler, type: CelType, left: Code, right: Code): Code<boolean> => {
+const different = ({ budget }: Compiler, type: CelType, left: Code, right: Code): Code<boolean> => {
   if (type.kind !== "list" && !isNumeric(type)) return (fields) => left(fields) !== right(fields)
-  const same = equality(type, compiler.budget)
+  const same = equality(type, budget)
   return (fields) => !same(left(fields), right(fields))
 }
 
@@ -106,13 +106,13 @@ const inConstant = (items: CelType, item: Code, list: ReadonlyArray<unknown>): C
   return (fields) => set.has(BigInt(item(fields) as Int))
 }
 
-const inList = (compiler: Compiler, type: CelType, item: Code, list: Code<ReadonlyArray<unknown>>): Code<boolean> => {
+const inList = ({ budget }: Compiler, type: CelType, item: Code, list: Code<ReadonlyArray<unknown>>): Code<boolean> => {
   const read = reader(type, "an element of a list")
-  const same = equality(type, compiler.budget)
+  const same = equality(type, budget)
   return (fields) => {
     const value = item(fields)
     const values = list(fields)
-    compiler.budget.spend(stepsOfList(values))
+    budget.spend(stepsOfList(values))
     return values.some((other) => same(value, read(other)))
   }
 }

@@ -1,5 +1,5 @@
 import { type Code, type Compiler, type Expression, type Scope, constant } from "./expression.ts"
-import { stepsOfBody } from "./limits.ts"
+import { type Budget, stepsOfBody } from "./limits.ts"
 import { isFlexible } from "./literals.ts"
 import { condition } from "./operators.ts"
 import { type Node, type NodeOf, excerpt } from "./syntax.ts"
@@ -34,29 +34,41 @@ export const listLiteral = (compiler: Compiler, node: NodeOf<"list">, scope: Sco
       elements.map((element) => element.constant),
     )
   }
-  const codes = elements.map((element) => element.code)
-  return { type, code: (fields) => codes.map((code) => code(fields)) }
+  return { type, code: evaluateAll(elements.map((element) => element.code)) }
 }
 
-/** What the parts of a comprehension share: the list, the setter of its variable, and the cost per iteration. */
+const evaluateAll =
+  (codes: ReadonlyArray<Code>): Code<List> =>
+  (fields) =>
+    codes.map((code) => code(fields))
+
+/** What the parts of a comprehension share: the list, its variable, and the cost per iteration. */
 interface Loop {
-  readonly compiler: Compiler
+  readonly budget: Budget
   readonly list: Code<List>
+  readonly get: Code
   readonly set: (element: unknown) => void
-  readonly steps: () => number
+  /** The cost is known only when the body is compiled. */
+  steps: number
+}
+
+/** Makes a loop. Closures that were made in `comprehension` would keep the compiler and the whole syntax tree in memory. */
+const loopOver = (budget: Budget, list: Code<List>, read: (element: unknown) => unknown): Loop => {
+  let current: unknown
+  return { budget, list, get: () => current, set: (element) => void (current = read(element)), steps: 1 }
 }
 
 const quantifier =
-  ({ compiler, list, set, steps }: Loop, body: Code<boolean>, decisive: boolean): Code<boolean> =>
+  (loop: Loop, body: Code<boolean>, decisive: boolean): Code<boolean> =>
   (fields) => {
     let failure: unknown
-    for (const element of list(fields)) {
-      compiler.budget.spend(steps())
+    for (const element of loop.list(fields)) {
+      loop.budget.spend(loop.steps)
       try {
-        set(element)
+        loop.set(element)
         if (body(fields) === decisive) return decisive
       } catch (error) {
-        compiler.budget.absorb(error)
+        loop.budget.absorb(error)
         failure ??= error
       }
     }
@@ -65,24 +77,24 @@ const quantifier =
   }
 
 const existsOne =
-  ({ compiler, list, set, steps }: Loop, body: Code<boolean>): Code<boolean> =>
+  (loop: Loop, body: Code<boolean>): Code<boolean> =>
   (fields) => {
     let found = 0
-    for (const element of list(fields)) {
-      compiler.budget.spend(steps())
-      set(element)
+    for (const element of loop.list(fields)) {
+      loop.budget.spend(loop.steps)
+      loop.set(element)
       if (body(fields)) found++
     }
     return found === 1
   }
 
 const collect =
-  ({ compiler, list, set, steps }: Loop, keep: Code<boolean>, result: Code): Code<List> =>
+  (loop: Loop, keep: Code<boolean>, result: Code): Code<List> =>
   (fields) => {
     const results: Array<unknown> = []
-    for (const element of list(fields)) {
-      compiler.budget.spend(steps())
-      set(element)
+    for (const element of loop.list(fields)) {
+      loop.budget.spend(loop.steps)
+      loop.set(element)
       if (keep(fields)) results.push(result(fields))
     }
     return results
@@ -123,19 +135,9 @@ export const comprehension = (compiler: Compiler, node: NodeOf<"rcall">, scope: 
     return compiler.refuse(node, `${method}() takes a list; ${excerpt(listNode)} is ${aTypeNamed(type)}`)
   }
   const items = type.kind === "list" ? type.items : UNKNOWN
-  const read = reader(items, `an element of ${excerpt(listNode)}`)
-  let current: unknown
-  const inner: Scope = { name: variable.args, expression: { type: items, code: () => current }, outer: scope }
+  const loop = loopOver(compiler.budget, list as Code<List>, reader(items, `an element of ${excerpt(listNode)}`))
+  const inner: Scope = { name: variable.args, expression: { type: items, code: loop.get }, outer: scope }
   const before = compiler.nodes()
-  let price = 1
-  const loop: Loop = {
-    compiler,
-    list: list as Code<List>,
-    set: (element) => {
-      current = read(element)
-    },
-    steps: () => price,
-  }
   const test = (part: Node): Code<boolean> => condition(compiler, part, inner, `${method}()`)
   const [first, second] = parts as [Node, Node?]
   const build = (): Expression => {
@@ -147,7 +149,7 @@ export const comprehension = (compiler: Compiler, node: NodeOf<"rcall">, scope: 
       case "exists_one":
         return { type: BOOL, code: existsOne(loop, test(first)) }
       case "filter":
-        return { type: listOf(items), code: collect(loop, test(first), () => current) }
+        return { type: listOf(items), code: collect(loop, test(first), loop.get) }
       default: {
         const keep = second === undefined ? always : test(first)
         const result = compiler.compile(second ?? first, inner)
@@ -156,6 +158,6 @@ export const comprehension = (compiler: Compiler, node: NodeOf<"rcall">, scope: 
     }
   }
   const built = build()
-  price = stepsOfBody(compiler.nodes() - before)
+  loop.steps = stepsOfBody(compiler.nodes() - before)
   return built
 }

@@ -21,7 +21,7 @@ const doubleArithmetic = (op: Exclude<Arithmetic, "%">, left: Code<number>, righ
 }
 
 const joinText =
-  (compiler: Compiler, left: Code<string>, right: Code<string>, where: string): Code<string> =>
+  (budget: Budget, left: Code<string>, right: Code<string>, where: string): Code<string> =>
   (fields) => {
     const a = left(fields)
     const b = right(fields)
@@ -29,13 +29,13 @@ const joinText =
       throw new LimitReached(`+ makes a string of more than ${MAX_STRING_SUM} characters (${where})`)
     }
     const sum = a + b
-    compiler.budget.spend(stepsOfString(sum))
+    budget.spend(stepsOfString(sum))
     return sum
   }
 
 const joinLists =
   (
-    compiler: Compiler,
+    budget: Budget,
     left: Code<ReadonlyArray<unknown>>,
     right: Code<ReadonlyArray<unknown>>,
     where: string,
@@ -47,7 +47,7 @@ const joinLists =
       throw new LimitReached(`+ makes a list of more than ${MAX_LIST_SUM} elements (${where})`)
     }
     const sum = a.concat(b)
-    compiler.budget.spend(stepsOfList(sum))
+    budget.spend(stepsOfList(sum))
     return sum
   }
 
@@ -66,11 +66,11 @@ export const arithmetic = (compiler: Compiler, node: NodeOf<Arithmetic>, scope: 
     return { type, code: doubleArithmetic(op, left.code as Code<number>, right.code as Code<number>) }
   }
   if (op === "+" && type !== null && isText(type)) {
-    return { type: STRING, code: joinText(compiler, left.code as Code<string>, right.code as Code<string>, where) }
+    return { type: STRING, code: joinText(compiler.budget, left.code as Code<string>, right.code as Code<string>, where) }
   }
   if (op === "+" && type?.kind === "list") {
     const lists = [left.code, right.code] as [Code<ReadonlyArray<unknown>>, Code<ReadonlyArray<unknown>>]
-    return { type, code: joinLists(compiler, ...lists, where) }
+    return { type, code: joinLists(compiler.budget, ...lists, where) }
   }
   const accepted =
     { "+": "two ints, doubles, strings or lists", "%": "two ints" }[op as string] ?? "two ints or doubles"
