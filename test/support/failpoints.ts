@@ -51,7 +51,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   prunedHistory: [],
   canonicalMatches: [],
   alertSeries: [],
-  endedSeries: [],
+  seriesOf: [],
   startSeries: ["startSeries"],
   removeKeys: ["removeKeys"],
   setListVersion: ["setListVersion"],

@@ -177,8 +177,11 @@ export const makeProcessor = Effect.fnUntraced(function* (
     useSource: (source) => {
       blocks.source = source
     },
-    // If the queue is full, the batches in it do the same.
-    resolveEndedAlerts: () => void (alerts.isUsed() && Queue.offerUnsafe(queue, { _tag: "Resolve" })),
+    resolveEndedAlerts: () => {
+      // If the queue is full, the batches in it do the same.
+      alerts.noteChange()
+      if (alerts.isUsed()) Queue.offerUnsafe(queue, { _tag: "Resolve" })
+    },
     run: held.load.pipe(
       Effect.andThen(Effect.forever(step, { disableYield: true })),
       Effect.catchTag("Done", () => flush),

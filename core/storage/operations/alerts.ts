@@ -28,8 +28,8 @@ import { runningBackfills } from "./rereads.ts"
 export interface AlertOperations {
   /** The series that have not ended, and those that have ended while alerts are still firing, except those of running backfills. */
   readonly alertSeries: (network: string) => Read<ReadonlyArray<Series>>
-  /** The series that have ended. Their rows stay until their end leaves the journal. */
-  readonly endedSeries: (network: string) => Read<ReadonlyArray<Series>>
+  /** All series of a monitor. The rows of an ended one stay until its end leaves the journal. */
+  readonly seriesOf: (network: string, monitor: string) => Read<ReadonlyArray<Series>>
   /** Returns the monitor's series, which is created if necessary; null unless it is enabled with this revision. */
   readonly startSeries: (owner: Owner, series: NewSeries) => Write<Series | null>
   /** Moves keys to a series that has ended, and returns it. It is a new one unless `to` is given. */
@@ -151,8 +151,8 @@ const IS_OPEN = "EXISTS (SELECT 1 FROM alert_series a WHERE a.network = $1 AND a
  */
 export const alertSql = {
   series: sql`SELECT ${SERIES} FROM alert_series a WHERE network = $1 ORDER BY series`,
-  openSeriesOf: sql`SELECT ${SERIES} FROM alert_series a ${indexedBy("alert_series_monitor")}
-    WHERE network = $1 AND monitor = $2 AND end_reason IS NULL`,
+  seriesOf: sql`SELECT ${SERIES} FROM alert_series a ${indexedBy("alert_series_monitor")}
+    WHERE network = $1 AND monitor = $2`,
   lastSeries: sql`SELECT series FROM alert_series WHERE network = $1 ORDER BY series DESC LIMIT 1`,
   addSeries: sql`INSERT INTO alert_series (network, series, monitor, revision, expects_keys, end_reason)
     VALUES ($1, $2, $3, $4, $5, $6)`,
@@ -227,9 +227,8 @@ function* unfinishedSeries(network: string): Queries<ReadonlyArray<Series>> {
   )
 }
 
-function* endedSeries(network: string): Queries<ReadonlyArray<Series>> {
-  return (yield* readSeries(network)).filter(({ endReason }) => endReason !== null)
-}
+const seriesOf = (network: string, monitor: string): Queries<ReadonlyArray<Series>> =>
+  SERIES.all(alertSql.seriesOf, network, monitor)
 
 export function* addSeries(network: string, series: NewSeries, endReason: Series["endReason"]): Queries<Series> {
   const { monitor, revision, expectsKeys } = series
@@ -242,7 +241,7 @@ export function* addSeries(network: string, series: NewSeries, endReason: Series
 export function* startSeries(network: string, series: NewSeries): Queries<Series | null> {
   const [stored] = yield* all<readonly [string]>(alertSql.monitor, network, series.monitor, series.revision)
   if (stored === undefined || !(JSON.parse(stored[0]) as MonitorDefinition).enabled) return null
-  const [open] = yield* SERIES.all(alertSql.openSeriesOf, network, series.monitor)
+  const open = (yield* seriesOf(network, series.monitor)).find(({ endReason }) => endReason === null)
   return open ?? (yield* addSeries(network, series, null))
 }
 
@@ -435,7 +434,7 @@ export function* pruneStates({ id: network, minted }: NetworkRow, bound: number,
 
 export const alertOperations = ({ read, write }: Database): AlertOperations => ({
   alertSeries: (network) => read("alertSeries", () => unfinishedSeries(network)),
-  endedSeries: (network) => read("endedSeries", () => endedSeries(network)),
+  seriesOf: (network, monitor) => read("seriesOf", () => seriesOf(network, monitor)),
   startSeries: (owner, series) => write("startSeries", owner, () => startSeries(owner.network, series)),
   removeKeys: (owner, series, keys, to) =>
     write("removeKeys", owner, () => removeKeys(owner.network, series, keys, to)),

@@ -37,12 +37,11 @@ const NO_TIME = "gate: a block has no time, so absences cannot fire and reminder
 const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], late: ReadonlyArray<Observation>) {
   if (late.length === 0) return late
   const { network, storage } = yield* OwnedNetwork
-  const ended = yield* storage.endedSeries(network)
   const outdated = new Set<Observation>()
   for (const [monitor, observations] of Map.groupBy(late, (one) => one.monitor)) {
     const { revision, keyLists } = open.get(monitor)!
     for (const one of observations) if (keyLists?.wasRemovedSince(one) === true) outdated.add(one)
-    const earlier = ended.filter((series) => series.monitor === monitor && series.revision === revision)
+    const earlier = (yield* storage.seriesOf(network, monitor)).filter((series) => series.endReason !== null && series.revision === revision)
     const keys = [...new Set(observations.map(({ key }) => key))]
     const wanted = Iterable.flatMap(earlier, ({ id }) => keys.map((key) => ({ series: id, key })))
     const changedAt = new Map<string, Cursor>()
@@ -58,6 +57,14 @@ const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], late: R
   }
   return late.filter((one) => !outdated.has(one))
 })
+
+/** Tells a series up to which time its monitor has unread ranges. */
+const noteGaps = (series: OpenSeries, compiled: CompiledMonitor): void => {
+  const until = endOfGaps(compiled)
+  if (until === series.unread?.until) return
+  series.unread = { until, mayHaveClosed: observesMisses(series.gate.gate) && compiled.samples !== true }
+  series.oldestSince = -Infinity
+}
 
 /**
  * Runs the `edge` and `absence` gates of a pipeline. Only the pipeline changes the state of a key while it runs, so it
@@ -79,6 +86,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
   let isUsed = true
   /** Whether resolutions of a backfill wait for room at a sink. */
   let isResolving = false
+  /** Whether monitors or lists have changed since all series were last read. */
+  let hasChanged = true
   /** The time of the last block of the batches so far, if they tell. */
   let endTime = Infinity
   /** The first primary after the batches so far; 0 before the first. */
@@ -103,6 +112,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
 
   /** Finds the series of the monitors. One whose revision is outdated gets none. */
   const openSeries = Effect.fnUntraced(function* (all: Monitors, hasBegun: (monitor: CompiledMonitor) => boolean) {
+    hasChanged = false
     const stored = yield* resolveEnded
     const next = new Map<string, OpenSeries>()
     for (const compiled of gatedOf(all)) {
@@ -130,22 +140,29 @@ export const makeAlerts = Effect.fnUntraced(function* (
         silenced: null,
       })
     }
-    for (const [monitor, series] of next) {
-      const compiled = all.get(monitor)!
-      const until = endOfGaps(compiled)
-      if (until === series.unread?.until) continue
-      series.unread = { until, mayHaveClosed: observesMisses(series.gate.gate) && compiled.samples !== true }
-      series.oldestSince = -Infinity
-    }
+    for (const [monitor, series] of next) noteGaps(series, all.get(monitor)!)
     open = next
+  })
+
+  /** Returns the open series of these monitors; null if one has none yet, or if its series or its gate has changed. */
+  const stillOpen = Effect.fnUntraced(function* (all: Monitors, ids: Iterable<string>) {
+    const found: Array<OpenSeries> = []
+    for (const monitor of ids) {
+      const known = open.get(monitor)
+      if (known === undefined || known.gate !== all.get(monitor)?.gate) return null
+      const stored = yield* storage.seriesOf(network, monitor)
+      if (!stored.some(({ id, endReason }) => id === known.id && endReason === null)) return null
+      found.push(known)
+    }
+    return found
   })
 
   /**
    * Sends the alerts that a restore left unsent, and those whose silence has ended. Call it after unlisted keys are removed,
    * and before any observation.
    */
-  const sendWithheld = Effect.gen(function* () {
-    for (const series of open.values()) {
+  const sendWithheld = Effect.fnUntraced(function* (among: Iterable<OpenSeries>) {
+    for (const series of among) {
       while (!sent.has(series)) {
         const unsent = yield* storage.unsentKeys(network, series.id, COMMIT_SIZE)
         for (const state of unsent) fold.send(series, state, storage.outbox?.sink)
@@ -156,17 +173,24 @@ export const makeAlerts = Effect.fnUntraced(function* (
     }
   })
 
-  const updateKeys = Effect.gen(function* () {
-    for (const series of open.values()) if (yield* removeKeysBetweenBatches(series)) yield* resolveEnded
-    yield* sendWithheld
+  const updateKeys = Effect.fnUntraced(function* (among: ReadonlyArray<OpenSeries>) {
+    for (const series of among) if (yield* removeKeysBetweenBatches(series)) yield* resolveEnded
+    yield* sendWithheld(among)
   })
 
-  const beginLate = Effect.fnUntraced(function* (all: Monitors, observations: ReadonlyArray<Observation> = []) {
-    // An edited monitor may judge deferred events before its first batch.
-    const observed = new Set(observations.map(({ monitor }) => monitor))
-    yield* openSeries(all, (monitor) => observed.has(monitor.id) || monitors.effectiveFrom(monitor) !== null)
+  /**
+   * Prepares the series of the monitors that a late batch concerns. Each deferred sample is a batch of its own, so the
+   * series of all other monitors are read only after a change.
+   *
+   * @param haveBegun whether these monitors get a series even if they have not taken effect
+   */
+  const beginLate = Effect.fnUntraced(function* (all: Monitors, ids: ReadonlySet<string>, haveBegun: boolean) {
+    const unchanged = hasChanged ? null : yield* stillOpen(all, ids)
+    if (unchanged === null)
+      yield* openSeries(all, (monitor) => (haveBegun && ids.has(monitor.id)) || monitors.effectiveFrom(monitor) !== null)
+    else for (const series of unchanged) noteGaps(series, all.get(series.monitor)!)
     // A key that is back in its list must be forgotten before it is observed again.
-    yield* updateKeys
+    yield* updateKeys(unchanged ?? [...open.values()])
   })
 
   /** Keeps the observations whose block has the stored hash, as a late commit does with matches. */
@@ -187,6 +211,9 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /** Whether there is work for `resolveEnded`, or for `batch` with these monitors. */
     isUsed: (all?: Monitors): boolean => isUsed || (all !== undefined && gatedOf(all).length > 0),
 
+    /** Notes a change of monitors or lists, so that a late batch also does the work of `resolveEnded`. */
+    noteChange: (): void => void (hasChanged = true),
+
     /** Whether an alert may be waiting for the end of a silence, or for room at a sink. */
     isAnyWaiting: (): boolean =>
       isResolving ||
@@ -198,7 +225,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     /** Between batches, resolves the alerts of changed monitors and removed keys, and sends those whose silence has ended. */
     resolveEnded: Effect.gen(function* () {
       yield* openSeries(monitors.interests.peek(monitors.interests.current.version), () => false)
-      yield* updateKeys
+      yield* updateKeys([...open.values()])
     }).pipe(Effect.provideContext(services)),
 
     /**
@@ -236,7 +263,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
         if (series.expectsKeys && !started.has(series)) yield* startClocks(pass, series)
         started.add(series)
       }
-      yield* sendWithheld
+      yield* sendWithheld(open.values())
       for (const [monitor, hits] of Map.groupBy(matched.observations.filter(isHit), (hit) => hit.monitor)) {
         metrics.count("gateHits", hits.length, { monitor })
       }
@@ -261,7 +288,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       committed: Cursor,
       late: LateBatch | undefined,
     ) {
-      yield* beginLate(all)
+      yield* beginLate(all, new Set([deferred.interest]), false)
       // A late batch may come before its run has checked the stored head. An orphaned one would end every run that early.
       const end = (late?.resume ?? (yield* storage.anchors(network, committed.primary, 1))).at(-1)
       const time = late?.events[0]?.time ?? endTime
@@ -281,7 +308,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
       onFound?: (matches: number) => void,
       judged?: LateMintInput["judged"],
     ) {
-      yield* beginLate(all, observations)
+      // An edited monitor may judge deferred events before its first batch.
+      yield* beginLate(all, new Set(observations.map(({ monitor }) => monitor)), true)
       const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
       const overtaken: Array<Observation> = []
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {

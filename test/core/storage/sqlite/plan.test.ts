@@ -137,7 +137,7 @@ describe("hot statements", () => {
     ["openAlert", "alert_states_id (<expr>=?)"],
     ["escalatedAlert", "alert_states_escalation (<expr>=?)"],
     ["openAlertsOf", "alert_series_monitor (monitor=?)"],
-    ["openSeriesOf", "alert_series_monitor (monitor=?)"],
+    ["seriesOf", "alert_series_monitor (monitor=?)"],
     ["openAlertCount", "alert_states_open (network>? AND network<?)"],
     ["takeBackOffers", "INTEGER PRIMARY KEY (rowid=?)"],
     ["openSlots", "deliveries_owed (network=?)"],
