@@ -66,7 +66,10 @@ export const arithmetic = (compiler: Compiler, node: NodeOf<Arithmetic>, scope: 
     return { type, code: doubleArithmetic(op, left.code as Code<number>, right.code as Code<number>) }
   }
   if (op === "+" && type !== null && isText(type)) {
-    return { type: STRING, code: joinText(compiler.budget, left.code as Code<string>, right.code as Code<string>, where) }
+    return {
+      type: STRING,
+      code: joinText(compiler.budget, left.code as Code<string>, right.code as Code<string>, where),
+    }
   }
   if (op === "+" && type?.kind === "list") {
     const lists = [left.code, right.code] as [Code<ReadonlyArray<unknown>>, Code<ReadonlyArray<unknown>>]

@@ -41,7 +41,9 @@ const withoutOutdated = Effect.fnUntraced(function* (open: Pass["open"], late: R
   for (const [monitor, observations] of Map.groupBy(late, (one) => one.monitor)) {
     const { revision, keyLists } = open.get(monitor)!
     for (const one of observations) if (keyLists?.wasRemovedSince(one) === true) outdated.add(one)
-    const earlier = (yield* storage.seriesOf(network, monitor)).filter((series) => series.endReason !== null && series.revision === revision)
+    const earlier = (yield* storage.seriesOf(network, monitor)).filter(
+      (series) => series.endReason !== null && series.revision === revision,
+    )
     const keys = [...new Set(observations.map(({ key }) => key))]
     const wanted = Iterable.flatMap(earlier, ({ id }) => keys.map((key) => ({ series: id, key })))
     const changedAt = new Map<string, Cursor>()
@@ -187,7 +189,10 @@ export const makeAlerts = Effect.fnUntraced(function* (
   const beginLate = Effect.fnUntraced(function* (all: Monitors, ids: ReadonlySet<string>, haveBegun: boolean) {
     const unchanged = hasChanged ? null : yield* stillOpen(all, ids)
     if (unchanged === null)
-      yield* openSeries(all, (monitor) => (haveBegun && ids.has(monitor.id)) || monitors.effectiveFrom(monitor) !== null)
+      yield* openSeries(
+        all,
+        (monitor) => (haveBegun && ids.has(monitor.id)) || monitors.effectiveFrom(monitor) !== null,
+      )
     else for (const series of unchanged) noteGaps(series, all.get(series.monitor)!)
     // A key that is back in its list must be forgotten before it is observed again.
     yield* updateKeys(unchanged ?? [...open.values()])

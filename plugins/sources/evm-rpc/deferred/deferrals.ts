@@ -45,8 +45,12 @@ import { DeferralQueue, type Entry } from "./queue.ts"
 import { type DeferralReader, EDITED } from "./reader.ts"
 import { AUDITED, blockOf, type Deferral, deferralOf, DEFERRED, encodeEvents, recordOf } from "./stored.ts"
 
-/** How many deferred events and samples are read at a time. Beyond that, each monitor still gets one block. */
-const AT_ONCE = { monitor: 500, network: 10_000 }
+/**
+ * How many deferred events and samples are read at a time. Beyond that, each monitor still gets one block. A started sample
+ * takes about 15 kB until it is emitted, and a large watch begins with thousands. So monitors that began in the past stop
+ * at a lower total, which also leaves room for the others.
+ */
+const AT_ONCE = { monitor: 500, network: 10_000, withPast: 3000 }
 
 /** A new deferral, with its events if it is no sample. */
 interface Added {
@@ -283,6 +287,7 @@ export class Deferrals {
           this.#queues.get(id) ?? new DeferralQueue(new Backlog(this.#chain.answers, this.#changes), pastUpTo)
         this.#queues.set(id, queue)
         queue.backlog.add(own)
+        queue.hasPast ||= queue.first!.cursor.primary <= queue.pastUpTo
         return queue
       },
     )
@@ -295,7 +300,8 @@ export class Deferrals {
     added?: ReadonlySet<Deferral>,
   ) {
     const { entries, backlog } = queue
-    const hasRoom = () => entries.length === 0 || (sizeOf(entries) < AT_ONCE.monitor && this.#started < AT_ONCE.network)
+    const total = queue.hasPast ? AT_ONCE.withPast : AT_ONCE.network
+    const hasRoom = () => entries.length === 0 || (sizeOf(entries) < AT_ONCE.monitor && this.#started < total)
     while (backlog.items.length > 0 && hasRoom()) {
       yield* backlog.loadFirst
       const [before, entry] = [queue.last, queue.start()]

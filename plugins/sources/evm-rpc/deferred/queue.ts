@@ -21,6 +21,8 @@ export class DeferralQueue {
   readonly backlog: Backlog
   /** The last block that was emitted before the queue began. Older deferrals are the past of a new monitor, and no lag. */
   readonly pastUpTo: number
+  /** Whether the queue began with such older deferrals. */
+  hasPast = false
   /** The last entry that was started. */
   last: Entry | undefined
   /** The monitor as the follower last saw it, and what that one says about its lag. */
