@@ -33,6 +33,7 @@ export const assertValidSeeds = (validate: Validate, directory: string): void =>
   for (const path of paths) {
     const text = readFileSync(join(directory, path), "utf8")
     const values = path.endsWith(".json") ? [JSON.parse(text)] : parseAllDocuments(text).map((one) => one.toJS())
-    for (const value of values) assert.strictEqual(validate(dirname(path).slice(0, -1), value), "", path)
+    for (const value of values)
+      assert.strictEqual(validate(dirname(path).replace(/(?<=ch)es$|s$/, ""), value), "", path)
   }
 }
