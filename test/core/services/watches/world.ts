@@ -62,11 +62,14 @@ const helpersOf = (runtime: Runtime) => {
 /** A chain, and runtimes whose matches all go to `told`. */
 export const startWorld = Effect.gen(function* () {
   const chain = yield* anvil()
-  // Monitors take effect, and read values, at new blocks.
+  // Monitors take effect, and read values, at new blocks. One failed request must not end the mining unnoticed.
   yield* Effect.forkScoped(
     Effect.forever(
       Effect.delay(
-        Effect.promise(() => chain.mine(1)),
+        Effect.ignore(
+          Effect.tryPromise(() => chain.mine(1)),
+          { log: true },
+        ),
         250,
       ),
     ),
