@@ -17,9 +17,7 @@ const EFFECTS: Record<Destination, (body: any, url: URL) => Array<string>> = {
   slack: ({ ts, thread_ts }) => inChat(ts, thread_ts),
   discord: (_, { pathname }) => inChat(/messages\/(\d+)/.exec(pathname)?.[1]),
   telegram: ({ message_id, reply_parameters }) => inChat(message_id, reply_parameters?.message_id),
-  // No release up to db2deb18 lists what a silence has held back. That list has a random key, and comes in its own time.
-  pagerduty: ({ event_action, dedup_key, payload }) =>
-    payload?.summary.includes("A silence held back") ? [] : [`${event_action} ${dedup_key}`],
+  pagerduty: ({ event_action, dedup_key }) => [`${event_action} ${dedup_key}`],
   // It also gets open alerts again at any time, so only their ends count.
   alertmanager: (alerts: Array<any>) =>
     alerts.filter(({ annotations }) => annotations.resolution).map(({ labels }) => `end ${JSON.stringify(labels)}`),
@@ -34,8 +32,10 @@ export const loadDestinations = Effect.fnUntraced(function* (firstId: number) {
     let next = firstId
     const request = ({ url, body = "[]" }: HttpRequest) =>
       Effect.sync(() => {
-        seen.get(name)!.push(...EFFECTS[name](JSON.parse(String(body)), new URL(url)))
-        const id = next++
+        // No release up to db2deb18 lists what a silence has held back. That list comes in its own time, so it is left out.
+        const isList = String(body).includes("A silence held back")
+        if (!isList) seen.get(name)!.push(...EFFECTS[name](JSON.parse(String(body)), new URL(url)))
+        const id = isList ? 1_000_000 : next++
         const posted = { ok: true, channel: "C1", ts: `${id}`, id: `${id}`, result: { message_id: id } }
         return { status: 200, headers: {}, body: Buffer.from(JSON.stringify(posted)) }
       })
