@@ -122,7 +122,10 @@ export interface Upkeep {
    * - `activity`: the address has acted. Each match is a clue.
    */
   readonly reveals?: "control" | "plan" | "outflow" | "activity" | undefined
-  /** What it watches, for the message about a refresh: `the token DAI (0x…)`. */
+  /**
+   * What it watches, for the message about a refresh: `the token DAI (0x…)`. An `outflow` monitor without it is taken to
+   * watch the coin, whose smallest falls are clues too, because they are the fees of the address's own transactions.
+   */
   readonly covers?: ReadonlyArray<string> | undefined
   /** Whether the name of what it covers may be forged. The message about a refresh then says so. */
   readonly isUnverified?: boolean | undefined

@@ -201,6 +201,9 @@ describe("watch", () => {
       assert.match(added, /Left out, because the watch protocol has them\n +Safe \S+ changed/)
       assert.include(added, "acquires later")
       assert.notInclude(caveats, "is in a watch")
+      assert.include(added, "before its monitors first run")
+      assert.notInclude(caveats, "before its monitors first run")
+      assert.include(caveats, "can stay unwatched for up to a day")
 
       const before = monitorFiles()
       yield* run(`add ${safe} --yes`)

@@ -26,8 +26,8 @@ export const scheduledAt = (last: Derivation): number => {
 
 /**
  * Each cause may act `burst` times at once, and then once in `everyMs`. They are counted apart, so that what strangers can
- * cause delays nothing else. `clue` and `trifle` lead to the cheap `hasAcquired`, and the others to an
- * inspection.
+ * cause delays nothing else. `clue`, `trifle` and `fee` lead to the cheap `hasAcquired`, and the others to
+ * an inspection.
  */
 const LIMITS = {
   /** A change of code or control. */
@@ -42,6 +42,8 @@ const LIMITS = {
   clue: { burst: 20, everyMs: 3 * HOUR },
   /** A very small fall. */
   trifle: { burst: 5, everyMs: 6 * HOUR },
+  /** A still smaller fall of the coin, which shows that an account has sent a transaction. */
+  fee: { burst: 10, everyMs: 6 * HOUR },
 }
 
 export type Cause = keyof typeof LIMITS
@@ -60,7 +62,7 @@ export const counterOf = ({ cause, suspect = "" }: Counted): string => `${cause}
 
 const limitOf = ({ cause, suspect }: Counted) => (suspect === undefined ? LIMITS[cause] : SUSPECT_LIMIT)
 
-export const needsInspection = (cause: Cause): boolean => cause !== "clue" && cause !== "trifle"
+export const needsInspection = (cause: Cause): boolean => cause !== "clue" && cause !== "trifle" && cause !== "fee"
 
 /** Counts how often each cause has acted for one address, against `LIMITS`. */
 export class Allowances {

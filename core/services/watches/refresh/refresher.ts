@@ -15,7 +15,8 @@ import { makeTriggerReader, type Revealing, type RefreshTrigger } from "./trigge
 const POLL_MS = 5000
 
 /** The most triggers of each cause that an address keeps until they are followed. */
-const maxTriggers = (cause: Cause): number => (cause === "arrival" ? Infinity : cause === "trifle" ? 2 : 8)
+const maxTriggers = (cause: Cause): number =>
+  cause === "arrival" ? Infinity : cause === "trifle" || cause === "fee" ? 2 : 8
 
 const MAX_RETRACTIONS = 1000
 
@@ -68,9 +69,11 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
 
   const revealingOf = (last: Derivation | undefined): ReadonlyArray<Revealing> =>
     (last?.monitors ?? []).flatMap((id) => {
-      const [reveals, active] = [stateOf(last).monitors[id]?.reveals, catalog.monitors.get(id)?.active]
+      const { reveals, covers } = stateOf(last).monitors[id] ?? {}
+      const active = catalog.monitors.get(id)?.active
       if (reveals === undefined || reveals === "plan" || active?._tag !== "Success") return []
-      return [{ id, reveals, plotted: active.success.compiled.plotted, since: last!.since?.[id] }]
+      const { plotted } = active.success.compiled
+      return [{ id, reveals, plotted, isOfCoin: covers === undefined, since: last!.since?.[id] }]
     })
 
   const follow = (key: string, end: number): Followed => {

@@ -25,6 +25,8 @@ export interface Revealing {
   readonly id: string
   readonly reveals: Upkeep["reveals"]
   readonly plotted: Plotted | undefined
+  /** Whether it samples the chain's coin, from which an account pays the fees of its own transactions. */
+  readonly isOfCoin: boolean
   /** The primary with which its first sample is compared, while it is new. */
   readonly since: number | undefined
 }
@@ -32,7 +34,7 @@ export interface Revealing {
 /** The most matches of one monitor that are read at once. More would not be followed. */
 const PAGE = 50
 
-/** The shares of a balance from which a fall is large, and from which it counts at all. Smaller falls are a wallet's fees. */
+/** The shares of a balance from which a fall is large, and from which it counts. A smaller fall of the coin counts as a fee. */
 const FALL = { large: 0.05, least: 0.001 }
 
 /** The age of the oldest fall that is followed. The values of an adopted monitor reach further back than its watch. */
@@ -49,7 +51,7 @@ const triggerOfMatch = ({ reveals }: Revealing, payload: string, primary: number
 const fallsIn = (
   points: ReadonlyArray<Point>,
   after: number,
-  since: number | undefined,
+  { since, isOfCoin }: Revealing,
 ): ReadonlyArray<RefreshTrigger> => {
   const known = points.filter(([, , value]) => value !== null)
   const oldest = Math.max(after, (known.at(-1)?.[1] ?? 0) - OLDEST_FALL_MS)
@@ -61,7 +63,9 @@ const fallsIn = (
       return since === undefined || since >= to ? [] : [{ cause: "clue", clue: { from: since + 1, to }, weight: 0 }]
     const weight = 1 - Number(value) / Number(before[2])
     const clue = { from: before[0] + 1, to }
-    return weight >= FALL.least ? [{ cause: weight >= FALL.large ? "clue" : "trifle", clue, weight }] : []
+    if (weight >= FALL.least) return [{ cause: weight >= FALL.large ? "clue" : "trifle", clue, weight }]
+    // The size of a fee says nothing about what its transaction has brought, so all fees weigh the same.
+    return isOfCoin && weight > 0 ? [{ cause: "fee", clue, weight: 0 }] : []
   })
 }
 
@@ -88,16 +92,17 @@ export const makeTriggerReader = (network: string, start: Marks) => {
     )
   })
 
-  const ofFalls = Effect.fnUntraced(function* ({ id, reveals, plotted, since }: Revealing, activity: MonitorActivity) {
+  const ofFalls = Effect.fnUntraced(function* (monitor: Revealing, activity: MonitorActivity) {
+    const { id, reveals, plotted, isOfCoin } = monitor
     if (reveals !== "outflow" || plotted === undefined || activity.lastEventAt === null) return []
     const [last, { events }, value] = [lastSample, activity, valueIn(activity.lastSample, plotted)]
     lastSample = { events, value }
-    if (last === undefined || events > last.events + 1 || value < last.value * (1 - FALL.least))
+    if (last === undefined || events > last.events + 1 || value < last.value * (isOfCoin ? 1 : 1 - FALL.least))
       awaited = activity.lastEventAt
     if (awaited === null) return []
     const { members } = yield* Storage.use((storage) => storage.monitorValues(network, id, plotted.revision))
     const points = members[0]?.series[0] ?? []
-    const triggers = fallsIn(points, fellAt, since)
+    const triggers = fallsIn(points, fellAt, monitor)
     fellAt = Math.max(fellAt, points.at(-1)?.[1] ?? 0)
     if (fellAt >= awaited) awaited = null
     return triggers

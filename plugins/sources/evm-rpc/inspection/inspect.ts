@@ -15,7 +15,7 @@ import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import { type Contract, examine, neededCodeOf, type OwnFacts } from "./contract.ts"
 import { followControl, NO_CONTROL, LATER_CONTROL } from "./control.ts"
-import { findHoldings, type Holdings, NO_HOLDINGS, LATER_TOKENS } from "./holdings/holdings.ts"
+import { BEFORE_MONITORS, findHoldings, type Holdings, NO_HOLDINGS, LATER_TOKENS } from "./holdings/holdings.ts"
 import { describeToken } from "./holdings/tokens.ts"
 import { coverageStart, isPartial, recall, remember } from "./memory.ts"
 import { nameless, namesOf } from "./names.ts"
@@ -160,7 +160,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     control: control.steps,
     holdings: holdings.shown,
     blindSpots: [...control.blindSpots, ...holdings.blindSpots],
-    closedByWatch: [LATER_CONTROL, LATER_TOKENS],
+    closedByWatch: [LATER_CONTROL, LATER_TOKENS, BEFORE_MONITORS],
     names: { ...namesOf(own, known), ...holdings.names },
     ...(head && { primary: head.number, memory }),
     unwatched: (holdings.surplus ?? []).map(describeToken),

@@ -105,8 +105,14 @@ const shownOf = (one: Held) =>
 export const LATER_TOKENS =
   "Unless the address is in a watch, tokens that it acquires later are not watched until you add it again."
 
+export const BEFORE_MONITORS =
+  "Unless the address is in a watch, what leaves before its monitors first run is not seen."
+
+const FOUND_LATE =
+  "A new token that is not major can stay unwatched for up to a day if someone else sends it or pays the fee, or if the address is very busy. List those that you expect under tokens."
+
 const NEVER_SEEN = [
-  "Funds that arrive and leave between two readings are not seen, nor is what leaves before its monitors first run. With every=1s, funds-leaving reads each block, up to one a second.",
+  "Funds that arrive and leave between two readings are not seen. With every=1s, funds-leaving reads each block, up to one a second.",
   "NFTs, and funds that it has lent or staked without getting a token for them, are not watched.",
 ]
 
@@ -223,7 +229,7 @@ export const findHoldings = Effect.fnUntraced(function* (
     ),
     surplus: [...new Map(unwatched).values()].slice(0, MAX_SURPLUS),
     blindSpots: [
-      ...(ofWatch === null ? [LATER_TOKENS] : []),
+      ...(ofWatch === null ? [LATER_TOKENS, BEFORE_MONITORS] : [FOUND_LATE]),
       ...NEVER_SEEN,
       ...(history.searchedBlocks === null ? [] : [unsearched(history.searchedBlocks)]),
       ...(moved.length > MAX_ASKED
