@@ -1,6 +1,7 @@
 import { Option } from "effect"
 import { Flag } from "effect/cli"
 import { readExplorerLink } from "../../core/base/explorer-link.ts"
+import { PROGRAM } from "./hints.ts"
 
 /** A block's number, also as the console groups it, or in an explorer's link. */
 export const blockOf = (written: string): Option.Option<number> => {
@@ -10,7 +11,7 @@ export const blockOf = (written: string): Option.Option<number> => {
   return text !== "" && Number.isSafeInteger(block) ? Option.some(block) : Option.none()
 }
 
-export const BLOCKS_OF_PERIOD = "`blockwatcher backtest MONITOR` takes dates and durations, and prints their blocks"
+export const BLOCKS_OF_PERIOD = `\`${PROGRAM} backtest MONITOR\` takes dates and durations, and prints their blocks`
 
 export const blockFlag = (name: string): Flag.Flag<number> =>
   Flag.String(name).pipe(

@@ -8,6 +8,7 @@ import { common, each, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
 import { oneLine, table } from "./client/table.ts"
 import { withHelp } from "./help.ts"
+import { PROGRAM } from "./hints.ts"
 
 const network = Flag.String("network").pipe(Flag.withDescription("Only dead letters of this network."))
 const sink = Flag.String("sink").pipe(Flag.withDescription("Only dead letters for this sink."))
@@ -179,9 +180,7 @@ const retractedAdvice = (url: Option.Option<string>, names: Names) =>
     onSuccess: ({ deadLetters: { totalCount } }) =>
       totalCount === 0
         ? []
-        : [
-            `to discard the retracted matches: blockwatcher dead-letters discard ${flagsOf(names)} --kind match --ended`,
-          ],
+        : [`to discard the retracted matches: ${PROGRAM} dead-letters discard ${flagsOf(names)} --kind match --ended`],
   })
 
 const replay = Command.make(

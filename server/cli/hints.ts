@@ -5,6 +5,9 @@ import { packageRoot } from "../package.ts"
 
 /* For the commands that a command suggests. */
 
+/** How the user runs this program. npm and npx set `npm_command`, and put the program on the path only while they run it. */
+export const PROGRAM = process.env["npm_command"] === undefined ? "blockwatcher" : "npx blockwatcher"
+
 export const configuredSeeds = Config.String("BLOCKWATCHER_SEEDS_DIR").pipe(
   Config.withDefault(""),
   Effect.map((directory) => directory || null),

@@ -5,6 +5,7 @@ import { version } from "../package.ts"
 import { loadCommands } from "./commands.ts"
 import { followingDotEnv, loadDotEnv } from "./dot-env.ts"
 import { helpText } from "./help-text.ts"
+import { PROGRAM } from "./hints.ts"
 import { loggingLayer } from "./logging.ts"
 import { runMain } from "./run-main.ts"
 
@@ -20,7 +21,9 @@ const usageLayer = Layer.succeed(CliOutput.Presenter, {
     if (event._tag === "Version") return CliOutput.defaultPresenter.present(event)
     if (event._tag === "Help") return Console.log(helpText(event.helpDoc, event.commandPath))
     const lines = event.errors.map(({ message }) => `blockwatcher: ${message}`)
-    return Console.error([...lines, `Run ${event.commandPath.join(" ")} --help for usage.`].join("\n"))
+    return Console.error(
+      [...lines, `Run ${[PROGRAM, ...event.commandPath.slice(1)].join(" ")} --help for usage.`].join("\n"),
+    )
   },
 } satisfies CliOutput.Presenter)
 

@@ -9,6 +9,7 @@ import { saidOnce } from "./client/said-once.ts"
 import { type Cell, oneLine, table } from "./client/table.ts"
 import { colour } from "./colours.ts"
 import { withHelp } from "./help.ts"
+import { PROGRAM } from "./hints.ts"
 
 const SEARCH = operation(`query ($text: String, $network: ID, $after: String) {
     networks { id state errorCode isLate }
@@ -114,7 +115,7 @@ export const monitors = Command.make(
     }
     const none =
       text === ""
-        ? "There is no monitor. `blockwatcher watch ADDRESS` gives an address some."
+        ? `There is no monitor. \`${PROGRAM} watch ADDRESS\` gives an address some.`
         : `No monitor has the words ${JSON.stringify(text)}. Without words, all are listed.`
     const shown = listed.map((one) => Struct.omit(one, ["isWaiting"]))
     yield* print(json, shown, listed.length === 0 ? none : screenOf(listed, now))

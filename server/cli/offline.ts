@@ -11,7 +11,7 @@ import { refused, refusedSeed } from "./backtest/monitor-file.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { secretsOfSeeds } from "./dot-env.ts"
 import { engineLayer } from "./engine.ts"
-import { configuredSeeds } from "./hints.ts"
+import { configuredSeeds, PROGRAM } from "./hints.ts"
 
 /* For commands that need no server, and leave the database alone. */
 
@@ -97,7 +97,7 @@ export const chosenSeeds = Effect.fnUntraced(function* (flag: Option.Option<stri
   if (Option.isSome(flag)) return yield* openSeeds(flag.value)
   const directory = yield* configuredSeeds
   if (directory !== null) return yield* openSeeds(directory, "BLOCKWATCHER_SEEDS_DIR")
-  return yield* new CommandFailed({ reason: "no seeds directory is set; give --seeds, or run blockwatcher init" })
+  return yield* new CommandFailed({ reason: `no seeds directory is set; give --seeds, or run ${PROGRAM} init` })
 })
 
 /** An engine with only the lists, these networks and those that the monitors read, so that no other secret is needed. */

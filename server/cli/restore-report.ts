@@ -3,6 +3,7 @@ import { nextOf } from "../../core/model/cursor.ts"
 import { endOf } from "../../core/model/routing.ts"
 import { rewindCommand } from "../../core/runtime/network/rewind-command.ts"
 import type { Restored, RestoredNetwork } from "../../core/storage/backup/restore.ts"
+import { PROGRAM } from "./hints.ts"
 import { selectedBy } from "./silence/scope.ts"
 
 const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }: Restored): string => {
@@ -16,7 +17,7 @@ const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }:
   if (cursor === null || !takenOver.changed.includes(id)) return continues
   return (
     `${continues} Its monitors were changed after the backup. To deliver what they missed, start the server and run: ` +
-    `blockwatcher recheck --network ${id} --from ${nextOf(cursor)}`
+    `${PROGRAM} recheck --network ${id} --from ${nextOf(cursor)}`
   )
 }
 
@@ -38,7 +39,7 @@ function* describeConsequences(restored: Restored): Iterable<string> {
     const start = from === undefined ? "" : `, starting at ${formatTime(Date.parse(from))},`
     yield `Warning: silence ${id} keeps the matches of ${selectedBy(match)} from ${destinations}${start} until ${formatTime(endOf(silence))}.`
   }
-  if (restored.silences.length > 0) yield "  To end a silence, start the server and run: blockwatcher silence --end ID"
+  if (restored.silences.length > 0) yield `  To end a silence, start the server and run: ${PROGRAM} silence --end ID`
 }
 
 export const describeTime = (time: string): string =>

@@ -6,6 +6,7 @@ import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
 import { withHelp } from "./help.ts"
+import { PROGRAM } from "./hints.ts"
 import { ask, canAsk, yesFlag } from "./questions.ts"
 
 const REWIND = operation(`mutation ($id: ID!, $to: BigInt!, $moveStart: Boolean) {
@@ -23,7 +24,7 @@ const describe = ({ retracted, warnings }: ResultOf<typeof PREVIEW>["previewRewi
   [
     `this rewind retracts ${counted(retracted, "match", "matches")} after block ${to}, and reads those blocks again`,
     ...warnings.map(({ text }) => `warning: ${text}`),
-    `to send a sink only what it lacks, and retract nothing, run \`blockwatcher backfill MONITOR --from ${to + 1} --sink SINK\` instead`,
+    `to send a sink only what it lacks, and retract nothing, run \`${PROGRAM} backfill MONITOR --from ${to + 1} --sink SINK\` instead`,
   ].join("\n")
 
 export const rewind = Command.make(

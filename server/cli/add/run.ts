@@ -5,7 +5,7 @@ import { isDue } from "../../../core/services/presets/offers/offers.ts"
 import { refused } from "../backtest/monitor-file.ts"
 import { failed } from "../client/command-failed.ts"
 import { table } from "../client/table.ts"
-import { configuredSeeds, serveCommand } from "../hints.ts"
+import { configuredSeeds, PROGRAM, serveCommand } from "../hints.ts"
 import { chosenSeeds, idOf, type ReadSeeds, resourcesWith } from "../offline.ts"
 import { canAsk, readSettings } from "../questions.ts"
 import { watchesIn } from "../watch/file.ts"
@@ -28,7 +28,7 @@ const onlyNetwork = Effect.fnUntraced(function* (seeds: ReadSeeds) {
   if (seeds.unread("network").length > 0) return yield* refused(seeds.unread("network"))
   const ids = seeds.all("network").map(idOf)
   if (ids.length === 1) return ids[0]!
-  if (ids.length === 0) return yield* failed(`${seeds.directory} has no network; write one with blockwatcher init`)
+  if (ids.length === 0) return yield* failed(`${seeds.directory} has no network; write one with ${PROGRAM} init`)
   return yield* failed(`${seeds.directory} has several networks; give --network with one of ${ids.join(", ")}`)
 })
 

@@ -5,6 +5,7 @@ import { HttpClient, HttpClientRequest } from "effect/http"
 import { getOperationAST, Kind, parse } from "graphql"
 import { rootCause } from "../../../core/base/error-text.ts"
 import { Problem } from "../../../core/model/problem.ts"
+import { PROGRAM } from "../hints.ts"
 import { CommandFailed, unexpectedData } from "./command-failed.ts"
 import { type Operation, textOf } from "./operation.ts"
 
@@ -56,7 +57,7 @@ const requestOf = ({ url, token }: Address, query: string, variables: unknown) =
 const noAnswer = (url: string) => (cause: unknown) =>
   new CommandFailed({
     cause,
-    reason: `no answer from ${url}: ${rootCause(cause)}; is the server running there? Start it with \`blockwatcher serve\`, or choose another with --url, or with BLOCKWATCHER_HOST and BLOCKWATCHER_PORT`,
+    reason: `no answer from ${url}: ${rootCause(cause)}; is the server running there? Start it with \`${PROGRAM} serve\`, or choose another with --url, or with BLOCKWATCHER_HOST and BLOCKWATCHER_PORT`,
   })
 
 /** Words an error of the server for the user of a command. */

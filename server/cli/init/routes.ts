@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util"
 import { Effect, FileSystem, Result } from "effect"
 import { parse } from "yaml"
 import type { Seed } from "../../../core/definitions/seeds/read.ts"
+import { PROGRAM } from "../hints.ts"
 import { type NewFile, seedFileWithSchema } from "../new-files.ts"
 import { idOf, type ReadSeeds } from "../offline.ts"
 import { DESTINATION_NAMES } from "./destinations.ts"
@@ -24,7 +25,7 @@ export const pagerNote = (seeds: ReadSeeds, pager: string, init: string): string
   const rest =
     others.length > 0
       ? ""
-      : ` Warnings appear only in the console and in blockwatcher tail. To get them in a chat, run: ${init} --destination slack`
+      : ` Warnings appear only in the console and in ${PROGRAM} tail. To get them in a chat, run: ${init} --destination slack`
   return `${pager} gets only what is critical.${rest}`
 }
 

@@ -102,17 +102,20 @@ const nextCommands = Effect.fnUntraced(function* (
   sink: string | undefined,
 ) {
   const seeds = isSameDirectory(directory, configured) ? "" : ` --seeds ${shellWord(directory)}`
+  const isUp = yield* isServerUp
   const rows = [
     ...(network === undefined
       ? []
       : [["  say what you own", `npx blockwatcher watch ADDRESS --network ${network}${seeds}`]]),
-    ["  run the server", serveCommand(directory, configured)],
+    [
+      isUp || network === undefined ? "  start or restart the server" : "  run the server",
+      serveCommand(directory, configured),
+    ],
     ...(sink === undefined || sink === "log" ? [] : [["  then post a test", `npx blockwatcher test-sink ${sink}`]]),
   ]
   const busy = `The server's port is in use. A server on these seeds loads them by itself. If it is the demo or another program, set BLOCKWATCHER_PORT in .env, and the same port in ${PUBLIC_URL}.`
-  return ["Next", table(rows[0]!, rows.slice(1)), ...(network !== undefined && (yield* isServerUp) ? [busy] : [])].join(
-    "\n",
-  )
+  const note = network === undefined ? "A server is running. To restart it, stop it first." : busy
+  return ["Next", table(rows[0]!, rows.slice(1)), ...(isUp ? [note] : [])].join("\n")
 })
 
 export const runInit = Effect.fnUntraced(

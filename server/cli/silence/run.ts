@@ -9,6 +9,7 @@ import { failed } from "../client/command-failed.ts"
 import { each, print, send } from "../client/command.ts"
 import { operation, type ResultOf } from "../client/operation.ts"
 import { oneLine, table } from "../client/table.ts"
+import { PROGRAM } from "../hints.ts"
 import { selectedBy } from "./scope.ts"
 
 type Wanted = Readonly<
@@ -124,11 +125,10 @@ export const runSilence = Effect.fnUntraced(function* ({ url, json, list, end, .
   // A silence of a mistyped monitor would be stored, and the pager would go on.
   const { warning } = (yield* send(url, PUT, { input: Option.some({ ...input, validateOnly: true }) })).putSilence
   if (warning !== null) {
-    const help =
-      "See `blockwatcher monitors`. Give an address with --address. To list or end silences, give --list or --end"
+    const help = `See \`${PROGRAM} monitors\`. Give an address with --address. To list or end silences, give --list or --end`
     return yield* failed(`nothing was silenced: ${oneLine(warning)}. ${help}`)
   }
   const { putSilence: made } = yield* send(url, PUT, { input: Option.some(input) })
   const said = oneLine(`Silenced ${scopeOf(made)}${startText(made)} until ${endText(made)}.`)
-  yield* print(json, made, `${said}\nTo end it sooner: blockwatcher silence --end ${made.id}`)
+  yield* print(json, made, `${said}\nTo end it sooner: ${PROGRAM} silence --end ${made.id}`)
 })

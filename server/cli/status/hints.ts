@@ -1,4 +1,5 @@
 import { operation, type ResultOf } from "../client/operation.ts"
+import { PROGRAM } from "../hints.ts"
 
 export const ROUTING = operation(`{
     routes { id faults seed match { severity labels networks monitors } sinks { id } }
@@ -24,7 +25,7 @@ export const hintsOf = ({ routes, sinks, plugins }: ResultOf<typeof ROUTING>): R
   if (toPeople.some(({ faults }) => faults)) return []
   if (destinations.length === 0)
     return unrouted(
-      "Add a destination and a route with `faults: true`. `blockwatcher init --destination slack` writes both.",
+      `Add a destination and a route with \`faults: true\`. \`${PROGRAM} init --destination slack\` writes both.`,
     )
   // A narrower route would leave some faults out.
   const route = toPeople.find(({ match }) => Object.values(match).every((value) => value === null))

@@ -1,6 +1,7 @@
 import { counted, formatCount, formatDuration, formatLag, formatTime } from "../../../core/base/format.ts"
 import { type Cell, oneLine, table } from "../client/table.ts"
 import { colour, severityColour } from "../colours.ts"
+import { PROGRAM } from "../hints.ts"
 import { type Alert, type Fault, type Network, type Sink, type Status } from "./read.ts"
 
 /** The most rows of a table. Resources with a fault come first, and `--json` has all. */
@@ -107,7 +108,7 @@ export const screenOf = (status: Status, now: number): string => {
   const isEmpty = unread === null && networks.length === 0
   const parts = [
     unread !== null && `Networks, sinks and alerts could not be read: ${oneLine(unread)}`,
-    isEmpty && "There is no network yet. `blockwatcher init` writes seeds for one.",
+    isEmpty && `There is no network yet. \`${PROGRAM} init\` writes seeds for one.`,
     networks.length > 0 &&
       limited(
         ["NETWORK", "STATE", "BLOCK", "LAG", "ADVANCED", "MONITORS", ""],

@@ -10,6 +10,7 @@ import { addressKey, type WatchedAddress } from "../../../core/model/watch.ts"
 import { Plugins } from "../../../core/plugin/registry.ts"
 import { refused, refusedSeed } from "../backtest/monitor-file.ts"
 import { failed } from "../client/command-failed.ts"
+import { PROGRAM } from "../hints.ts"
 import type { ReadSeeds } from "../offline.ts"
 import type { Row } from "./rows.ts"
 
@@ -40,7 +41,7 @@ export const networksIn = Effect.fnUntraced(function* (seeds: ReadSeeds, flag: s
       return yield* failed(`the network ${flag} is read by ${definition.module}, which cannot inspect addresses`)
   }
   if (all.length === 0)
-    return yield* failed(`${seeds.directory} has no network to watch on; write one with blockwatcher init`)
+    return yield* failed(`${seeds.directory} has no network to watch on; write one with ${PROGRAM} init`)
 
   const isKnown = (name: string) => all.some((network) => readsChain(plugins, network, name) !== undefined)
   const chainIn = (written: string): string | undefined => {
