@@ -300,7 +300,8 @@ export class Follower {
       const batch = { events: [], upTo: this.#cursor, resume: [], interests, pending, skipped }
       yield* this.deferrals.emit(batch, deferred, routing, (whole) => this.#emit(whole, "all"))
     }
-    this.#versionWithoutPast = routing.version
+    // A monitor that begins at a block that is still unread has a past once the network is beyond that block.
+    if (routing.interests.values().every(({ since = -1 }) => since < from)) this.#versionWithoutPast = routing.version
   })
 
   /** Puts the monitors into effect whose backfill would otherwise wait for the next block. */

@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import { BoundedMap } from "../../../../core/base/bounded-map.ts"
 import type { Cursor, Skipped, SourceBatch, SourceRun } from "../../../../core/plugin/index.ts"
 import { compareCursors, isAfter, nextOf } from "../../../../core/plugin/index.ts"
+import { NEAR_BLOCKS } from "../config.ts"
 import type { BatchDeferrals } from "../reading/batch-deferrals.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
@@ -174,14 +175,30 @@ export class Sampler {
     deferred: BatchDeferrals,
   ) {
     this.track(routing)
-    const beginnings = yield* this.#withPast(routing, from)
+    const states = routing.states.filter((route) => !this.#beginsLater(route, from))
+    const beginnings = yield* this.#withPast(states, from)
     if (beginnings.length === 0) return []
     const fork = new Fork(this.#chain, yield* this.#chain.headers(from - 1, from - 1))
     return this.#beginWith(yield* planPastSamples(this.#chain, fork, beginnings, from), deferred)
   })
 
+  /** The newest block that a node has reported. */
+  get #head(): number {
+    return Math.max(...this.#chain.nodes.list.map(({ head }) => head))
+  }
+
+  /**
+   * Whether a new monitor of a watch must wait, because the network has not read the block at which it begins. For example,
+   * an address is added at block 100 while the network is at 95. A sample of block 96 would report a withdrawal in block 98,
+   * which came before the watch. A beginning far above the head is ignored, so that a wrong one cannot blind the monitor.
+   */
+  #beginsLater({ id, since }: StateRoute, from: number): boolean {
+    const { isPending, isReplaced } = this.#progress.get(id)!
+    return since !== undefined && isPending && !isReplaced && from <= since && since <= this.#head + NEAR_BLOCKS
+  }
+
   /** Separates the new routes of watches from their earlier samples, and returns those that begin before `from`. */
-  readonly #withPast = Effect.fnUntraced(function* (this: Sampler, { states }: Routing, from: number) {
+  readonly #withPast = Effect.fnUntraced(function* (this: Sampler, states: ReadonlyArray<StateRoute>, from: number) {
     const routes = states.filter(({ id, since }) => since !== undefined && this.#progress.get(id)!.isPending)
     const { answers } = this.#chain
     const beginnings: Array<Beginning> = []
@@ -250,7 +267,7 @@ export class Sampler {
     if (states === this.#states) return
     const ids = new Set(states.map(({ id }) => id))
     for (const id of this.#progress.keys()) if (!ids.has(id)) this.#progress.delete(id)
-    const addedAt = this.#states === null ? -1 : Math.max(...this.#chain.nodes.list.map(({ head }) => head))
+    const addedAt = this.#states === null ? -1 : this.#head
     for (const id of ids) {
       const progress: InterestProgress = this.#progress.get(id) ?? { isPending: true, addedAt }
       const { revision, since, mustBeOnTime = false } = interests.get(id) ?? {}
@@ -297,11 +314,12 @@ export class Sampler {
   ) {
     const from = nextOf(after)
     const { answers } = this.#chain
-    const pasts = deferred ? yield* planPastSamples(this.#chain, fork, yield* this.#withPast(routing, from), from) : []
+    const states = routing.states.filter((route) => deferred === undefined || !this.#beginsLater(route, from))
+    const pasts = deferred ? yield* planPastSamples(this.#chain, fork, yield* this.#withPast(states, from), from) : []
     for (const { interest } of pasts) deferred!.defer(interest)
     // Deferred samples come before the interest's new ones.
     const beginning = new Map<StateRoute, History>()
-    for (const route of routing.states) {
+    for (const route of states) {
       if (deferred?.isDeferred(route.id) === true) continue
       const progress = this.#progress.get(route.id)!
       const history = yield* this.#historyOf(progress, fork, route, from)
@@ -310,8 +328,8 @@ export class Sampler {
     for (const one of yield* readBaselines(this.reader, fork, [...beginning.keys()], from))
       beginning.get(one.route)!.link([one], from)
     const plan = yield* batch.gap === undefined
-      ? this.#plan(routing.states, fork, from)
-      : this.#planAcrossGap(routing.states, fork, from)
+      ? this.#plan(states, fork, from)
+      : this.#planAcrossGap(states, fork, from)
     const due = yield* this.reader.read(fork, plan.wanted, deferred)
     const byRoute = Map.groupBy(due, ({ route }) => route)
     // All that can fail comes before the first change, because the batch is then read again.

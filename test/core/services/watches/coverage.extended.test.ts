@@ -220,6 +220,23 @@ describe("coverage begins when a watch is stored", () => {
     }),
   )
 
+  it.live("and not earlier, although the network has not read the blocks before it yet", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { safe, owned, node } = world
+      const network = networkOf(node.url)
+      yield* resourcesOf(world.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
+      yield* Effect.all([world.put([owned]), world.sampled, world.steal(900), world.put([safe, owned])])
+      const isGuarded = (all: ReadonlyArray<{ id: string }>) => all.some(({ id }) => id.includes(idPart(world.token)))
+      yield* waitFor("its token has a monitor", world.monitorsOf(safe), isGuarded)
+      yield* Effect.all([world.sampled, world.sampled])
+      assert.isEmpty(world.alarms(/USD is leaving/))
+      yield* world.steal(100)
+      yield* world.told(/^critical: USD is leaving/)
+      assert.isEmpty(world.alarms(/from 1,000 USD/))
+    }),
+  )
+
   it.live("in the seeds of a new database, for a token that is gone and for monitors that wait for a backtest", () =>
     Effect.gen(function* () {
       const { chain, contracts, node, told, start } = yield* startWorld
