@@ -35,7 +35,8 @@ const running = new Map<ChildProcess, Promise<unknown>>()
 afterAll(async () => {
   for (const child of running.keys()) child.kill("SIGKILL")
   await Promise.all(running.values())
-  await rm(scratch, { recursive: true, force: true })
+  // A child of a stopped server may still write its compile cache.
+  await rm(scratch, { recursive: true, force: true, maxRetries: 5 })
 }, 600_000)
 
 type Command = readonly [string, ...Array<string>]
