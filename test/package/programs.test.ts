@@ -1,11 +1,11 @@
 import { spawnSync } from "node:child_process"
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { assert, beforeEach, describe, it, vi } from "vitest"
 import { parse } from "yaml"
 import { installPrograms } from "../support/install-programs.ts"
-import { choosePostgres, findProgram, INSTALL_FOLDER, programPath } from "../support/programs.ts"
+import { choosePostgres, findProgram, INSTALL_FOLDER, npmPackage, programPath } from "../support/programs.ts"
 import { requirePrograms } from "../support/require-programs.ts"
 import { postgresTests } from "../support/suites/files.ts"
 import { isSelected } from "../support/suites/selection.ts"
@@ -86,6 +86,38 @@ describe("a program that tests need", () => {
   it("is refused to npm test even if it is installed", () => {
     vi.stubEnv("BLOCKWATCHER_TEST_NO_PROGRAMS", "1").stubEnv("BLOCKWATCHER_TEST_KCAT", script("kcat"))
     assert.throws(() => programPath("kcat"), 'needs kcat, so it belongs in "npm run test:suite integration"')
+  })
+})
+
+describe("a package of npm that tests need", () => {
+  const example = (version: string) => npmPackage("@scope/example", version, join(folder, "cache"))
+
+  /** Runs `test:setup` with an npm that writes the package's folder and then exits with this code. */
+  const provideWithNpm = (exitCode: number) => {
+    const npm = join(folder, "npm.mjs")
+    writeFileSync(
+      npm,
+      `import { mkdirSync, writeFileSync } from "node:fs"
+      const installed = process.argv[process.argv.indexOf("--prefix") + 1] + "/node_modules/@scope/example"
+      mkdirSync(installed, { recursive: true })
+      writeFileSync(installed + "/origin", process.version + " " + process.argv.at(-1))
+      process.exit(${exitCode})`,
+    )
+    vi.stubEnv("npm_execpath", npm)
+    return installPrograms({ example: example("1.2.3") })
+  }
+
+  it("is installed by our own Node, and found only in its exact version", () => {
+    assert.strictEqual(provideWithNpm(0), 0)
+    const origin = readFileSync(join(findProgram("example", example("1.2.3"))!, "origin"), "utf8")
+    assert.strictEqual(origin, `${process.version} @scope/example@1.2.3`)
+    assert.isUndefined(findProgram("example", example("1.2.4")))
+  })
+
+  it("leaves nothing behind if npm fails halfway, and is then named with advice", () => {
+    assert.strictEqual(provideWithNpm(1), 1)
+    assert.isEmpty(readdirSync(join(folder, "cache")))
+    assert.match(printed.at(-1)!, /^example is not installed: run "npm install --prefix \S+ @scope\/example@1\.2\.3"/)
   })
 })
 

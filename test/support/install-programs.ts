@@ -1,13 +1,14 @@
 // npm run test:setup
 // Lists the programs that the tests outside `npm test` need, and installs the missing ones.
 import { execFileSync } from "node:child_process"
-import { existsSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import {
   findProgram,
   howToInstall,
   INSTALL_FOLDER,
   isRoot,
+  type NpmPackage,
   postgresProgram,
   type Program,
   PROGRAMS,
@@ -39,13 +40,36 @@ const installWithApt = (aptGet: string, name: string): void => {
   }
 }
 
+/**
+ * Installs a package into a temporary folder and then renames that, so that an interrupted installation is never found.
+ * npm runs on our own Node, because on an older one it silently leaves out optional binaries, such as Hardhat's EVM.
+ */
+const installWithNpm = (npmScript: string, { name, version, prefix }: NpmPackage): void => {
+  const temporary = `${prefix}.${process.pid}`
+  mkdirSync(temporary, { recursive: true })
+  try {
+    const flags = ["--prefix", temporary, "--include=optional", "--ignore-scripts", "--no-audit", "--no-fund"]
+    run(process.execPath, npmScript, "install", ...flags, `${name}@${version}`)
+    rmSync(prefix, { recursive: true, force: true })
+    renameSync(temporary, prefix)
+  } finally {
+    rmSync(temporary, { recursive: true, force: true })
+  }
+}
+
 interface Installer {
   readonly description: string
   readonly install: () => void
 }
 
 /** The installers that this machine has for a program. micromamba is first because it changes only one folder. */
-function* installers({ apt, conda }: Program): Generator<Installer> {
+function* installers({ apt, conda, npm }: Program): Generator<Installer> {
+  const npmScript = process.env["npm_execpath"]
+  if (npm && npmScript)
+    yield {
+      description: `npm (${npm.name}@${npm.version}, into ${npm.prefix})`,
+      install: () => installWithNpm(npmScript, npm),
+    }
   const micromamba = findProgram("micromamba", { commands: ["micromamba"] })
   if (conda && micromamba) {
     const prefix = join(INSTALL_FOLDER, conda.replace("=", "-"))

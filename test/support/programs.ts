@@ -3,6 +3,14 @@ import { existsSync, globSync, realpathSync } from "node:fs"
 import { homedir } from "node:os"
 import { delimiter, join } from "node:path"
 
+/** An exact version of a package of npm. */
+export interface NpmPackage {
+  readonly name: string
+  readonly version: string
+  /** The folder whose `node_modules` holds only this package and its dependencies. */
+  readonly prefix: string
+}
+
 /** A program that some tests need, and the packages that contain it. */
 export interface Program {
   /** The names of its executable, the preferred one first. */
@@ -16,6 +24,8 @@ export interface Program {
   readonly conda?: string
   /** A browser of `playwright install`. */
   readonly playwright?: string
+  /** A package of npm. Declare it with `npmPackage`. */
+  readonly npm?: NpmPackage
 }
 
 export const isRoot = process.getuid?.() === 0
@@ -60,6 +70,15 @@ export const postgresProgram = (version: string | undefined): Program => ({
   conda: version ? `postgresql=${version}` : "postgresql",
 })
 
+/**
+ * A package of npm that only the suites after `test:setup` need, so that `npm ci` does not have to install it.
+ * `programPath` returns the package's folder instead of an executable.
+ */
+export const npmPackage = (name: string, version: string, parent = INSTALL_FOLDER): Program => ({
+  commands: [],
+  npm: { name, version, prefix: join(parent, `npm-${name.replace("/", "-")}-${version}`) },
+})
+
 export const PROGRAMS = {
   postgres: postgresProgram(POSTGRES_VERSION),
   chromium: {
@@ -90,6 +109,7 @@ export const PROGRAMS = {
   actionlint: { commands: ["actionlint"], conda: "actionlint" },
   ntfy: { commands: ["ntfy"], conda: "ntfy" },
   "nats-server": { commands: ["nats-server"], apt: "nats-server", conda: "nats-server" },
+  hardhat: npmPackage("hardhat", "3.18.0"),
   kcat: { commands: ["kcat"], apt: "kcat" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
   "rabbitmq-server": {
@@ -118,6 +138,7 @@ export const findProgram = (name: string, program: Program): string | undefined 
     if (!existsSync(setting)) throw new Error(`${settingOf(name)} is ${setting}, which does not exist`)
     return setting
   }
+  if (program.npm) return [join(program.npm.prefix, "node_modules", program.npm.name)].find(existsSync)
   const folders = [
     ...(process.env["PATH"]?.split(delimiter) ?? []),
     ...globSync([...(program.folders ?? []), ...USUAL_FOLDERS]),
@@ -127,11 +148,12 @@ export const findProgram = (name: string, program: Program): string | undefined 
 }
 
 /** One line that says how to get a program. */
-export const howToInstall = (name: string, { apt, conda, playwright }: Program): string => {
+export const howToInstall = (name: string, { apt, conda, playwright, npm }: Program): string => {
   const ways = [
     apt && `run "apt-get install ${apt}"`,
     conda && `install ${conda} from conda-forge`,
     playwright && `run "npx playwright-core install ${playwright}"`,
+    npm && `run "npm install --prefix ${npm.prefix} ${npm.name}@${npm.version}" with Node 24`,
   ]
   return `${name} is not installed: ${ways.filter(Boolean).join(", ")}, or set ${settingOf(name)} to its path.`
 }
