@@ -9,20 +9,19 @@ const LOSS = twoLevels("loss", { incident: "safe", repeatWhen: "value < 3" }, "k
 const OWNER = {
   id: "owner",
   title: "The owner changed",
-  message: "The new owner is number {{ event.value }}",
   network: "net",
   severity: "critical",
   selector: {},
   predicate: "key == 'owner'",
 }
 
-const start = Effect.fnUntraced(function* (
-  ...monitors: ReadonlyArray<{ readonly message?: string; readonly id: string }>
-) {
+/** The reading in a default sentence, as in `a=4`. A monitor's own `message` would race the test clock in its process. */
+const readingIn = (sentence: string) => /key (\w+), value (\d+)/.exec(sentence)?.slice(1).join("=")
+
+const start = Effect.fnUntraced(function* (...monitors: ReadonlyArray<{ readonly id: string }>) {
   const world = yield* startOnCall()
   const { resources, pager, chat, pass, time, storage } = world
-  for (const monitor of monitors)
-    yield* resources().putMonitor({ message: "{{ event.key }}={{ event.value }}", ...monitor })
+  for (const monitor of monitors) yield* resources().putMonitor(monitor)
   const isDelivered = Effect.orDie(Effect.map(storage.owedSinks("net"), ({ length }) => length === 0))
   /** Gives the end of a silence, and the job that sends lists, time to act. */
   const settle = Effect.gen(function* () {
@@ -39,10 +38,10 @@ const start = Effect.fnUntraced(function* (
       yield* resources().putSilence({ id, match: {}, until, ...over })
     }),
     end: (id: string) => Effect.andThen(resources().deleteSilence(id), settle),
-    /** The reading that each page tells of, or `list`. */
+    /** The reading that each page tells of, or else its summary. */
     paged: () =>
       pager.events.flatMap((event) =>
-        event.event_action === "trigger" ? [/\w+=\d+/.exec(event.payload.summary)?.[0] ?? "list"] : [],
+        event.event_action === "trigger" ? [readingIn(event.payload.summary) ?? event.payload.summary] : [],
       ),
     lists: () => chat.messages.map(({ text }) => text).filter((text) => text.includes("A silence held back")),
   }
@@ -75,7 +74,7 @@ describe("when a silence ends, the pager", () => {
         yield* settle
         assert.deepStrictEqual([paged(), world.pager.open.size, sent.length], [["a=4", "a=0"], 2, 3])
         assert.lengthOf(chat.messages, 2)
-        assert.include(chat.messages[1]!.text, "a=0")
+        assert.strictEqual(readingIn(chat.messages[1]!.text), "a=0")
       }),
     )
   }
@@ -125,7 +124,7 @@ describe("when a silence ends, the pager", () => {
       const { mine, paged, silence, end, resources } = yield* start(LOSS)
       yield* silence("quiet")
       yield* mine(["a", 4])
-      yield* resources().putMonitor({ ...LOSS, message: "{{ event.key }}={{ event.value }}", predicate: "value < 9" })
+      yield* resources().putMonitor({ ...LOSS, predicate: "value < 9" })
       yield* mine()
       yield* mine(["b", 4])
       yield* resources().deleteMonitor("loss")
@@ -250,7 +249,7 @@ describe("the other critical matches of a silence", () => {
       yield* restart
       yield* settle
       assert.deepStrictEqual([paged(), chat.messages.length, sent.length], [[], 1, 4])
-      for (const text of ["3 critical matches", "The owner changed", "number 71", "number 72", "Paused"])
+      for (const text of ["3 critical matches", "The owner changed", "value 71", "value 72", "Paused"])
         assert.include(lists()[0], text)
     }),
   )
