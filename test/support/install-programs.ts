@@ -3,6 +3,7 @@
 import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { provideBitcoind } from "./bitcoind-program.ts"
 import {
   findProgram,
   howToInstall,
@@ -124,4 +125,5 @@ if (import.meta.main) {
   const versions = ["15", "18", process.env["BLOCKWATCHER_TEST_POSTGRES_VERSION"]].filter(Boolean)
   const servers = versions.map((version) => [`postgres-${version}`, postgresProgram(version)])
   process.exitCode = installPrograms({ ...Object.fromEntries(servers), ...others })
+  provideBitcoind()
 }
