@@ -10,6 +10,7 @@ import {
   readHash,
   readObject,
   show,
+  ZERO_ADDRESS,
 } from "./values.ts"
 
 /**
@@ -49,6 +50,12 @@ export interface RoutedCall extends Transaction {
 const MAX_INDEX = FIRST_LOG / 2
 
 const ACCOUNT_TYPE = 0x71
+
+/**
+ * The OP Stack ends a block with a transaction of this type to record its refunds of gas. It has no `to`, but creates no
+ * contract: its client takes it for a call of the zero address.
+ */
+const REFUNDS_TYPE = 0x7d
 
 /** Makes the creations of ZKsync, and passes their value on to the new contract. */
 export const DEPLOYER = "0x0000000000000000000000000000000000008006"
@@ -94,6 +101,7 @@ export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Tr
   const from = optionalAddress(raw["from"])
   const index = optionalQuantity(raw["transactionIndex"]) ?? next
   const position = index > next && index < MAX_INDEX ? index : next
+  const type = optionalQuantity(raw["type"])
   const batch = batchOf(raw)
   return (batch ?? [raw]).map(({ to, value, input, data }, call) => ({
     index,
@@ -101,10 +109,10 @@ export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Tr
     call,
     hash,
     from,
-    to: readReceiver(to),
+    to: to === undefined && type === REFUNDS_TYPE ? ZERO_ADDRESS : readReceiver(to),
     value: batch !== null && isAbsent(value) ? 0n : readValue(value, hash),
     input: readInput(input ?? data),
-    ...(optionalQuantity(raw["type"]) === ACCOUNT_TYPE && { isRequest: true }),
+    ...(type === ACCOUNT_TYPE && { isRequest: true }),
     nonce: raw["nonce"],
     gasPrice: raw["gasPrice"],
     gas: raw["gas"],

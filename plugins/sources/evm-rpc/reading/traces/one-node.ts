@@ -32,12 +32,12 @@ export interface TraceRequest {
 /** A block's transactions by hash. A batch has one entry for each call. */
 type Listed = ReadonlyMap<string, ReadonlyArray<Transaction>>
 
-/** Polygon lists its state syncs as transactions, and most of its nodes do not trace them. */
-const isStateSync = ({ from, to }: Transaction): boolean => from === ZERO_ADDRESS && (to ?? from) === ZERO_ADDRESS
+/** Polygon lists its state syncs as transactions, and the OP Stack its refunds of gas. Nodes need not trace them. */
+const isBookkeeping = ({ from, to }: Transaction): boolean => from === ZERO_ADDRESS && (to ?? from) === ZERO_ADDRESS
 
 /** The transactions that must have a trace if they ran. */
 const ordinary = (listed: Listed): ReadonlyArray<string> =>
-  [...listed].filter(([, own]) => !own.some(isStateSync)).map(([hash]) => hash)
+  [...listed].filter(([, own]) => !own.some(isBookkeeping)).map(([hash]) => hash)
 
 const transactionsOf = Effect.fnUntraced(function* (node: RpcNode, header: Header) {
   const block = yield* fullBlockOf(node, header)
