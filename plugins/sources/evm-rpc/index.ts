@@ -28,6 +28,7 @@ import { readConfirmedHead } from "./head/confirmations.ts"
 import { ledgerWarnings } from "./head/head-first.ts"
 import { isLocalNode } from "./head/known-chains.ts"
 import { warnOfReplacedChain } from "./head/waiting.ts"
+import { missedPayments } from "./missed-payments.ts"
 import { ChainPeer } from "./peer/peer.ts"
 import { doubledPayments } from "./presets/mirrored-coin.ts"
 import { readBlockTime } from "./reading/block-times.ts"
@@ -44,7 +45,6 @@ import { describeSelector, Selector } from "./selectors/selector.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
 import { resolveStart } from "./start.ts"
 import { withoutRepeatedChanges } from "./state/gap-changes.ts"
-import { missedPayments } from "./traces/dialects.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
 
@@ -85,7 +85,7 @@ export default SourcePlugin.make({
       (loaded) => loaded.recogniseEvm(url, purpose, mayTrade),
     ),
   warnings: (selector, config, monitor) => [
-    ...missedPayments(selector, config.chain_id),
+    ...missedPayments(selector, config.chain_id, monitor?.isDerived),
     ...ledgerWarnings(config, monitor?.ledgerKeepers, monitor?.isDerived),
     ...doubledPayments(selector, config.chain_id, monitor),
   ],

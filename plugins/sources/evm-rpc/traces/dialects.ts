@@ -1,5 +1,4 @@
 // What some chains do differently in traces. Where it can be, a chain is known by frames that no other chain can have.
-import type { Selector } from "../selectors/selector.ts"
 import { DEPLOYER } from "../wire/transactions.ts"
 import { areDigits, ZERO_ADDRESS } from "../wire/values.ts"
 import { byPath, type Calls, type Frame } from "./frames.ts"
@@ -96,26 +95,3 @@ export const standardFrames = (calls: Calls, chainId: number | null): ReadonlyAr
 
 export const POLYGON_CHAINS: ReadonlySet<number> = new Set([137, 80_002])
 export const POLYGON_TOKEN = addressOf(0x1010)
-const LINEA_CHAINS: ReadonlySet<number> = new Set([59_144, 59_141])
-
-/** The payments of a chain that a selector will or may miss. */
-export const missedPayments = (selector: Selector, chainId: number): ReadonlyArray<string> => {
-  if (selector.kind !== "native_transfer") return []
-  const isTraced = selector.depth === "any"
-  const token = CELO_TOKENS.get(chainId)
-  if (token !== undefined) {
-    const when = isTraced ? "is found only by nodes with callTracer" : "is not found"
-    return [
-      `CELO that is sent through its token contract ${when}; to be sure of it, watch the Transfer events of ${token}`,
-    ]
-  }
-  if (POLYGON_CHAINS.has(chainId)) {
-    const when = isTraced ? "which only some nodes trace" : "which is not found"
-    return [
-      `bridged POL arrives in a state sync, ${when}; to be sure of it, watch the Deposit events of ${POLYGON_TOKEN}`,
-    ]
-  }
-  return isTraced && LINEA_CHAINS.has(chainId)
-    ? ["many nodes of this chain run Besu, whose trace_block can mark a payment as reverted; use nodes with callTracer"]
-    : []
-}
