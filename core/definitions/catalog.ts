@@ -7,6 +7,7 @@ import type { CompiledGate } from "../rules/gates/observation.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type MonitorEntry, MonitorTable } from "./monitor-table.ts"
 import { MonitorTotals } from "./monitor-totals.ts"
+import { Overlaps } from "./overlaps.ts"
 import { makeRoutes, makeSilences, type Rule, type Silence } from "./routing.ts"
 import { SeedOrigins } from "./seeds/origins.ts"
 import { servedBy } from "./served.ts"
@@ -23,7 +24,11 @@ const NONE: ReadonlyArray<string> = []
  */
 export class Catalog {
   readonly networks = new Map<string, Stored<NetworkDefinition>>()
-  readonly monitors = new MonitorTable((id) => this.watches.isDerived(id))
+  readonly monitors: MonitorTable = new MonitorTable(
+    (id) => this.watches.isDerived(id),
+    (entry, fields) => this.overlaps.repetitionIn(entry, fields),
+  )
+  readonly overlaps: Overlaps
   readonly lists = new Lists()
   readonly routes = makeRoutes()
   readonly silences = makeSilences((monitor) => this.servedBy(monitor))
@@ -51,6 +56,11 @@ export class Catalog {
       return servedBy(monitor, this.watches.ownersOf(monitor.id), network && sourceOf?.(network))
     }
     this.isDestination = isDestination
+    this.overlaps = new Overlaps({
+      networkOf: (id) => this.networks.get(id)?.definition,
+      sourceOf: (network) => sourceOf?.(network),
+      monitorsOf: (network) => this.monitorsOf(network),
+    })
     this.monitors.onChange = (before, after) => {
       if (this.#countedRoutes !== this.routes.changes) return
       if (before !== undefined) this.#count(before, -1)

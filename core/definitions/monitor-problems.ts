@@ -21,9 +21,12 @@ export class MonitorProblems {
    * say whom a change concerns.
    */
   readonly #alwaysChecked = new Set<string>()
+  /** The monitors that may repeat the matches of others, and so are checked whenever a monitor is put or deleted. */
+  readonly #mayRepeat = new Set<string>()
   readonly #onlySilenced = new WeakSet<MonitorEntry>()
   #ordered: ReadonlyArray<MonitorEntry> | null = null
   #deletions = 0
+  #puts = 0
   #surroundings: ReadonlyArray<unknown> = []
 
   constructor(around: Surroundings) {
@@ -68,19 +71,23 @@ export class MonitorProblems {
       catalog.silences.all.size > 0 && catalog.watches.changes,
       ...sinks.all().flatMap(({ definition }) => [definition, sinks.handle(definition.id).runtime?.sink.noDigests]),
     ]
-    const { deletions } = catalog.monitors
+    const { deletions, puts } = catalog.monitors
     // Some of those that were found may be deleted.
     const found = deletions === this.#deletions ? [] : this.#found.keys()
     const changed = areSame(surroundings, this.#surroundings) ? touched : catalog.monitors.keys()
+    const repeating = deletions === this.#deletions && puts === this.#puts ? [] : this.#mayRepeat
     this.#surroundings = surroundings
+    this.#puts = puts
     this.#deletions = deletions
-    return new Set([...changed, ...found, ...this.#alwaysChecked])
+    return new Set([...changed, ...found, ...repeating, ...this.#alwaysChecked])
   }
 
   #check(id: string, now: number): void {
     const entry = this.#around.catalog.monitors.get(id)
     if (entry && changesUntouched(entry, now)) this.#alwaysChecked.add(id)
     else this.#alwaysChecked.delete(id)
+    if (entry && this.#around.catalog.overlaps.mayRepeat(entry)) this.#mayRepeat.add(id)
+    else this.#mayRepeat.delete(id)
     const found = entry && this.#hasProblem(entry, now) ? entry : undefined
     if (found === this.#found.get(id)) return
     if (found === undefined) this.#found.delete(id)

@@ -1,5 +1,6 @@
 import { Result } from "effect"
 import type { Cursor } from "../model/cursor.ts"
+import type { Fields } from "../model/fields.ts"
 import type { Severity } from "../model/message.ts"
 import type { Problem } from "../model/problem.ts"
 import { levelsOf, type MonitorDefinition, severityOf } from "../model/resource.ts"
@@ -22,6 +23,9 @@ export interface MonitorEntry {
   /** The last run-time error of its predicate. */
   error: string | null
 }
+
+/** Explains how a match of a monitor repeats one of another monitor, or returns null. */
+type RepetitionIn = (entry: MonitorEntry, fields: Fields) => string | null
 
 interface Order {
   readonly all: ReadonlyArray<MonitorEntry>
@@ -47,16 +51,20 @@ export class MonitorTable extends Map<string, MonitorEntry> {
   /** The ids of the monitors that may have skipped ranges. `withSkipped` removes those that have none. */
   readonly #skipping = new Set<string>()
   readonly revisions = new Revisions((id) => this.get(id)?.stored)
+  /** How many times a monitor was put so far. */
+  puts = 0
   /** How many monitors were deleted so far. */
   deletions = 0
   /** Called for each put and deletion. */
   onChange: ((before: MonitorEntry | undefined, after: MonitorEntry | undefined) => void) | undefined
 
   readonly #isDerived: (id: string) => boolean
+  readonly #repetitionIn: RepetitionIn
 
   /** @param isDerived whether a watch derives a monitor */
-  constructor(isDerived: (id: string) => boolean) {
+  constructor(isDerived: (id: string) => boolean, repetitionIn: RepetitionIn = () => null) {
     super()
+    this.#repetitionIn = repetitionIn
     this.#isDerived = isDerived
   }
 
@@ -65,6 +73,7 @@ export class MonitorTable extends Map<string, MonitorEntry> {
       const { findings, skipped } = entry.active.success.compiled
       findings.onChange = () => this.touch(id)
       findings.isDerived = () => this.#isDerived(id)
+      findings.repetitionIn = (fields) => this.#repetitionIn(entry, fields)
       skipped.onChange = () => {
         this.#skipping.add(id)
         this.touch(id)
@@ -73,6 +82,7 @@ export class MonitorTable extends Map<string, MonitorEntry> {
     }
     this.#order = this.#byNetwork = this.#bySeverity = null
     this.#touched.add(id)
+    this.puts++
     const before = this.get(id)
     if (before !== undefined && before.stored.revision !== entry.stored.revision) this.revisions.noteEnd(before.stored)
     this.onChange?.(before, entry)

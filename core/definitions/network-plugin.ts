@@ -1,6 +1,7 @@
 import { Result } from "effect"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/config/decode-config.ts"
+import type { SourcePlugin } from "../plugin/contract/source.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { ExtendedSource } from "../plugin/config/decode-selector.ts"
 
@@ -28,4 +29,14 @@ export const pluginOfNetwork = (plugins: Plugins["Service"], network: NetworkSou
     narrowed.set(network, { reports, plugin })
   }
   return narrowed.get(network)!.plugin
+}
+
+const configs = new WeakMap<NetworkDefinition, { plugin: SourcePlugin; config: Result.Result<unknown, unknown> }>()
+
+/** The decoded config of a network. It is kept, so that it is not decoded again for each of the network's monitors. */
+export const decodedConfigOf = (plugin: SourcePlugin, network: NetworkDefinition): Result.Result<unknown, unknown> => {
+  if (configs.get(network)?.plugin.config !== plugin.config) {
+    configs.set(network, { plugin, config: decodeConfig(plugin.config, network.config, plugin.sensitive) })
+  }
+  return configs.get(network)!.config
 }

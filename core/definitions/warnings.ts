@@ -1,15 +1,13 @@
 import { Clock, Effect, Result, Struct } from "effect"
 import { messageFailuresOf } from "../flow/message/messages.ts"
 import { problemText } from "../model/problem.ts"
-import type { MonitorDefinition, NetworkDefinition } from "../model/resource.ts"
+import type { MonitorDefinition } from "../model/resource.ts"
 import { endOf } from "../model/routing.ts"
-import { decodeConfig } from "../plugin/config/decode-config.ts"
 import type { Plugins } from "../plugin/registry.ts"
-import type { SourcePlugin } from "../plugin/contract/source.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import type { CheckedSet } from "./check-definitions.ts"
 import { errorsWithoutWaits, joined, type MonitorProblem, ofFindings } from "./monitor-errors.ts"
-import { pluginOfNetwork } from "./network-plugin.ts"
+import { decodedConfigOf, pluginOfNetwork } from "./network-plugin.ts"
 import { isUnrouted, ruleWarnings, silenceWarnings, unroutedWarning } from "./rule-warnings.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 import { subscriberProblems } from "./subscribers.ts"
@@ -60,42 +58,31 @@ export const ledgerKeepersOf = (around: Omit<Surroundings, "plugins">, monitor: 
   return ledgers.length === 0 ? null : `${ledgers.length === 1 ? "sink" : "the sinks"} ${ledgers.join(", ")}`
 }
 
-/** The decoded config of each network, so that it is not decoded again for each of its monitors. */
-const configs = new WeakMap<NetworkDefinition, { plugin: SourcePlugin; config: Result.Result<unknown, unknown> }>()
-
-const selectorWarnings = (
-  around: Surroundings,
-  monitor: MonitorDefinition,
-  selector: unknown,
-): ReadonlyArray<string> => {
+const selectorWarnings = (around: Surroundings, entry: MonitorEntry, selector: unknown): ReadonlyArray<string> => {
+  const monitor = entry.stored.definition
   const { catalog, plugins } = around
   const network = catalog.networks.get(monitor.network)?.definition
   const plugin = network && plugins.source(network.module)
   if (network === undefined || plugin?.warnings === undefined) return []
-  if (configs.get(network)?.plugin !== plugin) {
-    configs.set(network, { plugin, config: decodeConfig(plugin.config, network.config, plugin.sensitive) })
-  }
-  const { config } = configs.get(network)!
+  const config = decodedConfigOf(plugin, network)
   const about = {
     ...Struct.pick(monitor, ["id", "predicate", "message"]),
     // A monitor that still waits for a destination has its own warning.
     ledgerKeepers: isUnrouted(catalog, monitor) ? null : ledgerKeepersOf(around, monitor),
     isDerived: catalog.watches.isDerived(monitor.id),
-    selectorOf: (id: string) => {
-      const other = catalog.sinksOf(monitor.network, id) && catalog.monitors.get(id)!.active
-      return other && Result.isSuccess(other) ? other.success.selector : undefined
-    },
+    repeatsMatches: catalog.overlaps.problemOf(entry) !== null,
   }
   return Result.isSuccess(config) ? plugin.warnings(selector, config.success, about) : []
 }
 
 /** What a monitor's definition shows, without a look at the chain. */
-const monitorWarnings = (around: Surroundings, { stored, active }: MonitorEntry): ReadonlyArray<string> => {
+const monitorWarnings = (around: Surroundings, entry: MonitorEntry): ReadonlyArray<string> => {
+  const { stored, active } = entry
   if (Result.isFailure(active)) return []
   const { predicate, gate, lists, tolerated = [] } = active.success.compiled
   return [
     ...[...tolerated, ...(lists?.misfits() ?? []), ...(lists?.emptied() ?? [])].map(problemText),
-    ...selectorWarnings(around, stored.definition, active.success.selector),
+    ...selectorWarnings(around, entry, active.success.selector),
     ...(predicate?.warnings ?? []).map((text) => `predicate: ${text}`),
     ...(gate?.warnings ?? []),
     ...unroutedWarning(around.catalog, stored.definition),
@@ -140,7 +127,9 @@ export const mistakesInMessage = (monitor: MonitorDefinition, now: number): Read
 /** What is probably wrong with a monitor, although it runs. */
 export const mistakesOf = (around: Surroundings, entry: MonitorEntry, now: number): ReadonlyArray<MonitorProblem> => {
   const text = joined(mistakesInDefinition(around, entry))
+  const repeated = around.catalog.overlaps.problemOf(entry)
   return [
+    ...(repeated === null ? [] : [{ code: "matches_repeated" as const, subject: "", text: repeated, since: null }]),
     ...ofFindings("warning", findingsOf(entry)?.at("warning") ?? []),
     ...mistakesInMessage(entry.stored.definition, now),
     ...(text === null ? [] : [{ code: "monitor_warning" as const, subject: "definition", text, since: null }]),
@@ -149,6 +138,7 @@ export const mistakesOf = (around: Surroundings, entry: MonitorEntry, now: numbe
 
 export const warningsOf = (around: Surroundings, entry: MonitorEntry, now: number) => {
   const mistakes = joined([
+    around.catalog.overlaps.problemOf(entry),
     ...(findingsOf(entry)?.problems("warning") ?? []),
     ...mistakesInMessage(entry.stored.definition, now).map(({ text }) => text),
     ...mistakesInDefinition(around, entry),
@@ -173,6 +163,8 @@ export const logWarnings = Effect.fnUntraced(function* (
   for (const entry of set.monitors) {
     const { id } = entry.stored.definition
     for (const text of monitorWarnings(around, entry)) yield* Effect.logWarning(`monitor ${id}: ${text}`)
+    const repeated = catalog.overlaps.problemOf(entry)
+    if (repeated !== null) yield* Effect.logWarning(`monitor ${id}: ${repeated}`)
     if (Result.isFailure(entry.active))
       yield* Effect.logError(`monitor ${id} does not run: ${joined(errorsWithoutWaits(entry))}`)
   }

@@ -535,6 +535,14 @@ const FINDINGS = {
       "It has judged later events. Replay the dead letters of those that it failed on, or look at them in a backtest. A replay or any edit ends this.",
     ifDerived: () => "It has judged later events. Replay the dead letters of those that it failed on, which ends this.",
   },
+  matches_repeated: {
+    severity: "critical",
+    action: "EDIT",
+    remedy:
+      "A ledger would credit such a payment twice. Edit the monitor as the fault says, and keep its id. If the fault names a block, check your ledger from there on.",
+    ifDerived: (about) =>
+      `A ledger would credit such a payment twice. Disable the other monitor that the fault names, or ${changePresets(about)}.`,
+  },
   monitor_warning: {
     ...mistake,
     remedy: "This is probably a mistake: correct its definition.",

@@ -16,7 +16,7 @@ export interface Stored<D> {
 
 /** Primaries that a source could not read for a monitor. */
 export interface SkippedRange extends Omit<Skipped, "interest"> {
-  /** Set if it could read them, but this part of the selector did not decode its events. */
+  /** Set if it could read them, but this part of the selector did not decode its events, or they repeat another monitor's. */
   readonly subject?: string
   /** When the first and the last of them were skipped, in ms. Releases before 0.5.0 store neither. */
   readonly since?: number

@@ -3,6 +3,7 @@ import type { NetworkMetrics } from "../ownership/metrics.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { failureText, type MatchReport } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
+import { makeSkippedReporter } from "./skipped.ts"
 
 /** Reports the events that did not decode since the last call. */
 export const reportUndecodable = (metrics: NetworkMetrics, report: MatchReport): Effect.Effect<void> => {
@@ -12,16 +13,25 @@ export const reportUndecodable = (metrics: NetworkMetrics, report: MatchReport):
   return Effect.logWarning(`${reasons.length} events did not decode and were skipped: ${reasons[0]}`)
 }
 
-/** Returns a function that reports what could not be decoded or evaluated: in metrics, in the log and at the monitor. */
+/**
+ * Returns a function that reports what could not be decoded or evaluated, and matches that repeat those of another
+ * monitor: in metrics, in the log and at the monitor.
+ */
 export const makeFailureReporter = Effect.gen(function* () {
   const { metrics } = yield* OwnedNetwork
   const { onPredicateFailure, currentOf } = yield* NetworkMonitors
+  const skipped = yield* makeSkippedReporter
   /** Monitors whose last samples were unknown. Samples repeat, so only the first failure is logged. */
   const unknown = new Set<string>()
 
   return Effect.fnUntraced(function* (report: MatchReport) {
-    const { failures, sampled, retried } = report
+    const { failures, sampled, retried, repetitions } = report
     yield* reportUndecodable(metrics, report)
+    for (const [monitor, { primary, reason }] of repetitions) {
+      monitor.findings.noteRepetition(primary, reason)
+      yield* Effect.logError(`monitor "${monitor.id}": ${reason}`)
+      yield* skipped.store([monitor])
+    }
     for (const failure of failures) {
       metrics.count("predicateFailures", 1, { monitor: failure.monitor })
       onPredicateFailure(failure.monitor, failureText(failure), failure)

@@ -1,4 +1,5 @@
 import { Clock, Effect } from "effect"
+import type { Fields } from "../../model/fields.ts"
 import type { Decoding, Finding } from "../../plugin/contract/source.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 
@@ -10,6 +11,9 @@ const KEPT_SUBJECTS = 1000
 const SHOWN_PROBLEMS = 5
 
 const STORED_SUBJECTS = 20
+
+/** The subject under which a monitor's first repetition is stored among its errors of decoding. */
+const REPETITION = "repetition"
 
 export interface Found extends Pick<Finding, "isWait"> {
   readonly subject: string
@@ -31,16 +35,29 @@ export class Findings {
   readonly #problems = new Map<string, Known & Pick<Found, "since">>()
   readonly #decoded = new Set<string>()
   #undecodable: ReadonlyArray<SkippedRange> = []
+  #firstRepetition: SkippedRange | null = null
   /** Since when its predicate, gate or reads have failed without judging a later event, in ms. */
   failingSince: number | null = null
   /** Called when the problems may have changed. */
   onChange: (() => void) | undefined
   /** Whether a watch derives the monitor now. */
   isDerived: (() => boolean) | undefined
+  /** Explains how a match with these fields repeats one of another monitor, or returns null. */
+  repetitionIn: ((fields: Fields) => string | null) | undefined
 
   /** The text of a problem, with advice that can be followed for this monitor. */
   #textOf({ problem, ifDerived }: Pick<Known, "problem" | "ifDerived">): string {
     return ifDerived !== undefined && this.isDerived?.() === true ? ifDerived : problem!
+  }
+
+  /** The block and the reason of the first match that repeated one of another monitor. */
+  get firstRepetition(): Pick<SkippedRange, "from" | "reason"> | null {
+    return this.#firstRepetition
+  }
+
+  noteRepetition(primary: number, reason: string): void {
+    this.#firstRepetition ??= { subject: REPETITION, reason, from: primary, to: primary, count: 1 }
+    this.onChange?.()
   }
 
   /** The errors of decoding, which are stored: a source finds the others again, but the next such event may take months. */
@@ -48,8 +65,17 @@ export class Findings {
     return this.#undecodable
   }
 
-  /** Replaces them with those that were stored. */
-  loadUndecodable(stored: ReadonlyArray<SkippedRange>): void {
+  /** The findings that outlast a restart. */
+  get stored(): ReadonlyArray<SkippedRange> {
+    return this.#firstRepetition === null ? this.#undecodable : [...this.#undecodable, this.#firstRepetition]
+  }
+
+  /** The reverse of `stored`. */
+  load(all: ReadonlyArray<SkippedRange>): void {
+    const repetition = all.find(({ subject }) => subject === REPETITION) ?? null
+    if (repetition !== this.#firstRepetition) this.onChange?.()
+    this.#firstRepetition = repetition
+    const stored = all.filter((one) => one !== repetition)
     for (const { subject } of this.#undecodable) this.#problems.delete(`decoding ${subject}`)
     for (const { subject, reason } of stored) this.note(`decoding ${subject}`, { level: "error", problem: reason })
     if (this.#undecodable.length > 0) this.onChange?.()

@@ -64,6 +64,8 @@ export interface MatchReport {
   readonly sampled: Set<string>
   /** The failing monitors that were given an event. */
   readonly retried: Set<CompiledMonitor>
+  /** The monitors that have repeated a match of another monitor for the first time. */
+  readonly repetitions: Map<CompiledMonitor, { readonly primary: number; readonly reason: string }>
 }
 
 /** Why a monitor could not be evaluated for an event. */
@@ -175,6 +177,12 @@ const leaving = ({ gate }: CompiledMonitor, fields: Fields, time: number | null)
 const isHitIn = (verdict: Verdict | null): boolean =>
   verdict !== null && !("path" in verdict) && !("signal" in verdict && ["resolve", "open"].includes(verdict.signal))
 
+const noteRepetition = (monitor: CompiledMonitor, fields: Fields, { primary }: Cursor, report: MatchReport): void => {
+  const { findings } = monitor
+  const reason = findings.firstRepetition === null ? findings.repetitionIn?.(fields) : null
+  if (reason != null && !report.repetitions.has(monitor)) report.repetitions.set(monitor, { primary, reason })
+}
+
 /** The sightings of events after a cursor that the source has dropped, because the predicate is false for them. */
 export const missesOf = (
   monitors: ReadonlyMap<string, CompiledMonitor>,
@@ -198,6 +206,7 @@ export const emptyReport = (): MatchReport => ({
   failures: [],
   sampled: new Set(),
   retried: new Set(),
+  repetitions: new Map(),
 })
 
 /**
@@ -252,6 +261,7 @@ export const matchEvents = (
       }
       const sinks = sinksOf(monitor.id)
       if (sinks === null) continue
+      if (isHitIn(verdict)) noteRepetition(monitor, fields, event.cursor, report)
       if ("signal" in verdict) {
         const lazily = show.bind(null, monitor, event, fields, report)
         const isUpdate = verdict.signal === "fire" && holds("repeatWhen", monitor, fields)

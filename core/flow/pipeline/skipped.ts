@@ -205,13 +205,13 @@ export interface TrackedMonitor {
 export const skippedOfMonitor = ({ id, matchRevision, skipped, findings }: TrackedMonitor) => ({
   id,
   matchRevision,
-  skipped: [...skipped.all, ...findings.undecodable],
+  skipped: [...skipped.all, ...findings.stored],
 })
 
 /** The reverse of `skippedOfMonitor`. */
 export const loadSkipped = ({ skipped, findings }: TrackedMonitor, stored: ReadonlyArray<SkippedRange>): void => {
   skipped.all = stored.filter(({ subject }) => subject === undefined).map(withCode)
-  findings.loadUndecodable(stored.filter(({ subject }) => subject !== undefined))
+  findings.load(stored.filter(({ subject }) => subject !== undefined))
 }
 
 /** Records skipped ranges in memory and in storage. Call it before the batch is committed, so that a crash cannot lose them. */

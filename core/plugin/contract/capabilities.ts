@@ -181,6 +181,25 @@ export interface Journaling {
   readonly deferredIn?: (record: SourceRecord) => { readonly interest: string; readonly size: number }
 }
 
+/** @internal Events of a monitor that are a second record of what another monitor may report. */
+export interface Repetition {
+  /** These events are repetitions if another monitor reports any of these groups. */
+  readonly groups: ReadonlyArray<string>
+  /** The events are those in which this top-level field has this value. */
+  readonly field: string
+  readonly value: string
+  /** Whether the monitor is known to match such events, now or soon. Otherwise the fault waits for the first match. */
+  readonly isExpected: boolean
+  /** Why the chain has two records, and how to change the monitor. */
+  readonly reason: string
+}
+
+/** @internal What a monitor has in common with others. A group is any name for a set of events, such as `coin to 0x…`. */
+export interface Overlap {
+  readonly reports: ReadonlyArray<string>
+  readonly repeats: ReadonlyArray<Repetition>
+}
+
 /** Capability of a plugin: helping people to set up monitors and to read their matches. */
 export interface Guidance<Config, Selector> {
   /** What a valid selector will miss on a network with this config, shown as the monitor's `warning`. Must be pure. */
@@ -204,13 +223,20 @@ export interface Guidance<Config, Selector> {
        */
       readonly isDerived?: boolean
       /**
-       * The selector of another monitor that runs on its network.
+       * Whether it has the fault `matches_repeated`, which a warning need not say again.
        *
        * @internal
        */
-      readonly selectorOf?: (id: string) => unknown
+      readonly repeatsMatches?: boolean
     },
   ) => ReadonlyArray<string>
+  /**
+   * How a monitor can overlap with others of its network; undefined if it cannot. A monitor that repeats the matches of
+   * another has the fault `matches_repeated`. Must be pure.
+   *
+   * @internal
+   */
+  readonly overlapOf?: (selector: Selector, config: Config, predicate: string | null) => Overlap | undefined
   /** The parts of a selector, as it is written, whose addresses it watches. By default, all of it. Must be pure. */
   readonly watchedIn?: (selector: Readonly<Record<string, unknown>>) => ReadonlyArray<unknown>
   /**

@@ -214,6 +214,7 @@ export const SourcePlugin = {
           | "resumable"
           | "forNetwork"
           | "warnings"
+          | "overlapOf"
           | "watchedIn"
           | "subjectsIn"
           | "readsChain"

@@ -146,6 +146,15 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
         return [typeof own === "string" ? own : [], found, unworded].flat()
       },
     }),
+    ...(plugin.overlapOf && {
+      overlapOf: (...args) =>
+        pure(
+          "overlapOf",
+          shapes.overlap,
+          () => plugin.overlapOf!(...args),
+          () => undefined,
+        ),
+    }),
     ...(plugin.watchedIn && {
       watchedIn: (selector) =>
         pure(

@@ -256,3 +256,10 @@ export const drafts = orRefusal(
     }),
   ),
 )
+
+export const overlap = optional(
+  struct({
+    reports: listOf(text),
+    repeats: listOf(struct({ groups: listOf(text), field: text, value: text, reason: text })),
+  }),
+)

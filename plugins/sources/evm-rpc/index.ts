@@ -30,7 +30,7 @@ import { isLocalNode } from "./head/known-chains.ts"
 import { warnOfReplacedChain } from "./head/waiting.ts"
 import { missedPayments } from "./missed-payments.ts"
 import { ChainPeer } from "./peer/peer.ts"
-import { doubledPayments } from "./presets/mirrored-coin.ts"
+import { coinAsTokenWarnings, coinOverlapOf } from "./presets/mirrored-coin.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import { makeChain } from "./reading/chain.ts"
 import { CodeCheck } from "./reading/code-check.ts"
@@ -87,8 +87,9 @@ export default SourcePlugin.make({
   warnings: (selector, config, monitor) => [
     ...missedPayments(selector, config.chain_id, monitor?.isDerived),
     ...ledgerWarnings(config, monitor?.ledgerKeepers, monitor?.isDerived),
-    ...doubledPayments(selector, config.chain_id, monitor),
+    ...coinAsTokenWarnings(selector, config.chain_id, monitor),
   ],
+  overlapOf: (selector, config, predicate) => coinOverlapOf(selector, config.chain_id, predicate),
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress
     const secrets = yield* Secrets

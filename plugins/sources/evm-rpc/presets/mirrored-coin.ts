@@ -1,20 +1,22 @@
 /* Some chains log payments of their coin as the `Transfer` of a token, which a monitor of all tokens would report again. */
+import { isListReference, type Overlap, type Repetition } from "../../../../core/plugin/index.ts"
+import { eventsOf } from "../selectors/event.ts"
+import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { Selector } from "../selectors/selector.ts"
-import { BOOTLOADER, CELO_TOKENS, POLYGON_CHAINS, POLYGON_TOKEN } from "../traces/dialects.ts"
+import { ARC_CHAINS, ARC_TOKEN, BOOTLOADER, CELO_TOKENS, POLYGON_CHAINS, POLYGON_TOKEN } from "../traces/dialects.ts"
+import { SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../wire/coin-logs.ts"
+import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
 
-/** These log every payment: on the ZK Stack, and with EIP-7708. No other chain can have a token there. */
-const BASE_TOKEN = "0x000000000000000000000000000000000000800a"
-const SYSTEM = "0xfffffffffffffffffffffffffffffffffffffffe"
-
-/** Arc has EIP-7708. This token logs the payments that are made through it once more, and no trace shows them. */
-const ARC_TOKEN = "0x3600000000000000000000000000000000000000"
-const ARC_CHAINS: ReadonlySet<number> = new Set([5042, 5_042_002])
+/** The chains that have EIP-7708 or have scheduled it: Ethereum, Sepolia, Hoodi and Arc. Others show it by their logs. */
+const EIP_7708_CHAINS: ReadonlySet<number> = new Set([1, 11_155_111, 560_048, ...ARC_CHAINS])
 
 /** ZKsync, Abstract and their testnets, Lens, Cronos zkEVM, Sophon and ZERO. */
 const ZK_STACK_CHAINS: ReadonlySet<number> = new Set([324, 300, 2741, 11_124, 232, 388, 50_104, 543_210])
 
 /** Which payments of coin other monitors report: a transaction's own value, also what a Safe logs, or all in traces. */
-export type CoinReach = "transaction" | "safe" | "any"
+export type CoinReach = (typeof REACHES)[number]
+
+const REACHES = ["transaction", "safe", "any"] as const
 
 const isOneOf = (addresses: ReadonlyArray<string>) => `address in ['${addresses.join("', '")}']`
 
@@ -32,33 +34,113 @@ const coinTokenOf = (chainId: number, reach: CoinReach): string | undefined => {
 export const repeatsCoin = (chainId: number, reach: CoinReach): string => {
   if (reach === "transaction") {
     const ofArc = ARC_CHAINS.has(chainId) ? `address == '${ARC_TOKEN}' || ` : ""
-    return `${ofArc}${isOneOf([BASE_TOKEN, SYSTEM])} && (args.from == '${BOOTLOADER}' || ${IS_OWN_VALUE})`
+    return `${ofArc}${isOneOf([ZK_BASE_TOKEN, SYSTEM_ADDRESS])} && (args.from == '${BOOTLOADER}' || ${IS_OWN_VALUE})`
   }
   const own = coinTokenOf(chainId, reach)
-  return isOneOf([BASE_TOKEN, SYSTEM, ...(own === undefined ? [] : [own])])
+  return isOneOf([ZK_BASE_TOKEN, SYSTEM_ADDRESS, ...(own === undefined ? [] : [own])])
 }
 
-interface Warned {
-  readonly id: string
-  readonly predicate: string | null
-  readonly selectorOf?: (id: string) => unknown
+/** The addresses and lists that a selector names on one side of a payment, such as `to 0x…` or `from list hot`. */
+const partiesOf = (side: "from" | "to", written: unknown): ReadonlyArray<string> =>
+  isListReference(written)
+    ? [`${side} list ${written.list}`]
+    : [written].flat().flatMap((one) => (typeof one === "string" ? [`${side} ${one.toLowerCase()}`] : []))
+
+const groupsOf = (reach: CoinReach, parties: ReadonlyArray<string>) => parties.map((party) => `${reach} ${party}`)
+
+/** A monitor of the coin reports the payments of its own reach, and those of the smaller ones. */
+const reporting = (reach: CoinReach, parties: ReadonlyArray<string>): Overlap => ({
+  reports: REACHES.slice(0, REACHES.indexOf(reach) + 1).flatMap((one) => groupsOf(one, parties)),
+  repeats: [],
+})
+
+/** An address that may log payments of coin on a chain. */
+interface Mirror {
+  readonly address: string
+  /** The least reach with which a monitor of the coin reports some of these payments too. */
+  readonly reach: CoinReach
+  /** Whether the chain is known to have these logs, now or after a scheduled upgrade. */
+  readonly isKnown: boolean
 }
 
-/** The reach of the monitors that the preset wrote together with this monitor of tokens. */
-const reachBeside = ({ id, selectorOf }: Warned): CoinReach => {
-  const sibling = (variant: string) => selectorOf?.(id.replace(/tokens$/, variant)) as Selector | undefined
-  const coin = sibling("coin")
-  if (coin?.kind === "native_transfer" && coin.depth === "any") return "any"
-  return coin?.kind === "event" || sibling("from-contracts") !== undefined ? "safe" : "transaction"
-}
-
-/** The warning for a monitor of the preset `deposits` whose predicate lacks that condition. */
-export const doubledPayments = (selector: Selector, chainId: number, monitor?: Warned): ReadonlyArray<string> => {
-  if (monitor?.id.endsWith("-deposits-tokens") !== true || "address" in selector) return []
-  const ofAll = ZK_STACK_CHAINS.has(chainId) ? BASE_TOKEN : ARC_CHAINS.has(chainId) ? SYSTEM : undefined
-  const mirror = ofAll ?? coinTokenOf(chainId, reachBeside(monitor))
-  if (mirror === undefined || monitor.predicate?.toLowerCase().includes(mirror) === true) return []
+const mirrorsOf = (chainId: number): ReadonlyArray<Mirror> => {
+  const ofToken = REACHES.flatMap((reach) => {
+    const address = coinTokenOf(chainId, reach)
+    return address === undefined ? [] : [{ address, reach, isKnown: true }]
+  })
   return [
-    `${mirror} logs payments of coin as a Transfer, so this monitor and that of the coin report them twice; delete this monitor and add the preset deposits again, or list your tokens under address`,
+    { address: SYSTEM_ADDRESS, reach: "transaction", isKnown: EIP_7708_CHAINS.has(chainId) },
+    { address: ZK_BASE_TOKEN, reach: "transaction", isKnown: ZK_STACK_CHAINS.has(chainId) },
+    ...ofToken.slice(0, 1),
   ]
+}
+
+const reasonFor = (mirror: string): string =>
+  `${mirror === SYSTEM_ADDRESS ? "on a chain with EIP-7708, " : ""}${mirror} logs payments of coin as a Transfer; ` +
+  `add \`address != '${mirror}'\` to this monitor's predicate, or list your tokens under address`
+
+/** Matches a predicate that reads `address` or `token`, and so may choose its tokens in a way that only a match can show. */
+const CHOOSES_TOKENS = /(?<![.\w])(?:address|token)\b/
+
+const repetitionOf = (
+  { address, reach, isKnown }: Mirror,
+  parties: ReadonlyArray<string>,
+  predicate: string,
+): Repetition => {
+  const isNamed = predicate.toLowerCase().includes(address)
+  const isOfPreset = predicate.includes(`'${ZK_BASE_TOKEN}', '${SYSTEM_ADDRESS}'`)
+  const passesSome = isNamed
+    ? isOfPreset && predicate.includes(IS_OWN_VALUE)
+    : isOfPreset || !CHOOSES_TOKENS.test(predicate)
+  return {
+    // A predicate that names the address leaves out at least the transaction's own value.
+    groups: groupsOf(isNamed && reach === "transaction" ? "safe" : reach, parties),
+    field: "address",
+    value: address,
+    isExpected: isKnown && passesSome,
+    reason: reasonFor(address),
+  }
+}
+
+const isTokenTransfer = ({ topic0, topics }: WatchedEvent): boolean => topic0 === TRANSFER_TOPIC && topics === 3
+
+/**
+ * How a monitor overlaps with others. A monitor of the transfers of all tokens repeats the payments of a monitor of the
+ * coin, if both name the same address or list as the receiver, or as the sender.
+ */
+export const coinOverlapOf = (selector: Selector, chainId: number, predicate: string | null): Overlap | undefined => {
+  if (selector.kind === "native_transfer")
+    return reporting(selector.depth ?? "transaction", [
+      ...partiesOf("from", selector.from),
+      ...partiesOf("to", selector.to),
+    ])
+  if (selector.kind !== "event") return undefined
+  if (selector.address !== undefined) {
+    // Only the text is searched, since parsing the events of every monitor would slow a large network's start.
+    const isOfSafe = /\bSafeReceived\s*\(/.test(String(selector.event))
+    return isOfSafe ? reporting("safe", partiesOf("to", selector.address)) : undefined
+  }
+  const [from, to] =
+    eventsOf(selector, [])
+      .find(isTokenTransfer)
+      ?.parameters.filter(({ indexed }) => indexed) ?? []
+  if (from === undefined || to === undefined) return undefined
+  const parties = [...partiesOf("from", selector.args?.[from.name]), ...partiesOf("to", selector.args?.[to.name])]
+  if (parties.length === 0) return undefined
+  return { reports: [], repeats: mirrorsOf(chainId).map((mirror) => repetitionOf(mirror, parties, predicate ?? "")) }
+}
+
+/**
+ * Warns of a monitor of the preset `deposits` that reports every payment of coin as a token's, where no fault says so.
+ * The monitor of the coin that was written with it may run on another network or server.
+ */
+export const coinAsTokenWarnings = (
+  selector: Selector,
+  chainId: number,
+  monitor?: { readonly id: string; readonly predicate: string | null; readonly repeatsMatches?: boolean },
+): ReadonlyArray<string> => {
+  if (monitor?.id.endsWith("-deposits-tokens") !== true || monitor.repeatsMatches || "address" in selector) return []
+  const mirror = ZK_STACK_CHAINS.has(chainId) ? ZK_BASE_TOKEN : ARC_CHAINS.has(chainId) ? SYSTEM_ADDRESS : undefined
+  if (mirror === undefined || monitor.predicate?.toLowerCase().includes(mirror) === true) return []
+  return [`a ledger that also hears of the coin from another monitor counts it twice: ${reasonFor(mirror)}`]
 }

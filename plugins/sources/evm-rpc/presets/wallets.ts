@@ -181,7 +181,8 @@ export const deposits = preset({
       ...coin,
       {
         variant: "tokens",
-        title: `Token deposit to ${labelOf(subject)}`,
+        // With this reach, it also reports the coin that contracts pay on a chain that logs such payments.
+        title: `${reach === "transaction" ? "Deposit" : "Token deposit"} to ${labelOf(subject)}`,
         ...DEPOSIT,
         selector: {
           kind: "event",

@@ -114,7 +114,7 @@ export const makeChain = (
     retrying: makeRetrying(nodes),
     defers: () => false,
     storing: Semaphore.makeUnsafe(1),
-    tokens: new Tokens(nodes),
+    tokens: new Tokens(nodes, chainId),
     tracer: new Tracer(nodes),
     unserved: new Unserved(nodes),
     spareRate,

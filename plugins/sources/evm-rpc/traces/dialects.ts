@@ -74,6 +74,10 @@ export const CELO_TOKENS: ReadonlyMap<number | null, string> = new Map([
   [44_787, "0xf194afdf50b03e69bd7d057c1aa9e10c9954e4c9"],
 ])
 
+/** Arc has EIP-7708. This token logs the payments that are made through it once more, and no trace shows them. */
+export const ARC_TOKEN = "0x3600000000000000000000000000000000000000"
+export const ARC_CHAINS: ReadonlySet<number> = new Set([5042, 5_042_002])
+
 const CELO_TRANSFER = addressOf(0xfd)
 
 /** The token contract moves the coin with a precompile, whose input is the sender, the receiver and the value. */

@@ -1,7 +1,8 @@
 /* The transfers of a transaction that took effect. Addresses are in lower case. */
 import type { Mined } from "../explain/locate.ts"
 import { hasDoubts, keptOf } from "../traces/block-trace.ts"
-import { BOOTLOADER, CELO_TOKENS } from "../traces/dialects.ts"
+import { ARC_CHAINS, ARC_TOKEN, BOOTLOADER, CELO_TOKENS } from "../traces/dialects.ts"
+import { systemPayments } from "../wire/coin-logs.ts"
 import type { Found, TokenTransfer } from "../wire/logged-transfers.ts"
 import type { LoggedPayment } from "../wire/receipt.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
@@ -9,12 +10,15 @@ import type { Token } from "../wording/event.ts"
 import type { Trace } from "./trace.ts"
 
 export const coinTransfers = (
-  { transactions, receipt }: Mined,
+  { transactions, receipt, logs }: Mined,
   trace: Trace | string,
   chainId: number,
 ): Found<LoggedPayment> => {
   if (receipt.payments !== undefined)
     return { transfers: receipt.payments.filter(({ from, to }) => from !== BOOTLOADER && to !== BOOTLOADER), gaps: [] }
+  // With EIP-7708, the logs hold all payments, so the transaction's value and its trace would repeat them.
+  const logged = systemPayments(logs)
+  if (logged.length > 0) return { transfers: logged, gaps: [] }
   const own = transactions.flatMap(({ from, to: named, value }) => {
     const to = named ?? receipt.creates
     return from && to && value ? [{ from, to, value }] : []
@@ -33,6 +37,9 @@ export const coinTransfers = (
   }
 }
 
+/** Arc's coin has 18 decimals, and its token contract shows the same funds with 6. */
+const WEI_PER_ARC_UNIT = 10n ** 12n
+
 /** Drops what is counted elsewhere, and the deposits and withdrawals of contracts that do not wrap the coin. */
 export const withoutRepeats = (
   transfers: ReadonlyArray<TokenTransfer>,
@@ -47,6 +54,7 @@ export const withoutRepeats = (
       .map(({ token }) => token),
   )
   return transfers.filter(({ token, from, to, value, isWrapping }) => {
+    if (token === ARC_TOKEN && ARC_CHAINS.has(chainId)) return !paid.has(`${from} ${to} ${value * WEI_PER_ARC_UNIT}`)
     if (!isWrapping) return token !== CELO_TOKENS.get(chainId) || !paid.has(`${from} ${to} ${value}`)
     const { symbol, decimals } = tokenOf(token)
     if (decimals !== 18 || logsSupply.has(token)) return false

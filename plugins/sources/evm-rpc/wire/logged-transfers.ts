@@ -1,8 +1,9 @@
 /* The transfers that tokens log, in all standard forms. Addresses are in lower case. */
 import { counted } from "../../../../core/plugin/index.ts"
 import { type Arguments, hashOfText, readArguments } from "./calls/arguments.ts"
+import { logsCoin } from "./coin-logs.ts"
 import type { Log } from "./logs.ts"
-import { BASE_TOKEN, type LoggedPayment } from "./receipt.ts"
+import type { LoggedPayment } from "./receipt.ts"
 import { TRANSFER_TOPIC } from "./token-transfer.ts"
 import { areDigits, isWordHex, ZERO_ADDRESS } from "./values.ts"
 
@@ -63,7 +64,7 @@ const READERS = new Map<string | undefined, Read>([
 const transfersIn = (log: Log): ReadonlyArray<TokenTransfer> | undefined => {
   const { address: token, topics, data } = log
   const read = READERS.get(topics[0]?.toLowerCase())
-  if (read === undefined || BASE_TOKEN.test(token)) return []
+  if (read === undefined || logsCoin(token)) return []
   if (!topics.every(isWordHex) || !areDigits(data, 2)) return undefined
   const digits = [...topics.slice(1), data].map((hex) => hex.slice(2).toLowerCase()).join("")
   return readArguments(digits, (words) => read(words, log))?.map((one) => Object.assign(one, { token }))

@@ -44,7 +44,7 @@ const readStatus = (value: unknown): TransactionReceipt["status"] => {
   return status === 0 ? "reverted" : "success"
 }
 
-export const BASE_TOKEN = /^0x0{36}800a$/i
+const BASE_TOKEN = /^0x0{36}800a$/i
 const TRANSFER = /^0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef$/i
 
 const addressIn = (topic: unknown): string | null => optionalAddress(`0x${String(topic).slice(26)}`)

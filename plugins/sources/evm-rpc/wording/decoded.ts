@@ -6,7 +6,7 @@ import { coinAmount, coinValue, type Context } from "./context.ts"
 import type { Call, Decoded, Event, Log } from "./event.ts"
 import { wordGovernance } from "./governance.ts"
 import { meaningOf, withRoleName } from "./known.ts"
-import { stateOf, viaFields, wordReceived } from "./payments.ts"
+import { stateOf, viaFields, wordCoinLog, wordReceived } from "./payments.ts"
 import { sentBy, tokenActionOf, wordIssue, wordPermit2 } from "./tokens.ts"
 
 /* Words logs and calls. The types of their arguments come from the signature, so the monitor may be gone. */
@@ -25,6 +25,7 @@ export const wordLog = (log: Log, context: Context): WordedEvent => {
     wordGovernance(log, args, context) ??
     wordPermit2(log, args, context) ??
     wordIssue(log, context) ??
+    wordCoinLog(log, context) ??
     wordReceived(log, context)
   if (own !== undefined) return own
   const action = tokenActionOf(log, args, context)

@@ -1,5 +1,6 @@
 import type { WordedEvent, WordedField } from "../../../../core/plugin/index.ts"
 import { addressValue, valuesOf } from "../../../shared/worded-values.ts"
+import { logsCoin } from "../wire/coin-logs.ts"
 import { coinAmount, coinValue, type Context } from "./context.ts"
 import type { Call, Log, Payment } from "./event.ts"
 import { calledBy } from "./known.ts"
@@ -33,6 +34,24 @@ export const wordReceived = ({ signature, address, args }: Log, context: Context
     text: `${value.short} from ${from.short} to ${to.short}`,
     fields: [from, to, value],
     amount: { ...coinAmount(wei, context), path },
+  }
+}
+
+/** Words the `Transfer` with which a chain logs a payment of its own coin. Returns undefined for any other log. */
+export const wordCoinLog = ({ signature, address, args }: Log, context: Context): WordedEvent | undefined => {
+  if (signature !== "Transfer(address,address,uint256)" || !logsCoin(address.toLowerCase())) return undefined
+  const [sender, receiver, wei] = Object.values(args) as [string, string, string]
+  const [from, to] = [addressValue("From", sender, context), addressValue("To", receiver, context)]
+  const value = coinValue("Amount", wei, context)
+  const { items, contract } = context.selected
+  return {
+    text: `${value.short} from ${from.short} to ${to.short}`,
+    fields: [from, to, value],
+    amount: {
+      ...coinAmount(wei, context),
+      path: items.length === 1 ? `args.${Object.keys(args)[2]}` : undefined,
+      unitPath: contract === undefined ? "address" : undefined,
+    },
   }
 }
 

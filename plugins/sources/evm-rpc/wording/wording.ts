@@ -7,6 +7,7 @@ import {
 } from "../../../../core/plugin/index.ts"
 import { addressValue, fewParts, isQuantity } from "../../../shared/worded-values.ts"
 import type { Selector } from "../selectors/selector.ts"
+import { logsCoin } from "../wire/coin-logs.ts"
 import { coinValue, type Context, contextOf } from "./context.ts"
 import { isAuxiliary, isControl, withControl } from "./control.ts"
 import { logValues, wordCall, wordLog } from "./decoded.ts"
@@ -86,7 +87,8 @@ const wordEvent = (event: Event, context: Context): WordedEvent => {
           ...logValues(event, context),
           ...readValues(event.reads ?? {}, context).filter(({ name }) => !isAuxiliary(name, context)),
         ]
-  const own = [...fields, ...reads, ...tokenFields(event.token), ...transactionFields(event, context)]
+  const token = event.kind === "event" && logsCoin(event.address.toLowerCase()) ? undefined : event.token
+  const own = [...fields, ...reads, ...tokenFields(token), ...transactionFields(event, context)]
   const place = fields
     .filter(({ name, identifies }) => identifies && /^(Contract|Token|Account)$/.test(name))
     .slice(0, 1)

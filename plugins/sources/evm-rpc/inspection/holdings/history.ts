@@ -4,6 +4,7 @@ import type { Clue } from "../../../../../core/plugin/index.ts"
 import { logsInPieces } from "../../reading/logs/log-reads.ts"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
+import { logsCoin } from "../../wire/coin-logs.ts"
 import { type Log, transactionOf } from "../../wire/logs.ts"
 import { addressTopic, TRANSFER_TOPIC, transferIn } from "../../wire/token-transfer.ts"
 import { withRetries } from "../retry.ts"
@@ -41,6 +42,7 @@ export interface Movement {
 export const gainOf = ({ kind, value }: Movement): bigint => (kind === "came" ? value : kind === "left" ? -value : 0n)
 
 const movementIn = (log: Log, holder: string, isOwn: boolean): Movement | null => {
+  if (logsCoin(log.address)) return null
   const [topic] = log.topics
   // An approval has the form of a transfer.
   const read = log.topics.length === 3 && (topic === TRANSFER_TOPIC || topic === APPROVAL_TOPIC) && transferIn(log)

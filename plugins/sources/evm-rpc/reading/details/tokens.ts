@@ -6,6 +6,8 @@ import type { Nodes } from "../../rpc/nodes.ts"
 import { stateRequest, type Unread } from "../../selectors/reads/request.ts"
 import { outputDecoder } from "../../selectors/reads/values.ts"
 import { nameParameters } from "../../wire/abi.ts"
+import { SYSTEM_ADDRESS } from "../../wire/coin-logs.ts"
+import { CHAINS } from "../../wording/chains.ts"
 import { fetchLatestHeader } from "../block-reads.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import type { ReadBlock } from "../state/node-reader.ts"
@@ -47,9 +49,13 @@ interface TokenAnswers {
 export class Tokens {
   readonly #nodes: Nodes
   readonly #cache = new BoundedMap<string, Fields>(MAX_CACHED)
+  /** What stands in for a token in the logs of EIP-7708, whose emitter has no code to ask. */
+  readonly #coin: Fields
 
-  constructor(nodes: Nodes) {
+  constructor(nodes: Nodes, chainId: number) {
     this.#nodes = nodes
+    const symbol = CHAINS.get(chainId)?.coin
+    this.#coin = symbol === undefined ? NO_TOKEN : { symbol, name: null, decimals: 18 }
   }
 
   /** Reads at `block`, or else at the head: these values rarely change, and catching up then needs no archive node. */
@@ -60,7 +66,7 @@ export class Tokens {
   ): Effect.fn.Return<TokenAnswers, RpcFailure | SourceRefused> {
     const found: TokenAnswers = { tokens: new Map(), unread: new Map() }
     for (const address of addresses) {
-      const cached = this.#cache.get(address)
+      const cached = address === SYSTEM_ADDRESS ? this.#coin : this.#cache.get(address)
       if (cached !== undefined) found.tokens.set(address, cached)
     }
     yield* this.#fetch(

@@ -4,6 +4,7 @@ import { majorTokensOf, wrappedCoinOf } from "../../wording/major-tokens.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { NO_TOKEN } from "../../reading/details/tokens.ts"
 import { readState } from "../../reading/state/reader.ts"
+import { systemPayments } from "../../wire/coin-logs.ts"
 import type { Header } from "../../wire/header.ts"
 import { tokenTransfers } from "../../wire/logged-transfers.ts"
 import { type Log, readLogs } from "../../wire/logs.ts"
@@ -27,10 +28,13 @@ interface Returned {
 }
 
 /**
- * Returns the coin that a Safe logged as received, as far as its balance agrees. A Safe that was taken over can log
- * anything.
+ * Returns the coin that a holder gained in a transaction, by the logs of EIP-7708. Without those, it returns what a Safe
+ * logged as received, as far as its balance agrees, because a Safe that was taken over can log anything.
  */
 const coinIn = Effect.fnUntraced(function* (chain: Chain, header: Header, holder: string, logs: ReadonlyArray<Log>) {
+  const paid = systemPayments(logs)
+  if (paid.length > 0)
+    return totalOf(paid.filter(({ to }) => to === holder)) - totalOf(paid.filter(({ from }) => from === holder))
   const own = logs.filter(({ address, topics }) => address === holder && topics[0]?.toLowerCase() === SAFE_RECEIVED)
   if (own.length === 0) return 0n
   const requests = balancesOf(holder)
