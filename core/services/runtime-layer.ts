@@ -174,7 +174,7 @@ const exposed = Layer.effectContext(
     if ((yield* Cluster).address === null) return yield* acceptingBigints(local)
     const { forwardServices } = yield* Effect.promise(() => import("./forwarding/forwarding.ts"))
     const forwarded = yield* Effect.provideContext(forwardServices((yield* Blockwatcher).conditions), local)
-    // The server that is asked records a call. Its owner does so only if that server is of an earlier release.
+    // The server that is asked records a call, and the owner that carries it out does not record it again.
     const services = yield* Effect.provideContext(auditedServices, forwarded.services)
     return yield* acceptingBigints(
       Context.add(Context.merge(forwarded.services, services), Blockwatcher, forwarded.status),

@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { Schema } from "effect"
 
@@ -32,7 +31,6 @@ const render = (schema: any, definitions: any, known: string | undefined): strin
 /** A line for each message that the servers of the checkout at `root` exchange, as a release with the `known` lines sees it. */
 export const clusterMessages = async (root: string, known: ReadonlyArray<string> = []): Promise<Array<string>> => {
   const load = (path: string): Promise<Record<string, any>> => import(join(root, "core", path))
-  const cluster = existsSync(join(root, "core/runtime")) ? "runtime/cluster" : "cluster"
   const linesOf = (name: string, parts: object) =>
     Object.entries(parts).flatMap(([part, value]) => {
       if (!Schema.isSchema(value)) return []
@@ -40,9 +38,9 @@ export const clusterMessages = async (root: string, known: ReadonlyArray<string>
       const { schema, definitions } = Schema.toJsonSchemaDocument(value)
       return label + render(schema, definitions, known.find((line) => line.startsWith(label))?.slice(label.length))
     })
-  const messages = Object.values(await load(`${cluster}/messages.ts`))
+  const messages = Object.values(await load("runtime/cluster/messages.ts"))
   const operations = Object.values(await load("services/forwarding/operations.ts"))
-  const { Unreachable } = await load(`${cluster}/error.ts`)
+  const { Unreachable } = await load("runtime/cluster/error.ts")
   const { Conflict } = await load("definitions/error.ts")
   const { NotOwner, StorageError } = await load("storage/error.ts")
   return [

@@ -111,6 +111,6 @@ await Effect.gen(function* () {
   }
 }).pipe(Effect.scoped, Effect.runPromise)
 recordExports()
-if (isSince(release, "b9a265b")) write("cluster-messages.txt", `${(await clusterMessages(checkout)).join("\n")}\n`)
+if (isSince(release, "db2deb18")) write("cluster-messages.txt", `${(await clusterMessages(checkout)).join("\n")}\n`)
 write("commit", commit)
 execFileSync("npx", ["oxfmt", folder])

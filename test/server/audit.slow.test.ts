@@ -1,6 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Schema } from "effect"
-import { Cluster } from "../../core/runtime/cluster/cluster.ts"
 import { AuditLog, SinkPlugin } from "../../core/index.ts"
 import { makeHarness, type TestServer } from "../core/runtime/cluster/harness.ts"
 import { postgresServer } from "../support/postgres-server.ts"
@@ -227,7 +226,7 @@ describe("the audit log", () => {
   )
 
   it.live(
-    "has one row for what another server carries out, also if one of them is of an earlier release",
+    "has one row for what another server carries out",
     () =>
       Effect.gen(function* () {
         const { start, spreadOver } = yield* makeHarness(postgres.server, 2)
@@ -246,13 +245,6 @@ describe("the audit log", () => {
         })
         assert.include((yield* withRow(url, a.resources.resumeNetwork(id))).row, { actor: "the program", error: null })
         assert.match((yield* rowOf(url, `deleteNetwork(id: "${id}")`)).error, /^CONFLICT/)
-
-        // An earlier release sends no more than this.
-        const asOldServer = Context.get(a.runtime, Cluster).request({ server: b.address }, "services", {
-          operation: "pauseNetwork",
-          input: [id, null],
-        })
-        assert.include((yield* withRow(url, asOldServer)).row, { actor: "a server of an earlier release", error: null })
 
         assert.deepNestedInclude(yield* rowOf(url, `deleteMonitor(id: "${id}", discard: true)`), {
           actor: "admin",

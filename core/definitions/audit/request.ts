@@ -9,6 +9,7 @@ export const ACTORS = {
   program: "the program",
   seeds: "seed files",
   server: "the server",
+  /** Releases up to 0.5.0 wrote rows under this name, so no token may take it. */
   oldServer: "a server of an earlier release",
 } as const
 

@@ -1,6 +1,6 @@
 /*
- * What servers say to each other. Two releases must understand each other: unknown fields are ignored, a new field must be
- * optional, and any other change needs a new topic.
+ * What servers say to each other. Releases with the same tables must understand each other: unknown fields are ignored,
+ * a new field must be optional, and any other change needs a new topic.
  */
 import { Schema } from "effect"
 

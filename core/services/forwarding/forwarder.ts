@@ -1,7 +1,7 @@
 import { Cause, Context, Effect, Result, Schema } from "effect"
 import { currentRequester } from "../../definitions/audit/changes.ts"
 import { carryOut, makeOperation } from "../../definitions/audit/operation.ts"
-import { Actor, ACTORS, AuditRequest } from "../../definitions/audit/request.ts"
+import { Actor, AuditRequest } from "../../definitions/audit/request.ts"
 import { Cluster, describeTarget, type Target } from "../../runtime/cluster/cluster.ts"
 import { Unreachable } from "../../runtime/cluster/error.ts"
 import { Conflict } from "../../definitions/error.ts"
@@ -22,14 +22,14 @@ const TOPIC = "services"
 const Request = Schema.Struct({
   operation: Schema.String,
   input: Schema.Unknown,
-  /** Who asks, and the row of the audit log that the sender has written. Earlier releases neither send nor read it. */
-  audit: Schema.optionalKey(Schema.Struct({ actor: Schema.String, request: Schema.NullOr(AuditRequest) })),
+  /** Who asks, and the row of the audit log that the sender has written. */
+  audit: Schema.Struct({ actor: Schema.String, request: Schema.NullOr(AuditRequest) }),
 })
 
 const onBehalfOf = <A, E>({ audit }: typeof Request.Type, work: Effect.Effect<A, E>) =>
-  audit?.request
+  audit.request
     ? carryOut(makeOperation(audit.request), work)
-    : Effect.provideService(work, Actor, audit?.actor ?? ACTORS.oldServer)
+    : Effect.provideService(work, Actor, audit.actor)
 
 const answerOf = <A, E>({ output, error }: Pick<Operation<unknown, A, E>, "output" | "error">) =>
   Schema.toCodecJson(

@@ -77,26 +77,20 @@ const forwardDeadLetters = Effect.gen(function* () {
     const { first, after, sendUnjudged = false, ...selection } = input
     return local.replayAll({ ...selection, network }, first, after, { sendUnjudged })
   }
-  const replayAll = owners.serve(operations.replayDeadLetters, replayHere)
   const replaySelection = owners.serve(operations.replaySelection, replayHere)
   const discard = owners.serve(operations.discardDeadLetter, (_, id) => local.discard(id))
   const discardHere = (network: string, input: typeof operations.discardSelection.input.Type) =>
     local.discardAll({ ...Struct.omit(input, ["first", "until"]), network }, Struct.pick(input, ["first", "until"]))
-  const discardAll = owners.serve(operations.discardDeadLetters, discardHere)
   const discardSelection = owners.serve(operations.discardSelection, discardHere)
+  // Only 0.5.0 sends these two.
+  owners.serve(operations.replayDeadLetters, replayHere)
+  owners.serve(operations.discardDeadLetters, discardHere)
 
   const forwarded: Forwarded<"deadLetters"> = {
-    // The owner may run an earlier release, so it gets the released request whenever that can say all.
     ...acrossNetworks(local.networks, {
-      replayAll: (selection, first, after, options) => {
-        const { network, kind, ended, group } = selection
-        const send = (kind ?? ended ?? group) === undefined ? replayAll : replaySelection
-        return send(network, { ...selection, ...options, first, after })
-      },
-      discardAll: (selection, limits) =>
-        (selection.group ?? limits.first ?? limits.until) === undefined
-          ? discardAll(selection.network, selection)
-          : discardSelection(selection.network, { ...selection, ...limits }),
+      replayAll: (selection, first, after, options) =>
+        replaySelection(selection.network, { ...selection, ...options, first, after }),
+      discardAll: (selection, limits) => discardSelection(selection.network, { ...selection, ...limits }),
     }),
     // Without the owner, only `whyNot` can be wrong: it misses the replays in progress.
     list: (request) =>

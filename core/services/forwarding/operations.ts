@@ -4,8 +4,8 @@ import { InvalidPosition, NotFound, NotReplayable, Refused } from "../../definit
 import { Cursor } from "../../model/cursor.ts"
 
 /**
- * Something that one server asks of another. Two releases must understand each other, so an answer may only gain optional
- * fields. Any other change needs a new name.
+ * Something that one server asks of another. Releases with the same tables must understand each other, so an answer may
+ * only gain optional fields, and any other change needs a new name. A release with a new migration may change anything.
  */
 export interface Operation<I, A, E> {
   readonly name: string
@@ -162,6 +162,7 @@ const Trouble = Schema.Struct({
 /** What a server knows about those of these networks that it owns, and about its sinks. */
 export const report = {
   name: "report",
+  // `withMonitors` is always false, but 0.5.0 requires the key.
   input: Schema.Struct({ networks: Schema.Array(Schema.String), withMonitors: Schema.Boolean }),
   output: Schema.Struct({
     networks: Schema.Array(NetworkReport),
@@ -273,7 +274,6 @@ export const replayDeadLetter = {
   error: Schema.Union([NotFound, NotReplayable]),
 }
 
-/** An earlier release ignores `sendUnjudged`, and always does so. */
 const replaying = { ...page, sendUnjudged: optional(Schema.Boolean) }
 
 export const replayDeadLetters = {
@@ -303,7 +303,6 @@ export const discardDeadLetters = {
 
 const selection = { ...letterFilter, group: optional(Schema.String) }
 
-/** An earlier release would ignore the new keys of these two, and so act on more dead letters than were selected. */
 export const replaySelection = {
   ...replayDeadLetters,
   name: "replaySelection",

@@ -60,7 +60,7 @@ export const makeOwners = Effect.gen(function* () {
     network: string,
     send: (server: string) => Effect.Effect<A, E | Unreachable>,
   ): Effect.fn.Return<A, E | OwnerError> {
-    // An owner of an earlier release writes no row, and this server may stop before the answer comes.
+    // The row of the audit log is written first, because this server may stop before the answer comes.
     yield* (yield* openOperation)?.begin ?? Effect.void
     let waitingSince = yield* Clock.currentTimeMillis
     const attempt = Effect.gen(function* () {

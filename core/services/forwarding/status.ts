@@ -11,7 +11,7 @@ import { healthOf, ThisProcessOnly } from "../health/health.ts"
 import { activityView, errorView, monitorView, sinkState } from "../resources/views-of.ts"
 import { Forwarder, QUERY_WAIT_MS, SEARCH_EVERY_MS } from "./forwarder.ts"
 import { type NetworkReport, report, reportFaults, reportMonitors } from "./operations.ts"
-import { readActivity, readMonitor, readProblems, writeActivity } from "./released-reports.ts"
+import { readActivity, writeActivity } from "./reported-activity.ts"
 
 /**
  * How long a health check waits for other servers. It is below the default timeout of a Kubernetes probe, so that a
@@ -54,7 +54,7 @@ class Reports {
   /** The reported monitors by id. */
   monitors() {
     return new Map(
-      [...this.networks.values()].flatMap(({ monitors }) => monitors.map((one) => [one.id, readMonitor(one)])),
+      [...this.networks.values()].flatMap(({ monitors }) => monitors.map((one) => [one.id, one])),
     )
   }
 
@@ -152,20 +152,17 @@ export const makeStatus = Effect.gen(function* () {
     }
   })
 
-  const askAbout = forwarder.serve(report, ({ networks, withMonitors }) =>
-    reportOn(networks, withMonitors ? [...catalog.monitors.keys()] : []),
-  )
+  const askAbout = forwarder.serve(report, ({ networks }) => reportOn(networks, []))
   const askAboutSome = forwarder.serve(reportMonitors, ({ networks, monitors }) => reportOn(networks, monitors))
   const askAboutFaults = forwarder.serve(reportFaults, (networks) => reportOn(networks, "with faults"))
 
-  /** An earlier release can only report more monitors than are wanted. */
-  const ask = (server: string, networks: ReadonlyArray<string>, monitors: Wanted): ReturnType<typeof askAbout> => {
+  const ask = (server: string, networks: ReadonlyArray<string>, monitors: Wanted) => {
     if (monitors.length === 0) return askAbout({ server }, { networks, withMonitors: false })
-    return monitors === "with faults"
-      ? Effect.catchTag(askAboutFaults({ server }, networks), "Conflict", () => ask(server, networks, "with problems"))
-      : Effect.catchTag(askAboutSome({ server }, { networks, monitors }), "Conflict", () =>
-          askAbout({ server }, { networks, withMonitors: true }),
-        )
+    if (monitors !== "with faults") return askAboutSome({ server }, { networks, monitors })
+    // A server of 0.4.0 that was frozen during the upgrade sends no `problems`. It must count as silent, not as healthy.
+    return Effect.filterOrFail(askAboutFaults({ server }, networks), (answer) =>
+      answer.networks.every(({ problems }) => problems !== undefined),
+    )
   }
 
   /** Asks every server once, and again for networks that are between two owners. Returns what arrives in time. */
@@ -251,7 +248,7 @@ export const makeStatus = Effect.gen(function* () {
       const unreported = local.monitorProblems.filter(
         ({ monitor }) => !reports.networks.has(local.networkOf(monitor) ?? ""),
       )
-      const problems = [...unreported, ...reports.networks.values().flatMap(readProblems)]
+      const problems = [...unreported, ...reports.networks.values().flatMap((one) => one.problems ?? [])]
         .filter(({ monitor }) => catalog.monitors.get(monitor)?.stored.definition.enabled)
         .toSorted((a, b) => Order.String(a.monitor, b.monitor))
       return { ...local, ...reports.complete(local), monitorProblems: problems, isComplete: reports.isComplete }

@@ -39,7 +39,7 @@ export interface ReportedProblem extends Omit<MonitorProblem, "code" | "subject"
   readonly monitor: string
   /** It may be one that only a newer server knows. */
   readonly code: string
-  /** Absent if an earlier release has joined the monitor's problems. */
+  /** See `MonitorProblem`. It is optional only because the report of another server declares it so. */
   readonly subject?: string
 }
 

@@ -12,8 +12,9 @@ import { Engine } from "../../../core/runtime/engine/engine.ts"
 import { Forwarder, makeForwarder } from "../../../core/services/forwarding/forwarder.ts"
 import { discardDeadLetter, offerRetractions } from "../../../core/services/forwarding/operations.ts"
 import { makeOwners } from "../../../core/services/forwarding/owners.ts"
-import { readActivity, readMonitor, writeActivity } from "../../../core/services/forwarding/released-reports.ts"
+import { readActivity, writeActivity } from "../../../core/services/forwarding/reported-activity.ts"
 import { makeStatus } from "../../../core/services/forwarding/status.ts"
+import type { AllConditions } from "../../../core/services/health/conditions.ts"
 import { NotOwner } from "../../../core/storage/error.ts"
 
 // The waits and races that real servers (test/system/cluster) cannot produce on demand.
@@ -24,7 +25,7 @@ const activity = new NetworkCondition().activity({ _tag: "Idle" }, 0)
 
 /** Three servers in memory. One of them owns all networks. */
 const setUp = Effect.gen(function* () {
-  const state = { owner: "b", frozen: "", isMoving: false, requests: 0 }
+  const state = { owner: "b", frozen: "", isMoving: false, requests: 0, omits: "" }
   const handlers = new Map<string, (body: unknown) => Effect.Effect<unknown>>()
   const servers = Effect.sync(() =>
     [...handlers.keys()].map((address) => {
@@ -36,7 +37,10 @@ const setUp = Effect.gen(function* () {
     state.requests++
     const address = "server" in target ? target.server : state.owner
     const silence = new Unreachable({ target: describeTarget(target), sent: true, reason: "no answer" })
-    return address === state.frozen ? Effect.delay(Effect.fail(silence), "3 seconds") : handlers.get(address)!(body)
+    if (address === state.frozen) return Effect.delay(Effect.fail(silence), "3 seconds")
+    return Effect.map(handlers.get(address)!(body), (answer) =>
+      JSON.parse(JSON.stringify(answer, (key, value) => (key !== "" && key === state.omits ? undefined : value))),
+    )
   }
 
   const start = Effect.fnUntraced(function* (address: string) {
@@ -51,7 +55,7 @@ const setUp = Effect.gen(function* () {
       state.owner === address ? Effect.succeed({ owner: { epoch: 1 } }) : new NotOwner({ network: "n0" }),
     )
     const engine = Layer.mock(Engine, {
-      catalog: new Catalog(() => false),
+      catalog: Object.assign(new Catalog(() => false), { networks: new Map([["n0", {}]]) }),
       monitorProblems: { faultyAt: () => [] } as unknown as Engine["Service"]["monitorProblems"],
       sinks: { all: () => [] } as unknown as SinkRegistry,
       plugins: {} as Engine["Service"]["plugins"],
@@ -118,6 +122,20 @@ describe("a query in a cluster", () => {
     }),
   )
 
+  it.effect("takes an owner of 0.4.0, which reports no problems of monitors, for one that does not answer", () =>
+    Effect.gen(function* () {
+      const { a, state } = yield* setUp
+      const networks = [{ id: "n0", ...activity, monitorErrors: [] }]
+      const own = { networks, sinks: [], troubles: [], monitorProblems: [] } as unknown as AllConditions
+      const ask = Effect.forkChild(a.status.conditions(Effect.succeed(own)))
+      assert.isTrue((yield* after(1_500, yield* ask)).isComplete)
+      state.omits = "problems"
+      const seen = yield* after(1_500, yield* ask)
+      assert.isFalse(seen.isComplete)
+      assert.deepStrictEqual(seen.networks[0]!.conditions, [{ code: "owner_silent", server: "b" }])
+    }),
+  )
+
   it.effect("waits for a network that is between two owners", () =>
     Effect.gen(function* () {
       const { a, state } = yield* setUp
@@ -130,24 +148,13 @@ describe("a query in a cluster", () => {
   )
 })
 
-describe("a report without known codes", () => {
-  it.each([
-    ["rolling back to 2: waits for sink a.b: transient: x\ny", { code: "network_held", sink: "a.b" }],
-    ["storage: mint: the disk is full", { code: "storage_error" }],
-    ["the node waits for sink a: no", { code: "network_error" }],
-  ])("keeps the text %j, and gets its code", (error, expected) => {
-    const { conditions: _, ...released } = { ...writeActivity(activity), error, idle: false }
-    for (const read of [released, { ...released, conditions: [{ code: "of_a_later_release" }] }].map(readActivity)) {
-      assert.containSubset(read.conditions[0], expected)
-      assert.strictEqual(writeActivity(read).error, error)
-    }
-  })
-
-  it("has a monitor's silences told from its mistakes", () => {
-    const warning = 'it is silenced for "chat" until 2030-01-01T00:00:00.000Z by silence "s"; it has no code'
-    const read = readMonitor({ id: "m", revision: "1", effectiveFrom: null, error: null, warning })
-    assert.deepInclude(read, { warning, warningWithoutSilences: "it has no code" })
-  })
+it.each([
+  ["RUNNING", "network_error"],
+  ["FAILED", "network_failed"],
+] as const)("a newer release's unknown condition of a %s network becomes %s, and keeps its text", (state, code) => {
+  const conditions = [{ code: "of_a_later_release" }]
+  const reported = { ...writeActivity(activity), state, conditions, error: "it is on fire", idle: false }
+  assert.deepStrictEqual(readActivity(reported).conditions, [{ code, detail: "it is on fire" }])
 })
 
 describe("a forwarded mutation", () => {

@@ -161,7 +161,7 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
     const covered = new Set(alerts.flatMap(({ sink, faults }) => faults.map((ref) => pairOf(sink, ref))))
     const recipientsOf = recipientsAt(catalog, now)
     const wanted = roots.flatMap((root) => recipientsOf(root).map((sink) => ({ sink, root })))
-    // An earlier release has one alert for all problems of a key.
+    // Another server's alert that names no problem covers all problems of its key. 0.4.0 stored only such alerts.
     const joint = new Set(store.others().flatMap(({ sink, faults }) => faults.map((ref) => pairOf(sink, ref))))
     const isCovered = ({ sink, root: { ref } }: (typeof wanted)[number]) =>
       covered.has(pairOf(sink, ref)) || joint.has(`${sink} ${ref.key}`)

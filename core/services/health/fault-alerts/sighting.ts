@@ -18,7 +18,7 @@ export const lookAt = Effect.fnUntraced(function* (conditions: AllConditions) {
   const sighting = (ref: FaultRef): Sighting => {
     const { key, needs } = ref
     if (present.has(idOf(ref))) return "present"
-    // The owner of its network may be of an earlier release, which reports all problems of a key as one.
+    // A fault with the same key that names no problem may stand for this one too.
     if (present.has(key) || notWorking.has(DATABASE) || (needs !== null && notWorking.has(needs))) return "hidden"
     return isComplete || key === DATABASE ? "absent" : "doubtful"
   }

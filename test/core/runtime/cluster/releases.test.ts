@@ -1,6 +1,6 @@
 /*
- * What a server of another release sends and expects. If one of these tests fails, a rolling upgrade would break: use a new
- * topic or operation instead. New messages and new optional fields pass.
+ * What a server of another release with the same tables sends and expects. If one of these tests fails, a rolling upgrade
+ * would break: use a new topic or operation instead. New messages and new optional fields pass.
  */
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
@@ -24,7 +24,8 @@ import * as operations from "../../../../core/services/forwarding/operations.ts"
 import { makeOwners } from "../../../../core/services/forwarding/owners.ts"
 import { lockPresence } from "../../../../core/storage/cluster/leases.ts"
 import { clusterMessages } from "../../../released/cluster-messages.ts"
-import { isSince, recorded, RELEASES } from "../../../released/releases.ts"
+import { recorded, RELEASES } from "../../../released/releases.ts"
+import { hasTodaysTables } from "../../../released/tables.ts"
 import { freePort } from "../../../support/free-port.ts"
 
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const
@@ -57,7 +58,7 @@ const request = (id: unknown, topic: string) => ({
 const answer = (requestId: unknown) => ({ _tag: "Exit", requestId, exit: { _tag: "Success", value: '{"a":1}' } })
 
 describe("a server of another release", () => {
-  it.each(RELEASES.filter((one) => isSince(one, "b9a265b")))(
+  it.each(RELEASES.filter(hasTodaysTables))(
     "finds the messages and operations that %s knows",
     async (release) => {
       const known = readFileSync(recorded(release, "cluster-messages.txt"), "utf8").trimEnd().split("\n")
@@ -138,13 +139,14 @@ describe("a server of another release", () => {
         return sink === "sink" ? Effect.succeed(1) : Effect.fail(new Conflict({ reason: network }))
       })
       yield* forwarder.listen
+      const audit = { actor: "admin", request: null }
       for (const [operation, sink, expected] of [
         ["offerRetractions", "sink", { _tag: "Done", output: 1 }],
         ["offerRetractions", "other", { _tag: "Failed", error: { _tag: "Conflict", reason: "net" } }],
         ["offerRetractions", "crashing", { _tag: "Crashed" }],
         ["newer", "sink", { _tag: "Unsupported" }],
       ] as const) {
-        assert.deepStrictEqual(yield* handlers.get("services")!({ operation, input: ["net", sink] }), expected)
+        assert.deepStrictEqual(yield* handlers.get("services")!({ operation, audit, input: ["net", sink] }), expected)
       }
     }),
   )

@@ -1,6 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Struct } from "effect"
-import { readProblems } from "../../../../core/services/forwarding/released-reports.ts"
 import type { FaultRef } from "../../../../core/services/health/fault-alerts/root-faults.ts"
 import { destination, makeWorld, monitor } from "./world.ts"
 
@@ -114,11 +113,3 @@ it.effect("a receiver that only limits the rate is slow at first, and down after
   }),
 )
 
-it("the joined problems that a server of an earlier release reports are one fault of each kind", () => {
-  const monitors = [{ id: "vault", revision: "1", effectiveFrom: null, error: "a; b", warning: "c" }]
-  const released = { monitors, monitorErrors: [{ monitor: "vault", error: "a; b" }] }
-  assert.deepStrictEqual(readProblems(released), [
-    { monitor: "vault", code: "monitor_error", text: "a; b", since: null },
-    { monitor: "vault", code: "monitor_warning", text: "c", since: null },
-  ])
-})
