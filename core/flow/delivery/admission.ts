@@ -2,7 +2,7 @@ import type { Throttle } from "../../model/policy.ts"
 import { type Reservation, throttleApplies, type ThrottleWindow } from "./throttle.ts"
 import type { Unit } from "./unit.ts"
 
-/** The units before `end` may be sent now, under this reservation. */
+/** The throttle's permission to send the units before `end` now, with the reservation that they use up. */
 export interface Admission {
   end: number
   readonly throttle: Throttle | null

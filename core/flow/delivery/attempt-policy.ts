@@ -12,7 +12,7 @@ export interface AttemptPolicy {
 /** Uses the sink's own retry policy for every delivery. */
 export const byDefinition: AttemptPolicy = { next: ({ retry }) => retry, ended: () => {} }
 
-/** Deliveries that get one attempt each after one used up its retries. */
+/** How many deliveries get a single attempt each, after one has used up its retries. */
 const CHANCES = 3
 
 /**
@@ -21,7 +21,7 @@ const CHANCES = 3
  */
 export class Probation implements AttemptPolicy {
   #runtime: SinkRuntime | null = null
-  /** Null while the sink is trusted. */
+  /** How many deliveries still get a single attempt. Null while the sink is trusted. */
   #chances: number | null = null
 
   next(runtime: SinkRuntime): Retry | null {

@@ -13,7 +13,7 @@ export interface Progress {
   attempts: number
   /** The start of the current attempt in ms; null while there is none. */
   since: number | null
-  /** Whether it waits for its turn or for the sink's rate. */
+  /** Whether the delivery waits for its turn or for the sink's rate. */
   isWaiting?: boolean
 }
 
@@ -39,7 +39,10 @@ export interface Delivered {
   readonly receipts: ReadonlyMap<number, Receipt> | null
 }
 
-/** How the attempts of one delivery ended. `GivenUp`: a drain began or it gave way, so the row stays as it is. */
+/**
+ * How the attempts of one delivery ended. `GivenUp` means that a drain began, or that more severe deliveries go first,
+ * so the row stays as it is.
+ */
 export type DeliveryResult = Delivered | Dead | { readonly _tag: "GivenUp" }
 
 export const GIVEN_UP = { _tag: "GivenUp" } as const
@@ -52,7 +55,10 @@ export const outcomeOf = (seq: number, attempts: number, end: Death | Delivered 
   return receipt === undefined ? outcome : { ...outcome, receipt }
 }
 
-/** The dead-letter reason for an error, prefixed with its class. After a downgrade, the older release decides by that prefix. */
+/**
+ * The dead-letter reason for an error, prefixed with its class. After a downgrade, the releases up to commit b9a265b
+ * decide by that prefix, because they store no cause.
+ */
 export const reasonOf = (error: DeliveryError): string => {
   switch (error._tag) {
     case "Transient":
@@ -68,7 +74,7 @@ export const reasonOf = (error: DeliveryError): string => {
 
 export const isBlocked = (failure: DeliveryError): boolean => failure._tag === "Transient" && failure.blocked === true
 
-/** Whether another delivery than the first may be what the receiver refuses. */
+/** Whether a failure of `deliverMany` may be the fault of a later delivery in the batch, and not of the first. */
 export const mayBlameAnother = (failure: DeliveryError): boolean =>
   failure._tag === "TooLarge" || (failure._tag === "Permanent" && !failure.gone && !failure.unauthorized)
 
@@ -87,7 +93,10 @@ export const retryAfterOf = (error: DeliveryError): number | null =>
 /** A call of a sink. */
 type Call = () => Effect.Effect<void, DeliveryError>
 
-/** A defect in the plugin counts as a failed attempt. It must never crash the worker. */
+/**
+ * The error of a failed attempt. A defect in the plugin counts as a transient one, because it must never crash the
+ * worker.
+ */
 const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
   const failure = Cause.findErrorOption(cause)
   if (failure._tag === "Some") return failure.value

@@ -1,7 +1,7 @@
 import { Clock, Effect } from "effect"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 
-/** How long a reading stays valid while the worker makes progress. */
+/** How long the time of the oldest row is reused before it is read again. */
 const STALE_MS = 1_000
 
 /**

@@ -10,7 +10,7 @@ import type { Receipt } from "../../storage/storage.ts"
 import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import { attemptOnce } from "./attempts.ts"
-import type { OfferContext } from "./offer.ts"
+import type { SenderContext } from "./attempt-batch.ts"
 import type { SinkCalls } from "./sink-calls.ts"
 
 /** Incidents per read, which keeps it to a few ms. */
@@ -18,11 +18,14 @@ const PAGE = 200
 
 const isDealtWith = ({ acknowledgement, isRetracted }: Attention): boolean => acknowledgement !== null || isRetracted
 
-/** Returns null, or a failure after which it is to be called again. */
+/**
+ * Closes the sink's incidents whose matches no longer wait for a person. Returns null on success, or a failure after
+ * which it must be called again.
+ */
 export type CloseIncidents = (runtime: SinkRuntime) => Effect.Effect<DeliveryError | null, NetworkFault>
 
 export const makeCloseIncidents = (
-  { owned, receipts }: OfferContext,
+  { owned, receipts }: SenderContext,
   calls: SinkCalls,
   clock: Clock.Clock,
 ): CloseIncidents => {
@@ -38,8 +41,8 @@ export const makeCloseIncidents = (
   const forget = ({ receivers = [] }: SinkRuntime, key: string) => storage.forgetIncident(network, sink, key, receivers)
 
   /**
+   * Closes one incident, unless a match that needs acknowledgement has joined it meanwhile, whose row it then returns.
    * Call it in the sink's turn, so that no further match of the incident is delivered between the read and the call.
-   * Returns the row of such a match if one has joined meanwhile.
    */
   const close = Effect.fnUntraced(function* (runtime: SinkRuntime, { key, value }: Receipt) {
     const { sink: plugin, metrics } = runtime

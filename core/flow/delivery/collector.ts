@@ -5,14 +5,14 @@ import type { Sink } from "../../plugin/contract/sink.ts"
 import { mayBlameAnother } from "./attempts.ts"
 import type { Draining } from "./draining.ts"
 import { envelopeOf } from "./envelope.ts"
-import type { Offer } from "./offer.ts"
+import type { AttemptBatch } from "./attempt-batch.ts"
 import { MAX_BACKLOG, type Unit } from "./unit.ts"
 
 /** Decides what each attempt offers to a sink that has `deliverMany` or `ready`. */
 export interface Collector {
-  readonly offer: Offer
+  readonly batch: AttemptBatch
   /**
-   * Fills the offer and marks its rows as offered. Returns how many of its envelopes the attempt may have: none if a
+   * Fills the batch and marks its rows as offered. Returns how many of its envelopes the attempt may have: none if a
    * drain skips the first.
    */
   readonly collect: Effect.Effect<number, NetworkFault>
@@ -30,7 +30,7 @@ export class OfferHistory {
   readonly #unsent = new Set<number>()
   #isInAttempt = false
 
-  /** Call this before the units are marked offered. */
+  /** Notes the rows that are about to be marked offered for the first time. Call it before they are marked. */
   willOffer(units: ReadonlyArray<Unit>): void {
     for (const { items, attempts, write } of units) {
       if (write === "nothing" || attempts > 0) continue
@@ -50,7 +50,7 @@ export class OfferHistory {
     if (this.#unsent.size > 0) for (const { items } of sent) for (const { row } of items) this.#unsent.delete(row.seq)
   }
 
-  /** Reports that any unit may be sent. */
+  /** Forgets which rows are unsent, because the sink may have sent any of them. */
   forget(): void {
     this.#unsent.clear()
   }
@@ -63,10 +63,13 @@ export class OfferHistory {
 
 export interface CollectorOptions {
   readonly sink: Sink
-  readonly offer: Offer
+  readonly batch: AttemptBatch
   readonly offers: OfferHistory
   readonly draining: Draining
-  /** Those before `next` have an outcome. While the collector is used, units are only appended. */
+  /**
+   * The units to deliver, of which those before `next` have an outcome. While the collector is used, units are only
+   * appended.
+   */
   readonly run: { readonly units: ReadonlyArray<Unit>; readonly next: number }
   /** Appends waiting units. Returns whether there were any. */
   readonly takeMore: Effect.Effect<boolean, NetworkFault>
@@ -81,52 +84,55 @@ export interface CollectorOptions {
 const isUncertain = (failure: DeliveryError): boolean => failure._tag === "Transient" && failure.blocked !== true
 
 export const makeCollector = (options: CollectorOptions): Collector => {
-  const { sink, offer, offers, draining, run } = options
-  /** The place in the run of the offer's first envelope. */
+  const { sink, batch, offers, draining, run } = options
+  /** The place in the run of the batch's first envelope. */
   let start = run.next
   let bytes = 0
   let size = 0
-  /** A full offer is filled again only below this length. Otherwise a sink that takes few would cost a write each time. */
+  /**
+   * The length below which a full batch is filled again. Without it, a sink that takes few deliveries at a time would
+   * cost a write for each attempt.
+   */
   let refillBelow = Number.POSITIVE_INFINITY
   let wasDraining = draining.isBegun
 
   const drop = (count: number) => {
-    for (const { body } of offer.envelopes.slice(0, count)) bytes -= body.length
-    offer.drop(count)
+    for (const { body } of batch.envelopes.slice(0, count)) bytes -= body.length
+    batch.drop(count)
   }
 
-  const isLeft = ({ items }: Unit) => draining.isBegun && items.some(({ row }) => draining.leaves(row.cursor))
+  const isSkipped = ({ items }: Unit) => draining.isBegun && items.some(({ row }) => draining.skips(row.cursor))
 
   const collect = Effect.gen(function* () {
-    drop(wasDraining === draining.isBegun ? run.next - start : offer.envelopes.length)
+    drop(wasDraining === draining.isBegun ? run.next - start : batch.envelopes.length)
     wasDraining = draining.isBegun
     start = run.next
     const limit = sink.deliverMany === undefined ? 1 : offers.limit
-    if (offer.envelopes.length >= refillBelow) return Math.min(limit, offer.envelopes.length)
-    const first = start + offer.envelopes.length
+    if (batch.envelopes.length >= refillBelow) return Math.min(limit, batch.envelopes.length)
+    const first = start + batch.envelopes.length
     let end = first
     const isFull = () => end - start >= limit || bytes >= MAX_BACKLOG.bytes
     for (; !isFull(); end++) {
       if (end === run.units.length && !(yield* options.takeMore)) break
       const unit = run.units[end]!
-      if (isLeft(unit) || !options.admits(end)) break
+      if (isSkipped(unit) || !options.admits(end)) break
       const envelope = envelopeOf(
         unit.items.map(({ row }) => row),
-        offer.generations,
+        batch.generations,
       )
       bytes += envelope.body.length
-      offer.add(envelope)
+      batch.add(envelope)
     }
     refillBelow = isFull() ? 0.9 * (end - start) : Number.POSITIVE_INFINITY
     const added = run.units.slice(first, end)
     // Only a sink with `ready` promises to send nothing beyond its answer. Others may have several requests in flight.
     if (sink.ready !== undefined) offers.willOffer(added)
     yield* options.markOffered(added)
-    return Math.min(limit, offer.envelopes.length)
+    return Math.min(limit, batch.envelopes.length)
   })
 
   return {
-    offer,
+    batch,
     collect,
     began: (offered) => {
       size = offered

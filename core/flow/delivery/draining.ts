@@ -15,17 +15,20 @@ export class Draining {
     return Deferred.isDoneUnsafe(this.#begun)
   }
 
-  /** @param leaveAfter rows after this cursor are skipped unless their attempt has begun; null skips none */
+  /**
+   * Begins the drain.
+   * @param leaveAfter rows after this cursor are skipped unless their attempt has begun; null skips none
+   */
   begin(leaveAfter: Cursor | null): void {
     this.#leaveAfter = leaveAfter
     Deferred.doneUnsafe(this.#begun, Exit.void)
   }
 
   /** Whether the drain skips a row at this cursor. */
-  leaves(cursor: Cursor): boolean {
+  skips(cursor: Cursor): boolean {
     return this.#leaveAfter !== null && isAfter(cursor, this.#leaveAfter)
   }
 }
 
-/** As `leaveAfter`, this makes a drain skip every waiting row. */
+/** A cursor before every row. As `leaveAfter`, it makes a drain skip every waiting row. */
 export const beforeAll: Cursor = { primary: Number.NEGATIVE_INFINITY, secondary: 0 }

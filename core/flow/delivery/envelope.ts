@@ -29,7 +29,9 @@ export interface Envelope {
   readonly event: SinkEvent
   readonly id: string
   readonly body: string
-  /** These are added when they are needed. */
+  /**
+   * The firing match whose alert this retraction opens again. This and the next fields are set when they are needed.
+   */
   reopens?: Match | undefined
   hasEnded?: boolean
   originals?: ReadonlyArray<Original>
@@ -68,7 +70,10 @@ export const envelopeOf = (rows: ReadonlyArray<Row>, generations: Generations): 
   }
 }
 
-/** A retraction also ends the lives that a lost database may have begun. */
+/**
+ * The life of each row's match, as the sink sees it. A retraction also ends the lives that a lost database may have
+ * begun.
+ */
 export const livesOf = ({ rows }: Envelope, generations: Generations): Delivery["lives"] =>
   rows.map(({ kind, life, cursor, seq }) =>
     kind === "match" ? { life, cursor } : { life: Math.max(life, generationOfRow(seq, generations)) },
@@ -78,7 +83,10 @@ export const livesOf = ({ rows }: Envelope, generations: Generations): Delivery[
 export const alertOf = ({ event, payload }: Row): Alert | undefined =>
   event === undefined ? gateFieldsOf(payload).alert : undefined
 
-/** The same, but not for a reminder. That has a receipt of its own, like a plain match, and leaves its alert's alone. */
+/**
+ * The alert that a row fires or resolves. A reminder has none: like a plain match it has its own receipt, and leaves
+ * that of its alert alone.
+ */
 export const changedAlertOf = (row: Row): Alert | undefined => {
   const alert = alertOf(row)
   return alert?.reminder === undefined ? alert : undefined

@@ -9,7 +9,7 @@ import { isRetraction, type Unit } from "./unit.ts"
  * so that later units can pass them.
  */
 export class InFlight {
-  /** Each with a latch that opens at its end. */
+  /** The units in flight, each with a latch that opens when its delivery ends. */
   readonly #units = new Map<Unit, Latch.Latch>()
   readonly #ended = Latch.makeUnsafe(true)
 
@@ -25,7 +25,10 @@ export class InFlight {
     return !isRetraction(unit) || !this.#units.keys().some((each) => isOfSameMatch(each, unit))
   }
 
-  /** The wait for the other units of the alerts that this one resolves or reminds of. Call it before the next unit begins. */
+  /**
+   * Waits for the other units in flight of the alerts that this unit resolves or reminds of. Call it before the next
+   * unit begins.
+   */
   afterItsAlert(unit: Unit): Effect.Effect<void> {
     if (!unit.items.some(({ row }) => followsFiring(row))) return Effect.void
     const alerts = new Set(unit.items.map(({ row }) => alertOf(row)?.id))

@@ -48,7 +48,7 @@ export class Intake<E> {
   #rows = 0
   #bytes = 0
   readonly #holdsBacklog: () => boolean
-  /** What follows the units in memory, and precedes the unread rows. */
+  /** The rows that were read without their payloads. They follow the units in memory, and precede the unread rows. */
   readonly #ahead = new LookAhead()
   /** Requeued rows, which are taken first. */
   #again: Array<WorkItem> = []

@@ -10,7 +10,10 @@ import type { Envelope, Row } from "./envelope.ts"
 /** About how many rows are read at once, which keeps it to a few ms. */
 const PAGE = 500
 
-/** A retraction lacks its match, and a stored digest does not say whether a gate made it. */
+/**
+ * Whether the stored matches of an envelope must still be read. A retraction lacks its match, and a stored digest does
+ * not say whether a gate made it.
+ */
 export const lacksOriginals = ({ rows, originals }: Envelope): boolean =>
   originals === undefined && (rows[0]!.kind === "retracted" || (rows.length > 1 && rows[0]!.digest != null))
 

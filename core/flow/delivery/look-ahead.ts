@@ -1,7 +1,7 @@
 import type { Unit } from "./unit.ts"
 import { byUrgency, type Queued, type UrgencyOf, withoutPayloads } from "./urgency.ts"
 
-/** About 20 MB. */
+/** The most rows that are looked at in advance. They take about 20 MB. */
 const MAX_ROWS = 100_000
 
 /** The units of a stored backlog that were read in search of urgent ones, in the order of sending. It holds no payloads. */

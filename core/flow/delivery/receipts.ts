@@ -14,7 +14,10 @@ const PAGE = 500
 
 export const keyOf = (row: Row): string => changedAlertOf(row)?.id ?? row.matchId
 
-/** The key whose receipt a row gets if it has none itself: the warning's for an escalation, and that one's for its resolution. */
+/**
+ * The key whose receipt a row gets if it has none itself. An escalation gets the receipt of its warning, and a
+ * resolution that of the escalation.
+ */
 export const relatedKeyOf = (row: Row): string | undefined => {
   if (row.kind !== "match" || row.event !== undefined || !isCriticalIn(row.payload)) return undefined
   const { id, status, escalation } = alertOf(row)!
@@ -44,8 +47,8 @@ export const correctedBy = (row: Row, lives: Lives): Receipt | undefined => {
   return row.kind === "match" && newest?.status === "retracted" ? undefined : newest
 }
 
-/** A row that a sink has accepted. */
-export interface Told extends Pick<Receipt, "receivers" | "lastsUntil"> {
+/** A row that a sink has accepted, with what is needed to work out its receipt. */
+export interface AcceptedRow extends Pick<Receipt, "receivers" | "lastsUntil"> {
   readonly sink: string
   readonly row: Row
   /** What the sink has kept with it, as JSON. */
@@ -54,7 +57,7 @@ export interface Told extends Pick<Receipt, "receivers" | "lastsUntil"> {
   readonly reopens: boolean
 }
 
-const statusAfter = ({ row, reopens }: Told, before: Receipt | undefined): Receipt["status"] => {
+const statusAfter = ({ row, reopens }: AcceptedRow, before: Receipt | undefined): Receipt["status"] => {
   const alert = changedAlertOf(row)
   if (row.kind === "match") return alert?.status ?? "plain"
   if (alert?.status !== "resolved") return before === undefined || before.status === "plain" ? "plain" : "retracted"
@@ -62,8 +65,8 @@ const statusAfter = ({ row, reopens }: Told, before: Receipt | undefined): Recei
   return reopens || before?.status === "firing" ? "firing" : "unresolved"
 }
 
-/** What is stored with the outcome of a delivered row; null if nothing changes. */
-export const receiptAfter = (told: Told, lives: Lives): Receipt | null => {
+/** The receipt to store with the outcome of a delivered row; null if no receipt changes. */
+export const receiptAfter = (told: AcceptedRow, lives: Lives): Receipt | null => {
   const { sink, row, kept } = told
   const before = correctedBy(row, lives)
   const status = statusAfter(told, before)
@@ -85,11 +88,11 @@ export const receiptAfter = (told: Told, lives: Lives): Receipt | null => {
 }
 
 /**
- * The same for a row with an `incident`. That has one receipt, which lasts until it is closed. A retraction
- * stores it too, because the outcome of its match may have been lost.
+ * The receipt to store for a delivered row with an `incident`. An incident has one receipt, which lasts until it is
+ * closed. A retraction stores it too, because the outcome of its match may have been lost.
  */
 const incidentReceiptAfter = (
-  { sink, row, kept, receivers }: Told,
+  { sink, row, kept, receivers }: AcceptedRow,
   key: string,
   lives: Lives,
   now: number,
@@ -101,7 +104,7 @@ const incidentReceiptAfter = (
 }
 
 const escalationReceiptAfter = (
-  { sink, row, kept, receivers }: Told,
+  { sink, row, kept, receivers }: AcceptedRow,
   key: string,
   before: Receipt | undefined,
   reopens: Match | undefined,
@@ -115,9 +118,12 @@ const escalationReceiptAfter = (
     : { sink, key, life: 1, status: isOpen ? "firing" : "resolved", alertKey: alert.key, value, receivers }
 }
 
-/** `receiptAfter` for a pager, where a page has an incident apart from its warning. */
+/**
+ * The receipt to store for a row that a pager has accepted. There, an escalation has an incident apart from its
+ * warning.
+ */
 export const pagerReceiptAfter = (
-  told: Told,
+  told: AcceptedRow,
   known: ReadonlyMap<string, Lives>,
   reopens: Match | undefined,
   now: number,
@@ -145,17 +151,20 @@ export class SinkReceipts {
     this.sink = sink
   }
 
-  /** Whether the sink has any; null until `read` has asked. Only the owner adds receipts, so it asks once. */
+  /**
+   * Whether the sink has any receipts; null until `read` has asked the database. Only the network's owner adds
+   * receipts, so it asks once.
+   */
   get isUsed(): boolean | null {
     return this.#isUsed
   }
 
-  /** Changes with every receipt. */
+  /** A number that grows whenever a receipt is added. */
   get version(): number {
     return this.#version
   }
 
-  /** Whether the database has all of them. */
+  /** Whether the database has every receipt that was added. */
   get areStored(): boolean {
     return this.#unstored.size === 0
   }
@@ -167,7 +176,7 @@ export class SinkReceipts {
     this.#unstored.set(receipt.key, withReceipt(this.#unstored.get(receipt.key) ?? [], receipt))
   }
 
-  /** Reports that its outcome is stored. */
+  /** Reports that a receipt has been stored with its outcome. */
   stored(receipt: Receipt): void {
     const left = this.#unstored.get(receipt.key)?.filter((each) => each !== receipt) ?? []
     if (left.length === 0) this.#unstored.delete(receipt.key)
@@ -195,7 +204,9 @@ export class SinkReceipts {
     },
   )
 
-  /** Like `firing`, for the plain matches that last. */
+  /**
+   * A page of the receipts' values for the plain matches that the sink must renew, and the `after` of the next page.
+   */
   readonly lasting = Effect.fnUntraced({ self: this }, function* (this: SinkReceipts, after: string, limit: number) {
     const { network, storage } = this.#owned
     // An outcome that is not stored yet may be that of the retraction.

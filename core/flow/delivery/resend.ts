@@ -6,10 +6,13 @@ import type { DeadLetterRow, DeadRetraction } from "../../storage/dead-letter.ts
 import type { Outcome } from "../../storage/storage.ts"
 import { type Dead, deadOf, mayBlameAnother, outcomeOf } from "./attempts.ts"
 import { envelopeOf, type Row } from "./envelope.ts"
-import { Offer, type OfferContext } from "./offer.ts"
+import { AttemptBatch, type SenderContext } from "./attempt-batch.ts"
 import type { SinkCalls } from "./sink-calls.ts"
 
-/** How many of the first retractions are done with, or the error if the first is to be tried again. */
+/**
+ * The result of a resend: how many of the first retractions are finished, or the error if the first must be tried
+ * again.
+ */
 type Resent = number | DeliveryError
 
 /** A failed attempt that is made again with only so many retractions, to find the one that the sink refuses. */
@@ -25,15 +28,15 @@ export type Resend = (
 
 export const makeResend = (sender: {
   readonly sink: string
-  readonly offering: OfferContext
+  readonly senderContext: SenderContext
   readonly calls: SinkCalls
-  /** Held from the read of the dead letters until their outcomes are stored. */
+  /** The lock that is held from the read of the dead letters until their outcomes are stored. */
   readonly resending: Semaphore.Semaphore
   readonly settleLetter: (kind: Row["kind"], outcome: Outcome) => Effect.Effect<boolean, NetworkFault>
   readonly pauseIfGone: (dead: Dead, runtime: SinkRuntime) => Effect.Effect<void>
 }): Resend => {
-  const { sink, offering, calls, resending, settleLetter, pauseIfGone } = sender
-  const { network, owner, lease, storage, metrics, sinkHandle } = offering.owned
+  const { sink, senderContext, calls, resending, settleLetter, pauseIfGone } = sender
+  const { network, owner, lease, storage, metrics, sinkHandle } = senderContext.owned
   const handle = sinkHandle(sink)
 
   /** Reads the first retractions that are still to be resent. An operator may have discarded or offered one since it was loaded. */
@@ -61,16 +64,16 @@ export const makeResend = (sender: {
       )
       const letters = yield* readLetters(retractions)
       if (letters.length === 0) return null
-      const offer = new Offer(
-        offering,
+      const batch = new AttemptBatch(
+        senderContext,
         letters.map((letter) => envelopeOf([letter], storage)),
       )
-      yield* offer.prepare()
+      yield* batch.prepare()
       yield* lease.untilCovers(runtime.sink.timeoutMs)
       // The caller is about to interrupt this.
       if (handle.runtime !== runtime || handle.paused !== null) return yield* Effect.never
       offered = letters
-      return yield* calls.attempt({ offer, size: letters.length, attempt: letters[0]!.attempts + 1 }, runtime, {})
+      return yield* calls.attempt({ batch, size: letters.length, attempt: letters[0]!.attempts + 1 }, runtime, {})
     })
     const answer = yield* calls.inTurn(runtime, attempt)
     if (answer === null) return 1

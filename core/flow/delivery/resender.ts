@@ -21,7 +21,7 @@ import type { Resend } from "./resend.ts"
 export interface Resender {
   /** Whether there is nothing to resend. */
   readonly isClear: () => boolean
-  /** Tells by its id whether a match must not be sent without `before`. */
+  /** Returns a test for the ids of the matches that must not be sent until `before` has run for them. */
   readonly heldBack: () => (matchId: string) => boolean
   /** Reports that the sink's dead retractions may have changed. */
   readonly refresh: () => void
@@ -40,13 +40,16 @@ export interface Resender {
   readonly run: Effect.Effect<never, NetworkFault>
 }
 
-/** The most that `deliverMany` is offered. Each is read again for every attempt. */
+/** The most retractions that `deliverMany` is offered at once. Each is read again for every attempt. */
 const MAX_TOGETHER = 1_000
 
 /** The timer's delays. They are independent of the sink's policy, so that its return is noticed well within a minute. */
 const TIMER = { initialBackoffMs: 2_000, maxBackoffMs: 15_000 }
 
-/** If a sink accepts only matches, they get this multiple of the time that a failed retraction took. */
+/**
+ * How long matches may pass a failed retraction, as a multiple of the time that its attempt took. If a sink accepts
+ * only matches and a retraction times out after 5 s, matches go first for the next 50 s.
+ */
 const MATCH_TIME_FACTOR = 10
 
 interface Failed {
@@ -71,9 +74,9 @@ export const makeResender = (sink: string, resend: Resend, context: Context.Cont
   let version = 0
   let loadedVersion = 0
   let lastFailed: Failed | null = null
-  /** The sink accepted a match while retractions failed, so it is not down. */
+  /** Whether the sink has accepted a match while retractions failed, and so is not down. */
   let acceptsMatches = false
-  /** Until this time, in ms, matches to such a sink are sent without trying a retraction first. */
+  /** The time, in ms, until which such a sink gets matches without a retraction being tried first. */
   let skipUntil = 0
 
   const isClear = () => loadedVersion === version && backlog.size === 0

@@ -20,7 +20,7 @@ import { type CloseIncidents, makeCloseIncidents } from "./close-incidents.ts"
 import type { Collector } from "./collector.ts"
 import type { Draining } from "./draining.ts"
 import { envelopeOf, isFiring, readEnded, type Row } from "./envelope.ts"
-import { Offer } from "./offer.ts"
+import { AttemptBatch } from "./attempt-batch.ts"
 import { SinkReceipts } from "./receipts.ts"
 import { makeResend } from "./resend.ts"
 import { makeResender, type Resender } from "./resender.ts"
@@ -34,7 +34,7 @@ export interface SendOptions extends CallOptions {
   readonly draining: Draining
   /** Called after each failed attempt that will be retried. If the sink is blocked, that is logged already. */
   readonly onRetry: (reason: string, attempt: number, isBlocked: boolean) => Effect.Effect<void>
-  /** Asked before each retry. If true, the rows are given up, so that others can go first. */
+  /** Whether more severe rows should go first. It is asked before each retry, and `send` then returns `GivenUp`. */
   readonly givesWay?: Effect.Effect<boolean, NetworkFault>
   /** Whether a refusal of `file:` secrets is retried until the wait for new ones ends, whatever `retry` says. */
   readonly waitsForSecret?: boolean
@@ -44,7 +44,10 @@ export interface SendOptions extends CallOptions {
   readonly collector?: Collector | undefined
 }
 
-/** Everything that one network sends to one sink goes through its sender. No attempt starts that the lease does not cover. */
+/**
+ * Sends everything that goes from one network to one sink. It starts no attempt that the network's lease does not
+ * cover.
+ */
 export interface Sender extends Pick<SinkCalls, "refresh" | "reset"> {
   /**
    * Delivers rows as one envelope, with retries. Failed retractions are resent before matches. Returns `GivenUp` if a drain
@@ -56,8 +59,8 @@ export interface Sender extends Pick<SinkCalls, "refresh" | "reset"> {
     options: SendOptions,
   ) => Effect.Effect<DeliveryResult, NetworkFault>
   readonly closeIncidents: CloseIncidents
-  /** An empty offer, for a collector. */
-  readonly newOffer: () => Offer
+  /** An empty batch, for a collector. */
+  readonly newBatch: () => AttemptBatch
   /** Stores the outcome of a dead letter that was sent again. Returns false if it is no longer a dead letter. */
   readonly settleLetter: (kind: Row["kind"], outcome: Outcome) => Effect.Effect<boolean, NetworkFault>
   /**
@@ -74,12 +77,12 @@ export interface Sender extends Pick<SinkCalls, "refresh" | "reset"> {
 /** How often a refused secret is tried again, in case the receiver learns it late. */
 const REFUSED_RETRY_MS = 5_000
 
-/** An attempt whose deliveries are tried again at once, fewer of them. It uses up no retry. */
+/** The result of an attempt that is repeated at once with fewer deliveries. It uses up no retry. */
 const FEWER = { _tag: "Fewer" } as const
 
 type Answer = Delivered | DeliveryError | typeof GIVEN_UP | typeof FEWER
 
-const replaysAlert = ({ envelopes }: Offer, { nonce }: SendOptions): boolean =>
+const replaysAlert = ({ envelopes }: AttemptBatch, { nonce }: SendOptions): boolean =>
   nonce !== undefined && isFiring(envelopes[0]!.rows[0]!)
 
 export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>): Sender => {
@@ -88,11 +91,11 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   const { owner, lease, storage, metrics, sinkHandle, onGone } = owned
   const handle = sinkHandle(sink)
   const receipts = new SinkReceipts(owned, sink)
-  const offering = { owned, receipts, services: context }
-  const calls = makeSinkCalls(sink, offering, clock)
+  const senderContext = { owned, receipts, services: context }
+  const calls = makeSinkCalls(sink, senderContext, clock)
 
   /** How many of the first envelopes may go together. No match may overtake a failed retraction of its own id. */
-  const sizeBeforeHeldBack = ({ envelopes }: Offer, size: number, options: SendOptions): number => {
+  const sizeBeforeHeldBack = ({ envelopes }: AttemptBatch, size: number, options: SendOptions): number => {
     const areStored = (options.untilFailuresStored?.() ?? null) === null
     if (size === 1 || (areStored && resender.isClear())) return size
     // `resendBefore` has run only if the first is a match.
@@ -103,9 +106,9 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     return held === -1 ? size : Math.min(size, held)
   }
 
-  /** Collects and prepares an offer, and makes the attempt once the lease allows it. */
+  /** Collects and prepares a batch, and makes the attempt once the lease allows it. */
   const collectAndDeliver = Effect.fnUntraced(function* (
-    { offer, attempt }: Call,
+    { batch, attempt }: Call,
     runtime: SinkRuntime,
     options: SendOptions,
   ): Effect.fn.Return<Answer, NetworkFault> {
@@ -114,8 +117,8 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     progress.isWaiting = false
     const collected = collector === undefined ? 1 : yield* collector.collect
     if (collected === 0) return GIVEN_UP
-    yield* offer.prepare()
-    if (replaysAlert(offer, options)) yield* readEnded(owned, offer.envelopes[0]!)
+    yield* batch.prepare()
+    if (replaysAlert(batch, options)) yield* readEnded(owned, batch.envelopes[0]!)
     // An attempt that outlasts the lease could overlap with the next owner's.
     if (!lease.covers(timeoutMs)) {
       yield* Effect.raceFirst(lease.untilCovers(timeoutMs), draining.begun)
@@ -123,9 +126,9 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     }
     // The caller is about to interrupt this.
     if (handle.runtime !== runtime || handle.paused !== null) return yield* Effect.never
-    const size = sizeBeforeHeldBack(offer, collected, options)
+    const size = sizeBeforeHeldBack(batch, collected, options)
     collector?.began(size)
-    const answer = yield* calls.attempt({ offer, size, attempt }, runtime, options)
+    const answer = yield* calls.attempt({ batch, size, attempt }, runtime, options)
     if (collector?.answered(answer._tag === "Delivered" ? answer.count : answer) !== true) return answer
     progress.attempts--
     metrics.count("failedAttempts", 1, { sink })
@@ -140,7 +143,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   ): Effect.Effect<Answer, NetworkFault> => {
     const hasTurns = calls.hasTurns(runtime)
     const isImmediate =
-      !hasTurns && options.collector === undefined && call.offer.isPrepared() && !replaysAlert(call.offer, options)
+      !hasTurns && options.collector === undefined && call.batch.isPrepared() && !replaysAlert(call.batch, options)
     if (isImmediate && lease.covers(runtime.sink.timeoutMs)) return calls.attempt(call, runtime, options)
     options.progress.isWaiting = hasTurns
     return calls.inTurn(runtime, collectAndDeliver(call, runtime, options), Effect.as(options.draining.begun, GIVEN_UP))
@@ -156,7 +159,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
 
   const send: Sender["send"] = Effect.fnUntraced(function* (rows, runtime, options) {
     const { retry, earlier, draining } = options
-    const offer = options.collector?.offer ?? new Offer(offering, [envelopeOf(rows, storage)])
+    const batch = options.collector?.batch ?? new AttemptBatch(senderContext, [envelopeOf(rows, storage)])
     let made = 0
     let secretDueAt: number | null = null
     for (let attempt = earlier + 1; ; attempt++) {
@@ -165,7 +168,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
       let failure = first === null ? null : yield* Effect.raceFirst(Effect.as(draining.begun, null), first)
       if (first !== null && draining.isBegun) return GIVEN_UP
       while (failure === null) {
-        const answer = yield* attemptWhenAllowed({ offer, size: 1, attempt: earlier + made + 1 }, runtime, options)
+        const answer = yield* attemptWhenAllowed({ batch, size: 1, attempt: earlier + made + 1 }, runtime, options)
         if (answer._tag === "Fewer") continue
         if (answer._tag === "GivenUp") return answer
         if (answer._tag === "Delivered") {
@@ -223,14 +226,14 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
     )
 
   const resending = Semaphore.makeUnsafe(1)
-  const resend = makeResend({ sink, offering, calls, resending, settleLetter, pauseIfGone })
+  const resend = makeResend({ sink, senderContext, calls, resending, settleLetter, pauseIfGone })
   const resender = makeResender(sink, resend, context)
 
   return {
     send,
-    newOffer: () => new Offer(offering, []),
+    newBatch: () => new AttemptBatch(senderContext, []),
     refresh: calls.refresh,
-    closeIncidents: makeCloseIncidents(offering, calls, clock),
+    closeIncidents: makeCloseIncidents(senderContext, calls, clock),
     reset: calls.reset,
     settleLetter,
     pauseIfGone,

@@ -40,7 +40,10 @@ const GROUP = 512
 /** The longest that an outcome waits for later ones. A crash meanwhile repeats its delivery. */
 export const HOLD_MS = 50
 
-/** In real time, so that outcomes are also stored while a program's test clock stands still. */
+/**
+ * Completes after `HOLD_MS`. It uses real time, so that outcomes are also stored while a program's test clock stands
+ * still.
+ */
 const holdEnded = Effect.callback<void>((resume) => {
   const timer = setTimeout(() => resume(Effect.void), HOLD_MS)
   return Effect.sync(() => clearTimeout(timer))

@@ -11,19 +11,19 @@ import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import { Turns } from "../sinks/turns.ts"
 import { attemptOnce, type Delivered, inAttemptSpan, isBlocked, type Progress } from "./attempts.ts"
 import { isResolving, type Row } from "./envelope.ts"
-import { type Offer, type OfferContext, receiptText } from "./offer.ts"
+import { type AttemptBatch, type SenderContext, receiptText } from "./attempt-batch.ts"
 import { keyOf } from "./receipts.ts"
 
-/** The first `size` envelopes of an offer, for the attempt with this number. */
+/** One call of a sink: the first `size` envelopes of a batch, and the number of the attempt. */
 export interface Call {
-  readonly offer: Offer
+  readonly batch: AttemptBatch
   readonly size: number
   readonly attempt: number
 }
 
 export interface CallOptions {
   readonly progress?: Progress
-  /** Set for a replay. */
+  /** The nonce of a replay. Other deliveries have none. */
   readonly nonce?: string
   /** The spans that committed the rows. Defaults to the current span. */
   readonly parents?: () => ReadonlyArray<Tracer.AnySpan>
@@ -31,7 +31,7 @@ export interface CallOptions {
 
 /** The calls that a sender makes of its sink, each with its timeout. Retries are up to the sender. */
 export interface SinkCalls {
-  /** Makes one attempt with a prepared offer. The caller waits for its turn and for the lease. */
+  /** Makes one attempt with a prepared batch. The caller waits for its turn and for the lease. */
   readonly attempt: (call: Call, runtime: SinkRuntime, options: CallOptions) => Effect.Effect<Delivered | DeliveryError>
   /** Whether attempts need `inTurn`. */
   readonly hasTurns: (runtime: SinkRuntime) => boolean
@@ -59,10 +59,10 @@ const checkCount = (count: number, size: number): Effect.Effect<number, Delivery
     : new Transient({ reason: `defect in the sink: deliverMany must return a whole number from 1 to ${size}` })
 
 /** Whether the receiver refuses a message for good. Core tries a backlog or a large digest again in parts. */
-const isRefusal = ({ _tag }: DeliveryError, { offer, size }: Pick<Call, "offer" | "size">): boolean =>
-  size === 1 && (_tag === "Permanent" || (_tag === "TooLarge" && offer.envelopes[0]!.rows.length === 1))
+const isRefusal = ({ _tag }: DeliveryError, { batch, size }: Pick<Call, "batch" | "size">): boolean =>
+  size === 1 && (_tag === "Permanent" || (_tag === "TooLarge" && batch.envelopes[0]!.rows.length === 1))
 
-/** Adds to a refusal which incident the rows would have ended. */
+/** Adds to the reason of a refusal which incident stays open, because the refused rows would have ended it. */
 const namingIncident = (failure: DeliveryError, rows: ReadonlyArray<Row>): DeliveryError => {
   if (failure._tag !== "Permanent") return failure
   const endings = rows.filter((row) => (row.kind === "retracted") !== isResolving(row))
@@ -135,7 +135,7 @@ export const refreshDirectly = (
     ? Effect.succeed(null)
     : callDirectly(runtime, () => runtime.sink.refresh!(receipts))
 
-export const makeSinkCalls = (sink: string, { owned, receipts }: OfferContext, clock: Clock.Clock): SinkCalls => {
+export const makeSinkCalls = (sink: string, { owned, receipts }: SenderContext, clock: Clock.Clock): SinkCalls => {
   const { network, lease, storage, metrics, status } = owned
   const handle = owned.sinkHandle(sink)
   /** Keeps a refresh, or the closing of an incident, apart from this network's attempts, if the sink has no turns for all networks. */
@@ -170,19 +170,19 @@ export const makeSinkCalls = (sink: string, { owned, receipts }: OfferContext, c
   }
 
   const deliver = (
-    { offer, size, attempt }: Call,
+    { batch, size, attempt }: Call,
     runtime: SinkRuntime,
     { nonce, parents, progress }: CallOptions,
   ): Effect.Effect<Delivered | DeliveryError> => {
-    const { event, rows } = offer.envelopes[0]!
-    const delivery = offer.begin(attempt, nonce ?? null)
+    const { event, rows } = batch.envelopes[0]!
+    const delivery = batch.begin(attempt, nonce ?? null)
     const start = clock.currentTimeMillisUnsafe()
     let count = 1
     const call = () => {
       const sending =
         size === 1
           ? deliverOne(runtime, event, delivery)
-          : runtime.sink.deliverMany!(offer.backlog(delivery, size)).pipe(
+          : runtime.sink.deliverMany!(batch.backlog(delivery, size)).pipe(
               Effect.flatMap((taken) => checkCount(taken, size)),
               Effect.map((taken) => void (count = taken)),
             )
@@ -206,15 +206,15 @@ export const makeSinkCalls = (sink: string, { owned, receipts }: OfferContext, c
       if (failure !== null) {
         status.sinkNotes.failed(sink, clock.currentTimeMillisUnsafe(), failure.reason)
         // An error that the plugin does not know may be about the sink, and refuse every message.
-        const isShown = isBlocked(failure) || (runtime.isDestination && isRefusal(failure, { offer, size }))
+        const isShown = isBlocked(failure) || (runtime.isDestination && isRefusal(failure, { batch, size }))
         return isShown ? showBlocked(runtime, failure.reason, failure) : Effect.succeed(failure)
       }
       status.sinkNotes.delivered(sink, clock.currentTimeMillisUnsafe())
       for (let i = 0; i < count; i++) {
-        const { type } = offer.envelopes[i]!.event
+        const { type } = batch.envelopes[i]!.event
         if (type === "digest") metrics.count("digests", 1, { sink })
       }
-      return showBlocked(runtime, null, { _tag: "Delivered", count, receipts: offer.accept(count, runtime, start) })
+      return showBlocked(runtime, null, { _tag: "Delivered", count, receipts: batch.accept(count, runtime, start) })
     })
   }
 

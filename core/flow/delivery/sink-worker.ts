@@ -19,7 +19,7 @@ import { Intake } from "./intake.ts"
 import { OpenDigest } from "./open-digest.ts"
 import type { DeliveryServices } from "./senders.ts"
 import { makeUnitRunner, type Queue, type UnitRunner, type UnitRunnerOptions } from "./unit-runner.ts"
-import { type Unit, withoutLeft } from "./unit.ts"
+import { type Unit, withoutSkipped } from "./unit.ts"
 import { byUrgency, URGENCY, type UrgencyOf, urgencyOfUnit } from "./urgency.ts"
 import type { WorkItem } from "./work-item.ts"
 
@@ -134,7 +134,10 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
 
   const urgencyOf: UrgencyOf = (monitor) => URGENCY[messages.severityOf(monitor)]
 
-  /** Not with `aggregate`: a restart orders stored digests by their first rows, which could put an ending before its alert. */
+  /**
+   * Whether more severe units may go first. They may not with `aggregate`: a restart orders stored digests by their
+   * first rows, which could put an ending before its alert.
+   */
   const sortsBySeverity = () =>
     handle.runtime?.isDestination === true && handle.runtime.aggregate === null && digest.isEmpty && !draining.isBegun
 
@@ -159,7 +162,10 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
     return milder === -1 ? units.length : milder
   }
 
-  /** A sink with a rate has few attempts, and should not spend them on the first parts of a block. */
+  /**
+   * Waits briefly for the rest of the current batch; null if the sink needs no wait. A sink with a rate has few
+   * attempts, and should not spend them on the first parts of a block.
+   */
   const untilComplete = (): Effect.Effect<unknown> | null => {
     const { runtime, paused } = handle
     if (runtime?.sink.ready === undefined || runtime.sink.deliverMany === undefined || paused !== null) return null
@@ -184,7 +190,7 @@ export const makeSinkWorker = Effect.fnUntraced(function* (
       }
       // Offer all in one commit, unless a throttle admits them one by one.
       if (handle.paused === null && handle.runtime?.throttle === null) {
-        yield* runner.offer(units.flatMap((unit) => withoutLeft(unit, draining) ?? []))
+        yield* runner.offer(units.flatMap((unit) => withoutSkipped(unit, draining) ?? []))
       }
       for (const unit of units) {
         yield* inFlight.begin(unit, limit)

@@ -8,7 +8,10 @@ import { isRetraction, type Unit } from "./unit.ts"
 export const isResolvedByChange = (payload: string): boolean =>
   payload.includes('"reason"') && (JSON.parse(payload) as Match).alert?.reason !== undefined
 
-/** A change of a monitor resolves all its alerts at once. Like retractions, these matches only undo what was sent. */
+/**
+ * Whether a unit counts towards the throttle. Retractions do not, and nor do the resolutions that a change of a monitor
+ * causes for all its alerts at once. Both only undo what was sent.
+ */
 export const throttleApplies = (unit: Unit): boolean =>
   !isRetraction(unit) && !unit.items.some(({ row }) => isResolvedByChange(row.payload))
 

@@ -45,7 +45,7 @@ import {
   partOf,
   spansOf,
   type Unit,
-  withoutLeft,
+  withoutSkipped,
 } from "./unit.ts"
 
 export interface UnitRunnerOptions {
@@ -91,10 +91,10 @@ export interface UnitRunner {
   readonly lastOutcomeAt: () => number
 }
 
-/** An attempt that takes this long is reported as the cause of a wait. */
+/** The duration from which an attempt is reported as the cause of a wait. */
 const SLOW_MS = 2_000
 
-/** A run of this many units is a backlog, whose outcomes may share commits. */
+/** The number of units from which a run counts as a backlog, whose outcomes may share commits. */
 const LONG_RUN = 16
 
 /** The units being delivered. Those before `next` have an outcome. */
@@ -138,7 +138,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   let lastOutcomeAt = 0
   /** The refusal that was logged last, so that it is logged only once. */
   let refusing: string | null = null
-  /** A retraction has failed, and the resender does not know of it until that is written. */
+  /** Whether a retraction has failed whose outcome is not stored yet. The resender does not know of it until then. */
   let hasUnwrittenFailure = false
 
   const annotate = ({ items }: Unit) => {
@@ -146,7 +146,10 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     return Effect.annotateLogs(items.length === 1 ? { sink, monitor, match: matchId } : { sink, firstMatch: matchId })
   }
 
-  /** Rows in a durable buffer do not block the network, except those committed before the buffer became durable. */
+  /**
+   * Shows in the network's status why this sink holds it up, or clears that with null. Rows in a durable buffer do not
+   * hold it up, except those committed before the buffer became durable.
+   */
   const showError = (reason: string | null, { items }: Unit) => {
     const holdsUp = !isDurable || items.some(({ slot }) => slot !== null)
     if (reason === null || !holdsUp) status.sinks.delete(sink)
@@ -269,8 +272,8 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     )
 
   /**
-   * Throttled matches wait in a durable buffer, and otherwise become dead letters. Returns false if a drain ends the
-   * wait.
+   * Deals with the matches that the throttle does not admit. They wait in a durable buffer, and otherwise become dead
+   * letters. Returns false if a drain ends the wait.
    */
   const holdBack = Effect.fnUntraced(function* (run: Run, throttle: Throttle, changed: Effect.Effect<void>) {
     if (isDurable) {
@@ -329,7 +332,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     if (!collects(runtime)) return undefined
     return makeCollector({
       sink: runtime.sink,
-      offer: sender.newOffer(),
+      batch: sender.newBatch(),
       offers: (run.offers ??= new OfferHistory()),
       draining,
       run,
@@ -355,7 +358,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
       const overtaking = run.next > first && run.queue?.overtake(run)
       // The admission and the collector depend on the order.
       if (overtaking && (yield* overtaking)) break
-      const unit = withoutLeft(run.units[run.next]!, draining)
+      const unit = withoutSkipped(run.units[run.next]!, draining)
       if (unit === null) {
         run.next++
         continue
@@ -404,7 +407,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
   /** Removes the units that have an outcome, if they are many, and those that the drain skips. */
   const dropSkipped = (run: Run) => {
     if (!draining.isBegun && run.next < MAX_BACKLOG.rows) return
-    run.units = run.units.slice(run.next).flatMap((unit) => withoutLeft(unit, draining) ?? [])
+    run.units = run.units.slice(run.next).flatMap((unit) => withoutSkipped(unit, draining) ?? [])
     run.next = 0
   }
 

@@ -68,9 +68,9 @@ export const spansOf = ({ items }: Unit): ReadonlyArray<Tracer.AnySpan> => [
 ]
 
 /** Removes the rows that a drain skips; null if none remain. */
-export const withoutLeft = (unit: Unit, draining: Draining): Unit | null => {
+export const withoutSkipped = (unit: Unit, draining: Draining): Unit | null => {
   if (!draining.isBegun) return unit
-  const items = unit.items.filter(({ row }) => !draining.leaves(row.cursor))
+  const items = unit.items.filter(({ row }) => !draining.skips(row.cursor))
   if (items.length === unit.items.length) return unit
   return items.length === 0 ? null : { ...unit, items }
 }

@@ -7,7 +7,7 @@ export const URGENCY = { info: 0, warning: 1, critical: 2 } satisfies Record<Sev
 
 export type UrgencyOf = (monitor: string) => number
 
-/** As much of a unit as decides its place. */
+/** The part of a unit that decides its place in the queue. */
 export interface Queued {
   readonly items: ReadonlyArray<{ readonly row: Pick<DeliveryRow, "seq" | "monitor" | "kind"> }>
 }
@@ -16,7 +16,10 @@ export const withoutPayloads = ({ items }: Unit): Queued => ({
   items: items.map(({ row: { seq, monitor, kind } }) => ({ row: { seq, monitor, kind } })),
 })
 
-/** Nothing overtakes a retraction, because it must arrive before the matches of the new fork. */
+/**
+ * The highest urgency among a unit's rows. A retraction has the highest of all, because it must arrive before the
+ * matches of the new fork.
+ */
 export const urgencyOfUnit = ({ items }: Queued, urgencyOf: UrgencyOf): number =>
   items.reduce(
     (most, { row }) => Math.max(most, row.kind === "retracted" ? URGENCY.critical : urgencyOf(row.monitor)),

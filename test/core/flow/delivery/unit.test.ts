@@ -9,7 +9,7 @@ import {
   toUnits,
   type Unit,
   unitOfDigest,
-  withoutLeft,
+  withoutSkipped,
 } from "../../../../core/flow/delivery/unit.ts"
 import { undeliveredItem } from "./items.ts"
 
@@ -71,9 +71,9 @@ describe("units", () => {
   it("lose what a drain leaves, and then have the id of the rest", () => {
     const unit = unitOfDigest(range(1, 3).map((seq) => undeliveredItem(seq)))
     const draining = new Draining()
-    assert.strictEqual(withoutLeft(unit, draining), unit)
+    assert.strictEqual(withoutSkipped(unit, draining), unit)
     draining.begin({ primary: 2, secondary: 0 })
-    const rest = withoutLeft(unit, draining)!
+    const rest = withoutSkipped(unit, draining)!
     assert.deepStrictEqual(seqsOf([rest]), [[1, 2]])
     assert.strictEqual(
       idOf(rest),
@@ -84,7 +84,7 @@ describe("units", () => {
     )
     const leaving = new Draining()
     leaving.begin(beforeAll)
-    assert.isNull(withoutLeft(unit, leaving))
+    assert.isNull(withoutSkipped(unit, leaving))
   })
 })
 

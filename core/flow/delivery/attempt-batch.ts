@@ -47,43 +47,46 @@ import {
   receiptAfter,
   relatedKeyOf,
   type SinkReceipts,
-  type Told,
+  type AcceptedRow,
   withReceipt,
 } from "./receipts.ts"
 
-/** What the offers of one sender share. */
-export interface OfferContext {
+/** What the batches of one sender share. */
+export interface SenderContext {
   readonly owned: OwnedNetwork["Service"]
   readonly receipts: SinkReceipts
-  /** For the Effects that an `async` sink awaits. */
+  /** The services of the Effects that an `async` sink awaits. */
   readonly services: Context.Context<never>
 }
 
 const SOURCE = Symbol("source")
 
-const getter = (read: (offer: Offer, envelope: Envelope) => unknown): PropertyDescriptor => ({
-  get(this: { readonly [SOURCE]: readonly [Offer, Envelope] }) {
+const getter = (read: (batch: AttemptBatch, envelope: Envelope) => unknown): PropertyDescriptor => ({
+  get(this: { readonly [SOURCE]: readonly [AttemptBatch, Envelope] }) {
     return read(...this[SOURCE])
   },
 })
 
-/** Not enumerable, because plugins that do not know them copy, log and compare their delivery. */
+/**
+ * The properties of a `Delivery` that are computed on demand. They are not enumerable, because plugins that do not know
+ * them copy, log and compare their delivery.
+ */
 const GETTERS = Object.entries({
   network: getter((_, { rows }) => rows[0]!.network),
-  lives: getter((offer, envelope) => livesOf(envelope, offer.generations)),
-  generation: getter((offer) => offer.generations.generation),
-  receipt: getter((offer, { rows }) => offer.receiptOf(rows)),
+  lives: getter((batch, envelope) => livesOf(envelope, batch.generations)),
+  generation: getter((batch) => batch.generations.generation),
+  receipt: getter((batch, { rows }) => batch.receiptOf(rows)),
   keep: getter(
-    (offer, { rows }) =>
+    (batch, { rows }) =>
       (receipt: Json) =>
-        offer.keep(rows, receipt),
+        batch.keep(rows, receipt),
   ),
-  items: getter((offer, envelope) => offer.itemsOf(envelope)),
+  items: getter((batch, envelope) => batch.itemsOf(envelope)),
 })
 
-const deliveryOf = (offer: Offer, envelope: Envelope, attempt: number, nonce: string | null): Delivery => {
+const deliveryOf = (batch: AttemptBatch, envelope: Envelope, attempt: number, nonce: string | null): Delivery => {
   const { id, body, reopens } = envelope
-  const delivery = Object.defineProperty({ attempt, id, body, nonce }, SOURCE, { value: [offer, envelope] })
+  const delivery = Object.defineProperty({ attempt, id, body, nonce }, SOURCE, { value: [batch, envelope] })
   for (const [name, descriptor] of GETTERS) Object.defineProperty(delivery, name, descriptor)
   return reopens === undefined ? delivery : Object.defineProperty(delivery, "reopens", { value: reopens })
 }
@@ -112,7 +115,7 @@ interface Attempt {
   /** What the sink has kept, as JSON. */
   readonly kept: Map<Row, string>
   /** The rows of each alert, in order, among the first `indexed` envelopes. */
-  readonly ofAlert: Map<string, Array<Pick<Told, "row" | "reopens">>>
+  readonly ofAlert: Map<string, Array<Pick<AcceptedRow, "row" | "reopens">>>
   indexed: number
 }
 
@@ -120,19 +123,19 @@ interface Attempt {
  * The deliveries that an attempt offers to a sink, in order. Those that it does not take stay for the next attempt, so
  * each is read and rendered once.
  */
-export class Offer {
-  readonly #context: OfferContext
+export class AttemptBatch {
+  readonly #context: SenderContext
   readonly #envelopes: Array<Envelope>
   #waiting: Array<Waiting> | null = null
   /** How many envelopes `prepare` has seen. */
   #prepared = 0
-  /** The receipts that were read, as of this version. */
+  /** The receipts that were read, by key. They are valid as long as the sink's receipts have `#version`. */
   #known: Map<string, Lives> | null = null
   #version: number
   #attempt: Attempt | null = null
   #reading: Semaphore.Semaphore | null = null
 
-  constructor(context: OfferContext, envelopes: Array<Envelope>) {
+  constructor(context: SenderContext, envelopes: Array<Envelope>) {
     this.#context = context
     this.#envelopes = envelopes
     this.#version = context.receipts.version
@@ -230,7 +233,7 @@ export class Offer {
     return changed
   }
 
-  #told(row: Row, reopens: boolean): Told {
+  #told(row: Row, reopens: boolean): AcceptedRow {
     return { sink: this.#context.receipts.sink, row, kept: this.#attempt?.kept.get(row), reopens }
   }
 
@@ -239,7 +242,7 @@ export class Offer {
   }
 
   /** The rows of an alert that come before one of its resolving matches, or before the retraction of that. */
-  #before(row: Row, key: string): ReadonlyArray<Pick<Told, "row" | "reopens">> {
+  #before(row: Row, key: string): ReadonlyArray<Pick<AcceptedRow, "row" | "reopens">> {
     const attempt = this.#current()
     const placeOf = () => attempt.ofAlert.get(key)?.findIndex((each) => each.row === row) ?? -1
     while (placeOf() === -1 && attempt.indexed < this.#envelopes.length) {
@@ -288,7 +291,10 @@ export class Offer {
     return awaitable(rendering, this.#context.services)
   }
 
-  /** One read at a time, so that a sink that asks for all items at once shares the reads. */
+  /**
+   * Reads the stored matches of an envelope. Reads take turns, so that a sink that asks for all items at once shares
+   * them.
+   */
   #readOriginals(envelope: Envelope): Effect.Effect<void, DeliveryError> {
     const read = Effect.suspend(() => {
       if (!lacksOriginals(envelope)) return Effect.void
