@@ -22,7 +22,7 @@ import type { SinkPauses } from "../../definitions/sink-pauses.ts"
 import type { SinkRegistry } from "../../definitions/sink-registry.ts"
 import type { WatchUpdate } from "../../definitions/watches/watch-table.ts"
 import type { ResourceKind } from "../../model/resource.ts"
-import type { SourcesBeside } from "../network/sources-beside.ts"
+import type { SecondarySources } from "../network/secondary-sources.ts"
 import type { Supervisors } from "../network/supervisors.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { StaleResources, StorageError } from "../../storage/error.ts"
@@ -37,7 +37,7 @@ export interface EngineParts {
   readonly sinks: SinkRegistry
   readonly pauses: SinkPauses<StaleResources | StorageError>
   readonly supervisors: Supervisors
-  readonly sourcesBeside: SourcesBeside
+  readonly secondarySources: SecondarySources
 }
 
 /** The resources that are new, changed or deleted. */

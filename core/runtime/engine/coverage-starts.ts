@@ -12,14 +12,14 @@ const HEAD_TIMEOUT = "2 seconds"
  * nothing: the deriver then finds the primary by its time.
  */
 export const coverageStartsOf = Effect.fnUntraced(function* (
-  { catalog, storage, sourcesBeside }: EngineParts,
+  { catalog, storage, secondarySources }: EngineParts,
   { watches, networks }: Pick<CheckedSet, "watches" | "networks">,
 ) {
   const changes = coverageChangesOf(catalog.watches, watches)
   if (changes.length === 0) return []
   const positionOf = Effect.fnUntraced(function* (id: string) {
     const { definition } = networks.find((network) => network.definition.id === id) ?? catalog.networks.get(id)!
-    const head = yield* sourcesBeside.build(definition).pipe(
+    const head = yield* secondarySources.build(definition).pipe(
       Effect.flatMap((source) => Effect.fromNullishOr(source.head)),
       Effect.flatten,
       Effect.map(({ latest }) => latest),

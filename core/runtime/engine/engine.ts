@@ -36,7 +36,7 @@ import { type Deleted, NOTHING_DELETED } from "../../definitions/seeds/prune.ts"
 import { makeSinkPauses } from "../../definitions/sink-pauses.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { makeSinkRegistry, type SinkRegistry } from "../../definitions/sink-registry.ts"
-import { makeSourcesBeside, type SourcesBeside } from "../network/sources-beside.ts"
+import { makeSecondarySources, type SecondarySources } from "../network/secondary-sources.ts"
 import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
 import { makeSupervisors, type Supervisors } from "../network/supervisors.ts"
 import { type EngineParts, failedSinks, retry } from "./apply.ts"
@@ -55,7 +55,7 @@ export class Engine extends Context.Service<
     /** The address of the console, for links. */
     readonly publicUrl: string | undefined
     readonly monitorProblems: MonitorProblems
-    readonly sourcesBeside: SourcesBeside
+    readonly secondarySources: SecondarySources
     /** Closes after the networks have drained. */
     readonly scope: Scope.Scope
     readonly activity: (network: string) => NetworkActivity | undefined
@@ -155,7 +155,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     sourcePluginOf(network)?.journalDepth ??
     settings.journalDepth
 
-  const sourcesBeside = yield* makeSourcesBeside(catalog, (network, node, wanted) =>
+  const secondarySources = yield* makeSecondarySources(catalog, (network, node, wanted) =>
     Effect.suspend(
       () => supervisors.get(network)?.source()?.source.spareRequests?.(node, wanted) ?? Effect.succeed(null),
     ),
@@ -184,13 +184,13 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
         isCritical: (_, match) => catalog.monitors.revisions.severityOf(network, match) === "critical",
         actionRetention: settings.actionRetentionMs,
       })),
-    }).pipe(Scope.provide(own), Effect.provideService(UsePeer, sourcesBeside.usePeer), Effect.provideContext(context)),
+    }).pipe(Scope.provide(own), Effect.provideService(UsePeer, secondarySources.usePeer), Effect.provideContext(context)),
   )
   yield* Effect.addFinalizer(() => supervisors.stopAll)
 
   const storePause = (id: string, paused: string | null) => writer.commit({ pauseSinks: [{ id, paused }] })
   const pauses = makeSinkPauses(sinks, storePause, (pause) => writer.asServer(pause), scope)
-  const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors, sourcesBeside }
+  const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors, secondarySources }
   const writer: Writer = yield* makeWriter(parts)
   const deletions = yield* makeDeletions(parts, writer)
   for (const job of engineJobs(parts, writer, deletions)) yield* Effect.forkIn(job, scope)
@@ -215,7 +215,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     messages,
     publicUrl,
     monitorProblems: new MonitorProblems(parts),
-    sourcesBeside,
+    secondarySources,
     scope,
     activity: (network) => supervisors.get(network)?.activity(),
     journalDepth: journalDepthOf,

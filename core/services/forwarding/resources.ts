@@ -58,9 +58,9 @@ export const forwardResources = Effect.gen(function* () {
   const discardMonitor = owners.serve(operations.discardMonitor, (_, id) => local.deleteMonitor(id, { discard: true }))
 
   const askToSpare = forwarder.serve(operations.spareRequests, ({ network, node, wanted }) =>
-    engine.sourcesBeside.spareHere(network, node, wanted),
+    engine.secondarySources.spareHere(network, node, wanted),
   )
-  engine.sourcesBeside.askOwnersWith((network, node, wanted) =>
+  engine.secondarySources.askOwnersWith((network, node, wanted) =>
     askToSpare({ ownerOf: network }, { network, node, wanted }).pipe(Effect.orElseSucceed(() => null)),
   )
 

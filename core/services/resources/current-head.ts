@@ -13,10 +13,10 @@ const WAIT_SECONDS = 60
  * need not run, or may run elsewhere. Null if its source only emits what happens now, so that nothing waits.
  */
 export const currentHead = Effect.fnUntraced(
-  function* ({ catalog, plugins, sourcesBeside }: Engine["Service"], { id, state, head, error }: NetworkView) {
+  function* ({ catalog, plugins, secondarySources }: Engine["Service"], { id, state, head, error }: NetworkView) {
     const network = catalog.networks.get(id)?.definition
     if (network === undefined || plugins.source(network.module)?.resumable === false) return null
-    const source = yield* sourcesBeside.build(network)
+    const source = yield* secondarySources.build(network)
     // Behind a load balancer, this answer may come from a node that trails the last one.
     if (source.head !== undefined) return Math.max((yield* source.head).latest, head?.primary ?? -1)
     if (head !== null && state === "RUNNING" && error === null) return head.primary

@@ -27,7 +27,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
     // A backtest has a registry and a scope of its own, which these services must not replace.
     Context.pick(Storage, Plugins, Egress, Secrets),
   )
-  const sourceBeside = engine.sourcesBeside.build
+  const sourceBeside = engine.secondarySources.build
 
   /** Compiles valid definitions of one network, for a source that reads beside the network's own. */
   const prepare = Effect.fnUntraced(function* (

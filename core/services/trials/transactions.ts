@@ -61,7 +61,7 @@ const inTime = Effect.timeoutOrElse({
 export const makeTransactions = Effect.fnUntraced(function* (
   explain: Explain,
 ): Effect.fn.Return<Transactions, never, Engine | Storage> {
-  const { catalog, plugins, sourcesBeside } = yield* Engine
+  const { catalog, plugins, secondarySources } = yield* Engine
   const storage = yield* Storage
   const [reading, explaining] = [yield* Semaphore.make(MAX_RUNNING), yield* Semaphore.make(MONITORS.atOnce)]
 
@@ -75,7 +75,7 @@ export const makeTransactions = Effect.fnUntraced(function* (
 
   const read = Effect.fnUntraced(function* (id: string, hash: string) {
     const { network, monitors } = yield* definitionsOf(id)
-    const { transaction } = yield* sourcesBeside.build(network)
+    const { transaction } = yield* secondarySources.build(network)
     if (transaction === undefined)
       return yield* new SourceRefused({
         reason: `network "${id}" uses ${network.module}, which cannot look up transactions`,

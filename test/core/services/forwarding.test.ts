@@ -61,7 +61,7 @@ const setUp = Effect.gen(function* () {
       plugins: {} as Engine["Service"]["plugins"],
       messages: {} as Engine["Service"]["messages"],
       publicUrl: undefined,
-      sourcesBeside: {} as Engine["Service"]["sourcesBeside"],
+      secondarySources: {} as Engine["Service"]["secondarySources"],
       scope: yield* Effect.scope,
       journalDepth: () => 0,
       sync: Effect.void,

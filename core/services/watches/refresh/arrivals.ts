@@ -12,10 +12,10 @@ const TIMEOUT = "90 seconds"
  * failed, and logs the first failure of each series. The caller then asks about the same primaries again.
  */
 export const makeArrivalFinder = Effect.fnUntraced(function* (network: string) {
-  const { sourcesBeside } = yield* Engine
+  const { secondarySources } = yield* Engine
   let isFailing = false
   return (holders: ReadonlyArray<WatchedHolder>, head: number): Effect.Effect<ReadonlyArray<Arrival> | null> =>
-    sourcesBeside
+    secondarySources
       .useLasting(network, (source) => source.findArrivals?.(holders, head) ?? Effect.succeed([]))
       .pipe(
         Effect.timeout(TIMEOUT),

@@ -10,11 +10,17 @@ import { Secrets } from "../../plugin/secrets.ts"
 import { type Source, SpareRequests, UsePeer } from "../../plugin/contract/source.ts"
 import { buildSource } from "./source-runner.ts"
 
-/** Like `SpareRequests`, of a network's running source. Null if there is none. */
-export type OwnerSpares = (network: string, node: number, wanted: number) => Effect.Effect<number | null>
+/**
+ * Waits until a network's running source can spare requests to a node, and returns how many, as `SpareRequests` does.
+ * Null if no such source runs.
+ */
+export type AskSpareRequests = (network: string, node: number, wanted: number) => Effect.Effect<number | null>
 
-/** Builds sources that read beside a network's own and share its rate limit. The network need not run, or may run elsewhere. */
-export interface SourcesBeside {
+/**
+ * Builds further sources of a network, for backtests, inspections and the reads of other networks. They share the rate
+ * limit of the network's own source, which need not run, or may run on another server.
+ */
+export interface SecondarySources {
   readonly build: (network: NetworkDefinition) => Effect.Effect<Source<unknown>, SourceRefused, Scope.Scope>
   /** Uses a source that is kept between calls, so that frequent requests need not learn about its nodes again. */
   readonly useLasting: <A, E, R>(
@@ -22,16 +28,16 @@ export interface SourcesBeside {
     use: (source: Source<unknown>) => Effect.Effect<A, E, R>,
   ) => Effect.Effect<A, E | SourceUnavailable, R>
   readonly usePeer: UsePeer
-  /** What the networks that run in this process can spare. */
-  readonly spareHere: OwnerSpares
+  /** Asks a network that runs in this process for spare requests. */
+  readonly spareHere: AskSpareRequests
   /** Sets how a server of a cluster asks the one that runs a network. */
-  readonly askOwnersWith: (ask: OwnerSpares) => void
+  readonly askOwnersWith: (ask: AskSpareRequests) => void
 }
 
-/** A peer keeps what it has learned about its nodes for this long after its last use. */
+/** How long a lasting source, with what it has learned about its nodes, is kept after its last use. */
 const KEEP_PEER = "15 minutes"
 
-const noOwner: OwnerSpares = () => Effect.succeed(null)
+const noOwner: AskSpareRequests = () => Effect.succeed(null)
 
 interface PeerKey {
   readonly network: NetworkDefinition
@@ -39,10 +45,10 @@ interface PeerKey {
   readonly secretChanges: number
 }
 
-export const makeSourcesBeside = Effect.fnUntraced(function* (
+export const makeSecondarySources = Effect.fnUntraced(function* (
   catalog: Catalog,
-  spareHere: OwnerSpares,
-): Effect.fn.Return<SourcesBeside, never, Plugins | Egress | Secrets | Scope.Scope> {
+  spareHere: AskSpareRequests,
+): Effect.fn.Return<SecondarySources, never, Plugins | Egress | Secrets | Scope.Scope> {
   const [plugins, secrets] = [yield* Plugins, yield* Secrets]
   const context = Context.make(Plugins, plugins).pipe(Context.add(Egress, yield* Egress))
   let askOwner = noOwner
@@ -56,10 +62,13 @@ export const makeSourcesBeside = Effect.fnUntraced(function* (
       Effect.provideContext(context),
     )
 
-  /** The metrics of one network's nodes must not show under the name of another. */
+  /** Discards a source's metrics, because those of one network's nodes must not show under the name of another. */
   const unmeasured = Effect.provideService(Metric.MetricRegistry, new Map())
 
-  /** While a network's source is not running, one that never reads keeps the limit for all that read beside it. */
+  /**
+   * For each network, a source that never reads. It enforces the rate limit for all secondary sources while the
+   * network's own is not running.
+   */
   const standIns = yield* RcMap.make({ lookup: (network: NetworkDefinition) => unmeasured(make(network, null)) })
 
   const build = Effect.fnUntraced(function* (network: NetworkDefinition, resolver = secrets) {
@@ -90,7 +99,7 @@ export const makeSourcesBeside = Effect.fnUntraced(function* (
     }),
   })
 
-  const useLasting: SourcesBeside["useLasting"] = Effect.fnUntraced(function* (id, use) {
+  const useLasting: SecondarySources["useLasting"] = Effect.fnUntraced(function* (id, use) {
     const network = catalog.networks.get(id)?.definition
     if (network === undefined) return yield* new SourceUnavailable({ reason: "it does not exist" })
     const key: PeerKey = { network, plugins: plugins.version, secretChanges }
