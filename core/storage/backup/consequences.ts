@@ -6,7 +6,7 @@ import { type Native, rows } from "../sqlite/native.ts"
 import { column } from "./sqlite-file.ts"
 import { RESOURCE_TABLES } from "./tables.ts"
 
-/** Resources are named like `monitors/whales`. */
+/** What a restore changes that its operator should know about. Resources are named like `monitors/whales`. */
 export interface Consequences {
   /** The silences that have not expired. */
   readonly silences: ReadonlyArray<SilenceDefinition>
@@ -16,10 +16,16 @@ export interface Consequences {
   readonly paused: ReadonlyArray<string>
   /** The monitors and networks whose running backfill or recheck the restore has ended. */
   readonly interrupted: ReadonlyArray<string>
-  /** The rest compares with the replaced database, and is empty without a readable one. */
+  /**
+   * The resources that only the backup has. This list and the next three compare with the replaced database, and are
+   * empty without a readable one.
+   */
   readonly revived: ReadonlyArray<string>
+  /** The resources that get their older definition back. */
   readonly reverted: ReadonlyArray<string>
+  /** The resources that only the replaced database has. */
   readonly dropped: ReadonlyArray<string>
+  /** The networks and sinks that were paused only in the replaced database. */
   readonly unpaused: ReadonlyArray<string>
 }
 
@@ -27,7 +33,9 @@ type DatabaseName = "main" | "replaced"
 
 const parseSilence = Schema.decodeUnknownOption(Schema.fromJsonString(SilenceDefinition))
 
-/** A list has no revision, so its newest entry stands for one. */
+/**
+ * The revision of each resource in a database, by its name. A list has no revision, so its newest entry stands for one.
+ */
 const revisionsIn = (native: Native, database: DatabaseName): ReadonlyMap<string, string> => {
   const selects = [
     ...RESOURCE_TABLES.map((table) => `SELECT '${table}/' || id, revision FROM ${database}.${table}`),
@@ -53,7 +61,10 @@ export const rereadingIn = (native: Native, database: DatabaseName): ReadonlyArr
 
 const without = (all: Iterable<string>, others: Iterable<string>) => [...new Set(all).difference(new Set(others))]
 
-/** @param rereading what ran in `main` before a new generation ended it */
+/**
+ * Compares the restored database with the one that it replaces.
+ * @param rereading what ran in `main` before a new generation ended it
+ */
 export const readConsequences = (
   native: Native,
   hasReplaced: boolean,

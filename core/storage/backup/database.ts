@@ -6,7 +6,7 @@ export type MaintenanceError = MaintenanceFailed | OpenError
 
 /** The operations of the maintenance commands on one database. */
 export interface Database {
-  /** Its address, without secrets. */
+  /** The database's address, without secrets. */
   readonly name: string
   /** Writes a backup, also while a server runs. Returns the tables of other programs that it leaves out. */
   readonly backUp: (
@@ -23,12 +23,15 @@ export interface Database {
   /** The path next to which a restore of this backup writes its files. */
   readonly workPlace: (file: string) => Effect.Effect<string, MaintenanceError>
   /** Keeps servers out until the scope closes, and fails if one is running. What it holds is preserved as `keepAs`. */
-  readonly lockForRestore: (keepAs: string) => Effect.Effect<Target, MaintenanceError, Scope.Scope>
+  readonly lockForRestore: (keepAs: string) => Effect.Effect<RestoreTarget, MaintenanceError, Scope.Scope>
 }
 
 /** A database that is about to be replaced. */
-export interface Target {
-  /** If it is `readable`, its backup has been written. If it is `unreadable`, `replace` renames it. */
+export interface RestoreTarget {
+  /**
+   * What the database holds. If it is `readable`, its backup has been written. If it is `unreadable`, `replace` renames
+   * it.
+   */
   readonly state: "empty" | "readable" | "unreadable"
   /** Replaces its rows with those of a work file, atomically. Returns the work file's tables that it leaves out. */
   readonly replace: (work: string) => Effect.Effect<ReadonlyArray<string>, MaintenanceError>

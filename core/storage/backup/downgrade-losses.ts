@@ -28,7 +28,7 @@ const faultKeys = (kind: "route" | "silence"): Loss => [
 const ACKNOWLEDGED = `SELECT 'acknowledgements that are dropped: ' || sum(n) FROM (
   SELECT count(acknowledgement) AS n FROM matches UNION ALL SELECT count(acknowledgement) FROM alert_states) HAVING sum(n) > 0`
 
-/** By the migration that a downgrade returns to. */
+/** The losses of each downgrade, by the migration that it returns to. */
 const LOSSES: Readonly<Record<string, ReadonlyArray<Loss>>> = {
   "0023-acknowledged": [
     [

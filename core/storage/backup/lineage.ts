@@ -17,7 +17,10 @@ export const reachedSql = sql`SELECT
     postgres: "SELECT 'events', coalesce(max(seq), 0) FROM blockwatcher_events",
   }}) reached`
 
-/** Older versions stored no id. A delivery that was created in the same millisecond identifies their databases. */
+/**
+ * The condition that both databases are the same one. Commit 7fd116e stored no id, so a delivery that was created in
+ * the same millisecond identifies its databases.
+ */
 const IS_SAME_DATABASE = `coalesce(${counter("main", DATABASE_ID)} = ${counter("replaced", DATABASE_ID)},
   EXISTS (SELECT 1 FROM main.deliveries JOIN replaced.deliveries USING (seq, network, sink, match_pk, created_at)))`
 
@@ -25,7 +28,10 @@ const IS_OLDER = `EXISTS (SELECT 1 FROM main.pipelines b LEFT JOIN replaced.pipe
   WHERE r.epoch IS NULL OR r.epoch < b.epoch OR r.feed_position < b.feed_position
   OR (r.epoch = b.epoch AND r.high_primary < b.high_primary))`
 
-/** A later generation has higher numbers even if it started from an older backup, and so lacks this one's rows. */
+/**
+ * The condition that the replaced database lacks rows of the backup. A later generation has higher numbers even if it
+ * started from an older backup, so the numbers alone do not show that.
+ */
 const HAS_FORKED = `(${generationOf("main")} <> ${generationOf("replaced")} AND EXISTS (
   SELECT 1 FROM (${reachedSql.sqlite}) b LEFT JOIN replaced.counters r USING (name) WHERE r.value IS NULL OR r.value < b.value))`
 

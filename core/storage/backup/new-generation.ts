@@ -1,4 +1,7 @@
-/* A restore runs these on its copy of the backup, and a server on a PostgreSQL database that has lost commits. */
+/*
+ * The queries that start a new generation, so that no id or position of a lost database is used again. A restore runs
+ * them on its copy of the backup, and a server on a PostgreSQL database that has lost commits.
+ */
 import { type Cursor, minCursor, startOf } from "../../model/cursor.ts"
 import { columnsOf, cursorIn, rowOf } from "../columns.ts"
 import { PipelineEntity, SourceRecordEntity } from "../entities/rows.ts"
@@ -76,7 +79,10 @@ export function* startGeneration(generation: number, lost: ReadonlyArray<string>
   yield* run(sql`UPDATE pipelines SET epoch = $1, invalidations = ${LEAST}(invalidations, 1)`, first)
 }
 
-/** PostgreSQL's JSON type refuses some escapes, but `unsent` is always the first key. */
+/**
+ * The column `firing` without its key `unsent`. PostgreSQL's JSON type refuses some escapes, so there the text is cut:
+ * `unsent` is always the first key.
+ */
 const WITHOUT_UNSENT: Sql = {
   sqlite: "json_remove(firing, '$.unsent')",
   postgres: `regexp_replace(firing, '^[{]"unsent":"[a-z]+",', '{')`,

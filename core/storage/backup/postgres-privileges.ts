@@ -1,4 +1,7 @@
-/* PostgreSQL shows a role nothing instead of an error for a hidden schema or row, and since version 18 for a sequence. */
+/*
+ * Checks that a role may read all that a backup holds. PostgreSQL shows a role nothing instead of an error for a hidden
+ * schema or row, and since version 18 for a sequence.
+ */
 import type { NativeClient } from "../postgres/native.ts"
 import { SCHEMA_OID } from "../postgres/schema.ts"
 import { column } from "./postgres-client.ts"
@@ -8,7 +11,10 @@ const ROLE = "quote_ident(current_user)"
 
 const listOf = (names: ReadonlyArray<string>): string => names.map((name) => `'${name}'`).join()
 
-/** The search path skips a schema that the role may not use. */
+/**
+ * Selects the grants for the schemas with our tables that the role may not use, which the search path would silently
+ * skip.
+ */
 const SCHEMA_GRANTS = `SELECT format('GRANT USAGE ON SCHEMA %I TO %s', schemaname, ${ROLE}) FROM pg_tables
   WHERE tablename = 'pipelines' AND NOT has_schema_privilege(schemaname, 'USAGE') AND to_regclass('pipelines') IS NULL
   AND schemaname = ANY(regexp_split_to_array(replace(current_setting('search_path'), '"', ''), ', *'))`

@@ -6,7 +6,7 @@ import { openEndpoint } from "../postgres/endpoint.ts"
 import { connect, MIGRATING } from "../postgres/open.ts"
 import { ONLY_OWN_SCHEMA, SERVER_SESSIONS } from "../postgres/schema.ts"
 import { unusable } from "../postgres/unusable.ts"
-import type { Database, MaintenanceError, Target } from "./database.ts"
+import type { Database, MaintenanceError, RestoreTarget } from "./database.ts"
 import { downgradeTarget } from "./downgrade.ts"
 import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { writeBackup } from "./file.ts"
@@ -21,7 +21,7 @@ import { refuseUnreadable } from "./unreadable.ts"
 export const postgresDatabase = (url: Redacted.Redacted): Database => {
   const name = shownAddress(Redacted.value(url))
 
-  /** Closing the connection ends its transaction and releases its locks. */
+  /** Opens a connection for the scope. Closing it ends its transaction and releases its locks. */
   const session = Effect.gen(function* () {
     const { orm, pool } = yield* connect(yield* openEndpoint(url), "migrations")
     const client = yield* Effect.acquireRelease(
@@ -45,7 +45,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     ),
   )
 
-  /** Fails unless the role sees all that a backup holds. */
+  /** Reads the database's migrations. Fails unless the role sees all that a backup holds. */
   const readMigrations = (client: NativeClient, prefix = "") =>
     attempt(`read ${name}`, async () => {
       await checkPrivileges(client, prefix)
@@ -74,7 +74,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
 
   const lockForRestore = Effect.fnUntraced(function* (
     keepAs: string,
-  ): Effect.fn.Return<Target, MaintenanceError, Scope.Scope> {
+  ): Effect.fn.Return<RestoreTarget, MaintenanceError, Scope.Scope> {
     const { orm, client } = yield* lock
     const isEmpty = (yield* readMigrations(client)).length === 0
     if (!isEmpty) {

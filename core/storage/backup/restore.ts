@@ -25,14 +25,14 @@ export type RestoreMode = "auto" | "move" | "new-generation"
 
 export interface RestoredNetwork {
   readonly id: string
-  /** Where it was in the backup. Null if it had not started. */
+  /** The network's cursor in the backup. Null if it had not started. */
   readonly cursor: Cursor | null
-  /** Whether it is unknown what it delivered after the backup. */
+  /** Whether nothing tells what the network delivered after the backup. */
   readonly isLost: boolean
 }
 
 export interface Restored extends Consequences {
-  /** The backup has every change up to this time. */
+  /** The time up to which the backup has every change, in ISO 8601. Null if it is unknown. */
   readonly time: string | null
   readonly networks: ReadonlyArray<RestoredNetwork>
   readonly isNewGeneration: boolean

@@ -24,7 +24,7 @@ interface BackedUpSeries extends Series {
 
 const NO_LIMIT = -1
 
-/** Call this before the backup's rows are replaced. */
+/** Reads the series that had not ended in the backup. Call it before the backup's rows are replaced. */
 export const readOpenSeries = (native: Native, networks: ReadonlyArray<string>): ReadonlyArray<BackedUpSeries> => {
   const { runQueries } = makeRunner(native)
   return networks.flatMap((network) =>
@@ -43,7 +43,10 @@ const keysOf = (native: Native, network: string, { id }: Series): ReadonlyArray<
     (key) => ({ series: id, key }),
   )
 
-/** An address is stored in lower case as a key, and shown with its checksum. */
+/**
+ * Identifies an alert by its cursor and key. An address is stored in lower case as a key but shown with its checksum,
+ * so its case is ignored.
+ */
 const placeOf = (cursor: Cursor, key: string): string =>
   `${formatCursor(cursor)} ${/^0x[\da-f]{40}$/i.test(key) ? key.toLowerCase() : key}`
 

@@ -6,7 +6,7 @@ import { isLock } from "../error.ts"
 import { migrations, unknownMigration } from "../migrations/index.ts"
 import type { Opened } from "../sqlite/connect.ts"
 import type { Driver, Native } from "../sqlite/native.ts"
-import type { Database, Target } from "./database.ts"
+import type { Database, RestoreTarget } from "./database.ts"
 import { downgradeTarget } from "./downgrade.ts"
 import { attempt, inUse, isDamage, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
 import { publish, writeBackup } from "./file.ts"
@@ -25,7 +25,10 @@ import {
 import { COUNTS_TABLES, GENERATED_KEYS, isForeign, TABLES } from "./tables.ts"
 import { refuseUnreadable } from "./unreadable.ts"
 
-/** Every connection to a WAL database holds a shared lock, even an idle one, so this fails while a server runs. */
+/**
+ * Opens the database with an exclusive lock. Every connection to a WAL database holds a shared lock, even an idle one,
+ * so this fails while a server runs.
+ */
 const lock = Effect.fnUntraced(function* (path: string) {
   const opened = yield* useFile(path, { fileMustExist: true, timeout: 0 })
   yield* attempt(`lock ${path}`, () => {
@@ -136,7 +139,10 @@ const replaceRows = Effect.fnUntraced(function* ({ native, orm }: Opened, path: 
   })
 }, Effect.scoped)
 
-/** The path never disappears in between, because a server would then start with an empty database. */
+/**
+ * Replaces the database's file with the work file, and keeps the old one as `keepAs`. The path never disappears in
+ * between, because a server would then start with an empty database.
+ */
 const replaceFile = (path: string, keepAs: string, work: string) =>
   attempt(`write ${path}`, async () => {
     const exists = existsSync(path)
@@ -167,7 +173,7 @@ const isReadable = (native: Native): boolean =>
 const lockForRestore = Effect.fnUntraced(function* (
   path: string,
   keepAs: string,
-): Effect.fn.Return<Target, MaintenanceFailed, Scope.Scope> {
+): Effect.fn.Return<RestoreTarget, MaintenanceFailed, Scope.Scope> {
   if (!existsSync(path)) {
     // A missing file cannot be locked, and a server may create it meanwhile.
     const replace = (work: string) => (existsSync(path) ? Effect.fail(inUse(path)) : replaceFile(path, keepAs, work))

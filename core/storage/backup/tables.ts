@@ -29,7 +29,7 @@ export const NETWORK_TABLES = [
 
 export const RESOURCE_TABLES = ["networks", "monitors", "sinks", "routes", "silences", "watches"]
 
-/** What actions have done, and which of them the processes have. */
+/** The tables that record what actions have done, and which actions the processes have. */
 export const ACTION_RECORD_TABLES = [
   "blockwatcher_handled_deliveries",
   "blockwatcher_provider_calls",
@@ -57,7 +57,7 @@ export const TABLES = [
   "counters",
 ]
 
-/** Triggers fill them while `deliveries` is copied. */
+/** The tables that count dead letters. They are not copied, because triggers fill them while `deliveries` is. */
 export const COUNTS_TABLES = ["dead_letter_counts", "dead_letter_groups"]
 
 export const MIGRATIONS_TABLE = "mikro_orm_migrations"
@@ -67,10 +67,16 @@ export const BEFORE_UPGRADE = "before_upgrade_"
 
 export const CLUSTER_PREFIX = "blockwatcher_cluster"
 
-/** effect/cluster creates these when the first server joins. They only list running servers, so they are not copied. */
+/**
+ * The tables that effect/cluster creates when the first server joins. They only list running servers, so they are not
+ * copied.
+ */
 export const CLUSTER_TABLES = ["runners", "locks", "runner_migrations"].map((name) => `${CLUSTER_PREFIX}_${name}`)
 
-/** Row numbers. SQLite takes them from `counters`, and PostgreSQL from the sequences `numbers_<name>`. */
+/**
+ * The names of the counters that number rows. SQLite keeps them in `counters`, and PostgreSQL in the sequences
+ * `numbers_<name>`.
+ */
 export const COUNTERS = ["match", "delivery", "died", "hit"]
 
 /** The tables with a key that the database generates. */
@@ -85,7 +91,7 @@ export const counterSequence = (name: string): string => `'numbers_${name}'`
 export const keySequence = ({ table, key }: (typeof GENERATED_KEYS)[number]): string =>
   `pg_get_serial_sequence('${table}', '${key}')`
 
-/** PostgreSQL's sequences for both, as expressions. */
+/** PostgreSQL's sequences for the counters and the generated keys, as SQL expressions. */
 export const SEQUENCES = [...COUNTERS.map(counterSequence), ...GENERATED_KEYS.map(keySequence)]
 
 /** Whether a table belongs to an embedding program. */

@@ -24,7 +24,10 @@ const watchesIn = (native: Native, database: DatabaseName) =>
 const derivationsIn = (native: Native, database: DatabaseName): ReadonlyArray<Derivation> =>
   column(native, `SELECT derivation FROM ${database}.derivations`).map((text) => JSON.parse(text))
 
-/** Call it before the later monitors and seeds are copied. Returns the ids of the watches that the backup lacks. */
+/**
+ * Merges the watches and derivations of the replaced database, and returns the ids of the watches that the backup
+ * lacks. Call it before the later monitors and seeds are copied.
+ */
 export const takeWatches = (native: Native): ReadonlyArray<string> => {
   const restored = new Map(watchesIn(native, "main").map((watch) => [watch.definition.id, watch]))
   const watchOf = new Map([...restored].flatMap(([id, { entries }]) => entries.map((one) => [addressKey(one), id])))

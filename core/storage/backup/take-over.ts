@@ -47,7 +47,10 @@ const DELETED = `SELECT id FROM main.networks b LEFT JOIN replaced.networks r US
 const HAS_NO_GAP = `(b.effective_primary IS NULL
   OR (r.effective_primary, r.effective_secondary) <= (b.effective_primary, b.effective_secondary))`
 
-/** The program's own events have no network. */
+/**
+ * The condition that a row is taken over: its network was not deleted, or it is one of the program's own events, which
+ * have no network.
+ */
 const TAKEN = "(network IS NULL OR network NOT IN temp.deleted)"
 
 const takenActionDeliveries = (schema: string) =>
@@ -75,11 +78,16 @@ const takeProgress = (native: Native): void => {
   native.exec("UPDATE main.sinks AS b SET paused = r.paused FROM replaced.sinks r WHERE r.id = b.id")
 }
 
-/** Addresses that were handed out after the backup must stay watched. A deleted list returns, as its monitors do. */
+/**
+ * Takes over the lists of the replaced database, because addresses that were handed out after the backup must stay
+ * watched. A deleted list returns, as its monitors do.
+ */
 const TAKE_LISTS = `DELETE FROM main.list_entries WHERE list IN (SELECT list FROM replaced.list_entries WHERE kind = 'create');
   INSERT OR REPLACE INTO main.list_entries SELECT * FROM replaced.list_entries WHERE kind <> 'delete'`
 
-/** The revisions that the backup's definitions replace have made the newest matches. */
+/**
+ * Stores the revisions of monitors that the backup's definitions replace, because the newest matches were made by them.
+ */
 const keepRevisions = (native: Native): void => {
   const replaced = native.prepare<{ readonly id: string; readonly definition: string }>(
     `SELECT id, r.definition FROM replaced.monitors r JOIN main.monitors b USING (id)

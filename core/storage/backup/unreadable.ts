@@ -8,14 +8,17 @@ import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../..
 import type { Derivation } from "../../model/watch.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
 import { column, tablesOf, useFile } from "./sqlite-file.ts"
-import { lacksIn } from "./unsupported.ts"
+import { unsupportedFeaturesOf } from "./unsupported.ts"
 
 interface Edits {
   readonly monitor: (monitor: MonitorDefinition) => ReadonlyArray<string>
   readonly sink?: (sink: SinkDefinition) => ReadonlyArray<string>
 }
 
-/** @param keys the names in seed files, by the names in stored definitions */
+/**
+ * The instructions to remove those of these keys that a monitor's gate has.
+ * @param keys the names in seed files, by the names in stored definitions
+ */
 const removeGateKeys = ({ id, gate }: MonitorDefinition, keys: Readonly<Record<string, string>>) =>
   Object.entries(keys).flatMap(([key, name]) => (gate != null && key in gate ? `remove gate.${name} from "${id}"` : []))
 
@@ -58,7 +61,7 @@ export const refuseUnreadable = Effect.fnUntraced(function* (database: string, m
   const modules = new Map((yield* read<NetworkDefinition>("networks")).map(({ id, module }) => [id, module]))
 
   const cannotRun = new Set(
-    monitors.filter((one) => lacksIn(migration, one, modules.get(one.network)).length > 0).map(({ id }) => id),
+    monitors.filter((one) => unsupportedFeaturesOf(migration, one, modules.get(one.network)).length > 0).map(({ id }) => id),
   )
   const watches = new Set(
     derivations.filter((one) => one.monitors.some((id) => cannotRun.has(id))).map(({ watch }) => watch),

@@ -7,7 +7,7 @@ import { column, tablesOf, useFile } from "./sqlite-file.ts"
 
 const entriesOf = (value: unknown) => (Predicate.isObject(value) ? Object.entries(value) : [])
 
-/** None if `known` is undefined. */
+/** The paths of an object's keys that are not among `known`. There are none if `known` is undefined. */
 const unknownKeys = (path: string, value: unknown, known: ReadonlyArray<string> | undefined): ReadonlyArray<string> =>
   entriesOf(value).flatMap(([key]) => (Array.isArray(known) && !known.includes(key) ? [`${path}.${key}`] : []))
 
@@ -63,7 +63,10 @@ const STRING_OR_COMMENT = /'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\/\/.*/g
 const LATER_FUNCTION = /\b(?:abs|min|max|sum|keccak256)(?=\s*\()/g
 const LATER_SOLANA_FIELD = /\b(?:received|owner_changed)\b/g
 
-/** The texts of a gate that are no expressions have no brackets, and name no fields. */
+/**
+ * Finds names in a monitor's predicate and gate, outside strings and comments. The texts of a gate that are no
+ * expressions are searched too, but have no brackets and name no fields.
+ */
 const namesIn = ({ predicate, gate }: MonitorDefinition, names: RegExp): ReadonlyArray<string> =>
   [predicate, ...Object.values(gate ?? {})]
     .filter(Predicate.isString)
@@ -126,7 +129,7 @@ const inNetworkAt0018: typeof inNetwork = (network) =>
     ? ["the chain bitcoin-signet"]
     : inNetworkAt0023(network)
 
-/** The releases before migration 0023-acknowledged do not know these keys of a sink's config. */
+/** By sink module, the key of its config that the releases before migration 0023-acknowledged do not know. */
 const LATER_SINK_KEYS: Readonly<Record<string, string>> = {
   slack: "mention",
   discord: "mention",
@@ -138,7 +141,7 @@ const LATER_SINK_KEYS: Readonly<Record<string, string>> = {
 const inSink = ({ module, config }: SinkDefinition): ReadonlyArray<string> =>
   entriesOf(config).flatMap(([key]) => (key === LATER_SINK_KEYS[module] ? [`config.${key}`] : []))
 
-/** No release up to migration 0023-acknowledged knows these keys. */
+/** The keys of a monitor's gate that no release up to migration 0023-acknowledged knows. */
 const inGate = ({ gate }: MonitorDefinition): ReadonlyArray<string> =>
   Object.entries({ criticalWhen: "gate.critical_when", incident: "gate.incident" }).flatMap(([key, path]) =>
     gate != null && key in gate ? [path] : [],
@@ -168,7 +171,7 @@ const RELEASES: Readonly<
 }
 
 /** What a monitor of a network with this source uses, and the release with this last migration lacks. */
-export const lacksIn = (migration: string, monitor: MonitorDefinition, module: string | undefined) => [
+export const unsupportedFeaturesOf = (migration: string, monitor: MonitorDefinition, module: string | undefined) => [
   ...(RELEASES[migration]?.inMonitor?.(monitor, module) ?? []),
   ...inGate(monitor),
 ]
@@ -193,7 +196,7 @@ export const unsupportedAt = Effect.fnUntraced(function* (migration: string, fil
   return [
     ...networks.flatMap((network) => lineOf(`network "${network.id}"`, lacks.inNetwork?.(network) ?? [])),
     ...monitors.flatMap((monitor) =>
-      lineOf(`monitor "${monitor.id}"`, lacksIn(migration, monitor, modules.get(monitor.network))),
+      lineOf(`monitor "${monitor.id}"`, unsupportedFeaturesOf(migration, monitor, modules.get(monitor.network))),
     ),
     ...sinks.flatMap((sink) => lineOf(`sink "${sink.id}"`, lacks.inSink?.(sink) ?? [])),
     ...routes.flatMap(({ id, faultSeverity }) => lineOf(`route "${id}"`, faultSeverity ? ["fault_severity"] : [])),

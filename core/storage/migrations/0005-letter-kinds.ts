@@ -22,7 +22,7 @@ const kinds = ({ text, database }: Dialect) => [
     end where died is not null`,
 ]
 
-/** Each kind is ordered by `died`. A list of several kinds merges them. */
+/** The indexes of dead letters, which order each kind by `died`. A list of several kinds merges them. */
 const indexes = () => [
   ...["", "_sink", "_monitor", "_sink_monitor"].map((by) => `drop index deliveries_dead${by}`),
   `create index deliveries_letters on deliveries (network, dead_kind, died) where died is not null`,

@@ -2,7 +2,10 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** A nullable column changes no row in either database. Existing dead letters keep a null, which `causeOfLetter` reads. */
+/**
+ * Adds `cause` as a nullable column, which changes no row in either database. Existing dead letters keep a null, which
+ * `causeOfLetter` reads.
+ */
 export const statements: Statements = ({ text }) => [`alter table deliveries add column cause ${text}`]
 
 /** Adds the cause of a dead letter. */

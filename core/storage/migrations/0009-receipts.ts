@@ -2,7 +2,10 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** `primary_pos`, `match_pk` and `seq` are those of the last delivery that changed the receipt. */
+/**
+ * Creates the table of receipts. `primary_pos`, `match_pk` and `seq` are those of the last delivery that changed the
+ * receipt.
+ */
 export const statements: Statements = ({ text }) => [
   `create table receipts (
     network ${text} not null,

@@ -19,7 +19,10 @@ export class Routes extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  /** Earlier releases require `sinks` and know no routes, so each monitor gets the sinks that it reaches now. */
+  /**
+   * Gives each monitor the sinks that it reaches now, and drops routes and silences. The releases up to commit b9a265b
+   * require `sinks` and know no routes.
+   */
   override async down(): Promise<void> {
     const routes = new MatchIndex(await this.#definitions<RouteDefinition>("routes"), sinksOfRoutes)
     for (const monitor of await this.#definitions<MonitorDefinition>("monitors")) {

@@ -2,7 +2,7 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** See operations/rereads.ts and operations/pruned-ranges.ts. */
+/** Creates the tables of operations/rereads.ts and operations/pruned-ranges.ts. */
 export const statements: Statements = ({ text }) => [
   `create table rereads (
     network ${text} not null,
@@ -33,7 +33,10 @@ export const statements: Statements = ({ text }) => [
   )`,
 ]
 
-/** What earlier releases may have pruned: the deliveries of old matches, and anything of a monitor whose feed was trimmed. */
+/**
+ * Records what the releases up to commit b9a265b may have pruned: the deliveries of old matches, and anything of a
+ * monitor whose feed was trimmed.
+ */
 const PRUNED_BEFORE = [
   `insert into pruned_ranges (network, monitor, period, from_primary, to_primary)
     select m.network, m.monitor, -3, min(m.primary_pos), max(m.primary_pos)

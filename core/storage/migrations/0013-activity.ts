@@ -2,7 +2,7 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** See operations/sink-activity.ts, operations/monitor-activity.ts and operations/match-counts.ts. */
+/** Creates the tables of sink-activity.ts, monitor-activity.ts and match-counts.ts in operations/. */
 export const statements: Statements = ({ text, keyed, updated }) => [
   `create table sink_activity (
     network ${text} not null,
@@ -40,7 +40,7 @@ export const statements: Statements = ({ text, keyed, updated }) => [
 
 const DAY_MS = 86_400_000
 
-/** The counts start with the matches that the feed still has. */
+/** Fills the new counts from the matches that the feed still has. */
 export const countStored = (now: number) => [
   `insert into monitor_activity (network, monitor, events, hits, matches, event_at, match_at)
     select m.network, m.monitor, count(*), count(*), count(*), max(m.event_time), max(m.event_time)

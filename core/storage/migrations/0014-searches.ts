@@ -6,7 +6,7 @@ import { undo } from "./undo.ts"
 export const alertIdOf = (database: Dialect["database"], firing: string): string =>
   `substr(${firing}, ${database === "sqlite" ? "instr" : "strpos"}(${firing}, '"id":"') + 6, 7)`
 
-/** See operations/match-search.ts and operations/open-alerts.ts. */
+/** Creates the indexes for operations/match-search.ts and operations/open-alerts.ts. */
 export const statements: Statements = ({ database }) => [
   // Ids are hashes. Within a span of rows, a mint changes a few recent pages instead of one random page per match.
   `create index matches_id on matches ((pk / 16384), (substr(id, 1, 8)))`,

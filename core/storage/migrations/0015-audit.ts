@@ -2,7 +2,10 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** See operations/audit.ts. The name has a prefix, because a program in the same database may have an audit log too. */
+/**
+ * Creates the table of operations/audit.ts. Its name has a prefix, because a program in the same database may have an
+ * audit log too.
+ */
 export const statements: Statements = ({ database, numbered, text, entryKey }) => [
   `create table blockwatcher_audit (
     seq ${numbered},

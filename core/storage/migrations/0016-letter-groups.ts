@@ -12,7 +12,10 @@ export const summaryOf = (database: Dialect["database"], reason: string): string
   return `cast(substr(${text}, 1, ${least}(160, 12 + ${find}(substr(${text}, 14) || ': ', ': '))) as text)`
 }
 
-/** Rows with an empty `monitor` count all monitors. The indexes hold only dead letters, so other deliveries do not pay for them. */
+/**
+ * Creates the table that counts dead letters by group, and their indexes. Rows with an empty `monitor` count all
+ * monitors. The indexes hold only dead letters, so other deliveries do not pay for them.
+ */
 const tables: Statements = ({ text, keyed, database }) => [
   `create table dead_letter_groups (
     monitor ${text} not null, sink ${text} not null, summary ${text} not null, network ${text} not null, kind ${text} not null,
@@ -26,7 +29,10 @@ const tables: Statements = ({ text, keyed, database }) => [
   ),
 ]
 
-/** @param changes has the columns of `lettersIn` */
+/**
+ * The statement that adds changes of dead letters to the counts of their groups.
+ * @param changes has the columns of `lettersIn`
+ */
 const count = (changes: string) => `insert into dead_letter_groups (monitor, sink, summary, network, kind, letters)
   select case of_monitor when 1 then dead_monitor else '' end, sink, summary, network, dead_kind, sum(letters)
   from (${changes}) changes cross join (select 0 as of_monitor union all select 1) levels

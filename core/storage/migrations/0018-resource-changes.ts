@@ -2,7 +2,7 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** See change-log.ts. */
+/** Creates the table of change-log.ts. */
 export const statements: Statements = ({ rowKey, text }) => [
   `create table resource_changes (
     slot ${rowKey} not null primary key,

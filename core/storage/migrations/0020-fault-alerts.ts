@@ -4,7 +4,7 @@ import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 import { type Definition, rewriteDefinitions } from "./without-wording.ts"
 
-/** See fault-alerts.ts, receipts.ts and incidents.ts in operations/. */
+/** Adds the storage of fault-alerts.ts, receipts.ts and incidents.ts in operations/. */
 export const statements: Statements = ({ text }) => [
   `create table blockwatcher_fault_alerts (slot ${text} not null primary key, holder ${text} not null, state ${text} not null)`,
   `alter table receipts add column lasts_until bigint`,
@@ -27,7 +27,7 @@ export class FaultAlerts extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  /** Earlier releases refuse a definition with an unknown key. */
+  /** Also removes the keys for faults from definitions, because commit c8cbbf5 refuses an unknown key. */
   override async down(): Promise<void> {
     await rewriteDefinitions((sql, values) => this.execute(sql, values), {
       routes: withoutFaults,

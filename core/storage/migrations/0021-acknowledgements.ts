@@ -2,7 +2,7 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** See acknowledgements.ts and spared-matches.ts in operations/. */
+/** Adds the storage of acknowledgements.ts and spared-matches.ts in operations/. */
 export const statements: Statements = ({ text, rowKey }) => [
   `alter table matches add column acknowledgement ${text}`,
   `alter table alert_states add column acknowledgement ${text}`,
@@ -22,7 +22,10 @@ export class Acknowledgements extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  /** Earlier releases refuse a silence with `keys`, and without them it would hold for whole monitors. So it ends. */
+  /**
+   * Also deletes each silence with `keys`. Commit c8cbbf5 refuses that key, and without it the silence would hold for
+   * whole monitors.
+   */
   override async down(): Promise<void> {
     for (const { id, definition } of await this.execute("select id, definition from silences")) {
       if (JSON.parse(String(definition)).match?.keys !== undefined)

@@ -2,7 +2,7 @@ import { Migration } from "@mikro-orm/migrations"
 import { dialectOf, type Statements } from "./dialect.ts"
 import { undo } from "./undo.ts"
 
-/** See operations/monitor-values.ts. */
+/** Creates the table of operations/monitor-values.ts. */
 export const statements: Statements = ({ text }) => [
   `create table monitor_values (
     network ${text} not null,

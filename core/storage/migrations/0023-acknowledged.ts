@@ -1,7 +1,7 @@
 import { Migration } from "@mikro-orm/migrations"
 import { undo } from "./undo.ts"
 
-/** A new match has no acknowledgement, so a commit writes nothing to this index. */
+/** Creates the index of acknowledged matches. A new match has no acknowledgement, so a commit writes nothing to it. */
 export const statements = [
   "create index matches_acknowledged on matches (network, position) where acknowledgement is not null",
 ]

@@ -21,7 +21,10 @@ export class Watches extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  /** The derived monitors stay, as ordinary ones. A silence that would be wider or earlier without its new keys ends. */
+  /**
+   * Drops the watches. Their derived monitors stay, as ordinary ones. A silence that would be wider or earlier without
+   * its new keys is deleted.
+   */
   override async down(): Promise<void> {
     for (const { id, definition } of await this.execute("select id, definition from silences")) {
       const { from, match } = JSON.parse(String(definition))

@@ -3,7 +3,7 @@ import { dialectOf, type Statements } from "./dialect.ts"
 import { recoverRevisions } from "./recover-revisions.ts"
 import { undo } from "./undo.ts"
 
-/** See operations/former-revisions.ts. */
+/** Creates the table of operations/former-revisions.ts. */
 export const statements: Statements = ({ text }) => [
   `create table monitor_revisions (
     network ${text} not null,

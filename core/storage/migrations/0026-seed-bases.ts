@@ -6,7 +6,7 @@ import { undo } from "./undo.ts"
 export const escalationOf = (database: Dialect["database"], firing: string): string =>
   `substr(${firing}, ${database === "sqlite" ? "instr" : "strpos"}(${firing}, '"escalation":"') + 14, 7)`
 
-/** See definitions/seeds/kept-edits.ts and operations/open-alerts.ts. */
+/** Adds the column for definitions/seeds/kept-edits.ts, and an index for operations/open-alerts.ts. */
 export const statements: Statements = ({ text, database }) => [
   `alter table seeds add column base ${text}`,
   `create index alert_states_escalation on alert_states ((${escalationOf(database, "firing")}))
@@ -20,7 +20,7 @@ export class SeedBases extends Migration {
   }
 
   override down(): void {
-    // Earlier releases would renew these incidents at Alertmanager for a year, and never close them.
+    // Release 0.4.0 would renew these incidents at Alertmanager for a year, and never close them.
     this.addSql("delete from receipts where receipt_key like 'incident-%'")
     for (const statement of undo(statements(dialectOf(this.driver)))) this.addSql(statement)
   }

@@ -8,7 +8,10 @@ type Execute = (sql: string, values?: Array<string>) => Promise<ReadonlyArray<De
 const without = (definition: Definition, keys: object): Definition =>
   Object.fromEntries(Object.entries(definition).filter(([key]) => !Object.hasOwn(keys, key)))
 
-/** The `log` sink of earlier releases would fail on `format`, and hold up its networks. */
+/**
+ * Removes `format` from a `log` sink. The releases up to commit b9a265b would fail on it, and hold up the sink's
+ * networks.
+ */
 const withoutFormat = (sink: Definition): Definition => {
   const { module, config } = sink
   if (module !== "log" || !Predicate.isObject(config)) return sink
@@ -35,5 +38,5 @@ export const rewriteDefinitions = async (execute: Execute, byTable: typeof EARLI
   }
 }
 
-/** Removes the keys for messages, because earlier releases refuse a definition with an unknown key. */
+/** Removes the keys for messages, because the releases up to commit b9a265b refuse a definition with an unknown key. */
 export const removeWording = (execute: Execute): Promise<void> => rewriteDefinitions(execute, EARLIER)
