@@ -2,7 +2,7 @@
 export interface Destination {
   readonly module: string
   readonly title: string
-  /** By the key of the config. */
+  /** The questions to ask, by the key of the config that each answer sets. */
   readonly questions: Readonly<Record<string, string>>
 }
 
@@ -39,6 +39,8 @@ export const DESTINATION_NAMES = [...new Set(DESTINATIONS.map(({ module }) => mo
 
 export const isOptional = (module: string, key: string): boolean => module === "ntfy" && key === "token"
 
-/** Whatever is not known to be harmless is kept out of the seeds. */
+/**
+ * Whether the value of a config key goes into `.env`. Whatever is not known to be harmless is kept out of the seeds.
+ */
 export const isSecret = (key: string): boolean =>
   !["channel", "chat_id", "thread_id", "from", "to", "format", "level"].includes(key)

@@ -20,21 +20,21 @@ const variablesIn = (content: Uint8Array) => parseDotEnv(decodeText(content)).va
 
 export const readDotEnv = Effect.map(contentOf(".env"), variablesIn)
 
-/** The text to append, so that it starts a line. */
-const after = (content: Uint8Array, text: string): string =>
+/** Returns the text to append to a file, with a line break before it if the file does not end with one. */
+const onNewLine = (content: Uint8Array, text: string): string =>
   content.length === 0 || content.at(-1) === 0x0a ? text : `\n${text}`
 
 const ignoreInGit = Effect.gen(function* () {
   const content = yield* contentOf(".gitignore")
   if (/^(?:\/|\*|\*\*\/)?\.env\*?\s*$/m.test(decodeText(content))) return
-  yield* (yield* FileSystem.FileSystem).writeFileString(".gitignore", after(content, ".env\n"), { flag: "a" })
+  yield* (yield* FileSystem.FileSystem).writeFileString(".gitignore", onNewLine(content, ".env\n"), { flag: "a" })
 })
 
 export const addToDotEnv = Effect.fnUntraced(function* (variables: ReadonlyArray<Variable>) {
   if (variables.length === 0) return
   const files = yield* FileSystem.FileSystem
   const content = yield* contentOf(".env")
-  const text = after(content, dotEnvFile(variables).text)
+  const text = onNewLine(content, dotEnvFile(variables).text)
   const result = variablesIn(Buffer.concat([content, Buffer.from(text)]))
   if (variables.some(({ name, value }) => result.get(name) !== value))
     return yield* new CommandFailed({ reason: "cannot add to .env: close its open quote, or save it as UTF-8" })

@@ -9,7 +9,10 @@ const NAME = "BLOCKWATCHER_HEARTBEAT_URL"
 export const hasHeartbeat = (inFile: ReadonlyMap<string, string>): boolean =>
   Boolean(process.env[NAME] || inFile.get(NAME))
 
-/** The URL is not requested: the service would start its timer, and raise an alarm before the server runs. */
+/**
+ * Checks the form of a heartbeat's URL, and returns its variable. The URL is not requested: the service would start its
+ * timer, and raise an alarm before the server runs.
+ */
 const checked = Effect.fnUntraced(function* (url: string) {
   if (/[\s\p{Cc}]/u.test(url) || Result.isFailure(parseSecretUrl(url)))
     return yield* failed("the heartbeat's URL must begin with http:// or https:// and have no spaces; copy it again")

@@ -18,7 +18,7 @@ export interface ChosenNode extends RecognisedNode {
   readonly module: string
 }
 
-/** It is asked first, because it also takes the URL of a WebSocket. */
+/** The source that is asked first, because it also takes the URL of a WebSocket. */
 const MOST_USED = "evm-rpc"
 
 /** Asks one built-in source after the other, until one knows this kind of node. */

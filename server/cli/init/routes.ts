@@ -11,13 +11,13 @@ const FAULTS = "Also sends faults, such as a node that does not answer, so that 
 
 export const routeOf = (sink: string): string => `all-to-${sink}`
 
-/** Faults go only to destinations, and the log is none. */
+/** Whether a sink of this module can be told of faults. They go only to destinations, and the log is none. */
 export const takesFaults = (module: unknown): boolean => module !== "log" && DESTINATION_NAMES.includes(String(module))
 
-/** A pager wakes somebody, so its route selects only what is critical. */
+/** Whether a sink of this module wakes somebody. The route of such a sink selects only what is critical. */
 export const isPager = (module: unknown): boolean => module === "pagerduty" || module === "alertmanager"
 
-/** What a new pager gets, and where warnings go if it is the only destination. */
+/** The note that tells the user what a new pager gets, and where warnings go if it is the only destination. */
 export const pagerNote = (seeds: ReadSeeds, pager: string, init: string): string => {
   const others = seeds
     .all("sink")
@@ -50,8 +50,11 @@ export const routeFile = (sink: { readonly id: string; readonly module: string }
     },
   })
 
-/** Adds the key to a route as `init` writes it, unless someone has changed that. Returns whether it did. */
-const addKey = Effect.fnUntraced(
+/**
+ * Adds `faults: true` to the file of a route that `init` wrote, unless someone has changed that route. Returns whether
+ * it did.
+ */
+const addFaultsKey = Effect.fnUntraced(
   function* (seeds: ReadSeeds, route: Seed, sink: string) {
     const files = yield* FileSystem.FileSystem
     const text = yield* files.readFileString(seeds.locationOf(route))
@@ -74,7 +77,7 @@ export const sendFaultsFrom = Effect.fnUntraced(function* (seeds: ReadSeeds, ini
     .map(idOf)
   for (const sink of destinations) {
     const route = seeds.all("route").find((one) => idOf(one) === routeOf(sink))
-    if (route !== undefined && (yield* addKey(seeds, route, sink)))
+    if (route !== undefined && (yield* addFaultsKey(seeds, route, sink)))
       return `Added faults: true to ${seeds.locationOf(route)}, so that ${sink} is also told of faults.`
   }
   const fix =

@@ -35,7 +35,7 @@ const SEEDS_DIR = "BLOCKWATCHER_SEEDS_DIR"
 
 const PUBLIC_URL = "BLOCKWATCHER_PUBLIC_URL"
 
-/** Lets messages link to the console on this machine, unless they have another address. */
+/** The variable that lets messages link to the console on this machine; none if a public URL is set already. */
 const consoleLink = Effect.fnUntraced(function* (inFile: ReadonlyMap<string, string>) {
   const { publicUrl, host, port } = yield* offlineEnvironment
   if (publicUrl !== null || inFile.has(PUBLIC_URL)) return []
@@ -59,7 +59,7 @@ const refuseTaken = (seeds: ReadSeeds, kind: "network" | "sink" | "route", id: s
   return failed(`${join(seeds.directory, seed.path)} already has the ${kind} ${id}, so nothing was written; ${advice}`)
 }
 
-/** The node's URLs may hold a key, so they go into `.env`. */
+/** A network's config with its URLs replaced by references. They may hold a key, so they go into `.env`. */
 const withReferences = (id: string, config: RecognisedNode["config"], variables: Variables) => ({
   ...config,
   urls: (config["urls"] as ReadonlyArray<string>).map((url) => variables.refer(`${id}_RPC_URL`, url)),
@@ -73,7 +73,7 @@ const networkFile = (id: string, node: ChosenNode, variables: Variables): NewFil
     comments: Object.fromEntries(Object.entries(node.comments).map(([key, text]) => [`config.${key}`, text])),
   })
 
-/** Seeds that have a network can be given only a destination or the heartbeat. */
+/** Whether to add a network. Seeds that have one can instead be given only a destination or the heartbeat. */
 const wantsNetwork = Effect.fnUntraced(function* (options: Options, seeds: ReadSeeds, mayAsk: boolean) {
   const isAsked = Option.isSome(options.rpcUrl) || Option.isSome(options.network) || Option.isSome(options.purpose)
   const hasOtherAim = Option.isSome(options.destination) || Option.isSome(options.heartbeatUrl)
