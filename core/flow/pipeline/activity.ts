@@ -27,11 +27,11 @@ const sampleText = ({ render }: CompiledMonitor, fields: Fields): string | null 
  * event is, so reading it again after a crash does not count it twice.
  */
 export class ActivityCounter {
-  /** By monitor, the one that has waited longest first. */
+  /** The unstored tallies by monitor. The one that has waited longest is first. */
   readonly #tallies = new Map<string, Tally>()
   /** The newest sample of a tally. Only that one is rendered. */
   readonly #samples = new WeakMap<Tally, Sighting>()
-  /** Those of the batch that are not counted yet. Each list is in cursor order. */
+  /** The sightings of the current batch that are not counted yet. Each list is in cursor order. */
   #sightings: ReadonlyArray<Array<Sighting>> = []
   #credit = BUDGET.burst
   #creditedAt = 0

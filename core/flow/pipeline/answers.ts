@@ -4,7 +4,10 @@ import { type Answers, noAnswers } from "../../plugin/contract/answers.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 
-/** A plugin cannot handle a database error, so an operation wrapped in `orAbort` interrupts `use` and fails the result. */
+/**
+ * Runs a plugin's work, which cannot handle database errors. If an operation that is wrapped in `orAbort` fails, `use`
+ * is interrupted and the result fails with that error.
+ */
 export const abortable = Effect.fnUntraced(function* <Fault, A, E, R>(
   use: (orAbort: <B>(operation: Effect.Effect<B, Fault>) => Effect.Effect<B>) => Effect.Effect<A, E, R>,
 ) {

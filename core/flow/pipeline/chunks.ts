@@ -31,7 +31,7 @@ export function* chunks<M extends { readonly cursor: Cursor }>(
   }
 }
 
-/** From this many events on, a batch is a burst, or a range of a network that catches up. */
+/** The number of events from which a batch is large: a burst, or a range of a network that catches up. */
 export const LARGE_BATCH = 1_000
 
 /** The events that are matched at once, and the most matches per transaction if all are cheap to store. */

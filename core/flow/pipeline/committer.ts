@@ -47,11 +47,13 @@ export interface Committer {
     onInsert?: () => void,
   ) => Effect.Effect<ReadonlyArray<WorkItem>, NetworkFault | StaleBatch>
   readonly dispatch: CommitterOptions["dispatch"]
-  /** Stores and dispatches. */
+  /** Stores matches with their progress, and passes the new deliveries to the workers. */
   readonly commit: (progress: Progress, changes: Changes) => Effect.Effect<void, NetworkFault | StaleBatch>
   /** Commits the pending progress, if there is any. */
   readonly flush: Effect.Effect<void, NetworkFault | StaleBatch>
-  /** Stores and dispatches without moving the cursor. Returns whether storage took it. */
+  /**
+   * Stores late matches without moving the cursor, and dispatches their deliveries. Returns whether storage took them.
+   */
   readonly commitLate: (input: LateMintInput, onFound?: OnFound) => Effect.Effect<boolean, NetworkFault>
   /** Sets the revision that the lists have when a batch begins to be matched. */
   readonly setListRevision: (revision: number | undefined) => void
@@ -93,7 +95,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
 
   const commit = (progress: Progress, changes: Changes) => Effect.flatMap(store(progress, changes), dispatch)
 
-  /** Deliveries to the outbox commit with the match, so they need no worker. */
+  /** Whether a sink's deliveries go through a worker. Those to the outbox commit with the match, and need none. */
   const isSent = (sink: string): boolean => sink !== storage.outbox?.sink
 
   /**

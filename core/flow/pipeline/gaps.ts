@@ -7,7 +7,7 @@ import type { SkippedRange } from "../../storage/stored.ts"
 import type { CompiledMonitor } from "./matcher.ts"
 import type { TrackedMonitor } from "./skipped.ts"
 
-/** So long a gap is a fault, and is rechecked. Afterwards it only stays in the network's warning. */
+/** How long a gap is a fault, and is rechecked. Afterwards it only stays in the network's warning. */
 const CURRENT_MS = 7 * 86_400_000
 
 const REASON = "the network went on at the head, and now rechecks them with its spare capacity"
@@ -29,7 +29,10 @@ export const skippedInGap = (
 export const endOfGaps = ({ skipped }: TrackedMonitor): number =>
   Math.max(-Infinity, ...skipped.all.map(({ time = -Infinity }) => time))
 
-/** What stays of a range that was read. The samples of a gap never are, so an `absence` of them still needs its time. */
+/**
+ * What remains of a skipped range after a recheck; null if nothing does. The samples of a gap are never read, so an
+ * `absence` of them still needs its time.
+ */
 export const afterRecheck = ({ samples, gate }: CompiledMonitor, range: SkippedRange): SkippedRange | null =>
   range.code === "gap" && samples === true && gate?.gate.type === "absence" ? { ...range, count: 0 } : null
 

@@ -7,18 +7,21 @@ import type { CompiledMonitor } from "./matcher.ts"
 export interface ActiveMonitor {
   readonly compiled: CompiledMonitor
   readonly selector: unknown
-  /** Undefined if the monitor needs every event. */
+  /** A test by which a source may drop events early. Undefined if the monitor needs every event. */
   readonly mayMatch?: Interest<unknown>["mayMatch"]
-  /** Undefined without a predicate. */
+  /** A test for whether an event may pass the predicate. Undefined without a predicate. */
   readonly mayHit?: Interest<unknown>["mayHit"]
   /** The other networks that it reads. */
   readonly peers?: ReadonlyArray<PeerUse> | undefined
   readonly extensions?: ReadonlyArray<ExtensionUse>
-  /** While this lives, other monitors find the shape and the expressions of this one. */
+  /** An object that keeps this monitor's shape and expressions cached, so that other monitors can share them. */
   readonly sharing?: object
 }
 
-/** Only the id, the selector and the lists are enumerable, so that plugins can still compare and clone interests as data. */
+/**
+ * The interest that a source gets for a monitor. Only the id, the selector and the lists are enumerable, so that
+ * plugins can still compare and clone interests as data.
+ */
 export const interestOf = (
   { compiled, selector, mayMatch = () => true, mayHit = mayMatch }: ActiveMonitor,
   lists = compiled.lists?.views,
@@ -45,7 +48,7 @@ interface OfWatch extends Pick<Interest<unknown>, "custody"> {
 export class InterestVersions {
   #current: InterestSet<unknown> = { version: 0, interests: [] }
   readonly #recording = Semaphore.makeUnsafe(1)
-  /** By the first version that has them. */
+  /** The compiled monitors, by the first version that has them. */
   readonly #compiled = new Map<number, ReadonlyMap<string, CompiledMonitor>>([[0, new Map()]])
   #monitors: ReadonlyArray<ActiveMonitor> = []
   #useLists = false
@@ -77,7 +80,7 @@ export class InterestVersions {
     return this.#recording.withPermits(1)(work)
   }
 
-  /** The monitors are read when the interests are next needed, so many changes in between cost as much as one. */
+  /** Replaces the monitors when the interests are next needed, so that many changes in between cost as much as one. */
   replaceLater(monitors: () => ReadonlyArray<ActiveMonitor>): void {
     this.#next = monitors
   }

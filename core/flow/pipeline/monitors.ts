@@ -27,7 +27,10 @@ export class NetworkMonitors extends Context.Service<
     readonly isDerived?: (monitor: string) => boolean
     /** The interval of a monitor's reminders in ms; null if it has none. It changes without a new revision. */
     readonly repeatOf: (monitor: string) => number | null
-    /** False while a monitor waits for its first batch. A revision that was edited or deleted waits for none. */
+    /**
+     * Whether a monitor has taken effect, which it does with its first batch. It is also true for a revision that was
+     * edited or deleted, which waits for none.
+     */
     readonly isEffective: (monitor: TrackedMonitor) => boolean
     /** The cursor after which a monitor sees events; null before its first batch, or if it was edited or deleted. */
     readonly effectiveFrom: (monitor: CompiledMonitor) => Cursor | null

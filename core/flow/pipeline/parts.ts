@@ -4,7 +4,7 @@ import type { NewMatch } from "../../storage/storage.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import type { Part } from "./chunks.ts"
 
-/** A stored part waits no longer than this for the next insert, so that a database that stalls does not hold it back. */
+/** The longest that a stored part waits for the next insert, so that a database that stalls does not hold it back. */
 const STALL_MS = 100
 
 /**

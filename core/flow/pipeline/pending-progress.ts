@@ -11,7 +11,7 @@ import { type Effective, isAmong, type Progress, splitAt } from "./progress.ts"
 /** How long batches without matches may wait to be written together with later ones. */
 const QUIET_MS = 250
 
-/** With this many anchors and records, they are written without waiting. */
+/** The number of anchors and records from which they are written without waiting. */
 const QUIET_ROWS = 512
 
 export class PendingProgress {
@@ -24,7 +24,7 @@ export class PendingProgress {
     return this.#position
   }
 
-  /** When it must be committed, in ms; null if nothing is pending. */
+  /** The time, in ms, at which the pending progress must be committed; null if nothing is pending. */
   get dueAt(): number | null {
     return this.#progress === null ? null : this.#since + QUIET_MS
   }
@@ -40,7 +40,10 @@ export class PendingProgress {
     return this.#progress?.effective ?? []
   }
 
-  /** @param effective the monitors that take effect with this batch */
+  /**
+   * Adds the progress of a batch.
+   * @param effective the monitors that take effect with this batch
+   */
   add({ upTo, resume, records = [], forget = [] }: SourceBatch, effective: Effective, now: number): void {
     if (this.#progress === null) this.#since = now
     const before = this.#progress ?? { anchors: [], records: [], forget: [], effective: [] }

@@ -42,9 +42,10 @@ export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAle
   /** Fails with the cause that ended one of the pipeline's fibers. The pipeline is unusable after that. */
   readonly fault: Effect.Effect<never, NetworkFault>
   /**
-   * Call this after the source has stopped. For up to `deadlineMs`, it commits what was emitted and delivers what is
-   * queued, without retries. Then it stores the outcomes and the checkpoint. With `leaveAfter`, nothing more is committed,
-   * and rows after that cursor are skipped unless their attempt has begun. Returns whether it finished in time.
+   * Finishes the pipeline's work. Call it after the source has stopped. For up to `deadlineMs`, it commits what was
+   * emitted and delivers what is queued, without retries. Then it stores the outcomes and the checkpoint. With
+   * `leaveAfter`, nothing more is committed, and rows after that cursor are skipped unless their attempt has begun.
+   * Returns whether it finished in time.
    */
   readonly drain: (how: {
     readonly deadlineMs: number
@@ -55,6 +56,7 @@ export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAle
 const slotKey = (cursor: Cursor): string => `${cursor.primary}:${cursor.secondary}`
 
 /**
+ * Opens the pipeline of the network that this process owns, until the scope closes.
  * @param onStaleBatch runs when a batch cannot be completed. Nothing more is committed, but deliveries continue.
  * @param unstoredValues gets the numbers of samples in place of the database
  */
@@ -72,7 +74,10 @@ export const makePipeline = Effect.fnUntraced(function* (
   let committed = row?.minted ?? null
   const draining = new Draining()
 
-  /** A failure of any of these fibers, other than an interruption by the drain, becomes the pipeline's fault. */
+  /**
+   * The pipeline's fibers. A failure of any of them, other than an interruption by the drain, becomes the pipeline's
+   * fault.
+   */
   const fibers = yield* FiberSet.make<void, NetworkFault>()
   let ending = false
   const supervise = <R>(effect: Effect.Effect<void, NetworkFault, R>) =>

@@ -2,6 +2,7 @@ import { compareCursors, type Cursor, formatCursor, isAfter } from "../../model/
 import type { Anchor, RecordId, SourceRecord } from "../../plugin/contract/source.ts"
 import type { TrackedMonitor } from "./skipped.ts"
 
+/** Monitors that take effect, each with the cursor after which it sees events. */
 export type Effective = ReadonlyArray<{ readonly monitor: TrackedMonitor; readonly from: Cursor }>
 
 /** What a commit stores apart from matches. */

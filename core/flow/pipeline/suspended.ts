@@ -39,7 +39,10 @@ const BREACH_IN_GAP = {
   reason: "the predicate held in a gap of the network, and that ended before an alert could fire",
 } as const
 
-/** A gate cannot fire for a hit that is older than what it has seen. One in a gap must not go unnoticed. */
+/**
+ * The skipped ranges that report hits which a recheck found too late. A gate cannot fire for a hit that is older than
+ * what it has seen, but one in a gap must not go unnoticed.
+ */
 export const missedBreaches = (
   overtaken: ReadonlyArray<{ readonly monitor: string; readonly cursor: Cursor }>,
   monitors: ReadonlyMap<string, TrackedMonitor>,

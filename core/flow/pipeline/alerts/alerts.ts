@@ -84,7 +84,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
   const sent = new WeakSet<OpenSeries>()
   const gated = new WeakMap<Monitors, ReadonlyArray<CompiledMonitor>>()
   let open: ReadonlyMap<string, OpenSeries> = new Map()
-  /** False once the database is known to have no series. */
+  /** Whether the network may have a series. It is false once the database is known to have none. */
   let isUsed = true
   /** Whether resolutions of a backfill wait for room at a sink. */
   let isResolving = false
@@ -283,8 +283,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
       (all.get(interest)?.gate?.gate.type === "absence" ? holdsClock : monitors.repeatOf(interest) !== null),
 
     /**
-     * Commits them. Call it when all batches so far are committed.
-     *
+     * Commits the absences and reminders that waited for deferred events. Call it when all batches so far are
+     * committed.
      * @param late the batch of the deferral `next`, if that reports the progress
      */
     runLateTimers: Effect.fnUntraced(function* (

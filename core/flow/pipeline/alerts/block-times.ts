@@ -33,7 +33,10 @@ export class BlockTimes {
     if (last !== undefined) this.#known.set(before, last)
   }
 
-  /** Waits until the source answers from the fork of `end`, by default the batch's. A match may name this block. */
+  /**
+   * Returns the time and hash of a block, which a match may name. It waits until the source answers from the fork of
+   * `end`, by default the batch's.
+   */
   readonly at = (primary: number, end = this.#end): Effect.Effect<BlockTime, StaleBatch> => {
     const read = this.#read(primary, end).pipe(Effect.catch((error) => this.#goneOrFail(end, error)))
     return Effect.flatMap(this.#untilRead(read), (found) =>
@@ -41,7 +44,10 @@ export class BlockTimes {
     ).pipe(Effect.tap((block) => Effect.sync(() => this.#known.set(primary, block))))
   }
 
-  /** Falls back to the next block, because the nodes may lack the one before the network's start. */
+  /**
+   * Returns the time of a block, or else of the next one, because the nodes may lack the block before the network's
+   * start.
+   */
   atOrNext(primary: number): Effect.Effect<BlockTime> {
     if (this.#start?.primary === primary) return Effect.succeed(this.#start)
     const read = Effect.retry(this.#read(Math.max(primary, 0)), { schedule: backoff, times: 5 })

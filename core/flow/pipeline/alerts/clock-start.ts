@@ -2,7 +2,7 @@ import { type Cursor, isAfter, maxCursor } from "../../../model/cursor.ts"
 import type { SourceBatch } from "../../../plugin/contract/source.ts"
 import type { CompiledMonitor } from "../matcher.ts"
 
-/** New clocks are stored at `cursor`, and run from the time of `primary`. */
+/** Where the new clocks of an absence start: they are stored at `cursor`, and run from the time of `primary`. */
 export interface ClockStart {
   readonly cursor: Cursor
   readonly primary: number

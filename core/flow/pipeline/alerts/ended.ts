@@ -6,7 +6,7 @@ import { COMMIT_SIZE } from "../chunks.ts"
 import type { NetworkMonitors } from "../monitors.ts"
 import { Fold } from "../../../rules/gates/fold.ts"
 
-/** A backfill's resolutions fill a sink's backlog up to this many rows, so that live matches wait behind no more. */
+/** The most rows to which a backfill's resolutions fill a sink's backlog, so that live matches wait behind no more. */
 const PACED_BACKLOG = 64
 
 /** How many resolutions of a backfill the sinks of these alerts can take now. */
@@ -47,7 +47,7 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
   return { all, isUnfinished }
 })
 
-/** The same for a network without a pipeline. It only stores the matches. */
+/** Resolves the alerts of the series that have ended, for a network without a pipeline. It only stores the matches. */
 export const resolveWithoutPipeline = Effect.fnUntraced(function* (monitors: NetworkMonitors["Service"]) {
   const { network, owner, storage, onShown } = yield* OwnedNetwork
   yield* resolveEndedSeries(new Fold(network, monitors, yield* Clock.Clock), (input) =>

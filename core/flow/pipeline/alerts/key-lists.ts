@@ -41,7 +41,7 @@ const dueEntries = (marks: NetworkMarks, uses: ReadonlyArray<ListUse>, { listVer
 const textAt = (event: JsonObject, { field }: ListUse): string =>
   String(field!.reduce<unknown>((inner, name) => (inner as JsonObject | null)?.[name], event))
 
-/** Null if there are none. */
+/** The lists that decide which keys and events a monitor's gate keeps. Null if there are none. */
 export const keyListsOf = ({ gate: compiled, lists }: CompiledMonitor, progress: Progress): KeyLists | null => {
   if (lists === undefined) return null
   const { gate } = compiled!

@@ -10,7 +10,7 @@ interface Bounds {
   readonly committed: Cursor
   /** A block of the stored fork, at or after the released ones. Undefined if the stream cannot fork. */
   readonly end: Anchor | undefined
-  /** No released block is later. */
+  /** A time that no released block exceeds. */
   readonly time: number
 }
 

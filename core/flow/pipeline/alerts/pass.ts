@@ -7,14 +7,14 @@ import type { BlockTimes } from "./block-times.ts"
 import type { ClockStart } from "./clock-start.ts"
 import type { Changes, Fold, OpenSeries } from "../../../rules/gates/fold.ts"
 
-/** A batch on its way through the gates. */
+/** A batch on its way through the `edge` and `absence` gates, with all that folding and committing it needs. */
 export interface Pass {
   readonly batch: SourceBatch
   /** The end of the previous batch. */
   readonly before: Cursor
   readonly fold: Fold
   readonly blocks: BlockTimes
-  /** By monitor. */
+  /** The open series, by monitor. */
   readonly open: ReadonlyMap<string, OpenSeries>
   readonly repeatOf: (monitor: string) => number | null
   readonly clockStartOf: (monitor: string) => ClockStart

@@ -20,9 +20,9 @@ const EXPIRIES = COMMIT_SIZE / 2
 /** What happens to the keys of a series when time passes: absences fire, or alerts get reminders. */
 export interface Timer {
   readonly series: OpenSeries
-  /** The field of the series that no `startOf` is below. */
+  /** The field of the series that holds a lower bound for `startOf` of all its keys. */
   readonly oldest: "oldestSince" | "oldestReminded"
-  /** A key is due in the first block that is more than `waitMs` after its start. */
+  /** The time from which a key waits. The key is due in the first block that is more than `waitMs` later. */
   readonly startOf: (state: KeyState) => number
   readonly waitMs: number
   /** Reads the keys that are due first. */
@@ -30,7 +30,7 @@ export interface Timer {
   readonly fire: (state: KeyState, block: DueBlock) => void
 }
 
-/** No key is due in a block up to this time. */
+/** The time up to which no key of a timer is due. */
 const deadlineOf = ({ series, oldest, waitMs }: Timer): number => series[oldest] + waitMs
 
 export const timersOf = (

@@ -7,9 +7,9 @@ import { opensIncidents } from "../../sinks/sink-handle.ts"
 import { readHeld } from "./read.ts"
 
 /**
- * A pager is not woken for what somebody has acknowledged. Nor does it get the start of an alert whose update is about to
- * follow, or has taken its place, because each would open an incident.
- *
+ * Whether a sink still needs the announcement of an alert. A pager is not woken for what somebody has acknowledged. Nor
+ * does it get the start of an alert whose update is about to follow, or has taken its place, because each would open an
+ * incident.
  * @param isReopened whether a reorganisation has taken back the alert's resolution
  */
 const isNeeded = Effect.fnUntraced(function* ({ id, cursor, payload }: NewMatch, sink: string, isReopened: boolean) {

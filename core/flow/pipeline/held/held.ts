@@ -72,7 +72,10 @@ export const makeHeld = Effect.gen(function* () {
     return keys.some((one) => silences(monitor, [sink], one, isCritical ? "critical" : undefined).length > 0)
   }
 
-  /** A sink that is paused or cannot start is waited for, because only a running one says whether it is a pager. */
+  /**
+   * Whether held matches may go to their sink now. A sink that is paused or cannot start is waited for, because only a
+   * running one says whether it is a pager.
+   */
   const isFree = (hold: Hold): boolean => {
     const { runtime, paused } = owned.sinkHandle(hold.sink)
     return runtime !== null && paused === null && !isSilenced(hold)
@@ -163,7 +166,10 @@ export const makeHeld = Effect.gen(function* () {
     isAnyWaiting: (): boolean => waiting.size > 0,
     /** Whether `release` may have work. It does not ask the database. */
     mayBeDue: (): boolean => waiting.size > 0 && waiting.values().some(isFree),
-    /** Call it between batches, after the alerts whose silence has ended are announced. */
+    /**
+     * Sends or lists the held matches that no silence covers any more. Call it between batches, after the alerts whose
+     * silence has ended are announced.
+     */
     release,
   }
 })

@@ -34,7 +34,10 @@ const fieldsOf = Effect.fnUntraced(function* ({ id, monitor, cursor: { primary }
   return [{ name: title, value: text }]
 })
 
-/** @param severity `critical` if the list is to page */
+/**
+ * Builds the notice that lists the matches that a silence has held back.
+ * @param severity `critical` if the list is to page
+ */
 export const listOf = Effect.fnUntraced(function* (matches: ReadonlyArray<HeldMatch>, severity: Severity) {
   const { network } = yield* OwnedNetwork
   const byMonitor = Map.groupBy(

@@ -29,7 +29,7 @@ export class ValueBuffer {
   /** Open while there is something to take. */
   readonly filled: Latch.Latch = Latch.makeUnsafe(false)
   readonly #detail: Detail
-  /** By monitor, the one that has waited longest first. */
+  /** The unstored values by monitor. The monitor that has waited longest is first. */
   readonly #buffered = new Map<string, BufferedValues>()
   readonly #followed = new WeakMap<CompiledMonitor, FollowedMembers>()
   readonly #sightings: Array<Sighting> = []

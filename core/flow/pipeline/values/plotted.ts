@@ -3,7 +3,7 @@ import type { AddressFormat, Fields, FieldType, FieldValue, RecordType } from ".
 
 /** Which numbers of a monitor's samples are kept. */
 export interface Plotted {
-  /** A history of another revision is about something else. */
+  /** Identifies what the numbers mean. A stored history with another revision is about something else. */
   readonly revision: string
   readonly paths: ReadonlyArray<ReadonlyArray<string>>
   /** Writes a member's key as its events do. */
@@ -18,7 +18,10 @@ const numbersIn = (type: FieldType | undefined, path: ReadonlyArray<string>): Pl
   return type?.kind === "int" || type?.kind === "number" || type?.kind === "double" ? [path] : []
 }
 
-/** @param subject what decides the meaning of the numbers */
+/**
+ * Chooses the numbers to plot: the first 16 in or below a field of the samples. Undefined if there are none.
+ * @param subject what decides the meaning of the numbers
+ */
 export const plottedIn = (
   { fields }: RecordType,
   field: string | ReadonlyArray<string>,

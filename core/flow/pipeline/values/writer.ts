@@ -5,7 +5,7 @@ import { OwnedNetwork } from "../../ownership/owned-network.ts"
 import { NetworkMonitors } from "../monitors.ts"
 import type { ValueBuffer } from "./buffer.ts"
 
-/** The values of so many monitors are written once in this time. The others wait for their turn. */
+/** How many monitors have their values written in one interval. The others wait for their turn. */
 const PACE = { monitors: 200, ms: 1_000 }
 
 export interface ValueWriter {
