@@ -51,7 +51,10 @@ export const isJsonSeed = ({ path }: Pick<SeedFile, "path">): boolean => path.en
 export const isLinesSeed = ({ kind, path }: Omit<SeedFile, "text">): boolean =>
   kind === "list" && /\.(txt|csv)$/i.test(path)
 
-/** The keys by which a file in a folder that earlier releases did not read is recognised as a seed. */
+/**
+ * The keys by which a file is recognised as a seed in the folders that were added later: those of routes and silences
+ * after commit b9a265b, and that of watches after 0.4.0.
+ */
 const RULE_KEYS = ["id", "match", "sinks", "until"]
 const OWN_KEYS: Readonly<Partial<Record<ResourceKind, ReadonlyArray<string>>>> = {
   route: RULE_KEYS,

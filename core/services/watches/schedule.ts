@@ -27,7 +27,7 @@ export const isDerivationDue = Effect.fnUntraced(function* (
   if (Object.entries(labels).some(([address, name]) => (target.labels[address] ?? null) !== name)) return true
   const isFree = (id: string) => !catalog.monitors.has(id) || catalog.watches.isDerived(id)
   if (leftAlone(derivation).some(isFree) || isAdoptionDue(catalog, derivation)) return true
-  // An earlier release in the same cluster can delete a derived monitor.
+  // A server of 0.4.0 that was frozen during the upgrade can delete a derived monitor.
   if (derivation.monitors.some((id) => !catalog.monitors.has(id))) return true
   const now = yield* Clock.currentTimeMillis
   const hasOpenAlert = makeAlertCheck(derivation.network)

@@ -118,7 +118,7 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
   })
 
   /**
-   * An alert that names no problem goes on with those of its key and severity. So does one that an earlier release has
+   * An alert that names no problem goes on with those of its key and severity. So does one that release 0.4.0 has
    * opened, and one about a network that has failed and now catches up.
    */
   const continueAlerts = ({ roots, sighting }: Look, now: number): void => {

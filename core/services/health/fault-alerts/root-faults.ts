@@ -6,7 +6,7 @@ import { type Fault, rowOf } from "../faults/fault.ts"
 export const FaultRef = Schema.Struct({
   /** Stays the same while the fault lasts, even if its text changes. */
   key: Schema.String,
-  /** Tells apart the faults with one key. Earlier releases ignore it, and take them for one fault. */
+  /** Tells apart the faults with one key. The alerts that 0.4.0 stored lack it. */
   problem: Schema.optionalKey(Schema.String),
   kind: Schema.String,
   resource: Schema.NullOr(Schema.String),

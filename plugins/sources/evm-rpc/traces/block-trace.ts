@@ -127,7 +127,7 @@ export const keptOf = (
 }
 
 /**
- * Checks a transaction that an earlier release stored unchecked, as far as its kept frames allow. Those of ZKsync are
+ * Checks a transaction that commit b9a265b stored unchecked, as far as its kept frames allow. Those of ZKsync are
  * all doubtful, because they include reverted calls.
  */
 export const checkedLater = (

@@ -15,7 +15,7 @@ import type { Lost } from "./tracer.ts"
 
 const KEY = "checked-trace"
 
-/** Earlier releases stored frames as the node showed them. These are used only if no node traces their block again. */
+/** Commit b9a265b stored frames as the node showed them. These are used only if no node traces their block again. */
 const UNCHECKED_KEY = "trace"
 
 const Stored = Schema.fromJsonString(BlockTrace)
