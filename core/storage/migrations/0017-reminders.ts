@@ -40,7 +40,10 @@ export class Reminders extends Migration {
     this.addSql(`update alert_states set reminded_at = ${FIRING_TIME[dialect.database]} where firing is not null`)
   }
 
-  /** Earlier releases do not start with a gate that they cannot read. The match revisions stay, and so do alerts and hits. */
+  /**
+   * Also writes each gate in its normal form, because commit b9a265b does not start with a gate that it cannot read.
+   * The match revisions stay, and so do alerts and hits.
+   */
   override async down(): Promise<void> {
     const rows = await this.execute("select definition from monitors order by id")
     const monitors = rows.map((row): MonitorDefinition => JSON.parse(row["definition"]))

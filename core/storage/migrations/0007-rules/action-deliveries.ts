@@ -1,8 +1,9 @@
 import type { Statements } from "../dialect.ts"
 
 /**
- * Adds the columns for `oneAtATime`. `held_key` is the key of a running delivery. A waiting delivery that found its key
- * held has it in `awaited_key`, which moves it out of the way of the action's other deliveries.
+ * Adds the tables of known actions and applied matches, and the columns for `oneAtATime`.  `held_key` is the key of a
+ * running delivery. A waiting delivery that found its key held has it in `awaited_key`, which moves it out of the way
+ * of the action's other deliveries.
  */
 export const actionDeliveries: Statements = ({ text, keyed, entryKey }) => [
   `alter table blockwatcher_action_deliveries add column held_key ${text}`,
