@@ -5,7 +5,7 @@ import type { SkippedRange } from "../../storage/stored.ts"
 
 type Known = Pick<Finding, "level" | "problem" | "ifDerived" | "isWait">
 
-/** A monitor can have millions of addresses, and each can be a subject. */
+/** The most subjects that are remembered. A monitor can have millions of addresses, and each can be a subject. */
 const KEPT_SUBJECTS = 1000
 
 const SHOWN_PROBLEMS = 5
@@ -22,7 +22,7 @@ export interface Found extends Pick<Finding, "isWait"> {
   readonly since: number | null
 }
 
-/** The first few. */
+/** The texts of the first few findings, and a line that counts the rest. */
 export const shownTexts = (found: ReadonlyArray<Found>): ReadonlyArray<string> => {
   const texts = found.slice(0, SHOWN_PROBLEMS).map(({ text }) => text)
   return found.length > texts.length
@@ -30,7 +30,7 @@ export const shownTexts = (found: ReadonlyArray<Found>): ReadonlyArray<string> =
     : texts
 }
 
-/** What its source has found wrong with a monitor revision, across runs. */
+/** The problems that a source has found with one revision of a monitor. They last across runs of the source. */
 export class Findings {
   readonly #problems = new Map<string, Known & Pick<Found, "since">>()
   readonly #decoded = new Set<string>()
@@ -82,7 +82,10 @@ export class Findings {
     this.#undecodable = stored
   }
 
-  /** Returns the finding if it is new. A problem that only changes its words is not. */
+  /**
+   * Records or clears the problem of a subject, and returns the finding if it is new. A problem that only changes its
+   * words is not new.
+   */
   note(subject: string, finding: Known, now: number | null = null): Known | null {
     const before = this.#problems.get(subject)
     if (before !== undefined || finding.problem !== null) this.onChange?.()
@@ -95,7 +98,10 @@ export class Findings {
     return null
   }
 
-  /** Once a subject has decoded, its later problems are warnings: a contract may emit two forms of one event. */
+  /**
+   * Records whether a subject decodes, and returns the finding if it is new. Once a subject has decoded, its later
+   * problems are warnings, because a contract may emit two forms of one event.
+   */
   noteDecoding({ subject, problem, ifDerived }: Decoding, primary: number, now: number | null = null): Known | null {
     if (problem === null && this.#decoded.size < KEPT_SUBJECTS) this.#decoded.add(subject)
     const level = this.#decoded.has(subject) ? "warning" : "error"
@@ -109,7 +115,7 @@ export class Findings {
     return this.note(`decoding ${subject}`, { level, problem, ifDerived }, now)
   }
 
-  /** The oldest first. */
+  /** The problems of a level, oldest first. */
   at(level: Finding["level"]): ReadonlyArray<Found> {
     return [...this.#problems].flatMap(([subject, one]) =>
       one.level === level ? [{ subject, text: this.#textOf(one), since: one.since, isWait: one.isWait }] : [],

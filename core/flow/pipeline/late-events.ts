@@ -66,7 +66,10 @@ export const limitToEffective = (
 
 const NO_HASH = "the source plugin found events late, but left their block's hash out of `resume`; correct the plugin"
 
-/** What was found in a primary without a hash is ignored, because it may be of another fork. */
+/**
+ * The skipped ranges for what was found in primaries without a hash. That is ignored, because it may be of another
+ * fork.
+ */
 export const skippedWithoutHash = (
   found: ReadonlyArray<Pick<NewMatch, "monitor" | "cursor">>,
   hashes: ReadonlyMap<number, string>,

@@ -26,9 +26,9 @@ export interface CompiledMonitor {
   readonly tolerated?: ReadonlyArray<Problem>
   /** Whether its events are samples. */
   readonly samples?: boolean | undefined
-  /** Undefined if it has no numbers to plot. */
+  /** The numbers of its samples that are plotted. Undefined if it has none. */
   readonly plotted?: Plotted | undefined
-  /** Undefined if it uses no list. */
+  /** The lists that it uses. Undefined if it uses none. */
   readonly lists?: MonitorLists | undefined
   /** Tests an event with unread fields against the lists of the predicate, which its source cannot do. */
   readonly mayMatch?: ((fields: Fields) => boolean) | undefined
@@ -52,7 +52,7 @@ export interface Sighting {
 }
 
 export interface MatchReport {
-  /** In cursor order. */
+  /** Every event that a selector found, in cursor order. */
   readonly sightings: Array<Sighting>
   readonly matches: Array<NewMatch>
   readonly observations: Array<Observation>
@@ -87,7 +87,7 @@ const deadReason = (failure: Omit<MatchFailure, "monitor">): string => {
 }
 
 /** A hit, with its gate if there is one, an observation, or a failure. */
-type Verdict = Pick<NewMatch, "gate"> | Pick<Observation, "signal" | "key" | "time"> | Omit<MatchFailure, "monitor">
+type Evaluation = Pick<NewMatch, "gate"> | Pick<Observation, "signal" | "key" | "time"> | Omit<MatchFailure, "monitor">
 
 const signalOf = (
   { gate, resolves, opens }: CompiledGate,
@@ -121,7 +121,7 @@ const evaluate = (
   { predicate, mayMatch, gate }: CompiledMonitor,
   fields: Fields,
   time: number | null,
-): Verdict | null => {
+): Evaluation | null => {
   const unread = unreadOf(fields)
   if (unread !== undefined) return mayMatch?.(fields) === false ? null : { path: "selector", reason: unread }
   let path: MatchFailure["path"] = "predicate"
@@ -145,11 +145,14 @@ const evaluate = (
   }
 }
 
-const PLAIN: Verdict = {}
+const PLAIN: Evaluation = {}
 
 const WRITTEN = { repeatWhen: "repeat_when", criticalWhen: "critical_when" }
 
-/** A failure is reported and counts as true, so that it neither keeps an alert from firing nor hides news. */
+/**
+ * Evaluates a gate's `repeat_when` or `critical_when`. A failure is reported and counts as true, so that it neither
+ * keeps an alert from firing nor hides news.
+ */
 const holds = (key: keyof typeof WRITTEN, { gate, findings }: CompiledMonitor, fields: Fields): boolean => {
   try {
     return gate![key]?.(fields) === true
@@ -163,8 +166,11 @@ const holds = (key: keyof typeof WRITTEN, { gate, findings }: CompiledMonitor, f
   }
 }
 
-/** Null if the member can have no alert that depends on its samples. The list in `keys` says itself who is expected. */
-const leaving = ({ gate }: CompiledMonitor, fields: Fields, time: number | null): Verdict | null => {
+/**
+ * The observation that a sampled member has left. Null if the member can have no alert that depends on its samples. The
+ * list in `keys` says itself who is expected.
+ */
+const leaving = ({ gate }: CompiledMonitor, fields: Fields, time: number | null): Evaluation | null => {
   if (gate === null || time === null || !isAlertGate(gate.gate) || expectsKeys(gate.gate)) return null
   try {
     return { signal: "leave", key: gate.keyOf(fields), time }
@@ -174,7 +180,7 @@ const leaving = ({ gate }: CompiledMonitor, fields: Fields, time: number | null)
   }
 }
 
-const isHitIn = (verdict: Verdict | null): boolean =>
+const isHitIn = (verdict: Evaluation | null): boolean =>
   verdict !== null && !("path" in verdict) && !("signal" in verdict && ["resolve", "open"].includes(verdict.signal))
 
 const noteRepetition = (monitor: CompiledMonitor, fields: Fields, { primary }: Cursor, report: MatchReport): void => {

@@ -27,7 +27,7 @@ import { commitReevaluation, type Reevaluation } from "./reevaluation.ts"
 /** Matches what the source emits, commits it, and enqueues the rows for the sink workers. */
 export interface Processor {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
-  /** `onFound` is called with the number of matches that were not stored before. */
+  /** Enqueues a late batch. `onFound` is called with the number of matches that were not stored before. */
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
   /** Stores a step of a backfill between two batches. Returns whether storage took it. Never ends if `run` ends first. */
   readonly backfill: (step: BackfillStep) => Effect.Effect<boolean>
@@ -47,7 +47,7 @@ export interface Processor {
 }
 
 interface ProcessorOptions extends CommitterOptions {
-  /** Closed while a batch is being committed. */
+  /** A latch that is closed while a batch is being committed. */
   readonly betweenBatches?: Latch.Latch
   readonly committed: () => Cursor | null
 }

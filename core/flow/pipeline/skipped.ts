@@ -8,19 +8,25 @@ import type { Skipped } from "../../plugin/contract/source.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 
-/** Bounds the error's length if a source words its reason differently each time. */
+/**
+ * The most ranges that a monitor keeps apart. It bounds the error's length if a source words its reason differently
+ * each time.
+ */
 const KEPT_RANGES = 4
 
-/** After this long without a skip, the same reason begins a new range, which is a new fault. */
+/** The time without a skip after which the same reason begins a new range, which is a new fault. */
 const NEW_RANGE_AFTER_MS = 3_600_000
 
-/** Skips that follow each other for this long are no longer one gap: the monitor is blind. */
+/** How long skips must follow each other until the monitor counts as blind, and not as having one gap. */
 const STREAK_MS = 30_000
 
-/** Beyond so many gaps, the oldest are joined. */
+/** The most gaps that are kept apart. Beyond that, the oldest are joined. */
 const KEPT_GAPS = 24
 
-/** Earlier releases store no code, and know these ranges by their reasons. So the texts must not change. */
+/**
+ * The reasons of the ranges that release 0.4.0 stored without a code. It knows them by these texts, so they must not
+ * change.
+ */
 export const REASONS = {
   plugin_missing:
     "the monitor lacked a plugin that fits it. They are rechecked when it runs again; if you edit its rule or this error stays, run a backfill",
@@ -37,17 +43,17 @@ const withCode = (range: SkippedRange): SkippedRange => {
 export const codeOf = ({ code }: SkippedRange, samples: boolean | undefined): SkipCode =>
   isSkipCode(code) ? code : samples === true ? "samples_skipped" : "events_skipped"
 
-/** Whether it lies before the monitor's current definition, where no recheck reads for it. */
+/** Whether a range lies before the monitor's current definition, where no recheck reads for it. */
 export const needsBackfill = ({ code }: SkippedRange): boolean => isSkipCode(code) && CAUSES[code].endsBy === "backfill"
 
-/** Whether a recheck of its blocks repairs it. */
+/** Whether a recheck of a range's blocks repairs it. */
 export const isRecheckable = (range: SkippedRange): boolean =>
   !isSkipCode(range.code) || (CAUSES[range.code].endsBy !== "revision" && !needsBackfill(range))
 
 export const automaticRecheckOf = ({ code, count }: SkippedRange): SkipRow["automatic"] =>
   isSkipCode(code) && count > 0 ? (CAUSES[code] as SkipRow).automatic : undefined
 
-/** A range with another code is a problem of another kind. */
+/** Whether a range can be part of a streak of skips. One with another code is a problem of another kind. */
 export const mayBeStreak = ({ code }: SkippedRange): boolean => code === undefined || code === "unserved"
 
 const isGap = ({ code }: SkippedRange): boolean => code === "gap"
@@ -57,7 +63,10 @@ export const skippedText = ({ from, to, count, reason }: SkippedRange): string =
 
 const isAlike = (a: SkippedRange, b: SkippedRange): boolean => a.reason === b.reason && a.code === b.code
 
-/** @param b the newer one */
+/**
+ * Joins two ranges into one that covers both.
+ * @param b the newer one
+ */
 const join = (a: SkippedRange, b: SkippedRange): SkippedRange => {
   const [from, to] = [Math.min(a.from, b.from), Math.max(a.to, b.to)]
   // Reading a list's past can skip the same blocks again.
@@ -101,12 +110,12 @@ export class SkippedStatus {
   /** Called when the ranges may have changed. */
   onChange: (() => void) | undefined
 
-  /** The monitor's own. */
+  /** The ranges that were skipped for this monitor alone. */
   get ranges(): ReadonlyArray<SkippedRange> {
     return this.#ranges
   }
 
-  /** What it lacks of its network's gaps, oldest first. The network reports them. */
+  /** The parts of its network's gaps that the monitor lacks, oldest first. The network reports them. */
   get gaps(): ReadonlyArray<SkippedRange> {
     return this.#gaps
   }
@@ -123,12 +132,12 @@ export class SkippedStatus {
     this.#gaps = all.filter(isGap)
   }
 
-  /** Those after which the monitor has read something. */
+  /** The ranges after which the monitor has read something. */
   get past(): ReadonlyArray<SkippedRange> {
     return this.ranges.filter(({ to }) => to < this.#read)
   }
 
-  /** Null unless the monitor keeps skipping. */
+  /** The current streak of skips. Null unless the monitor keeps skipping. */
   get streak(): Streak | null {
     const streak = this.#streak
     return streak !== null && this.#read <= streak.to && streak.at - streak.since >= STREAK_MS ? streak : null
@@ -138,7 +147,9 @@ export class SkippedStatus {
     this.#read = Math.max(this.#read, primary)
   }
 
-  /** Returns a line for the log: for a new range, and whenever its count passes a power of two. */
+  /**
+   * Adds a skipped range. Returns a line for the log if the range is new, and whenever its count passes a power of two.
+   */
   note(skipped: SkippedRange, now: number): string | null {
     const range = { ...skipped, since: now, at: now }
     if (isCatchingUp(range)) {
@@ -208,7 +219,7 @@ export const skippedOfMonitor = ({ id, matchRevision, skipped, findings }: Track
   skipped: [...skipped.all, ...findings.stored],
 })
 
-/** The reverse of `skippedOfMonitor`. */
+/** Restores the ranges and errors of decoding that `skippedOfMonitor` has listed for storage. */
 export const loadSkipped = ({ skipped, findings }: TrackedMonitor, stored: ReadonlyArray<SkippedRange>): void => {
   skipped.all = stored.filter(({ subject }) => subject === undefined).map(withCode)
   findings.load(stored.filter(({ subject }) => subject !== undefined))
@@ -243,7 +254,7 @@ export const makeSkippedReporter = Effect.gen(function* () {
       }
       yield* store([...changed])
     }),
-    /** After a rollback or a crash, the primaries from `next` on are read again. */
+    /** Forgets the skipped primaries from `next` on, which are read again after a rollback or a crash. */
     resume: (monitors: ReadonlyMap<string, TrackedMonitor>, next: number) =>
       Effect.suspend(() => store([...monitors.values()].filter(({ skipped }) => skipped.cut(next)))),
   }

@@ -184,7 +184,11 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
         isCritical: (_, match) => catalog.monitors.revisions.severityOf(network, match) === "critical",
         actionRetention: settings.actionRetentionMs,
       })),
-    }).pipe(Scope.provide(own), Effect.provideService(UsePeer, secondarySources.usePeer), Effect.provideContext(context)),
+    }).pipe(
+      Scope.provide(own),
+      Effect.provideService(UsePeer, secondarySources.usePeer),
+      Effect.provideContext(context),
+    ),
   )
   yield* Effect.addFinalizer(() => supervisors.stopAll)
 

@@ -27,9 +27,7 @@ const Request = Schema.Struct({
 })
 
 const onBehalfOf = <A, E>({ audit }: typeof Request.Type, work: Effect.Effect<A, E>) =>
-  audit.request
-    ? carryOut(makeOperation(audit.request), work)
-    : Effect.provideService(work, Actor, audit.actor)
+  audit.request ? carryOut(makeOperation(audit.request), work) : Effect.provideService(work, Actor, audit.actor)
 
 const answerOf = <A, E>({ output, error }: Pick<Operation<unknown, A, E>, "output" | "error">) =>
   Schema.toCodecJson(

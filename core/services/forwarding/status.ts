@@ -53,9 +53,7 @@ class Reports {
 
   /** The reported monitors by id. */
   monitors() {
-    return new Map(
-      [...this.networks.values()].flatMap(({ monitors }) => monitors.map((one) => [one.id, one])),
-    )
+    return new Map([...this.networks.values()].flatMap(({ monitors }) => monitors.map((one) => [one.id, one])))
   }
 
   /** The conditions of a sink that is FAILED or blocked on any server. Null if no server says so. */

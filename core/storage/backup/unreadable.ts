@@ -61,7 +61,9 @@ export const refuseUnreadable = Effect.fnUntraced(function* (database: string, m
   const modules = new Map((yield* read<NetworkDefinition>("networks")).map(({ id, module }) => [id, module]))
 
   const cannotRun = new Set(
-    monitors.filter((one) => unsupportedFeaturesOf(migration, one, modules.get(one.network)).length > 0).map(({ id }) => id),
+    monitors
+      .filter((one) => unsupportedFeaturesOf(migration, one, modules.get(one.network)).length > 0)
+      .map(({ id }) => id),
   )
   const watches = new Set(
     derivations.filter((one) => one.monitors.some((id) => cannotRun.has(id))).map(({ watch }) => watch),

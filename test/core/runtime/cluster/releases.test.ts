@@ -58,18 +58,15 @@ const request = (id: unknown, topic: string) => ({
 const answer = (requestId: unknown) => ({ _tag: "Exit", requestId, exit: { _tag: "Success", value: '{"a":1}' } })
 
 describe("a server of another release", () => {
-  it.each(RELEASES.filter(hasTodaysTables))(
-    "finds the messages and operations that %s knows",
-    async (release) => {
-      const known = readFileSync(recorded(release, "cluster-messages.txt"), "utf8").trimEnd().split("\n")
-      const names = new Set(known.map((line) => line.split(": ")[0]))
-      const today = await clusterMessages(join(import.meta.dirname, "../../../.."), known)
-      assert.deepStrictEqual(
-        today.filter((line) => names.has(line.split(": ")[0])),
-        known,
-      )
-    },
-  )
+  it.each(RELEASES.filter(hasTodaysTables))("finds the messages and operations that %s knows", async (release) => {
+    const known = readFileSync(recorded(release, "cluster-messages.txt"), "utf8").trimEnd().split("\n")
+    const names = new Set(known.map((line) => line.split(": ")[0]))
+    const today = await clusterMessages(join(import.meta.dirname, "../../../.."), known)
+    assert.deepStrictEqual(
+      today.filter((line) => names.has(line.split(": ")[0])),
+      known,
+    )
+  })
 
   it.effect("agrees on holders, presence, fitness and the refusal that is retried", () =>
     Effect.gen(function* () {

@@ -112,4 +112,3 @@ it.effect("a receiver that only limits the rate is slow at first, and down after
     assert.deepStrictEqual(yield* after(190), ["chat firing: Sink ledger is not delivering"])
   }),
 )
-
