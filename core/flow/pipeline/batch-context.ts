@@ -1,5 +1,6 @@
 import type { Effect } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
+import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { ActivityCounter } from "./activity.ts"
 import type { makeAlerts } from "./alerts/alerts.ts"
 import type { Committer, CommitterOptions } from "./committer.ts"
@@ -12,5 +13,5 @@ export interface BatchContext extends Pick<CommitterOptions, "checkpoints" | "va
   readonly alerts: Effect.Success<ReturnType<typeof makeAlerts>>
   readonly activity: ActivityCounter
   /** Reports what could not be decoded or evaluated. */
-  readonly report: (matched: MatchReport) => Effect.Effect<void>
+  readonly report: (matched: MatchReport) => Effect.Effect<void, NetworkFault>
 }
