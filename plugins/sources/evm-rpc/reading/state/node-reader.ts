@@ -69,7 +69,9 @@ const retryByNumber = Effect.fnUntraced(function* (
       refused.set(request, answer.failure)
   }
   const isClear = refused.values().every(refusesHashes)
-  if (refused.size === 0 || (!isClear && ++learned.hashFailures < CONVINCING)) return null
+  // An inspection, which reads with `orLater`, has a source of its own and would end with the first failure.
+  const mayWait = !isClear && block.orLater !== true
+  if (refused.size === 0 || (mayWait && ++learned.hashFailures < CONVINCING)) return null
   const attempt = new Attempt(node, block, learned, { ...learned.traits, byHash: false })
   yield* attempt.run([...refused.keys()])
   let isSame = true
@@ -357,6 +359,9 @@ class Attempt {
   #readSingle(request: StateRequest, answer: Answer): Effect.Effect<string | null, RpcFailure> {
     const { client } = this.#node
     return Effect.flatMap(Effect.fromResult(answer), (result) => {
+      // Besu answers null for a block whose state it lacks.
+      if (result === null)
+        return Effect.fail(client.failure("missing", `it has no state of block ${this.#block.number}`))
       if (result !== OUT_OF_GAS) return client.read(() => singleAnswer(request, result))
       // As a failure, an endless loop would let any contract turn its events into dead letters.
       if (this.#alone.get(request) === true) return Effect.succeed(null)

@@ -16,7 +16,7 @@ import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
 import { blockOfHeight, heightReader } from "../gaps.ts"
 import type { BlockId } from "./block-proof.ts"
 import { type ReadBlock, readOnNode } from "./node-reader.ts"
-import { exceedsLimit, hasDropped, lacksState } from "./refusals.ts"
+import { exceedsLimit, hasDropped, hidesMissingState, lacksState } from "./refusals.ts"
 
 const BLOCKS_AT_ONCE = 4
 
@@ -81,7 +81,7 @@ const readAfter = Effect.fnUntraced(function* (
       }
     const [failure] = failures
     if (failure === undefined) return
-    if (failures.every(lacksState)) {
+    if (failures.every(lacksState) || (yield* hidesMissingState(node, block.number, failures))) {
       if (yield* hasDropped(node, block.number, failure)) dropped.add(node)
     } else if (failure.kind === "unreachable" || failure.kind === "quota") return yield* failure
     else if (!failures.some(isTransient)) refusing.add(node)

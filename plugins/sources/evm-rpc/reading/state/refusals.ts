@@ -3,7 +3,7 @@ import { NEAR_BLOCKS } from "../../config.ts"
 import { hasStatus, INVALID_PARAMS, isTooLarge, isTransient, type RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { says } from "../../rpc/error-patterns.ts"
-import { readQuantity } from "../../wire/values.ts"
+import { readQuantity, toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
 
 const saysNoState = (failure: RpcFailure): boolean => says(failure, "pruned", "noVersion")
 
@@ -22,9 +22,12 @@ export const mayRefuseHashes = (failure: RpcFailure): boolean =>
   !saysNoState(failure) &&
   !isOverLimit(failure)
 
+/** Ganache gives this code to a parameter of the wrong type. */
+const PARSE_ERROR = -32700
+
 /** Whether the error is how most nodes say that they accept only numbers for blocks. */
 export const refusesHashes = (failure: RpcFailure): boolean =>
-  !lacksState(failure) && (failure.code === INVALID_PARAMS || says(failure, "invalidArgument"))
+  !lacksState(failure) && (failure.code === INVALID_PARAMS || failure.code === PARSE_ERROR || says(failure, "invalidArgument"))
 
 /** Whether fewer reads in a shared call, or none, may succeed. */
 export const mayRefuseSharing = (failure: RpcFailure): boolean =>
@@ -40,6 +43,21 @@ export const servesOnlyHead = (failure: RpcFailure): boolean => says(failure, "o
 /** Whether a call exceeds the node's limit on gas or size. */
 export const exceedsLimit = (failure: RpcFailure): boolean =>
   !isTransient(failure) && (hasStatus(failure, 413) || isOverLimit(failure))
+
+const INTERNAL_ERROR = -32603
+
+/**
+ * Whether the internal errors of an old block's calls mean that the node lacks its state. Besu gives no other reason
+ * for a call, but it answers null for a balance in such a block.
+ */
+export const hidesMissingState = (node: RpcNode, block: number, failures: ReadonlyArray<RpcFailure>) => {
+  const isRecent = node.head >= block && node.head <= block + NEAR_BLOCKS
+  if (isRecent || !failures.every((one) => one.code === INTERNAL_ERROR || lacksState(one))) return Effect.succeed(false)
+  return Effect.match(node.client.call({ method: "eth_getBalance", params: [ZERO_ADDRESS, toQuantity(block)] }), {
+    onSuccess: (balance) => balance === null,
+    onFailure: () => false,
+  })
+}
 
 /** Whether the node has dropped the state of a block. A node that lags can use the same words, so its head decides. */
 export const hasDropped = Effect.fnUntraced(function* ({ client }: RpcNode, block: number, failure: RpcFailure) {
