@@ -4,7 +4,7 @@ import { MalformedAnswer, optionalInteger, optionalQuantity, readHash, readObjec
 /** A signed transaction that is not mined yet. Fields that its type lacks are null. */
 export interface PendingTransaction {
   readonly hash: string
-  /** The transaction itself, or each call of a batch. */
+  /** The transaction itself, or each call of a batch. Empty if it has a type whose calls cannot be read. */
   readonly calls: ReadonlyArray<Transaction>
   readonly nonce: number | null
   /** The gas limit. */
@@ -21,7 +21,7 @@ export const readPending = (answer: unknown): PendingTransaction => {
   const calls = readTransaction(raw, 0)
   return {
     hash: calls[0]!.hash,
-    calls,
+    calls: calls.filter(({ isUnreadable }) => !isUnreadable),
     nonce: optionalQuantity(raw["nonce"]),
     gas: optionalInteger(raw["gas"]),
     gasPrice: optionalInteger(raw["gasPrice"]),

@@ -18,11 +18,19 @@ export const runMempool = Effect.fnUntraced(function* (
 ): Effect.fn.Return<SourceOutcome, SourceRefused> {
   let arrivals = run.resume.cursor.primary
   let routing: Routing | null = null
+  let hasWarned = false
 
   const emit = Effect.fnUntraced(function* (pending: ReadonlyArray<PendingTransaction>) {
     const interests = yield* run.interests
     if (routing?.version !== interests.version) routing = compileRouting(interests)
     const { transactions, version } = routing
+    const unreadable = hasWarned ? undefined : pending.find(({ calls }) => calls.length === 0)
+    if (unreadable !== undefined) {
+      hasWarned = true
+      yield* Effect.logWarning(
+        `pending transactions such as ${unreadable.hash} have a type whose calls this release cannot read, so they match no monitor; upgrade blockwatcher`,
+      )
+    }
     const events = pending.flatMap((one) => eventsOf(one, ++arrivals, transactions))
     yield* run.head(endOf(arrivals))
     yield* run.emit({ events, upTo: endOf(arrivals), resume: [], interests: version })

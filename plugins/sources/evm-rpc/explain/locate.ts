@@ -7,6 +7,8 @@ import type { RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import type { Header } from "../wire/header.ts"
 import { readLogs } from "../wire/logs.ts"
+import { callOnceExecuted } from "../reading/logs/executed.ts"
+import { logsIn } from "../reading/logs/from-receipts.ts"
 import { type PlacedReceipt, readReceipt, transactionReceipt } from "../wire/receipt.ts"
 import { readTransaction, readTransactions } from "../wire/transactions.ts"
 import { isWordHex, optionalQuantity, readObject } from "../wire/values.ts"
@@ -40,7 +42,7 @@ const askAbout = Effect.fnUntraced(function* ({ client }: RpcNode, hash: string)
     if (mined === null || number === null)
       return { block: optionalQuantity(readObject(sent, "a transaction")["blockNumber"]), transactions, mined: null }
     const answers = { sent: readObject(sent, "a transaction"), receipt: readObject(receipt, "a receipt") }
-    const { logs } = readLogs(answers.receipt["logs"], number, number)
+    const { logs } = readLogs(logsIn(answers.receipt), number, number)
     return {
       block: number,
       transactions,
@@ -89,7 +91,8 @@ const readBlock = ({ nodes }: Chain, header: Header): Reading<Contents> =>
   nodes.use(
     Effect.fnUntraced(function* (node) {
       const block = yield* fullBlockOf(node, header)
-      const logs = yield* node.client.call({ method: "eth_getLogs", params: [{ blockHash: header.hash }] })
+      const call = { method: "eth_getLogs", params: [{ blockHash: header.hash }] }
+      const logs = yield* callOnceExecuted(node, call, header.number)
       return yield* node.client.read(() => ({
         header,
         only: null,

@@ -20,6 +20,7 @@ const nameOfCall = (transaction: Transaction): string => {
 /** What a transaction does itself, as the rest of a sentence. */
 export const actionOf = (transaction: Transaction): string => {
   const { to, value, input } = transaction
+  if (transaction.isUnreadable) return "has a type whose calls this release cannot read"
   if (to === null) return "creates a contract"
   if (input.length < SELECTOR_LENGTH) return `sends ${value ?? 0n} wei to ${address(to)}`
   return `calls ${nameOfCall(transaction)} on ${address(to)}${value ? ` with ${value} wei` : ""}`

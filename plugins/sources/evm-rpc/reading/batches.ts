@@ -18,6 +18,7 @@ import { followBlocks, followCalls, followRange } from "./factory-reads.ts"
 import type { AnsweredLogs } from "./logs/near-head.ts"
 import type { ReadRange } from "./ranges-ahead.ts"
 import { withTransfersAndInnerCalls } from "./traces/events.ts"
+import { withUnreadableReported } from "./unreadable-transactions.ts"
 import { withoutUnserved } from "./unserved.ts"
 
 /** A batch with its logs. `by` is the node that returned them, or null if no single node did. */
@@ -84,7 +85,7 @@ const buildBatch = Effect.fnUntraced(function* (
     pending: routing.pending,
     ...routing.signatures.check(logs, routing.version),
   })
-  const plain = withoutUnserved(found, routing, after)
+  const plain = withoutUnserved(yield* withUnreadableReported(found, routing, blocks), routing, after)
   const events = withFactories(routing.listed, plain.events)
   const batch = yield* withDetails(chain, routing.details, { ...plain, events }, blocks)
   return { batch, selected: plain.events, logs, by, routing, span }

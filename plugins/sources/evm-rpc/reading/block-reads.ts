@@ -34,13 +34,21 @@ export const chainChanged = (what: string): RpcFailure =>
 export const lacks = (node: RpcNode, number: number): RpcFailure =>
   node.client.failure("missing", `the node does not have block ${number}`)
 
+/** Reads a header that a node has served, and learns from it whether the chain executes its blocks later. */
+const readServed = (node: RpcNode, read: () => Header | null): Effect.Effect<Header | null, RpcFailure> =>
+  node.client.read(() => {
+    const header = read()
+    if (header?.isExecutedLater) node.execution.isLater = true
+    return header
+  })
+
 /** The block that was asked for by number; null if the node does not have it. */
 export const headerAt = (node: RpcNode, answer: Answer, number: number): Effect.Effect<Header | null, RpcFailure> =>
-  Effect.flatMap(Effect.fromResult(answer), (block) => node.client.read(() => readHeaderAt(block, number)))
+  Effect.flatMap(Effect.fromResult(answer), (block) => readServed(node, () => readHeaderAt(block, number)))
 
 /** The block that was asked for by a tag; null if the node does not have it. */
 export const headerOfTag = (node: RpcNode, answer: Answer): Effect.Effect<Header | null, RpcFailure> =>
-  Effect.flatMap(Effect.fromResult(answer), (block) => node.client.read(() => readHeader(block)))
+  Effect.flatMap(Effect.fromResult(answer), (block) => readServed(node, () => readHeader(block)))
 
 /** Fetches a header. Null if the node returns none, or fails in a way that `meansAbsent` accepts. */
 export const headerOrNull = (
@@ -49,7 +57,7 @@ export const headerOrNull = (
   meansAbsent: (failure: RpcFailure) => boolean,
 ): Effect.Effect<Header | null, RpcFailure> =>
   node.client.call(call).pipe(
-    Effect.flatMap((block) => node.client.read(() => readHeader(block))),
+    Effect.flatMap((block) => readServed(node, () => readHeader(block))),
     Effect.catchIf(meansAbsent, () => Effect.succeed(null)),
   )
 

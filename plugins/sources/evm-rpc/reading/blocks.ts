@@ -4,7 +4,7 @@ import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
-import type { TransactionReceipt } from "../wire/receipt.ts"
+import { isOutcomeUnknown, receiptOfCall, type TransactionReceipt } from "../wire/receipt.ts"
 import { readTransactions, type Transaction } from "../wire/transactions.ts"
 import { readWithdrawals, type Withdrawal } from "../wire/withdrawals.ts"
 import { blockNumbers, changed, fullBlockByHash, fullBlockByNumber, lacks } from "./block-reads.ts"
@@ -25,6 +25,8 @@ export interface Block {
   readonly transactions: ReadonlyArray<WantedTransaction>
   /** Calls that are wanted if their target turns out to be a factory's child. */
   readonly candidates: ReadonlyArray<Transaction>
+  /** The hashes of the transactions whose calls, or the outcome of whose wanted calls, cannot be read. */
+  readonly unreadable?: ReadonlyArray<string>
   /** Read only for interests in native transfers. */
   readonly withdrawals?: ReadonlyArray<Withdrawal>
   /** Kept only for interests that need traces. */
@@ -56,12 +58,18 @@ const readBlock = Effect.fnUntraced(function* (
   const transactions = yield* node.client.read(() => readTransactions(raw, node.chainId))
   const found: Array<Found> = []
   const candidates: Array<Transaction> = []
+  const unreadable: Array<string> = []
   for (const transaction of transactions) {
+    if (transaction.isUnreadable) {
+      unreadable.push(transaction.hash)
+      continue
+    }
     const routes = routing.needsCreated(transaction) ? UNDECIDED : routing.routes(transaction, number)
     if (routes !== null) found.push({ transaction, routes })
     else if (routing.mayConcern(transaction)) candidates.push(transaction)
   }
-  const block = { header, found, candidates, listing: routing.isTraced ? listingOf(node, transactions) : undefined }
+  const listing = routing.isTraced ? listingOf(node, transactions) : undefined
+  const block = { header, found, candidates, unreadable, listing }
   if (!routing.hasTransfers) return block
   return { ...block, withdrawals: yield* node.client.read(() => readWithdrawals(raw, node.chainId)) }
 })
@@ -85,6 +93,12 @@ const readBlocks = Effect.fnUntraced(function* (
   return blocks
 })
 
+/** The transactions of those calls that may have taken effect although their receipt says that they reverted. */
+export const hashesOfUnknownOutcome = (
+  calls: ReadonlyArray<Omit<WantedTransaction, "routes">>,
+): ReadonlyArray<string> =>
+  calls.flatMap(({ transaction, receipt }) => (isOutcomeUnknown(receipt, transaction) ? [transaction.hash] : []))
+
 const withReceipts = (
   node: RpcNode,
   blocks: ReadonlyArray<Unproven>,
@@ -96,16 +110,18 @@ const withReceipts = (
       blocks.map(({ header, found }) => ({ header, transactions: found.map(({ transaction }) => transaction) })),
     ),
     (receipts) =>
-      blocks.map(({ found, ...block }) => ({
-        ...block,
-        transactions: found.flatMap((one) => {
-          const receipt = receipts.get(one.transaction)
-          if (receipt === undefined) return []
+      blocks.map(({ found, ...block }) => {
+        const transactions = found.flatMap((one) => {
+          const ofTransaction = receipts.get(one.transaction)
+          if (ofTransaction === undefined) return []
+          const receipt = receiptOfCall(ofTransaction, one.transaction)
           if (one.routes !== UNDECIDED) return [{ ...one, receipt }]
           const routes = routing.routes({ ...one.transaction, creates: receipt.creates }, block.header.number)
           return routes === null ? [] : [{ ...one, routes, receipt }]
-        }),
-      })),
+        })
+        const unreadable = [...(block.unreadable ?? []), ...hashesOfUnknownOutcome(transactions)]
+        return { ...block, transactions, unreadable }
+      }),
   )
 
 /** Reads these consecutive blocks by hash, with their wanted transactions. */

@@ -10,11 +10,12 @@ import { joinLogs } from "../wire/log-identity.ts"
 import { joinAnswers, type Log } from "../wire/logs.ts"
 import { MalformedAnswer } from "../wire/values.ts"
 import { chainChanged } from "./block-reads.ts"
-import type { Block } from "./blocks.ts"
+import { type Block, hashesOfUnknownOutcome } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
 import type { BlockLogs } from "./logs/near-head.ts"
 import { numberAlike } from "./logs/numbering.ts"
 import { checkSameFork, type RangeContents } from "./range-reads.ts"
+import { receiptOfCall } from "../wire/receipt.ts"
 
 /** The records of new children, and the node that returned the logs. */
 interface Followed {
@@ -119,7 +120,7 @@ export const followCalls = Effect.fnUntraced(function* (
     const known = transactions.map(({ transaction, receipt }) => ({ transaction, receipt }))
     const more = (found.get(header.number) ?? []).flatMap((transaction) => {
       const receipt = receipts!.get(transaction)
-      return receipt === undefined ? [] : [{ transaction, receipt }]
+      return receipt === undefined ? [] : [{ transaction, receipt: receiptOfCall(receipt, transaction) }]
     })
     const wanted = [...known, ...more].flatMap((one) => {
       const routes = routing.routes(one.transaction, header.number)
@@ -131,6 +132,7 @@ export const followCalls = Effect.fnUntraced(function* (
         ({ transaction: a }, { transaction: b }) => a.position - b.position || a.call - b.call,
       ),
       candidates: [],
+      unreadable: [...(block.unreadable ?? []), ...hashesOfUnknownOutcome(more)],
     }
   })
 })

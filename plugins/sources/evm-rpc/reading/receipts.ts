@@ -37,6 +37,8 @@ const neverRan = Effect.fnUntraced(function* (
   missingForMs: number,
 ): Effect.fn.Return<boolean, RpcFailure> {
   if (listing === "receipts") return true
+  // Such a node serves the receipts of a block one by one while it executes it.
+  if (header.isExecutedLater) return false
   if (listing === "null") return false
   const ranLater = [...missing.values()].every((block) => block !== null && block > header.number)
   const hasWaited = missingForMs >= PATIENCE_MS

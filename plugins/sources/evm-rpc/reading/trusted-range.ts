@@ -52,8 +52,8 @@ const readOn = Effect.fnUntraced(function* (by: RpcNode, { from, to }: Range, la
   const last = to === latest.number ? latest : yield* headerOf(to)
   const [newestFrom, firstHeader] = [Math.max(from, to - NEWEST_BLOCKS + 1), [blockByNumber(from)]]
   const newest = yield* readUnfiltered(by, newestFrom, to, newestFrom === from ? firstHeader : [])
-  // The bloom announces logs and the node has shown none, so it may lack older ones too.
-  if (newest?.logs.length === 0 && last.bloom !== null) return null
+  // The header does not rule out logs and the node has shown none, so it may lack older ones too.
+  if (newest?.logs.length === 0 && (last.bloom !== null || last.isExecutedLater)) return null
   const shownTo = newest?.logs.at(-1)?.block ?? newestFrom - 1
   if (shownTo - from + 1 < TRUSTED_FROM) return null
   const end = shownTo === to ? last : yield* headerOf(shownTo)

@@ -74,6 +74,8 @@ export class Routing {
   readonly logs: LogRouting
   readonly signatures: SignatureCheck
   readonly transactions: TransactionRouting
+  /** The interests in calls, transactions or native transfers. */
+  readonly transactionInterests: ReadonlySet<string>
   /** These two are null while no interest needs them. */
   readonly transfers: TransferRouting | null
   readonly traces: TraceRouting | null
@@ -144,6 +146,7 @@ export class Routing {
     }))
     this.signatures = new SignatureCheck([...readyEvents, ...readyCalls], factories)
     const transfers = ofKind("native_transfer")
+    this.transactionInterests = new Set([...readyCalls, ...ofKind("transaction"), ...transfers].map(({ id }) => id))
     this.transfers = transfers.length === 0 ? null : new TransferRouting(transfers)
     this.traces = TraceRouting.of(readyCalls, ofKind("transaction"), transfers)
     this.transactions = new TransactionRouting(

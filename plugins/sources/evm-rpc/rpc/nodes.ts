@@ -18,6 +18,8 @@ export interface RpcNode extends JsonRpc.RpcNode<number> {
   blockReceipts: "unknown" | "answers" | "lacks"
   /** Whether it supports the tags that `confirmations` needs. */
   knowsTags: boolean
+  /** Whether any node has served a header with `isExecutedLater`. All nodes of a source share this object. */
+  readonly execution: { isLater: boolean }
 }
 
 export type Nodes = JsonRpc.Nodes<RpcNode>
@@ -37,8 +39,9 @@ export const makeNodes = (
   chainId: number,
   maxRange: number,
   wrap = ({ client }: RpcNode) => client,
-): Effect.Effect<Nodes, never, Scope.Scope> =>
-  JsonRpc.makeNodes<number, RpcNode>(
+): Effect.Effect<Nodes, never, Scope.Scope> => {
+  const execution = { isLater: false }
+  return JsonRpc.makeNodes<number, RpcNode>(
     clients,
     {
       id: chainId,
@@ -56,7 +59,9 @@ export const makeNodes = (
         logs: new LogTraits(),
         blockReceipts: "unknown",
         knowsTags: true,
+        execution,
       }
       return Object.assign(node, { client: wrap(node) })
     },
   )
+}

@@ -24,7 +24,7 @@ import { plainCall } from "../wire/calls/announced.ts"
 import { MULTI_SENDS, unpack } from "../wire/calls/batches.ts"
 import { effectOf, tokenOfCall } from "../wire/calls/effects.ts"
 import { tokenTransfers } from "../wire/logged-transfers.ts"
-import type { LoggedPayment } from "../wire/receipt.ts"
+import { isPartlyReverted, type LoggedPayment } from "../wire/receipt.ts"
 import { SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
 import { isWordHex, optionalInteger, ZERO_ADDRESS } from "../wire/values.ts"
 import { wordCalls } from "../wording/calls.ts"
@@ -123,6 +123,10 @@ const feeOf = ({ answers: { sent, receipt } }: Mined): bigint | null => {
   return gas * price + (part("blobGasUsed") ?? 0n) * (part("blobGasPrice") ?? 0n) + (part("l1Fee") ?? 0n)
 }
 
+const PARTLY_REVERTED =
+  "It reverted in one of its phases. The calls of earlier phases stay in effect, and what they moved is not shown."
+const UNREADABLE = "It has a type whose calls this release cannot read, so its own calls and payments are not shown."
+
 type Outcome = Omit<TransactionFacts, "_tag" | "hash">
 
 const outcomeOf = Effect.fnUntraced(function* (
@@ -147,7 +151,8 @@ const outcomeOf = Effect.fnUntraced(function* (
     }
   if (mined.isReverted || (receipt.status === null && isTraced && trace.calls.isReverted)) {
     const { reason, notes } = yield* revertOf(nodes, mined, trace, reading.decoder)
-    return { ...place, status: "REVERTED", revertReason: reason, notes }
+    const partly = isPartlyReverted(receipt, mined.transactions) ? [PARTLY_REVERTED] : []
+    return { ...place, status: "REVERTED", revertReason: reason, notes: [...partly, ...(notes ?? [])] }
   }
   const trusted = isTraced && trace.calls.isReverted ? "the trace contradicts the receipt" : trace
   const failures = yield* failuresIn(mined.logs, reading.context, reading.decoder)
@@ -170,13 +175,15 @@ export const describeTransaction = Effect.fnUntraced(function* (
   const chainId = config.chain_id
   const reading = { chain, chainId, context, decoder, coin, wellKnown: new Set(majorTokensOf(chainId)) }
   const { transactions } = found
+  const isUnreadable = transactions.some((one) => one.isUnreadable)
   const [outcome, calls] = yield* Effect.all(
     [
       "reason" in found
         ? Effect.succeed<Outcome>({ status: found.status, notes: [found.reason] })
         : outcomeOf(reading, found),
-      Effect.forEach(transactions, (one): Effect.Effect<ReadonlyArray<DecodedCall>, never, Egress> =>
-        callsOf(reading, one),
+      Effect.forEach(
+        isUnreadable ? [] : transactions,
+        (one): Effect.Effect<ReadonlyArray<DecodedCall>, never, Egress> => callsOf(reading, one),
       ),
     ],
     { concurrency: 2 },
@@ -192,7 +199,7 @@ export const describeTransaction = Effect.fnUntraced(function* (
     to: to ? evmAddress.format(to) : undefined,
     sent: sent === 0n ? undefined : { asset: coin, value: sent },
     calls: calls.flat(),
-    notes: [...(outcome.notes ?? []), ...decoder.notes],
+    notes: [...(isUnreadable ? [UNREADABLE] : []), ...(outcome.notes ?? []), ...decoder.notes],
     explorer: context.explorer,
   }
 })

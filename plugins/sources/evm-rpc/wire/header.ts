@@ -3,6 +3,7 @@ import {
   MalformedAnswer,
   optionalAddress,
   optionalInteger,
+  optionalQuantity,
   optionalTimestamp,
   readHash,
   readObject,
@@ -16,8 +17,13 @@ export interface Header {
   readonly parentHash: string
   /** Seconds since 1970; null if the node sends none that can be read. */
   readonly timestamp: number | null
-  /** Null if it is missing or all zeros. */
+  /** The bloom of the block's own logs; null if the header has none, or one that is all zeros. */
   readonly bloom: string | null
+  /**
+   * Set if nodes execute the block after they have accepted it, as on Avalanche since Helicon. Such a header has a
+   * `settledHeight`, and its bloom is that of earlier blocks. A node may serve the header long before the logs.
+   */
+  readonly isExecutedLater?: true
   /** This and the following fields are for block monitors; null if the node omits them. */
   readonly miner: string | null
   /** How many transactions it has. */
@@ -31,12 +37,14 @@ export interface Header {
 export const readHeader = (answer: unknown): Header | null => {
   if (answer === null) return null
   const block = readObject(answer, "a block")
+  const isExecutedLater = optionalQuantity(block["settledHeight"]) !== null
   return {
     number: readQuantity(block["number"], "the number of a block"),
     hash: readHash(block["hash"], "the hash of a block"),
     parentHash: readHash(block["parentHash"], "the parentHash of a block"),
     timestamp: optionalTimestamp(block["timestamp"]),
-    bloom: readBloom(block["logsBloom"]),
+    bloom: isExecutedLater ? null : readBloom(block["logsBloom"]),
+    ...(isExecutedLater && { isExecutedLater }),
     miner: optionalAddress(block["miner"]),
     transactions: Array.isArray(block["transactions"]) ? block["transactions"].length : null,
     gasUsed: optionalInteger(block["gasUsed"]),

@@ -1,3 +1,4 @@
+import type { Transaction } from "./transactions.ts"
 import {
   optionalAddress,
   optionalInteger,
@@ -19,6 +20,8 @@ export interface LoggedPayment {
 export interface TransactionReceipt {
   /** Null if the receipt has none that can be read, as in blocks before 2017. */
   readonly status: "success" | "reverted" | null
+  /** The status of each phase, for a transaction of EIP-8130. */
+  readonly phases?: ReadonlyArray<TransactionReceipt["status"]>
   /** Its `contractAddress`, which some chains also set for calls. */
   readonly creates: string | null
   /** On ZKsync, whose base token logs every payment and fee. Absent if there are none. */
@@ -67,6 +70,7 @@ export const readReceipt = (answer: unknown, keepsLogs = false): PlacedReceipt =
     blockHash: readHash(raw["blockHash"], "the blockHash of a receipt"),
     blockNumber: optionalQuantity(raw["blockNumber"]),
     status,
+    ...(Array.isArray(raw["phaseStatuses"]) && { phases: raw["phaseStatuses"].map(readStatus) }),
     creates: status === "reverted" || address === ZERO_ADDRESS ? null : address,
     ...(payments.length > 0 && { payments }),
     gasUsed: raw["gasUsed"],
@@ -74,6 +78,19 @@ export const readReceipt = (answer: unknown, keepsLogs = false): PlacedReceipt =
     ...(keepsLogs && { logs: raw["logs"], logsBloom: raw["logsBloom"] }),
   }
 }
+
+/** The receipt with the status of one call. That call has succeeded if its phase has, even if a later phase reverted. */
+export const receiptOfCall = (receipt: TransactionReceipt, { phase }: Transaction): TransactionReceipt =>
+  phase !== undefined && receipt.phases?.[phase.number] === "success" ? { ...receipt, status: "success" } : receipt
+
+/** Whether a call of a reverted transaction may have taken effect, because the receipt does not say which phase failed. */
+export const isOutcomeUnknown = ({ status, phases }: TransactionReceipt, { phase }: Transaction): boolean =>
+  status === "reverted" && phase !== undefined && phase.number < phase.count - 1 && phases?.[phase.number] == null
+
+/** Whether a transaction has reverted, but some of its calls may have taken effect. */
+export const isPartlyReverted = (receipt: TransactionReceipt, calls: ReadonlyArray<Transaction>): boolean =>
+  receipt.status === "reverted" &&
+  calls.some((call) => receiptOfCall(receipt, call).status === "success" || isOutcomeUnknown(receipt, call))
 
 /** The call for the receipt of one transaction. */
 export const transactionReceipt = (hash: string) => ({ method: "eth_getTransactionReceipt", params: [hash] })

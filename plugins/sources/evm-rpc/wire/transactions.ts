@@ -1,5 +1,6 @@
 import { EMPTY_ROOT, hasEntries } from "./header.ts"
 import { FIRST_LOG } from "./logs.ts"
+import { isUnknownType, mayHoldCalls } from "./transaction-types.ts"
 import {
   areDigits,
   MalformedAnswer,
@@ -33,6 +34,10 @@ export interface Transaction {
   readonly input: string
   /** Its sender may be a contract that ignores `to` and `value`, as with type 0x71 of ZKsync. */
   readonly isRequest?: true
+  /** The phase of a call, counted from 0, and how many the transaction has. Earlier phases stay if a later one reverts. */
+  readonly phase?: { readonly number: number; readonly count: number }
+  /** Set if the transaction has an unknown type and its calls cannot be read. `to`, `value` and `input` then say nothing. */
+  readonly isUnreadable?: true
   /** As the node sent them. They are parsed only for `include`. */
   readonly nonce?: unknown
   readonly gasPrice?: unknown
@@ -50,6 +55,9 @@ export interface RoutedCall extends Transaction {
 const MAX_INDEX = FIRST_LOG / 2
 
 const ACCOUNT_TYPE = 0x71
+
+/** Base's type for the transactions of EIP-8130. */
+const PHASED_TYPE = 0x79
 
 /**
  * The OP Stack ends a block with a transaction of this type to record its refunds of gas. It has no `to`, but creates no
@@ -101,18 +109,14 @@ export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Tr
   const from = optionalAddress(raw["from"])
   const index = optionalQuantity(raw["transactionIndex"]) ?? next
   const position = index > next && index < MAX_INDEX ? index : next
-  const type = optionalQuantity(raw["type"])
-  const batch = batchOf(raw)
-  return (batch ?? [raw]).map(({ to, value, input, data }, call) => ({
+  return actionsOf(raw, hash, from).map((action, call) => ({
     index,
     position,
     call,
     hash,
     from,
-    to: to === undefined && type === REFUNDS_TYPE ? ZERO_ADDRESS : readReceiver(to),
-    value: batch !== null && isAbsent(value) ? 0n : readValue(value, hash),
-    input: readInput(input ?? data),
-    ...(type === ACCOUNT_TYPE && { isRequest: true }),
+    ...action,
+    ...(optionalQuantity(raw["type"]) === ACCOUNT_TYPE && { isRequest: true }),
     nonce: raw["nonce"],
     gasPrice: raw["gasPrice"],
     gas: raw["gas"],
@@ -123,11 +127,49 @@ export const readTransaction = (answer: unknown, next: number): ReadonlyArray<Tr
 
 type Raw = Readonly<Record<string, unknown>>
 
-/** The calls that a transaction has in place of a receiver of its own, as type 0x76 of Tempo does; else null. */
-const batchOf = ({ to, calls }: Raw): ReadonlyArray<Raw> | null =>
-  Array.isArray(calls) && calls.length > 0 && readReceiver(to) === null
-    ? calls.map((call) => readObject(call, "a call of a transaction"))
-    : null
+/** What a transaction, or one of its calls, does. */
+type Action = Pick<Transaction, "to" | "value" | "input" | "phase" | "isUnreadable">
+
+const UNREADABLE: Action = { to: null, value: null, input: "0x", isUnreadable: true }
+
+/** Whether an action has neither a receiver nor the code of a contract to create. */
+const isBlank = ({ to, input }: Action): boolean => to === null && input === "0x"
+
+/** Reads what a transaction does. One of an unknown type is unreadable if that fails, since no other node would do better. */
+const actionsOf = (raw: Raw, hash: string, from: string | null): ReadonlyArray<Action> => {
+  if (!isUnknownType(raw["type"])) return readActions(raw, hash, from)
+  try {
+    const actions = readActions(raw, hash, from)
+    return actions.some(isBlank) && mayHoldCalls(raw) ? [UNREADABLE] : actions
+  } catch (error) {
+    if (error instanceof MalformedAnswer) return [UNREADABLE]
+    throw error
+  }
+}
+
+/** Reads the transaction's own call, its list of calls as on Tempo, or its list of phases as in EIP-8130. */
+const readActions = (raw: Raw, hash: string, from: string | null): ReadonlyArray<Action> => {
+  const { to, value, input, data, calls } = raw
+  const type = optionalQuantity(raw["type"])
+  const readCall = (answer: unknown): Action => {
+    const call = readObject(answer, "a call of a transaction")
+    return {
+      to: readReceiver(call["to"]),
+      value: readValue(call["value"], hash) ?? 0n,
+      input: readInput(call["input"] ?? call["data"]),
+    }
+  }
+  if (Array.isArray(calls) && (calls.length > 0 || type === PHASED_TYPE) && calls.every(Array.isArray)) {
+    const actions = calls.flatMap((phase, number) =>
+      phase.map((call) => ({ ...readCall(call), phase: { number, count: calls.length } })),
+    )
+    // A transaction without calls changes only its sender's account.
+    return actions.length > 0 ? actions : [{ to: from, value: 0n, input: "0x" }]
+  }
+  const receiver = to === undefined && type === REFUNDS_TYPE ? ZERO_ADDRESS : readReceiver(to)
+  if (Array.isArray(calls) && calls.length > 0 && receiver === null) return calls.map(readCall)
+  return [{ to: receiver, value: readValue(value, hash), input: readInput(input ?? data) }]
+}
 
 const isAbsent = (value: unknown): boolean => value === undefined || value === null
 

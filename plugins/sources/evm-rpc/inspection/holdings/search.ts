@@ -1,4 +1,5 @@
 import { Effect, Result } from "effect"
+import { callOnceExecuted } from "../../reading/logs/executed.ts"
 import { getLogs, readAnswers } from "../../reading/logs/get-logs.ts"
 import { logsInPieces } from "../../reading/logs/log-reads.ts"
 import { refusesAny } from "../../reading/logs/refused.ts"
@@ -70,7 +71,7 @@ export const searchRecent = Effect.fnUntraced(function* (
         const answers: Array<Answer> = []
         for (const filter of filters)
           if (!answers.some(Result.isFailure))
-            answers.push(yield* Effect.result(node.client.call(getLogs(filter, range))))
+            answers.push(yield* Effect.result(callOnceExecuted(node, getLogs(filter, range), to)))
         const failure = answers.find(Result.isFailure)?.failure
         if (failure !== undefined && isTooLarge(failure) && from < to)
           size = shrinkRange({ blocks: size, cap: size }, from, to - from + 1, failure).blocks

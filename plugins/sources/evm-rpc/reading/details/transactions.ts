@@ -2,7 +2,7 @@ import { Array as Arrays, Effect } from "effect"
 import type { Fields } from "../../../../../core/plugin/index.ts"
 import type { Answer } from "../../rpc/client.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import type { TransactionReceipt } from "../../wire/receipt.ts"
+import { receiptOfCall, type TransactionReceipt } from "../../wire/receipt.ts"
 import { readTransaction, type Transaction } from "../../wire/transactions.ts"
 import { areDigits, MalformedAnswer, optionalInteger, optionalQuantity, readObject } from "../../wire/values.ts"
 import { fullBlockByHash, headerAt, lacks } from "../block-reads.ts"
@@ -30,7 +30,7 @@ const include = ({ fields }: Draft, transaction: Transaction, receipt?: Transact
     // Receipts from before EIP-1559 have no price.
     effective_gas_price: optionalInteger(receipt?.effectiveGasPrice ?? gasPrice),
     input: areDigits(input, 2) ? input.toLowerCase() : null,
-    status: receipt?.status ?? null,
+    status: receipt === undefined ? null : receiptOfCall(receipt, transaction).status,
     gas_limit: optionalInteger(transaction.gas),
     gas_price: optionalInteger(gasPrice),
     max_fee_per_gas: optionalInteger(transaction.maxFeePerGas),

@@ -24,6 +24,10 @@ export const admits = (bloom: Bloom, filter: LogFilter): boolean => {
   return lists.every((bits) => bloom.find(bits) !== -1)
 }
 
+/** Whether a header has a bloom that says that its block has no logs. Zeros say so only at a node that fills blooms. */
+export const hasEmptyBloom = ({ bloom, isExecutedLater }: Header, traits: LogTraits): boolean =>
+  bloom === null && !isExecutedLater && traits.hasBlooms
+
 /** Whether the header cannot rule out that logs are missing. Each filter counts alone: another node may have answered its call. */
 export const possiblyLacksLogs = (
   block: Header,
@@ -35,7 +39,7 @@ export const possiblyLacksLogs = (
   // Only an unfiltered answer holds a log that passes no filter.
   if (logs.some((log) => !filters.some((filter) => passes(filter, log)))) return false
   const empty = filters.filter((filter) => !logs.some((log) => passes(filter, log)))
-  if (block.bloom === null) return empty.length > 0 && !traits.hasBlooms && block.transactions !== 0
+  if (block.bloom === null) return empty.length > 0 && !hasEmptyBloom(block, traits) && block.transactions !== 0
   const bloom = new Bloom(block.bloom)
   // System logs need no transaction, but only a real bloom can announce them.
   if (block.transactions === 0 && (traits.hasFalseBlooms || bloom.byChance === 1)) return false

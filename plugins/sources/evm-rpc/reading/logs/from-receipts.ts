@@ -4,6 +4,7 @@ import { mayBeUnsupported, RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { type Log, numberedByBlock, readLogs } from "../../wire/logs.ts"
 import { blockReceipts } from "../../wire/receipt.ts"
+import { isUnknownType } from "../../wire/transaction-types.ts"
 import { MalformedAnswer, readHash, readObject } from "../../wire/values.ts"
 import { blockByNumber, blockNumbers, changed, lacks } from "../block-reads.ts"
 import { heightReader, isOfSkippedHeight } from "../gaps.ts"
@@ -86,7 +87,8 @@ const checkEmpty = Effect.fnUntraced(function* (node: RpcNode, numbers: Readonly
   const answers = yield* node.client.batch(numbers.map(blockByNumber))
   for (const [i, number] of numbers.entries()) {
     const header = yield* heightReader(node)(answers[i]!, number)
-    if (header === null || (header.bloom !== null && header.transactions !== 0)) return yield* noReceipts(node, number)
+    const hasReceipts = header?.transactions !== 0 && (header?.bloom !== null || header.isExecutedLater)
+    if (header === null || hasReceipts) return yield* noReceipts(node, number)
   }
 })
 
@@ -121,7 +123,10 @@ const receiptsIn = (answer: unknown) => {
   return answer.map((one) => readObject(one, "a receipt"))
 }
 
-const logsIn = ({ logs }: Readonly<Record<string, unknown>>): ReadonlyArray<unknown> => {
+/** The logs of a receipt, as the node sent them. Throws `MalformedAnswer`. */
+export const logsIn = ({ logs, type }: Readonly<Record<string, unknown>>): ReadonlyArray<unknown> => {
+  // A type of transaction that runs no code need not have the list.
+  if (logs == null && isUnknownType(type)) return []
   if (!Array.isArray(logs)) throw new MalformedAnswer("the logs of a receipt should be a list")
   return logs
 }

@@ -9,6 +9,7 @@ import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { blockByNumber, changed, lacks } from "../block-reads.ts"
 import { heightReader } from "../gaps.ts"
+import { batchOnceExecuted } from "./executed.ts"
 import { getLogs, readEachAnswer } from "./get-logs.ts"
 import { isRefusal } from "./whole-blocks.ts"
 
@@ -60,16 +61,17 @@ export const logsNearHead = Effect.fnUntraced(function* (
   let retry = null as Retry | null
   for (let at = from; at <= last;) {
     const first = [...proofCalls, ...(at === from ? extra : [])]
-    const fitting = Math.floor((node.client.batchSize - first.length) / filters.length)
+    const fitting = Math.floor((node.client.batchSize - first.length - Number(node.execution.isLater)) / filters.length)
     const ranges = rangesOf(limit, at, last, retry?.blocks ?? Infinity, fitting)
     const calls = ranges.flatMap(({ from, to }) =>
       filters.map((filter) => getLogs(filter, { fromBlock: toQuantity(from), toBlock: toQuantity(to) })),
     )
-    const response = yield* Effect.result(node.client.batch([...first, ...calls]))
-    if (proof !== null && Result.isSuccess(response)) yield* checkHasBlock(node, response.success[0]!, proof)
-    const answers = Result.getOrElse(response, (failure) =>
-      [...first, ...calls].map((): Answer => Result.fail(failure)),
+    const all = [...first, ...calls]
+    const response = yield* Effect.result(
+      proof === null ? node.client.batch(all) : batchOnceExecuted(node, all, ranges.at(-1)!.to),
     )
+    if (proof !== null && Result.isSuccess(response)) yield* checkHasBlock(node, response.success[0]!, proof)
+    const answers = Result.getOrElse(response, (failure) => all.map((): Answer => Result.fail(failure)))
     if (at === from) extraAnswers = answers.slice(proofCalls.length, first.length)
     for (const [i, { to }] of ranges.entries()) {
       const blocks = to - at + 1

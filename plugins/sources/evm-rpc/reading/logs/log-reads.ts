@@ -9,6 +9,7 @@ import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { blockByNumber, lacks } from "../block-reads.ts"
 import { heightReader } from "../gaps.ts"
+import { askOnceExecuted } from "./executed.ts"
 import { getLogs, readAnswers, readEachAnswer } from "./get-logs.ts"
 import { checkHasBlock, logsNearHead, rangeLimitOf } from "./head-ranges.ts"
 import { renumber } from "./numbering.ts"
@@ -21,6 +22,8 @@ interface Asked {
   /** The last block of the piece. */
   readonly end: number
   readonly unread: Unread
+  /** Whether the request was sent without a check that the node has executed the blocks. */
+  readonly assumesExecuted: boolean
 }
 
 /** The calls to send in the same request as the piece from `from` to `to`. */
@@ -49,8 +52,9 @@ const askForPiece = (
     const end = from + node.range.take(Math.min(to - from + 1, maxBlocks)) - 1
     const where = { fromBlock: toQuantity(from), toBlock: toQuantity(end) }
     const logs = filters.map((filter) => getLogs(filter, where))
-    const unread = node.client.ask([...logs, ...extra(from, end)])
-    return Effect.map(unread, (unread) => ({ node, end, unread }))
+    const assumesExecuted = !node.execution.isLater
+    const unread = askOnceExecuted(node, [...logs, ...extra(from, end)], end)
+    return Effect.map(unread, (unread) => ({ node, end, unread, assumesExecuted }))
   })
 
 /** The answers to a piece. Fails if one of the first `count`, which are for logs, is a failure. */
@@ -200,7 +204,7 @@ export const askForRange = (
 ): Effect.Effect<Asked> => {
   const last = endsOf(from, to)
   return filters.length === 0
-    ? Effect.map(node.client.ask(last), (unread) => ({ node, end: to, unread }))
+    ? Effect.map(node.client.ask(last), (unread) => ({ node, end: to, unread, assumesExecuted: false }))
     : askForPiece(node, from, to, filters, extraCalls(node, from, to))
 }
 
@@ -227,6 +231,8 @@ export const logsOfRange = Effect.fnUntraced(function* (
   const end = yield* heightAt(more[0]!, to)
   // A node that lacks the last block silently returns only part of the range.
   if (end === null) return yield* lacks(node, to)
+  // This header may be the first to show that the chain executes its blocks later.
+  if (end.isExecutedLater && ahead.assumesExecuted) return yield* logsOfRange(node, from, to, filters, null)
   const begin = from === to ? end : yield* heightAt(more[1]!, from)
   if (begin === null) return yield* lacks(node, from)
   const [first, last] = [logs[0], logs.at(-1)]

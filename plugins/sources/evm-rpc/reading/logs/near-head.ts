@@ -8,11 +8,14 @@ import type { Header } from "../../wire/header.ts"
 import { joinLogs } from "../../wire/log-identity.ts"
 import { joinAnswers, type Log, numberedByBlock } from "../../wire/logs.ts"
 import { possiblyLacksLogs, probablyLacksLogs } from "./bloom-check.ts"
+import { notExecuted } from "./executed.ts"
 import { refusalOf } from "./get-logs.ts"
+import { logsNearHead } from "./head-ranges.ts"
 import { renumber } from "./numbering.ts"
 import { failPruned, hasTransactions, looksPruned } from "./pruned.ts"
 import { logsOfBlocks } from "./log-reads.ts"
 import { refusesAny } from "./refused.ts"
+import { checkHash } from "./same-fork.ts"
 import { isRefusal, logsInReceipts, NO_FILTER, type ReceiptLogs, sampleReceipts } from "./whole-blocks.ts"
 
 /*
@@ -123,12 +126,34 @@ const readWithKnownLog = Effect.fnUntraced(function* (
   return yield* renumber(node, yield* node.client.read(() => joinAnswers(lists)))
 })
 
+/**
+ * The logs of a block that the node may not have executed yet, after an empty answer. Receipts show that it has. At a node
+ * that serves none, its head must show that.
+ */
+const readExecuted = Effect.fnUntraced(function* (
+  node: RpcNode,
+  block: Header,
+  routing: WantedLogs,
+): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
+  let logs = yield* logsInReceipts(node, block)
+  if (logs === "unusable") logs = yield* readWithKnownLog(node, block, routing)
+  if (typeof logs !== "string") return logs
+  if (logs === "unusable") {
+    const { logs: found } = yield* logsNearHead(node, block.number, block.number, block, routing.filters)
+    for (const log of found) yield* checkHash(node, log, block)
+    return yield* renumber(node, found)
+  }
+  const isPruned = block.number < node.head - LATE_BLOCKS && (yield* looksPruned(node, block))
+  return yield* isPruned ? failPruned(node, block.number) : notExecuted(node, block.number)
+})
+
 /** The logs of a block for which even the unfiltered answer was empty. Fails if the node lacks them. */
 const explainEmpty = Effect.fnUntraced(function* (
   node: RpcNode,
   block: Header,
   routing: WantedLogs,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
+  if (block.isExecutedLater) return yield* readExecuted(node, block, routing)
   const traits = node.logs
   let receipts = yield* logsInReceipts(node, block)
   if (receipts === "unusable" && traits.needsFilter) receipts = yield* readWithKnownLog(node, block, routing)

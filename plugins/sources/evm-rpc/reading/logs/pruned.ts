@@ -11,6 +11,7 @@
  * - The search is bounded. If it finds nothing, the range is accepted, unless the node is known to have pruned it.
  */
 import { Effect, Result } from "effect"
+import { Allowance } from "../../../../shared/json-rpc/index.ts"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Answer, Call } from "../../rpc/client.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
@@ -20,7 +21,8 @@ import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { blockByNumber, blockNumbers, headerAt, latestHeader } from "../block-reads.ts"
-import { admits } from "./bloom-check.ts"
+import { admits, hasEmptyBloom } from "./bloom-check.ts"
+import { callOnceExecuted } from "./executed.ts"
 import { getLogs } from "./get-logs.ts"
 import { isRefusal, logsInReceipts, onlyBlock, sampleReceipts, sendChecks, unfilteredLogs } from "./whole-blocks.ts"
 
@@ -81,11 +83,11 @@ const hasBloom = ({ bloom }: Header): boolean => bloom !== null
 
 export const hasTransactions = ({ transactions }: Header): boolean => (transactions ?? 0) > 0
 
-/** Where blooms are all zeros, a block with transactions is the best guess. */
+/** Where headers have no blooms of their own, a block with transactions is the best guess. */
 const mayHaveLogs =
   (node: RpcNode) =>
   (header: Header): boolean =>
-    hasBloom(header) || (!node.logs.hasBlooms && hasTransactions(header))
+    hasBloom(header) || (!hasEmptyBloom(header, node.logs) && hasTransactions(header))
 
 /** Some logs of a block, from whichever receipts the node serves. */
 const anyReceipts = (node: RpcNode, block: Pick<Header, "number" | "hash">) =>
@@ -127,8 +129,8 @@ const probe = Effect.fnUntraced(function* (
   const found = logs ?? (yield* anyReceipts(node, block))
   const log = typeof found === "string" ? undefined : found[0]
   if (log !== undefined) {
-    const [answer] = yield* sendChecks(node, [callByNumber(log)])
-    if (hasLogs(yield* Effect.fromResult(answer!))) return log
+    const answer = callOnceExecuted(node, callByNumber(log), log.block)
+    if (hasLogs(yield* Effect.provideService(answer, Allowance, null))) return log
     return logs === null && !hasBloom(block) ? "useless" : "pruned"
   }
   if (typeof receipts !== "string") return "useless"
@@ -249,7 +251,7 @@ const searchProbeLog = Effect.fnUntraced(function* (node: RpcNode, { from, to, f
   // The header of a block with logs shows whether the node fills blooms.
   if (!traits.hasBlooms && first !== undefined) yield* headersAt(node, [first.block])
   const isCandidate = (header: Header) =>
-    traits.searchedBlocks < SEARCH.blocks / 4 ? mayHaveLogs(node)(header) : hasBloom(header)
+    traits.searchedBlocks < SEARCH.blocks / 4 || header.isExecutedLater ? mayHaveLogs(node)(header) : hasBloom(header)
   const candidateFrom = Effect.fnUntraced(function* (at: number) {
     const known = headers.find(({ number }) => number === at)
     if (known !== undefined && isCandidate(known)) return known

@@ -27,7 +27,8 @@ const PARSE_ERROR = -32700
 
 /** Whether the error is how most nodes say that they accept only numbers for blocks. */
 export const refusesHashes = (failure: RpcFailure): boolean =>
-  !lacksState(failure) && (failure.code === INVALID_PARAMS || failure.code === PARSE_ERROR || says(failure, "invalidArgument"))
+  !lacksState(failure) &&
+  (failure.code === INVALID_PARAMS || failure.code === PARSE_ERROR || says(failure, "invalidArgument"))
 
 /** Whether fewer reads in a shared call, or none, may succeed. */
 export const mayRefuseSharing = (failure: RpcFailure): boolean =>

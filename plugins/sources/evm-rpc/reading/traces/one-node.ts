@@ -7,6 +7,7 @@ import type { Calls } from "../../traces/frames.ts"
 import type { TraceMethod, TransactionTrace } from "../../traces/methods.ts"
 import { exceedsLimit, mayRefuseTimeout } from "../../traces/refusals.ts"
 import type { Header } from "../../wire/header.ts"
+import { isPartlyReverted } from "../../wire/receipt.ts"
 import { readTransactions, type Transaction } from "../../wire/transactions.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import { changed, fullBlockOf, transactionHashes } from "../block-reads.ts"
@@ -104,6 +105,27 @@ const wronglyReverted = Effect.fnUntraced(function* (
 })
 
 /**
+ * Those of the transactions with a wanted frame that have reverted in a later phase. A trace does not say in which phase a
+ * frame ran, so it may or may not have taken effect.
+ */
+const partlyReverted = Effect.fnUntraced(function* (
+  node: RpcNode,
+  { header, routing }: TraceRequest,
+  listed: Listed,
+  traced: ReadonlyArray<TracedTransaction>,
+) {
+  const transactions = traced
+    .filter((one) => (listed.get(one.hash)![0]!.phase?.count ?? 1) > 1)
+    .filter((one) => routing !== null && isWanted(routing, header.number, one))
+  if (transactions.length === 0) return []
+  const receipts = yield* receiptsOf(node, [{ header, transactions }])
+  return transactions.flatMap((one) => {
+    const receipt = receipts.get(one)
+    return receipt !== undefined && isPartlyReverted(receipt, listed.get(one.hash)!) ? [one.hash] : []
+  })
+})
+
+/**
  * Builds a block's trace, in which the transactions that failed are untraced. Fails if the node omits a transaction
  * that ran, because that may still come, or if nothing shows that the node can trace the block.
  *
@@ -140,7 +162,14 @@ const assemble = Effect.fnUntraced(function* (
   const { succeeded, reverted } = isTrusted ? keep(node, request, listed, outcomes, true) : all
   for (const hash of yield* wronglyReverted(node, request, listed, reverted))
     untraced[hash] = `${node.client.label}: its trace reverts, but its receipt says that it succeeded`
-  return { functions: [...functions], transactions: succeeded, untraced }
+  const undecided = yield* partlyReverted(node, request, listed, [...succeeded, ...reverted])
+  for (const hash of undecided)
+    untraced[hash] = "a later phase of it reverted, and its trace does not show which calls took effect"
+  return {
+    functions: [...functions],
+    transactions: succeeded.filter(({ hash }) => !undecided.includes(hash)),
+    untraced,
+  }
 })
 
 /** Traces a block with one request. Transactions whose traces failed are asked for again, one by one. */
