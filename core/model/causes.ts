@@ -366,9 +366,9 @@ export const OF_ADDRESSES = {
     severity: "critical",
     action: null,
     follows: "network",
-    text: "not watched yet",
+    text: "not judged yet",
     remedy:
-      "Inspections get only the requests that the network leaves. Raise its requests_per_second, or add a faster node.",
+      "What happens meanwhile is reported after the inspection, as far as the nodes still serve it. Inspections get only the requests that the network leaves. Raise its requests_per_second, or add a faster node.",
   },
   choices_refused: {
     severity: "critical",

@@ -30,5 +30,8 @@ const tableOf = (entries: ReadonlyArray<Entry>): string => {
   )
 }
 
+/** The range `catching_up` is routine, and becomes `start_unread` before any fault shows it. */
+const SHOWN = Object.entries<CauseRow>(CAUSES).filter(([code]) => code !== "catching_up")
+
 export const faultTables = (): Array<[name: string, table: string]> =>
-  [...Map.groupBy(Object.entries<CauseRow>(CAUSES), tableNameOf)].map(([name, entries]) => [name, tableOf(entries)])
+  [...Map.groupBy(SHOWN, tableNameOf)].map(([name, entries]) => [name, tableOf(entries)])

@@ -33,7 +33,7 @@ it.live("an address is a critical fault while the owner of its network derives n
     )
     const [fault] = yield* waitFor("there is a fault", later, ({ length }) => length > 0)
     assert.include(fault, { severity: "critical", resource: "w" })
-    assert.match(fault!.text, new RegExp(`^${B} on test is not watched yet: .*older release`))
+    assert.match(fault!.text, new RegExp(`^${B} on test is not judged yet: .*older release`))
 
     yield* derive({ storage, resources }, ["w", B], ["b"])
     assert.isEmpty(yield* ofWatch)
