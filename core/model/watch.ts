@@ -89,6 +89,8 @@ export interface Derivation {
   readonly editedAfter?: number
   /** For the monitors that had not taken effect when it was derived, by id: the primary after which they judge. */
   readonly since?: Readonly<Record<string, number>>
+  /** The ids in `since` whose monitors replace earlier ones, and judge some of their blocks again. */
+  readonly replaced?: ReadonlyArray<string>
   /** The ids of its monitors of what a stranger may have sent. They never page, and their errors are no faults. */
   readonly warnsOnly?: ReadonlyArray<string>
   /** The ids of its monitors of those who control it now. */

@@ -23,11 +23,12 @@ export const custodyOf = (catalog: Catalog, monitor: string): Custody | undefine
   const { watches, monitors } = catalog
   const [owner] = watches.ownersOf(monitor)
   if (owner === undefined) return undefined
-  const { keepers = [] } = watches.derivations.get(addressKey(owner))!
+  const { keepers = [], replaced = [] } = watches.derivations.get(addressKey(owner))!
   const awaited = () =>
     [...watches.addresses].flatMap(([key, { watch, network, address }]) => {
       const isSibling = watch === owner.watch && network === owner.network && address !== owner.address
       return isSibling && isAwaited(catalog, key) ? [address] : []
     })
-  return { watch: owner.watch, isKeeper: keepers.includes(monitor) && isWorking(monitors.get(monitor)), awaited }
+  const isKeeper = keepers.includes(monitor) && isWorking(monitors.get(monitor))
+  return { watch: owner.watch, isKeeper, isReplaced: replaced.includes(monitor), awaited }
 }

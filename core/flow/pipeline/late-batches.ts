@@ -9,7 +9,7 @@ import type { DeferredEvents, LateBatch } from "../../plugin/contract/source.ts"
 import { chunks } from "./chunks.ts"
 import type { OnFound } from "./committer.ts"
 import { reportUndecodable } from "./failures.ts"
-import { judgesOf, limitToEffective, plottedOnChain, skippedWithoutHash, withoutDuplicates } from "./late-events.ts"
+import { isOutdated, judgesOf, limitToEffective, plottedOnChain, skippedWithoutHash, withoutDuplicates } from "./late-events.ts"
 import { type CompiledMonitor, matchEvents } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords } from "./progress.ts"
@@ -37,7 +37,6 @@ export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContex
   })
 
   const matchAndCommit = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {
-    yield* committer.flush
     const committed = context.committed()
     // Events after the committed cursor will arrive in a normal batch. Events before a monitor took effect do not concern
     // it.
@@ -81,9 +80,12 @@ export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContex
     checkpoints.wake()
   }
 
-  return {
-    runLateTimers,
-    process: (batch: LateBatch, onFound: OnFound) =>
-      Effect.map(matchAndCommit(batch, onFound), () => finishDeferral(batch)),
-  }
+  const process = Effect.fnUntraced(function* (batch: LateBatch, onFound: OnFound) {
+    yield* committer.flush
+    if (batch.onOutdated !== undefined && isOutdated(batch, interests)) return batch.onOutdated()
+    yield* matchAndCommit(batch, onFound)
+    finishDeferral(batch)
+  })
+
+  return { runLateTimers, process }
 })

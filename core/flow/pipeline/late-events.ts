@@ -8,14 +8,20 @@ import { checked } from "../../plugin/guard/shape.ts"
 import { identifier } from "../../plugin/guard/source-shapes.ts"
 import type { LateBatch, Skipped, SourceEvent } from "../../plugin/contract/source.ts"
 import type { NewMatch } from "../../storage/storage.ts"
+import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, Sighting } from "./matcher.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 
+/** Whether deferred events were read for another selector than the one that their monitor has now. */
+export const isOutdated = ({ deferral, selector }: LateBatch, { current }: InterestVersions): boolean =>
+  !isDeepStrictEqual(current.interests.find(({ id }) => id === deferral?.interest)?.selector, selector)
+
 /** The monitors that judge a late batch, and the cursor after which each does. */
 export const judgesOf = (
-  { interests: version, deferral, selector, isBackdated }: LateBatch,
+  batch: LateBatch,
   { interests, effectiveFrom }: Pick<NetworkMonitors["Service"], "interests" | "effectiveFrom">,
 ) => {
+  const { interests: version, deferral, selector, isBackdated } = batch
   if (isBackdated === true) {
     const from = (monitor: CompiledMonitor) =>
       monitor.gate !== null && isAlertGate(monitor.gate.gate) ? effectiveFrom(monitor) : startOf(0)
@@ -27,9 +33,8 @@ export const judgesOf = (
   const interest = current.interests.find(({ id }) => id === deferral.interest)
   // An edited absence needs all hits, but only those that could match before the edit have waited.
   if (interest?.mustBeOnTime === true) return { monitors, effectiveFrom }
-  const fits = isDeepStrictEqual(interest?.selector, selector)
   // An edit moves `effectiveFrom` past the events that still wait.
-  const from = fits ? startOf(deferral.next ?? deferral.from) : null
+  const from = isOutdated(batch, interests) ? null : startOf(deferral.next ?? deferral.from)
   return {
     monitors,
     effectiveFrom: (monitor: CompiledMonitor) => (monitor.id === deferral.interest ? from : effectiveFrom(monitor)),

@@ -64,6 +64,7 @@ type Message =
       readonly batch: LateBatch
       readonly onFound: OnFound
       readonly span: Tracer.AnySpan | null
+      readonly matched: Latch.Latch
     }
   | {
       readonly _tag: "Commit"
@@ -129,7 +130,7 @@ export const makeProcessor = Effect.fnUntraced(function* (
     const process = () =>
       message._tag === "Batch"
         ? Effect.flatten(Effect.tap(live.process(message.batch), message.matched.open))
-        : late.process(message.batch, message.onFound)
+        : Effect.tap(late.process(message.batch, message.onFound), message.matched.open)
     return inSpan("match", () => matching(message), process)
   }
   const storeSomeActivity = Effect.suspend(() =>
@@ -168,10 +169,15 @@ export const makeProcessor = Effect.fnUntraced(function* (
     // Otherwise the source would parse further batches, and all would reach the old generation of the heap.
     yield* matched.await
   })
+  const emitLate = Effect.fnUntraced(function* (batch: LateBatch, onFound?: OnFound) {
+    const matched = Latch.makeUnsafe(false)
+    const isAccepted = yield* Queue.offer(queue, { _tag: "Late", batch, onFound, span: yield* activeSpan, matched })
+    if (isAccepted && batch.onOutdated !== undefined) yield* matched.await
+  })
 
   return {
     emit,
-    late: (batch, onFound) => Effect.flatMap(activeSpan, (span) => accept({ _tag: "Late", batch, onFound, span })),
+    late: emitLate,
     backfill: (step) => inTurn(commitLate({ anchors: [], matches: [], backfill: step })),
     judge: (reevaluation) => inTurn(Effect.andThen(flush, commitReevaluation(reevaluation, alerts, commitLate))),
     useSource: (source) => {

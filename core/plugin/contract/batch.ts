@@ -192,6 +192,11 @@ export interface LateBatch {
    * defined now, even if it was edited after their primary. One with the gate `absence` does not.
    */
   readonly selector?: unknown
+  /**
+   * @internal With `selector`: is called if the monitor has another selector by the time that the batch is matched. The batch
+   * then has no effect, and the source must read it again. `late` returns only after that was decided.
+   */
+  readonly onOutdated?: () => void
   /** @internal With `deferral`: its record. The checkpoint then waits for the deliveries of these events instead. */
   readonly finished?: RecordId
   /** @internal Set by the runtime if it has checked the events that are older than their monitor's definition. */

@@ -10,6 +10,8 @@ export interface Custody {
   readonly watch: string
   /** Whether the monitor works, and pages for the loss of a wallet's holding. */
   readonly isKeeper: boolean
+  /** Whether the monitor's `since` comes from a replacement of it. Its earlier samples are then its own, and still count. */
+  readonly isReplaced: boolean
   /** The other canonical addresses of the watch on this network that are not inspected yet, or whose keepers have not begun. */
   readonly awaited: () => ReadonlyArray<string>
 }

@@ -99,6 +99,7 @@ export const lateBatch = struct({
   records,
   fingerprint: optional(callable),
   reasonIfIgnored: optional(text),
+  onOutdated: optional(callable),
   deferral: optional(deferral),
 })
 

@@ -97,6 +97,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
   const since = new Map<string, number | undefined>(
     Object.entries(previous?.since ?? {}).filter(([id]) => draft.awaitsEffect(id)),
   )
+  const replaced = new Set(previous?.replaced?.filter((id) => since.has(id)))
   const notes = new Set<string>()
 
   const list = (id: string, derived: DerivedMonitor | undefined) => {
@@ -143,7 +144,11 @@ export const deriveAddress = Effect.fnUntraced(function* (
       : isRaised || (old.isStale && (matchesAlike(stored, definition) || !(yield* draft.hasOpenAlert(id))))
     if (isDue) {
       const isValid = yield* put(version, { ...definition, ...routingOf(stored) })
-      if (isValid && isRaised) since.set(id, version.monitor.upkeep!.since)
+      if (isValid && isRaised) {
+        // One that has not begun yet has no samples of its own.
+        if (!since.has(id)) replaced.add(id)
+        since.set(id, version.monitor.upkeep!.since)
+      }
       return list(id, isValid ? { ...Struct.pick(old, ["added", "goneAt"]), ...fresh } : withoutPendingChange(old))
     }
     // A title is no part of what a monitor matches, so it keeps running.
@@ -272,6 +277,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
       address_doubtful: newest.doubt,
     }),
     since: knownPrimaries(since.entries().filter(([id]) => listed.includes(id))),
+    ...(replaced.size > 0 && { replaced: listed.filter((id) => replaced.has(id)) }),
     warnsOnly: listed.filter((id) => derivedMonitors[id]?.warnsOnly).toSorted(),
     ofControllers: listed
       .filter((id) => derivedMonitors[id]?.isOfController && derivedMonitors[id].goneAt === undefined)

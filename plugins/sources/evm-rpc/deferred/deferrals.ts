@@ -42,7 +42,7 @@ import { Backlog, RecordChanges, sizeOf } from "./backlog.ts"
 import { type LagFinding, lagFinding, NO_LAG } from "./lag.ts"
 import { PeerWaits } from "./peer-waits.ts"
 import { DeferralQueue, type Entry } from "./queue.ts"
-import { type DeferralReader, EDITED } from "./reader.ts"
+import { type DeferralReader, EDITED, isSample } from "./reader.ts"
 import { AUDITED, blockOf, type Deferral, deferralOf, DEFERRED, encodeEvents, recordOf } from "./stored.ts"
 
 /**
@@ -360,32 +360,40 @@ export class Deferrals {
     }
   })
 
-  /** Emits a deferral, and returns what it skipped. */
+  /**
+   * Emits a deferral, and returns what it skipped. A sample is read again if an edit of its selector overtakes it on its
+   * way to the monitor, because its block holds all that the new selector needs.
+   */
   readonly #deliver = Effect.fnUntraced(function* (
     this: Deferrals,
     queue: DeferralQueue,
     entry: Entry,
     before: Entry | undefined,
   ) {
-    const { events, skipped = [], selector } = yield* this.#readInOrder(queue, entry, before)
-    const { version } = yield* this.#routing
     const { primary, secondary } = entry.cursor
     // Events that the audit repeats after a restart may have been delivered already, or be older than their monitor.
     const isRepeated = secondary === AUDITED.repeated
-    yield* this.#run.late({
-      events,
-      resume: [{ primary, hash: entry.hash }],
-      interests: version,
-      finished: recordOf(entry),
-      ...(isRepeated ? { fingerprint } : { selector, reasonIfIgnored: EDITED }),
-      deferral: {
-        interest: entry.interest,
-        from: Math.min(before?.cursor.primary ?? primary, primary),
-        next: primary,
-        holdsClock: true,
-      },
-    })
-    return isRepeated ? [] : skipped
+    const outdated = new Set<Selector>()
+    for (;;) {
+      const { events, skipped = [], selector } = yield* this.#readInOrder(queue, entry, before)
+      const { version } = yield* this.#routing
+      const mayReadAgain = isSample(entry) && !outdated.has(selector)
+      yield* this.#run.late({
+        events,
+        resume: [{ primary, hash: entry.hash }],
+        interests: version,
+        finished: recordOf(entry),
+        ...(isRepeated ? { fingerprint } : { selector, reasonIfIgnored: EDITED }),
+        ...(mayReadAgain && { onOutdated: () => void outdated.add(selector) }),
+        deferral: {
+          interest: entry.interest,
+          from: Math.min(before?.cursor.primary ?? primary, primary),
+          next: primary,
+          holdsClock: true,
+        },
+      })
+      if (!mayReadAgain || !outdated.has(selector)) return isRepeated ? [] : skipped
+    }
   })
 
   #finish(queue: DeferralQueue, entry: Entry, skipped: ReadonlyArray<Skipped>): Effect.Effect<void> {

@@ -30,7 +30,7 @@ const lost = (deferral: Deferral, reason: string): Found => {
   return { events: [], skipped: [{ interest: deferral.interest, from, to, count: to - from + 1, reason }] }
 }
 
-const isSample = (deferral: Deferral): boolean =>
+export const isSample = (deferral: Deferral): boolean =>
   deferral.cursor.secondary === sampleCursor(blockOf(deferral)).secondary
 
 const ready = (found: Found): Reading<Found> => Effect.succeed(found)

@@ -109,6 +109,11 @@ export class History {
     return this.#last === null
   }
 
+  /** Whether the sample of this block, or of a later one, has been linked already. */
+  hasReached(number: number): boolean {
+    return this.#last !== null && this.#last.block.number >= number
+  }
+
   /** Returns the retained samples before a block, oldest first. */
   before(number: number): ReadonlyArray<Sample> {
     return this.#retained.filter(({ block }) => block.number < number)

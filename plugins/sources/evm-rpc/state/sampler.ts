@@ -18,9 +18,9 @@ import { readBaselines } from "./baseline.ts"
 import { findAnnouncements } from "./causes/announcements.ts"
 import { findCauses } from "./causes/cause.ts"
 import { findDeployments } from "./causes/deployments.ts"
-import { awaitReceivers } from "./internal-transfers/awaited-wallets.ts"
+import { awaitReceivers, hasAwaitedReceivers } from "./internal-transfers/awaited-wallets.ts"
 import { followInternalTransfers } from "./internal-transfers/follow.ts"
-import { findTrusted } from "./causes/trusted.ts"
+import { findTrusted, type Series } from "./causes/trusted.ts"
 import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { disownSamples } from "./earlier-watch.ts"
 import { Fork } from "./fork.ts"
@@ -61,6 +61,8 @@ const tooEarlyText = (block: number): string =>
 
 const WAITS_FOR_AGO = "no stored sample is old enough for ago yet, so there is no previous; wait for that long"
 
+const isReplaced = ({ custody }: StateRoute): boolean => custody?.()?.isReplaced === true
+
 const NOTHING_LINKED: Linked = { events: [], changed: [] }
 
 /** What the sampler remembers about one interest from batch to batch. */
@@ -69,12 +71,10 @@ interface InterestProgress {
   history?: History | undefined
   /** Whether the interest still waits for the sample that puts it into effect. */
   isPending: boolean
-  /** Whether a watch has replaced its monitor, which has samples of its own from before. */
-  isReplaced?: boolean
   /** Whether the samples that the interest had in an earlier watch are marked as such. */
   isSeparated?: boolean
-  /** Whether it has given up waiting for the monitors of another address. It then waits no more, so that waits do not add up. */
-  hasWaitedInVain?: boolean
+  /** The addresses of its watch for whose monitors it has waited in vain. It waits no more for them, so that waits do not add up. */
+  givenUp?: ReadonlyArray<string>
   revision?: string | undefined
   /** The head when the monitor was added. It misses nothing by having no samples up to there. */
   readonly addedAt: number
@@ -192,9 +192,10 @@ export class Sampler {
    * an address is added at block 100 while the network is at 95. A sample of block 96 would report a withdrawal in block 98,
    * which came before the watch. A beginning far above the head is ignored, so that a wrong one cannot blind the monitor.
    */
-  #beginsLater({ id, since }: StateRoute, from: number): boolean {
-    const { isPending, isReplaced } = this.#progress.get(id)!
-    return since !== undefined && isPending && !isReplaced && from <= since && since <= this.#head + NEAR_BLOCKS
+  #beginsLater(route: StateRoute, from: number): boolean {
+    const { id, since } = route
+    if (since === undefined || !this.#progress.get(id)!.isPending || isReplaced(route)) return false
+    return from <= since && since <= this.#head + NEAR_BLOCKS
   }
 
   /** Separates the new routes of watches from their earlier samples, and returns those that begin before `from`. */
@@ -204,9 +205,9 @@ export class Sampler {
     const beginnings: Array<Beginning> = []
     for (const route of routes) {
       const progress = this.#progress.get(route.id)!
-      const since = progress.isReplaced ? yield* lastSampledUpTo(answers, route, route.since!, from) : route.since!
+      const since = isReplaced(route) ? yield* lastSampledUpTo(answers, route, route.since!, from) : route.since!
       if (since < from) beginnings.push({ route, since })
-      if (progress.isSeparated) continue
+      if (progress.isSeparated || isReplaced(route)) continue
       yield* disownSamples(answers, route.id, Math.min(since, from - 1))
       progress.history = undefined
       progress.isSeparated = true
@@ -244,10 +245,13 @@ export class Sampler {
       : yield* this.reader.read(fork, [{ route, block, members: route.membersAt(block.number) }])
     return Effect.gen({ self: this }, function* () {
       const progress: InterestProgress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
+      // A sample that is read again after an edit must not be compared with itself.
+      if (progress.history?.hasReached(block.number)) progress.history = undefined
       const history = yield* this.#historyOf(progress, fork, route, block.number)
       yield* history.prepare(fork, due)
       yield* findTrusted(this.#chain, fork, [{ history, due }])
-      progress.hasWaitedInVain ||= !(yield* awaitReceivers(this.#chain, { history, due }))
+      const givenUp = yield* awaitReceivers(this.#chain, { history, due }, progress.givenUp)
+      if (givenUp !== null) progress.givenUp = givenUp
       yield* followInternalTransfers(this.#chain, fork, this.#states ?? [], [{ history, due }])
       const { events, changed, tooEarly } = history.link(due, reach())
       yield* answers.put(changed.map(encodeSample))
@@ -275,7 +279,6 @@ export class Sampler {
       if (mustBeOnTime && revision !== progress.revision) progress.isPending = true
       // A watch has replaced the monitor, and wants it to judge earlier blocks again.
       if (since !== undefined && revision !== progress.revision) {
-        progress.isReplaced = progress.revision !== undefined
         progress.isPending = true
         progress.history = undefined
       }
@@ -305,6 +308,29 @@ export class Sampler {
     return (progress.history = yield* History.load(this.#chain.answers, fork, route, block))
   })
 
+  /**
+   * Gives each monitor's samples their history. A monitor whose funds went to an address that is not watched yet is deferred
+   * and left out, so that it can wait for that address without holding up its network.
+   */
+  readonly #prepare = Effect.fnUntraced(function* (
+    this: Sampler,
+    samples: ReadonlyArray<DueSample>,
+    fork: Fork,
+    from: number,
+    deferred: BatchDeferrals | undefined,
+  ) {
+    const prepared: Array<Series> = []
+    for (const [route, due] of Map.groupBy(samples, ({ route }) => route)) {
+      const progress = this.#progress.get(route.id)!
+      const series = { history: yield* this.#historyOf(progress, fork, route, from), due }
+      yield* series.history.prepare(fork, due)
+      const mayWait = deferred?.mayDefer(route.id) === true && route.custody?.() !== undefined
+      if (mayWait && (yield* hasAwaitedReceivers(this.#chain, series, progress.givenUp))) deferred.defer(route.id)
+      else prepared.push(series)
+    }
+    return prepared
+  })
+
   readonly #sample = Effect.fnUntraced(function* (
     this: Sampler,
     { batch, routing }: ReadBatch,
@@ -330,14 +356,11 @@ export class Sampler {
     const plan = yield* batch.gap === undefined
       ? this.#plan(states, fork, from)
       : this.#planAcrossGap(states, fork, from)
-    const due = yield* this.reader.read(fork, plan.wanted, deferred)
-    const byRoute = Map.groupBy(due, ({ route }) => route)
+    const read = yield* this.reader.read(fork, plan.wanted, deferred)
     // All that can fail comes before the first change, because the batch is then read again.
-    const prepared = yield* Effect.forEach(byRoute, ([route, own]) =>
-      this.#historyOf(this.#progress.get(route.id)!, fork, route, from).pipe(
-        Effect.flatMap((history) => Effect.as(history.prepare(fork, own), { history, due: own })),
-      ),
-    )
+    const prepared = yield* this.#prepare(read, fork, from, deferred)
+    const byRoute = new Map(prepared.map(({ due }) => [due[0]!.route, due]))
+    const due = read.filter(({ route }) => byRoute.has(route))
     yield* findTrusted(this.#chain, fork, prepared)
     yield* followInternalTransfers(this.#chain, fork, routing.states, prepared)
     const unjudged = deferred ? this.#beginWith(pasts, deferred) : []

@@ -42,6 +42,8 @@ const startLateWorld = Effect.gen(function* () {
     ),
     steal: (amount: number) =>
       wait(() => contracts.execute(safe, token, callData("transfer(address,uint256)", THIEF, usd(amount)))),
+    pay: (from: Address, to: Address, amount: number) =>
+      wait(() => contracts.execute(from, token, callData("transfer(address,uint256)", to, usd(amount)))),
     giveAway: (to: Address) => wait(() => contracts.send(owned, "transferOwnership(address)", to)),
     /** Waits for a message while blocks are mined. */
     told: (pattern: RegExp) =>
@@ -145,6 +147,47 @@ describe("coverage begins when a watch is stored", () => {
     }),
   )
 
+  it.live("and neither is a live move to a wallet that is not inspected yet", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { safe, pay } = world
+      const other = yield* wait(() => world.contracts.safe("1.3.0"))
+      yield* Effect.all([world.put([safe]), world.sampled, world.add(safe, other), pay(safe, other, 900)])
+      const balanceOfOther = callData("balanceOf(address)", other).slice(2).toLowerCase()
+      const isJudged = () => world.node.asked.some((one) => one.includes(balanceOfOther)) || world.pages().length > 0
+      yield* world.until("the sender judges the move", () => Effect.sync(isJudged))
+      yield* world.inspect
+      yield* world.until("both are watched", () => Effect.map(world.monitorsOf(other), (all) => all.length > 0))
+      yield* Effect.all([world.sampled, pay(safe, THIEF, 100)])
+      yield* world.told(new RegExp(`^critical: USD is leaving.*100 USD went to ${THIEF.slice(0, 6)}`, "s"))
+      assert.isEmpty(world.alarms(/900 USD went to/))
+    }),
+  )
+
+  it.live("although its limits are edited while the past is judged", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { safe, token, node } = world
+      const other = yield* wait(() => world.contracts.safe("1.3.0"))
+      yield* world.add(safe, other)
+      yield* world.pay(safe, other, 700)
+      yield* world.steal(300)
+      yield* world.pass(30)
+      const isOfOther = (request: string) => request.toLowerCase().includes(other.slice(2).toLowerCase())
+      node.mood.of = (request) => (isInspection(request) && isOfOther(request) ? "fail" : "answer")
+      const balanceOfOther = callData("balanceOf(address)", other).slice(2).toLowerCase()
+      const isWaiting = () => node.asked.some((one) => one.includes(balanceOfOther))
+      yield* world.until("a past sample waits for the receiver", () => Effect.sync(isWaiting))
+      yield* world.put([safe, other], { "funds-leaving": { tokens: token, percent: "25" } })
+      const isEdited = (all: ReadonlyArray<object>) => !JSON.stringify(all).includes("long_window")
+      yield* waitFor("the monitors are edited", world.monitorsOf(safe), isEdited)
+      yield* world.inspect
+      yield* world.told(/^critical: USD is leaving/)
+      yield* world.sampled
+      assert.notInclude(JSON.stringify(yield* world.monitors), "skipped")
+    }),
+  )
+
   it.live("although the node was down at that time, and the chain makes no further block", () =>
     Effect.gen(function* () {
       const world = yield* startLateWorld
@@ -234,6 +277,23 @@ describe("coverage begins when a watch is stored", () => {
       yield* world.steal(100)
       yield* world.told(/^critical: USD is leaving/)
       assert.isEmpty(world.alarms(/from 1,000 USD/))
+    }),
+  )
+
+  it.live("also if a reorganisation then replaces blocks that the network has not read yet", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { chain, safe, owned, node } = world
+      const network = networkOf(node.url)
+      yield* resourcesOf(world.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
+      yield* Effect.all([world.put([owned]), world.sampled])
+      const fork = yield* wait(() => chain.client.snapshot())
+      yield* Effect.andThen(wait(() => chain.mine(3)), world.put([safe, owned]))
+      yield* waitFor("it is watched", world.monitorsOf(safe), (all) => all.length > 0)
+      // The takeover comes after the watch was stored, but in a block below the head of that time.
+      yield* wait(() => chain.client.revert({ id: fork }))
+      yield* wait(() => world.contracts.execute(safe, safe, callData("enableModule(address)", THIEF)))
+      yield* world.told(/^critical: .*module/is)
     }),
   )
 

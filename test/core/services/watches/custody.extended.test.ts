@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import { callData } from "../../../support/standard-contracts.ts"
 import { startCustodyWorld } from "./custody-world.ts"
 import { THIEF, usd, wait } from "./refresh-world.ts"
+import { idPart, isInspection } from "./world.ts"
 
 it.live("funds have not left while another Safe of the watch holds them, and have once it passes them on", () =>
   Effect.gen(function* () {
@@ -49,5 +50,50 @@ it.live("an airdrop that a Safe moves to another begins to page, but not for tha
     yield* wait(() => contracts.execute(a, token, callData("transfer(address,uint256)", b, usd(900))))
     yield* world.told(/Its loss can now page/)
     yield* world.expectAlarms({})
+  }),
+)
+
+it.live("nor does it if the server restarts before the new monitor has taken effect", () =>
+  Effect.gen(function* () {
+    const world = yield* startCustodyWorld()
+    const { a, b, token, chain, contracts, node } = world
+    yield* world.mint(a, 1000)
+    yield* world.declare([{ address: a }, { address: b, presets: { "funds-leaving": { tokens: token } } }])
+    const head = wait(async () => Number(await chain.client.getBlockNumber({ cacheTime: 0 })))
+    const declaredAt = yield* head
+    yield* Effect.all([world.sampled, wait(() => chain.mine(2))])
+    const lastBeforeMove = yield* head
+    node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+    yield* wait(() => contracts.execute(a, token, callData("transfer(address,uint256)", b, usd(900))))
+    yield* world.sampled
+    // The new monitor cannot take effect without the header of the block at which it begins.
+    const asksForStart = (request: string) =>
+      [...request.matchAll(/"eth_getBlockByNumber","params":\["(0x\w+)"/g)].some(
+        ([, number]) => Number(number) > declaredAt && Number(number) <= lastBeforeMove,
+      )
+    node.mood.of = (request) => (asksForStart(request) ? "fail" : "answer")
+    yield* world.until("the monitor is replaced", () =>
+      Effect.map(world.monitorsOf(a), (all) =>
+        all.some(({ id, gate }) => id.includes(idPart(token)) && JSON.stringify(gate).includes("critical")),
+      ),
+    )
+    yield* world.stop
+    node.mood.of = () => "answer"
+    yield* Effect.all([world.restart, world.sampled])
+    yield* world.expectAlarms({})
+  }),
+)
+
+it.live("thefts from both wallets within one window page once at each, and not again after that window", () =>
+  Effect.gen(function* () {
+    const world = yield* startCustodyWorld()
+    const { a, b } = world
+    const { move } = yield* world.ledger("USD", 1)
+    yield* world.declare([{ address: a }, { address: b }])
+    for (const payment of [[a, THIEF, 190], [a, b, 810], [b, THIEF, 324]] as const)
+      yield* Effect.all([wait(() => move(payment[0], payment[1], payment[2])), world.sampled, world.pass(600)])
+    yield* Effect.all([world.pass(3000), world.sampled])
+    const pages = (yield* world.alarms).filter(({ severity, status }) => severity === "critical" && status !== "resolved")
+    assert.sameMembers(pages.map(({ title }) => title), ["USD is leaving A", "USD is leaving B"])
   }),
 )

@@ -93,6 +93,21 @@ describe("deferred reads", () => {
   )
 
   live(
+    "are read again if they are samples whose selector is edited while they wait to be matched",
+    Effect.gen(function* () {
+      const released = Latch.makeUnsafe(false)
+      const sampling = (more: object) => monitor("samples", { kind: "state", every: 1, reads: { ...reading.reads, ...more } })
+      const { resources, events, mine } = yield* setUp(sampling({}), released.whenOpen)
+      yield* resources.putMonitor(sampling({ y: assetsOf(addressOf(1)) }))
+      yield* Effect.andThen(released.open, mine())
+      const sampleOf = (number: number) => events("samples").find(({ block }) => block.number === number)
+      yield* waitUntil("block 3 matches", () => sampleOf(3) !== undefined)
+      assert.deepStrictEqual([sampleOf(2)?.reads.y, sampleOf(2)?.previous.block.number].map(Number), [1002, 1])
+      assert.isNull((yield* resources.monitors)[0]!.error)
+    }),
+  )
+
+  live(
     "are reported as skipped if their selector is edited while they wait to be matched",
     Effect.gen(function* () {
       const queued: Array<Effect.Effect<void>> = []
