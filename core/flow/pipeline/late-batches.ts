@@ -9,7 +9,14 @@ import type { DeferredEvents, LateBatch } from "../../plugin/contract/source.ts"
 import { chunks } from "./chunks.ts"
 import type { OnFound } from "./committer.ts"
 import { reportUndecodable } from "./failures.ts"
-import { isOutdated, judgesOf, limitToEffective, plottedOnChain, skippedWithoutHash, withoutDuplicates } from "./late-events.ts"
+import {
+  isOutdated,
+  judgesOf,
+  limitToEffective,
+  plottedOnChain,
+  skippedWithoutHash,
+  withoutDuplicates,
+} from "./late-events.ts"
 import { type CompiledMonitor, matchEvents } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords } from "./progress.ts"

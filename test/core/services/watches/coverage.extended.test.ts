@@ -288,7 +288,10 @@ describe("coverage begins when a watch is stored", () => {
       yield* resourcesOf(world.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
       yield* Effect.all([world.put([owned]), world.sampled])
       const fork = yield* wait(() => chain.client.snapshot())
-      yield* Effect.andThen(wait(() => chain.mine(3)), world.put([safe, owned]))
+      yield* Effect.andThen(
+        wait(() => chain.mine(3)),
+        world.put([safe, owned]),
+      )
       yield* waitFor("it is watched", world.monitorsOf(safe), (all) => all.length > 0)
       // The takeover comes after the watch was stored, but in a block below the head of that time.
       yield* wait(() => chain.client.revert({ id: fork }))

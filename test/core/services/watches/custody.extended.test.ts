@@ -90,10 +90,19 @@ it.live("thefts from both wallets within one window page once at each, and not a
     const { a, b } = world
     const { move } = yield* world.ledger("USD", 1)
     yield* world.declare([{ address: a }, { address: b }])
-    for (const payment of [[a, THIEF, 190], [a, b, 810], [b, THIEF, 324]] as const)
+    for (const payment of [
+      [a, THIEF, 190],
+      [a, b, 810],
+      [b, THIEF, 324],
+    ] as const)
       yield* Effect.all([wait(() => move(payment[0], payment[1], payment[2])), world.sampled, world.pass(600)])
     yield* Effect.all([world.pass(3000), world.sampled])
-    const pages = (yield* world.alarms).filter(({ severity, status }) => severity === "critical" && status !== "resolved")
-    assert.sameMembers(pages.map(({ title }) => title), ["USD is leaving A", "USD is leaving B"])
+    const pages = (yield* world.alarms).filter(
+      ({ severity, status }) => severity === "critical" && status !== "resolved",
+    )
+    assert.sameMembers(
+      pages.map(({ title }) => title),
+      ["USD is leaving A", "USD is leaving B"],
+    )
   }),
 )

@@ -21,7 +21,11 @@ const awaitedBy = ({ custody }: StateRoute, givenUp: ReadonlyArray<string> = [])
   (custody?.()?.awaited() ?? []).filter((address) => !givenUp.includes(address))
 
 /** Returns the awaited addresses that have gained a step's asset, if together they have gained at least half of its fall. */
-const awaitedReceiversOf = Effect.fnUntraced(function* ({ nodes }: Chain, { route, own, step }: WalletStep, givenUp?: ReadonlyArray<string>) {
+const awaitedReceiversOf = Effect.fnUntraced(function* (
+  { nodes }: Chain,
+  { route, own, step }: WalletStep,
+  givenUp?: ReadonlyArray<string>,
+) {
   const awaited = step.fall > 0n ? awaitedBy(route, givenUp) : []
   if (awaited.length === 0) return []
   const requests = awaited.map((holder) =>
@@ -39,7 +43,11 @@ const awaitedReceiversOf = Effect.fnUntraced(function* ({ nodes }: Chain, { rout
 })
 
 /** Whether a monitor's new samples must wait for the monitors of an address that may have got its funds. */
-export const hasAwaitedReceivers = Effect.fnUntraced(function* (chain: Chain, series: Series, givenUp?: ReadonlyArray<string>) {
+export const hasAwaitedReceivers = Effect.fnUntraced(function* (
+  chain: Chain,
+  series: Series,
+  givenUp?: ReadonlyArray<string>,
+) {
   for (const one of walletStepsOf(series)) if ((yield* awaitedReceiversOf(chain, one, givenUp)).length > 0) return true
   return false
 })
@@ -48,7 +56,11 @@ export const hasAwaitedReceivers = Effect.fnUntraced(function* (chain: Chain, se
  * Waits until the addresses that may have got a monitor's funds have their own monitors, and returns null. If it gives up,
  * it returns all addresses that are awaited at that time.
  */
-export const awaitReceivers = Effect.fnUntraced(function* (chain: Chain, series: Series, givenUp?: ReadonlyArray<string>) {
+export const awaitReceivers = Effect.fnUntraced(function* (
+  chain: Chain,
+  series: Series,
+  givenUp?: ReadonlyArray<string>,
+) {
   for (const one of walletStepsOf(series)) {
     const receivers = yield* awaitedReceiversOf(chain, one, givenUp)
     if (receivers.length === 0) continue

@@ -96,7 +96,8 @@ describe("deferred reads", () => {
     "are read again if they are samples whose selector is edited while they wait to be matched",
     Effect.gen(function* () {
       const released = Latch.makeUnsafe(false)
-      const sampling = (more: object) => monitor("samples", { kind: "state", every: 1, reads: { ...reading.reads, ...more } })
+      const sampling = (more: object) =>
+        monitor("samples", { kind: "state", every: 1, reads: { ...reading.reads, ...more } })
       const { resources, events, mine } = yield* setUp(sampling({}), released.whenOpen)
       yield* resources.putMonitor(sampling({ y: assetsOf(addressOf(1)) }))
       yield* Effect.andThen(released.open, mine())

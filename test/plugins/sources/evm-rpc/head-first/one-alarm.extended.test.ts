@@ -1,9 +1,12 @@
 /* A change of control has a monitor of its event and one of its value. Across a gap, they must not both report it. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, type Scope } from "effect"
+import { TestClock } from "effect/testing"
 import { type Address, encodeAbiParameters, toEventSelector, toFunctionSelector } from "viem"
+import { restore } from "../../../../../core/storage/backup/restore.ts"
 import { noBlockZero } from "../../../../../server/devnet/simulated/faults/first-block.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
+import { backUp, onSqlite } from "../../../../core/storage/backup/databases.ts"
 import { monitorOf } from "../state/watch.ts"
 import { HOUR, ownMetrics, startWorld } from "./world.ts"
 
@@ -31,8 +34,12 @@ const ownerMonitors = (every: string | number) => [
 
 type World = Effect.Success<ReturnType<typeof startWorld>>
 
-/** Leaves a gap of an hour in which `act` runs, and waits until it is read. Returns its blocks. */
-const leaveGap = Effect.fnUntraced(function* (world: World, act: () => void) {
+/** Leaves a gap of an hour in which `act` runs, runs `whileUnread`, and waits until the gap is read. Returns its blocks. */
+const leaveGap = Effect.fnUntraced(function* (
+  world: World,
+  act: () => void,
+  whileUnread: Effect.Effect<void> = Effect.void,
+) {
   const warningIs = (pattern: RegExp) =>
     world.until(
       `the warning is ${pattern}`,
@@ -44,6 +51,7 @@ const leaveGap = Effect.fnUntraced(function* (world: World, act: () => void) {
   world.sleep(HOUR)
   yield* warningIs(/not read/)
   const to = Number(/ to (\d+) were skipped/.exec((yield* world.shown).warning!)![1])
+  yield* whileUnread
   mend()
   yield* warningIs(/^$/)
   yield* world.pass(5)
@@ -103,6 +111,39 @@ it.effect("a new owner in a gap is reported once, however the gap is rechecked, 
     world.changeOwner(3)
     yield* world.pass(45)
     assert.deepStrictEqual(world.reported(), { events: [3], values: [2], archive: [2, 3] })
+  }).pipe(ownMetrics),
+)
+
+it.effect("a restore reports that owner again only if its backup is older than the gap and the database is lost", () =>
+  Effect.gen(function* () {
+    const world = yield* startVault()
+    const [database, context] = [onSqlite(world.path), yield* Effect.context<Scope.Scope>()]
+    const backups: Array<string> = []
+    const takeBackup = backUp(database).pipe(
+      Effect.map((file) => void backups.push(file)),
+      Effect.provideContext(context),
+      TestClock.withLive,
+      Effect.orDie,
+    )
+    yield* world.restart(takeBackup)
+    yield* world.pass(30)
+    const reportedOnce = world.until("the owner is reported", () => world.reported().values.length > 0)
+    const { from } = yield* leaveGap(world, () => world.changeOwner(2), Effect.andThen(reportedOnce, takeBackup))
+    const [beforeGap, afterAlarm] = backups as [string, string]
+
+    /** Restores a backup, rechecks the gap, and returns how often the two monitors have reported. */
+    const reportsAfter = Effect.fnUntraced(function* (file: string, mode: Parameters<typeof restore>[2]) {
+      yield* world.restart(restore(database, file, mode).pipe(Effect.asVoid, TestClock.withLive, Effect.orDie))
+      yield* world.reach(world.chain.mine(1).head.number)
+      const recheck = meanwhile(world, Effect.isSuccess(world.resources().recheckNetwork("net", { from })))
+      // The gap's automatic recheck may be running.
+      yield* world.until("the gap is rechecked", recheck)
+      const ids = (monitor: string) => new Set(world.receiver.of(monitor).map(({ block }) => block.hash))
+      return ids("owner").size + ids("owner-silently").size
+    })
+    assert.strictEqual(yield* reportsAfter(beforeGap, "auto"), 1)
+    assert.strictEqual(yield* reportsAfter(afterAlarm, "new-generation"), 1)
+    assert.strictEqual(yield* reportsAfter(beforeGap, "new-generation"), 2)
   }).pipe(ownMetrics),
 )
 

@@ -122,6 +122,7 @@ export const startWorld = Effect.fnUntraced(function* (options: Options) {
     meter: meter!,
     receiver,
     network,
+    path,
     shown,
     until,
     reach,
