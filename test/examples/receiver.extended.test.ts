@@ -122,3 +122,31 @@ it.live("the ledger takes simultaneous requests, and follows a reset", () =>
     )
   }),
 )
+
+it.live("the ledger books a log of EIP-7708 as the coin, unless a monitor of the coin reports that payment", () =>
+  Effect.gen(function* () {
+    const { post, totals } = yield* startGuideReceiver
+    const payment = { to: "0x1", value: "5" }
+    const transaction = { hash: "0xaa" }
+    const events = {
+      coin: { ...payment, transaction },
+      log: { address: "0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE", args: payment, transaction },
+    }
+    const after = Effect.fnUntraced(function* (id: string, body: object) {
+      assert.strictEqual(yield* post(id, JSON.stringify(body)), 200)
+      return Object.fromEntries((yield* totals).balances)
+    })
+    const report = (id: string, form: keyof typeof events) =>
+      after(id, { type: "match", id, monitor: form, network: "net", event: events[form] })
+    const retract = (id: string) => after(`${id}-r`, { type: "retracted", match_id: id })
+
+    // One transaction pays the same amount three times, and the monitor of the coin sees two of the payments.
+    assert.deepStrictEqual(yield* report("a", "log"), { "0x1 null": 5n })
+    assert.deepStrictEqual(yield* report("b", "coin"), { "0x1 null": 5n })
+    assert.deepStrictEqual(yield* report("c", "coin"), { "0x1 null": 10n })
+    assert.deepStrictEqual(yield* report("d", "log"), { "0x1 null": 10n })
+    assert.deepStrictEqual(yield* report("e", "log"), { "0x1 null": 15n })
+    for (const id of ["a", "b", "c", "d"]) yield* retract(id)
+    assert.deepStrictEqual(yield* retract("e"), {})
+  }),
+)

@@ -48,6 +48,17 @@ export const startGuideReceiver = Effect.gen(function* () {
       const rows = db.prepare("select id, amount from deposits").all()
       return rows.map(({ id, amount }) => ({ id: String(id), amount: String(amount) }))
     }),
+    /** How many matches it holds, and its balances by `ADDRESS TOKEN`. The token of the chain's coin is `null`. */
+    totals: Effect.sync(() => {
+      using db = new DatabaseSync(join(cwd, "ledger.db"), { readOnly: true, timeout: 60_000 })
+      const matches = Number(db.prepare("select count(*) as count from reports").get()!["count"])
+      const balances = new Map<string, bigint>()
+      for (const { address, token, amount } of db.prepare("select address, token, amount from deposits").all()) {
+        const key = `${address} ${token}`
+        balances.set(key, (balances.get(key) ?? 0n) + BigInt(String(amount)))
+      }
+      return { matches, balances }
+    }),
   }
 })
 

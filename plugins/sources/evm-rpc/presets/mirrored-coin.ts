@@ -110,10 +110,7 @@ const isTokenTransfer = ({ topic0, topics }: WatchedEvent): boolean => topic0 ==
  */
 export const coinOverlapOf = (selector: Selector, chainId: number, predicate: string | null): Overlap | undefined => {
   if (selector.kind === "native_transfer")
-    return reporting(selector.depth ?? "transaction", [
-      ...partiesOf("from", selector.from),
-      ...partiesOf("to", selector.to),
-    ])
+    return reporting(selector.depth, [...partiesOf("from", selector.from), ...partiesOf("to", selector.to)])
   if (selector.kind !== "event") return undefined
   if (selector.address !== undefined) {
     // Only the text is searched, since parsing the events of every monitor would slow a large network's start.

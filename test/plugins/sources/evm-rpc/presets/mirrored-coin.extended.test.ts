@@ -1,13 +1,13 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import type { HostSink } from "../../../../../core/index.ts"
+import { faults, type HostSink } from "../../../../../core/index.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import type { TransactionSpec } from "../../../../../server/devnet/simulated/pool.ts"
 import { addressOf, transfer, TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
-import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
+import { resourcesOf, type Runtime, startRuntime } from "../../../../support/runtime.ts"
 import { waitFor, waitUntil } from "../../../../support/wait.ts"
 import { quick } from "../driver.ts"
 
@@ -141,5 +141,64 @@ it.live.each([
     assert.strictEqual(yield* hasWarning, warns)
     yield* addDeposits("any")
     assert.isFalse(yield* hasWarning)
+  }),
+)
+
+const repeating = (runtime: Runtime) =>
+  Effect.map(Effect.provideContext(faults, runtime), (all) =>
+    all.flatMap(({ cause, severity, resource }) => (cause === "matches_repeated" ? `${severity} ${resource}` : [])),
+  )
+
+const ALL_TOKENS = { kind: "event", event: TRANSFER, args: { to: addressOf(WALLET) } }
+const COIN = { kind: "native_transfer", depth: "transaction", to: addressOf(WALLET) }
+
+it.live("on Ethereum, a monitor that will repeat payments has a critical fault before the fork, whatever its id", () =>
+  Effect.gen(function* () {
+    const { runtime, resources, addDeposits } = yield* start(1)
+    const put = (id: string, selector: object, more = {}) =>
+      resources.putMonitor({ id, network: "net", selector, sinks: [], ...more })
+    yield* put("tokens", ALL_TOKENS, { predicate: "args.value > 0 && args.from != args.to" })
+    yield* put("other-wallet", { ...ALL_TOKENS, args: { to: addressOf(PAYER) } })
+    yield* put("one-token", { ...ALL_TOKENS, address: addressOf(TOKEN) })
+    yield* put("chosen", ALL_TOKENS, { predicate: `address == '${addressOf(TOKEN)}'` })
+    assert.deepStrictEqual(yield* repeating(runtime), [])
+    yield* put("coin", COIN)
+    assert.deepStrictEqual(yield* repeating(runtime), ["critical tokens"])
+    yield* put("coin", COIN, { enabled: false })
+    assert.deepStrictEqual(yield* repeating(runtime), [])
+
+    yield* resources.deleteMonitor("tokens")
+    yield* addDeposits("transaction")
+    assert.deepStrictEqual(yield* repeating(runtime), [])
+    // The preset's monitor of tokens keeps what contracts pay, which this one reports too.
+    yield* put("coin", { ...COIN, depth: "any" })
+    assert.deepStrictEqual(yield* repeating(runtime), ["critical net-000000a2-deposits-tokens"])
+    yield* resources.deleteMonitor("coin")
+    assert.deepStrictEqual(yield* repeating(runtime), [])
+  }),
+)
+
+it.live.each([SYSTEM, BASE_TOKEN])("on an unknown chain, that fault begins with the first log of %s", (mirror) =>
+  Effect.gen(function* () {
+    const { chain, runtime, resources, values } = yield* start(987_654)
+    const to = { list: "wallets" }
+    yield* resources.putList({ id: "wallets", values: [addressOf(WALLET)] })
+    yield* resources.putList({ id: "tokens", values: [addressOf(TOKEN)] })
+    const put = (id: string, selector: object, more = {}) =>
+      resources.putMonitor({ id, network: "net", selector, sinks: ["ledger"], ...more })
+    yield* put("coin", { ...COIN, to })
+    yield* put("all", { ...ALL_TOKENS, args: { to } })
+    yield* put("listed", { ...ALL_TOKENS, args: { to } }, { predicate: "address in list('tokens')" })
+    const monitors = Effect.andThen(
+      Effect.sync(() => chain.mine(1)),
+      resources.monitors,
+    )
+    yield* waitFor("they are in effect", monitors, (all) => all.every(({ effectiveFrom }) => effectiveFrom !== null))
+    assert.deepStrictEqual(yield* repeating(runtime), [])
+    const [transaction, log] = direct(mirror)
+    chain.mine(1, [{ ...log!, transaction: 0 }], [transaction])
+    yield* waitUntil("both matches arrive", () => values.length === 2)
+    yield* waitForCheckpoint(runtime, "net", chain.head.number)
+    assert.deepStrictEqual(yield* repeating(runtime), ["critical all"])
   }),
 )
