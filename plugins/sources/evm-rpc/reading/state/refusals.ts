@@ -45,7 +45,7 @@ export const servesOnlyHead = (failure: RpcFailure): boolean => says(failure, "o
 export const exceedsLimit = (failure: RpcFailure): boolean =>
   !isTransient(failure) && (hasStatus(failure, 413) || isOverLimit(failure))
 
-const INTERNAL_ERROR = -32603
+const isInternalError = (failure: RpcFailure): boolean => failure.code === -32603 && says(failure, "internal")
 
 /**
  * Whether the internal errors of an old block's calls mean that the node lacks its state. Besu gives no other reason
@@ -53,7 +53,7 @@ const INTERNAL_ERROR = -32603
  */
 export const hidesMissingState = (node: RpcNode, block: number, failures: ReadonlyArray<RpcFailure>) => {
   const isRecent = node.head >= block && node.head <= block + NEAR_BLOCKS
-  if (isRecent || !failures.every((one) => one.code === INTERNAL_ERROR || lacksState(one))) return Effect.succeed(false)
+  if (isRecent || !failures.every((one) => isInternalError(one) || lacksState(one))) return Effect.succeed(false)
   return Effect.match(node.client.call({ method: "eth_getBalance", params: [ZERO_ADDRESS, toQuantity(block)] }), {
     onSuccess: (balance) => balance === null,
     onFailure: () => false,
