@@ -128,7 +128,9 @@ describe("a transaction without a receipt", () => {
         const { driven, node } = yield* follow(mined(), fault)
         // Four receipts per attempt; the eighth attempt comes after 25 s.
         yield* waitUntil("it was asked for many times", () => node.count("eth_getTransactionReceipt") > 4 * 8)
-        assert.match(driven.trouble!, /does not have the receipt of transaction .* add a node/)
+        // On a slow machine, the fast clock has also run long enough for the chain to count as stalled.
+        const trouble = driven.troubles.findLast((one) => !one?.startsWith("no node has had a new block"))
+        assert.match(trouble!, /does not have the receipt of transaction .* add a node/)
         assert.isBelow(driven.upTo, 3)
       }),
     )

@@ -39,7 +39,7 @@ const blockWith = Effect.fnUntraced(function* (body: object, receipt = {}, spec:
   })
   const source = yield* makeSource({ ...quick, url: node.url })
   const read = Effect.fnUntraced(function* (selector: Selector) {
-    const batches = yield* Effect.timeout(scan(source, 1, 1, watching(selector)), "60 seconds")
+    const batches = yield* scan(source, 1, 1, watching(selector))
     return {
       events: batches.flatMap(({ events }) => events.map((event) => jsonOf(selector, event))),
       skipped: batches.flatMap(({ skipped = [] }) => skipped.map(({ interest, from }) => `${interest} ${from}`)),

@@ -16,7 +16,7 @@ import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts
 import { addressOf, transfer } from "../../../../../../server/devnet/simulated/transfer.ts"
 import { waitUntil } from "../../../../../support/wait.ts"
 import { drive, makeSource, quick, scan, transferInterests } from "../../driver.ts"
-import { live } from "../../live.ts"
+import { inRealTime, live } from "../../live.ts"
 
 /** The first block with the rules of Helicon. */
 const HELICON = 3
@@ -125,7 +125,7 @@ describe("a chain that executes blocks after it has accepted them", () => {
   )
 
   for (const extent of ["past", "recent blocks"])
-    live(
+    inRealTime(
       `loses no log when an inspection searches the ${extent}`,
       Effect.gen(function* () {
         const { node } = yield* avalanche(12, 2)
