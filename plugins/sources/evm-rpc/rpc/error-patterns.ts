@@ -8,7 +8,7 @@ export const ERROR_PATTERNS = {
   // What the node lacks.
   /** Enough to ask another node, whatever the call was. */
   missing:
-    /unknown block|header not found|block not found|missing trie node|height is not available|(?:history|state|block|data) (?:has been |is )?pruned|pruned (?:history|data|block)|(?:beyond|ahead of|after|greater than) (?:the )?(?:current )?(?:head|last(?: accepted)? block|latest block)|block is out of range|block with such an id doesn't exist|archive requests/i,
+    /unknown block|header not found|block not found|missing trie node|height is not available|(?:history|state|block|data) (?:has been |is )?pruned|pruned (?:history|data|block)|(?:beyond|ahead of|after|greater than) (?:the )?(?:current )?(?:head|last(?: accepted)? block|latest block)|block is out of range|latest block number is|block with such an id doesn't exist|archive requests/i,
   /** The state of an old block is gone. */
   pruned:
     /missing trie node|historical state|prun(?:ed|ing)|archive|too old|no state|state\b.{0,200}\b(?:unavailable|not available|not found|discarded)|insufficient changesets|state recreation/i,

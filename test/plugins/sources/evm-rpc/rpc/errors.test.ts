@@ -46,6 +46,9 @@ const table: ReadonlyArray<
   ["limit exceeded", { kind: "quota" }, -32005],
   ["limit exceeded for logs", tooMany(), -32005],
   ["unknown block", { kind: "missing" }],
+  // Hardhat, for the state of a block that `evm_revert` has removed.
+  ["Received invalid block tag 9. Latest block number is 2", { kind: "missing" }],
+  [`Received invalid block tag 0x${"12".repeat(32)}. Latest block number is 2`, { kind: "missing" }],
   ["header not found", { kind: "missing" }],
   ["missing trie node 1234", { kind: "missing" }],
   ["height is not available (requested height: 10, base height: 2,000)", { kind: "missing", lowest: 2000 }],
