@@ -98,6 +98,8 @@ export const watchStandstill = Effect.fnUntraced(function* (
     // A local chain may be idle for any time, unless its blocks have come on a timer.
     const mayIdle = (head.isLocal ??= yield* askIsLocal(source))
     if (mayIdle && Math.abs(head.madeAt - (head.poll.time ?? 0)) > CLOCK_TOLERANCE_MS) return false
+    // Blocks on demand can look regular, as when Hardhat puts a second between the transactions of a script.
+    if (mayIdle && (head.isOnDemand ??= yield* rhythm.isOnDemand)) return false
     if (!mayIdle && isOverdue && rhythm.isNeverIdle) return true
     const past = (head.past ??= yield* rhythm.past)
     return past?.regularMs != null || (!mayIdle && isOverdue && ageMs >= (past?.pauseMs ?? OVERDUE.unknownMs))

@@ -16,9 +16,11 @@ const NOW = 1_800_000_000
 const watching = Effect.fnUntraced(function* (
   intervals: ReadonlyArray<number>,
   age = 0,
-  { chainId = 777, version = "Geth", transactions = 1, first = 0, waitingFor = "", hasPast = true } = {},
+  { chainId = 777, version = "Geth", transactions = 1, first = 0, waitingFor = "", hasPast = true, automine = false } = {},
 ) {
-  const client = { label: "node", call: () => Effect.succeed(version) }
+  const call = ({ method }: { readonly method: string }) =>
+    Effect.succeed(method === "hardhat_getAutomine" ? automine : version)
+  const client = { label: "node", call }
   const node = { client, trouble: { lags: () => {} } } as unknown as RpcNode
   const nodes = { list: [node], on: (_: RpcNode, use: () => unknown) => use() } as unknown as Nodes
   yield* TestClock.setTime(NOW * 1000)
@@ -109,6 +111,7 @@ const IRREGULAR = Array.from({ length: 100 }, (_, i) => 1 + ((i * 37) % 90))
 for (const [name, isReported, intervals, options] of [
   ["anvil", false, IRREGULAR, { chainId: 31_337, transactions: 0 }],
   ["anvil with a block time", true, every(12), { chainId: 31_337 }],
+  ["Hardhat, whose blocks on demand happen to be regular", false, every(12), { chainId: 31_337, automine: true }],
   ["a fork of Ethereum on anvil", false, IRREGULAR, { chainId: 1, version: "anvil/v1.3.0" }],
   ["a chain that makes blocks on demand", false, IRREGULAR, {}],
   ["a chain with irregular blocks, also empty ones", true, IRREGULAR, { transactions: 0 }],
