@@ -8,7 +8,12 @@ export type Ask = (method: string, ...params: ReadonlyArray<unknown>) => Effect.
 
 /** The chain, and how the network will read it. */
 export interface Intent {
-  readonly head: { readonly number: number; readonly hash: string | undefined }
+  readonly head: {
+    readonly number: number
+    readonly hash: string | undefined
+    /** The hash of its first transaction, if it has any. */
+    readonly transaction: string | undefined
+  }
   /** 0 if it is not known. */
   readonly blockMs: number
   readonly headFirst: boolean
@@ -18,7 +23,8 @@ export interface Intent {
 
 /** It has no logs and no code, so that answers are small. */
 const NOBODY = `0x${"b1".repeat(20)}`
-const NO_EVENT = `0x${"b1".repeat(32)}`
+/** No event and no transaction has it. */
+const NO_HASH = `0x${"b1".repeat(32)}`
 
 /** What is old was made before a night's stop. */
 const OLD_MS = 8 * 3_600_000
@@ -58,6 +64,23 @@ const findRange = Effect.fnUntraced(function* (ask: Ask, to: number, hasOldLogs:
   return 1
 })
 
+const TRACER = { tracer: "callTracer", tracerConfig: { onlyTopCall: true } }
+
+/** Whether the node traces the head block, or at least single transactions, as Hardhat does. Null if that is unclear. */
+const servesTraces = Effect.fnUntraced(function* (ask: Ask, { number, hash, transaction }: Intent["head"]) {
+  const byHash = yield* serves(ask("debug_traceBlockByHash", hash, TRACER))
+  if (byHash !== false) return byHash
+  const byNumber = yield* serves(ask("trace_block", toQuantity(number)))
+  if (byNumber !== false) return byNumber
+  if (transaction !== undefined)
+    return yield* serves(ask("debug_traceTransaction", transaction, TRACER), Predicate.hasProperty("type"))
+  // The head is empty. A node that has the method answers for a made-up transaction that it cannot find that hash.
+  return yield* Effect.match(ask("debug_traceTransaction", NO_HASH, TRACER), {
+    onSuccess: () => true,
+    onFailure: ({ kind, said }) => kind !== "unsupported" && said?.message.includes(NO_HASH) === true,
+  })
+})
+
 const tryNode = Effect.fnUntraced(function* (ask: Ask, { head, blockMs }: Intent) {
   // One URL may lead to several machines, of which some lack the newest block.
   const recent = Math.max(0, head.number - 2)
@@ -65,13 +88,12 @@ const tryNode = Effect.fnUntraced(function* (ask: Ask, { head, blockMs }: Intent
   const old = Math.min(recent, Math.max(1, head.number - depth))
   const logs = yield* serves(logsOf(ask, recent))
   const oldLogs = logs ? yield* serves(logsOf(ask, old)) : undefined
-  const tracer = { tracer: "callTracer", tracerConfig: { onlyTopCall: true } }
   const code = `0x6001${RETURN_WORD}`
   const [range, served] = yield* Effect.all([
     logs && recent > 1 ? findRange(ask, recent, oldLogs !== false) : Effect.succeed(null),
     Effect.all(
       {
-        "logs without an address": logs ? serves(logsOf(ask, recent, 1, { topics: [NO_EVENT] })) : Effect.undefined,
+        "logs without an address": logs ? serves(logsOf(ask, recent, 1, { topics: [NO_HASH] })) : Effect.undefined,
         "old state": serves(ask("eth_getBalance", NOBODY, toQuantity(old)), Predicate.isString),
         "state overrides": serves(
           ask("eth_call", { to: NOBODY, data: "0x" }, "latest", { [NOBODY]: { code } }),
@@ -79,14 +101,7 @@ const tryNode = Effect.fnUntraced(function* (ask: Ask, { head, blockMs }: Intent
         ),
         "block receipts": serves(ask("eth_getBlockReceipts", toQuantity(recent))),
         // The first block cannot be traced.
-        traces:
-          head.number === 0
-            ? Effect.undefined
-            : Effect.filterOrElse(
-                serves(ask("debug_traceBlockByHash", head.hash, tracer)),
-                (hasTracer) => hasTracer !== false,
-                () => serves(ask("trace_block", toQuantity(head.number))),
-              ),
+        traces: head.number === 0 ? Effect.undefined : servesTraces(ask, head),
       },
       { concurrency: 2 },
     ),
@@ -138,8 +153,9 @@ const describe = ({ headFirst, audits }: Intent, { range, served }: Tried, isFas
   ].filter(Predicate.isString)
 }
 
-/** Sentences about what the node rules out, the gravest first. */
+/** Returns sentences about what the node rules out, the gravest first, and whether it refuses the receipts of blocks. */
 export const findLimits = Effect.fnUntraced(function* (ask: Ask, intent: Intent) {
   const tried = yield* tryNode(ask, intent)
-  return describe(intent, tried, yield* keepsUp(ask, intent, tried))
+  const limits = describe(intent, tried, yield* keepsUp(ask, intent, tried))
+  return { limits, lacksBlockReceipts: tried.served["block receipts"] === false }
 })

@@ -27,7 +27,7 @@ const LONGEST_POLL_MS = 15_000
 const MOST_BLOCKS_PER_POLL = 60
 
 const Quantity = Schema.String.check(Schema.isPattern(/^0x[\da-f]{1,13}$/i))
-const Header = Schema.Struct({ number: Quantity, timestamp: Quantity, hash: Schema.optional(Schema.String) })
+const Header = Schema.Struct({ number: Quantity, timestamp: Quantity, hash: Schema.optional(Schema.String), transactions: Schema.optional(Schema.Unknown) })
 
 /** Where nodes and providers usually serve HTTP, given their WebSocket. */
 const httpBeside = (socket: URL): URL => {
@@ -157,8 +157,9 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
     trustsLogs && "Its logs are trusted, so one that it omits goes unnoticed.",
     headFirst && "After a long stop, new blocks are read first, and those between only as far as the node allows.",
   ].filter(Predicate.isString)
-  const limits = yield* findLimits((method, ...params) => call(Schema.Unknown, method, ...params), {
-    head: { number: height, hash: head.hash },
+  const [transaction] = Array.isArray(head.transactions) ? head.transactions.filter(Predicate.isString) : []
+  const { limits, lacksBlockReceipts } = yield* findLimits((method, ...params) => call(Schema.Unknown, method, ...params), {
+    head: { number: height, hash: head.hash, transaction },
     blockMs: isLocal && asked === undefined ? 0 : blockMs,
     headFirst,
     trustsLogs,
@@ -175,7 +176,8 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
       confirmations: wait.confirmations,
       start: "latest",
       poll_interval_ms: pollMs,
-      ...(audits && { audit: "receipts" }),
+      // A public chain's audit can use a node that is added later. A local chain would keep the fault for good.
+      ...(audits && !(isLocal && lacksBlockReceipts) && { audit: "receipts" }),
       ...(trustsLogs && { trust_logs: true }),
       ...(headFirst && { head_first: true }),
     },

@@ -5,7 +5,9 @@ import { Egress, type NetworkPurpose, Secrets } from "../../../../core/plugin/in
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { noStateOverrides } from "../../../../server/devnet/simulated/faults/state.ts"
+import { noBlockTraces } from "../../../../server/devnet/simulated/faults/traces.ts"
 import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { enforce, type PlanName, PLANS } from "../../../support/plans.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { tickUntil } from "../../../support/test-clock.ts"
@@ -66,6 +68,29 @@ describe("a new EVM network", () => {
       assert.lengthOf(limits, expected.length, limits.join("\n"))
       for (const [i, sentence] of expected.entries()) assert.match(limits[i]!, sentence)
       assert.isAtMost(meter.calls(), 15)
+    }),
+  )
+
+  it.effect.each([0, 1])("is not told that a node lacks traces if it traces single transactions: %i in the head", (length) =>
+    Effect.gen(function* () {
+      const payments = Array.from({ length }, () => ({ from: addressOf(1), to: addressOf(2), value: 1 }))
+      const node = yield* simulatedNode(new SimulatedChain({ chainId: 31_337 }).mine(9).mine(1, [], payments))
+      node.misbehave(noBlockTraces())
+      assert.deepStrictEqual((yield* recognise(node, "alerts")).limits, [])
+    }),
+  )
+
+  it.effect.each([
+    { chainId: 31_337, audit: undefined },
+    { chainId: 1, audit: "receipts" },
+  ])("for deposits on chain $chainId gets the audit $audit if its node has no block receipts", ({ chainId, audit }) =>
+    Effect.gen(function* () {
+      const node = yield* nodeOf(12_000, chainId)
+      const error = { code: -32004, message: "Method eth_getBlockReceipts is not supported" }
+      node.fault = (method) => (method === "eth_getBlockReceipts" ? { error } : undefined)
+      const { config, limits } = yield* recognise(node, "deposits")
+      assert.strictEqual(config["audit"], audit)
+      assert.match(limits.join(), /cannot be audited/)
     }),
   )
 
