@@ -8,7 +8,7 @@ import { blockByHash, blockByNumber, fetchLatestHeader, headerOrNull, lacks } fr
 import type { Chain } from "./reading/chain.ts"
 import type { RpcFailure } from "./rpc/errors.ts"
 import type { RpcNode } from "./rpc/nodes.ts"
-import type { Header } from "./wire/header.ts"
+import { type Header, namesNoParent } from "./wire/header.ts"
 
 /** The start is stored permanently, so a block counts as absent only after this many retries. */
 const RETRIES = 3
@@ -57,7 +57,7 @@ const oldestAt = Effect.fnUntraced(function* (node: RpcNode): Effect.fn.Return<H
 })
 
 /** Whether no transaction can be in an earlier block. */
-const beginsChain = ({ number, parentHash }: Header): boolean => number <= 1 || /^0x0+$/.test(parentHash)
+const beginsChain = (header: Header): boolean => header.number <= 1 || namesNoParent(header)
 
 const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"

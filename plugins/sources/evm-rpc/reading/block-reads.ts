@@ -2,7 +2,7 @@ import { Effect, Result } from "effect"
 import type { Answer, Call } from "../rpc/client.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
-import { type Header, readHeader, readHeaderAt } from "../wire/header.ts"
+import { type Header, namesNoParent, readHeader, readHeaderAt } from "../wire/header.ts"
 import { isWordHex, readObject, toQuantity } from "../wire/values.ts"
 
 /** The call for a block without its transactions. */
@@ -34,13 +34,29 @@ export const chainChanged = (what: string): RpcFailure =>
 export const lacks = (node: RpcNode, number: number): RpcFailure =>
   node.client.failure("missing", `the node does not have block ${number}`)
 
+/**
+ * Fills in the parent hash of an empty block that names no parent. When Hardhat mines many blocks at once, as for
+ * `hardhat_mine`, it writes zeros there, and the blocks would never link. A chain's first block stays as it is.
+ */
+const withParent = (node: RpcNode, header: Header | null): Effect.Effect<Header | null, RpcFailure> => {
+  if (header === null || header.number === 0 || header.transactions !== 0 || !namesNoParent(header))
+    return Effect.succeed(header)
+  return node.client.getWith(blockByNumber(header.number - 1), (block) => readHeaderAt(block, header.number - 1)).pipe(
+    Effect.map((parent) => (parent === null ? header : { ...header, parentHash: parent.hash })),
+    Effect.catchIf(
+      ({ kind }) => kind === "missing" || kind === "refused",
+      () => Effect.succeed(header),
+    ),
+  )
+}
+
 /** Reads a header that a node has served, and learns from it whether the chain executes its blocks later. */
 const readServed = (node: RpcNode, read: () => Header | null): Effect.Effect<Header | null, RpcFailure> =>
   node.client.read(() => {
     const header = read()
     if (header?.isExecutedLater) node.execution.isLater = true
     return header
-  })
+  }).pipe(Effect.flatMap((header) => withParent(node, header)))
 
 /** The block that was asked for by number; null if the node does not have it. */
 export const headerAt = (node: RpcNode, answer: Answer, number: number): Effect.Effect<Header | null, RpcFailure> =>

@@ -61,6 +61,9 @@ export const readHeaderAt = (answer: unknown, number: number): Header | null => 
   return header
 }
 
+/** Whether a header has zeros for its parent's hash, as the first block of a chain does. */
+export const namesNoParent = ({ parentHash }: Header): boolean => /^0x0+$/.test(parentHash)
+
 /** The root of an empty trie. */
 export const EMPTY_ROOT = "0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421"
 
