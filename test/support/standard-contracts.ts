@@ -26,12 +26,22 @@ const safeArtifact = (version: SafeVersion, folder: string, name: string): Artif
 export const callData = (signature: string, ...args: ReadonlyArray<unknown>): Hex =>
   encodeFunctionData({ abi: parseAbi([`function ${signature}`] as Array<string>), args })
 
+type Calls = "sendTransaction" | "waitForTransactionReceipt" | "getStorageAt" | "getCode" | "setCode"
+
+/** anvil or Hardhat. */
+interface LocalNode {
+  readonly client: Pick<Anvil["client"], Calls>
+}
+
 /** Deploys and calls contracts from the first account, one block for each transaction. */
 export class StandardContracts {
-  readonly #node: Anvil
+  readonly #node: LocalNode
+  readonly #gas: bigint
 
-  constructor(node: Anvil) {
+  /** @param gas the limit of each transaction */
+  constructor(node: LocalNode, gas = 10_000_000n) {
     this.#node = node
+    this.#gas = gas
   }
 
   async transact(transaction: { to?: Address; data?: Hex; value?: bigint; account?: Address }, status = "success") {
@@ -39,7 +49,7 @@ export class StandardContracts {
     const { account = ACCOUNT, ...rest } = transaction
     const hash = await client.sendTransaction({
       account,
-      gas: 10_000_000n,
+      gas: this.#gas,
       gasPrice: 2_000_000_000n,
       chain: null,
       ...rest,
