@@ -27,7 +27,12 @@ const LONGEST_POLL_MS = 15_000
 const MOST_BLOCKS_PER_POLL = 60
 
 const Quantity = Schema.String.check(Schema.isPattern(/^0x[\da-f]{1,13}$/i))
-const Header = Schema.Struct({ number: Quantity, timestamp: Quantity, hash: Schema.optional(Schema.String), transactions: Schema.optional(Schema.Unknown) })
+const Header = Schema.Struct({
+  number: Quantity,
+  timestamp: Quantity,
+  hash: Schema.optional(Schema.String),
+  transactions: Schema.optional(Schema.Unknown),
+})
 
 /** Where nodes and providers usually serve HTTP, given their WebSocket. */
 const httpBeside = (socket: URL): URL => {
@@ -158,13 +163,16 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
     headFirst && "After a long stop, new blocks are read first, and those between only as far as the node allows.",
   ].filter(Predicate.isString)
   const [transaction] = Array.isArray(head.transactions) ? head.transactions.filter(Predicate.isString) : []
-  const { limits, lacksBlockReceipts } = yield* findLimits((method, ...params) => call(Schema.Unknown, method, ...params), {
-    head: { number: height, hash: head.hash, transaction },
-    blockMs: isLocal && asked === undefined ? 0 : blockMs,
-    headFirst,
-    trustsLogs,
-    audits,
-  })
+  const { limits, lacksBlockReceipts } = yield* findLimits(
+    (method, ...params) => call(Schema.Unknown, method, ...params),
+    {
+      head: { number: height, hash: head.hash, transaction },
+      blockMs: isLocal && asked === undefined ? 0 : blockMs,
+      headFirst,
+      trustsLogs,
+      audits,
+    },
+  )
   return {
     id: idOf(name ?? "") || `chain-${chainId}`,
     summary: `chain ${chainId}${name === null || name === "local" ? "" : ` (${name})`}, at block ${height}. ${[wait.summary, ...trades].join(" ")}`,

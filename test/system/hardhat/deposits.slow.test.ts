@@ -112,7 +112,8 @@ it.live.each(CHAINS)(
       }
       yield* payDirectly
       yield* payByContract(customers)
-      for (const to of [OF_GUIDE, OF_PRESET, OF_TRACING_PRESET] as const) yield* run([[SELF_DESTRUCT, to, 0n, "0x"]], 5n)
+      for (const to of [OF_GUIDE, OF_PRESET, OF_TRACING_PRESET] as const)
+        yield* run([[SELF_DESTRUCT, to, 0n, "0x"]], 5n)
       yield* expectEqualLedger
 
       const standing = (yield* ledger.totals).matches

@@ -46,7 +46,9 @@ export const serve = Effect.fnUntraced(function* (cwd: string, chain: Hardhat) {
   })
   // On a loaded machine, a message's template can time out. That fault says nothing about the node.
   const faults = Effect.map(ask("{ faults { cause resource text } }"), (data): ReadonlyArray<unknown> =>
-    data.faults.filter(({ text }: { readonly text: string }) => !text.startsWith("message: it was not rendered within")),
+    data.faults.filter(
+      ({ text }: { readonly text: string }) => !text.startsWith("message: it was not rendered within"),
+    ),
   )
   return { ask, caughtUp, faults }
 })

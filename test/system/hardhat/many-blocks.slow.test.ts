@@ -29,7 +29,12 @@ it.live("deposits are confirmed by blocks that Hardhat mines at once, near the h
       resources: {
         networks: [{ id: "local", module: "evm-rpc", config }],
         sinks: [{ id: "ledger", deliver }],
-        monitors: Object.entries(selectors).map(([id, selector]) => ({ id, network: "local", selector, sinks: ["ledger"] })),
+        monitors: Object.entries(selectors).map(([id, selector]) => ({
+          id,
+          network: "local",
+          selector,
+          sinks: ["ledger"],
+        })),
       },
     })
 

@@ -41,22 +41,26 @@ export const lacks = (node: RpcNode, number: number): RpcFailure =>
 const withParent = (node: RpcNode, header: Header | null): Effect.Effect<Header | null, RpcFailure> => {
   if (header === null || header.number === 0 || header.transactions !== 0 || !namesNoParent(header))
     return Effect.succeed(header)
-  return node.client.getWith(blockByNumber(header.number - 1), (block) => readHeaderAt(block, header.number - 1)).pipe(
-    Effect.map((parent) => (parent === null ? header : { ...header, parentHash: parent.hash })),
-    Effect.catchIf(
-      ({ kind }) => kind === "missing" || kind === "refused",
-      () => Effect.succeed(header),
-    ),
-  )
+  return node.client
+    .getWith(blockByNumber(header.number - 1), (block) => readHeaderAt(block, header.number - 1))
+    .pipe(
+      Effect.map((parent) => (parent === null ? header : { ...header, parentHash: parent.hash })),
+      Effect.catchIf(
+        ({ kind }) => kind === "missing" || kind === "refused",
+        () => Effect.succeed(header),
+      ),
+    )
 }
 
 /** Reads a header that a node has served, and learns from it whether the chain executes its blocks later. */
 const readServed = (node: RpcNode, read: () => Header | null): Effect.Effect<Header | null, RpcFailure> =>
-  node.client.read(() => {
-    const header = read()
-    if (header?.isExecutedLater) node.execution.isLater = true
-    return header
-  }).pipe(Effect.flatMap((header) => withParent(node, header)))
+  node.client
+    .read(() => {
+      const header = read()
+      if (header?.isExecutedLater) node.execution.isLater = true
+      return header
+    })
+    .pipe(Effect.flatMap((header) => withParent(node, header)))
 
 /** The block that was asked for by number; null if the node does not have it. */
 export const headerAt = (node: RpcNode, answer: Answer, number: number): Effect.Effect<Header | null, RpcFailure> =>

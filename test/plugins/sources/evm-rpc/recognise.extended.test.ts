@@ -71,13 +71,15 @@ describe("a new EVM network", () => {
     }),
   )
 
-  it.effect.each([0, 1])("is not told that a node lacks traces if it traces single transactions: %i in the head", (length) =>
-    Effect.gen(function* () {
-      const payments = Array.from({ length }, () => ({ from: addressOf(1), to: addressOf(2), value: 1 }))
-      const node = yield* simulatedNode(new SimulatedChain({ chainId: 31_337 }).mine(9).mine(1, [], payments))
-      node.misbehave(noBlockTraces())
-      assert.deepStrictEqual((yield* recognise(node, "alerts")).limits, [])
-    }),
+  it.effect.each([0, 1])(
+    "is not told that a node lacks traces if it traces single transactions: %i in the head",
+    (length) =>
+      Effect.gen(function* () {
+        const payments = Array.from({ length }, () => ({ from: addressOf(1), to: addressOf(2), value: 1 }))
+        const node = yield* simulatedNode(new SimulatedChain({ chainId: 31_337 }).mine(9).mine(1, [], payments))
+        node.misbehave(noBlockTraces())
+        assert.deepStrictEqual((yield* recognise(node, "alerts")).limits, [])
+      }),
   )
 
   it.effect.each([

@@ -16,7 +16,15 @@ const NOW = 1_800_000_000
 const watching = Effect.fnUntraced(function* (
   intervals: ReadonlyArray<number>,
   age = 0,
-  { chainId = 777, version = "Geth", transactions = 1, first = 0, waitingFor = "", hasPast = true, automine = false } = {},
+  {
+    chainId = 777,
+    version = "Geth",
+    transactions = 1,
+    first = 0,
+    waitingFor = "",
+    hasPast = true,
+    automine = false,
+  } = {},
 ) {
   const call = ({ method }: { readonly method: string }) =>
     Effect.succeed(method === "hardhat_getAutomine" ? automine : version)
