@@ -92,6 +92,7 @@ export interface MadeBlock {
   readonly hash: string
   readonly parent: string
   readonly timestamp: number
+  readonly header: string
   readonly hex: string
 }
 
@@ -106,11 +107,12 @@ export const makeBlock = (
   parent: string,
   timestamp: number,
   transactions: ReadonlyArray<MadeTransaction>,
-  extension?: "auxpow" | "mweb",
+  extension?: "auxpow" | "mweb" | "blake2b",
 ): MadeBlock => {
   const root = rootOf(transactions.map(({ txid }) => unshown(txid)))
-  const version = extension === "auxpow" ? 0x62_01_04 : 0x20_00_00_00
-  const header = Buffer.concat([uint32(version), unshown(parent), root, uint32(timestamp), uint32(0), uint32(0)])
+  const version = extension === "auxpow" ? 0x62_01_04 : extension === "blake2b" ? 0xa0_00_00_00 : 0x20_00_00_00
+  const fields = [uint32(version), unshown(parent), root, uint32(timestamp), uint32(0), uint32(0)]
+  const header = Buffer.concat([...fields, Buffer.alloc(extension === "blake2b" ? 84 : 0)])
   const bytes = Buffer.concat([
     header,
     extension === "auxpow" ? AUXPOW : Buffer.of(),
@@ -118,5 +120,7 @@ export const makeBlock = (
     ...transactions.map((transaction) => transaction.bytes),
     extension === "mweb" ? bytesOf("mweb", 200) : Buffer.of(),
   ])
-  return { hash: shown(sha256d(header)), parent, timestamp, hex: bytes.toString("hex") }
+  // Knots hashes its header in several steps. All that matters here is that the result is not Bitcoin's.
+  const digest = extension === "blake2b" ? hash("blake2b512", header, "buffer").subarray(0, 32) : sha256d(header)
+  return { hash: shown(digest), parent, timestamp, header: header.toString("hex"), hex: bytes.toString("hex") }
 }

@@ -6,6 +6,7 @@ const GENESIS: MadeBlock = {
   hash: "000000000019d6689c085ae165831e934ff763ae46a2a6c172b3f1b60a8ce26f",
   parent: "",
   timestamp: 1_700_000_000,
+  header: "",
   hex: "",
 }
 
@@ -25,6 +26,13 @@ export const extended = (
     return [...before, makeBlock(hash, timestamp + 600, [coinbase, ...transactions])]
   }, chain)
 
+/** The chain with one more block, which is empty and has the header of 164 bytes that Bitcoin Knots' own chain uses. */
+export const extendedByKnots = (chain: MadeChain): MadeChain => {
+  const coinbase = makeTransaction(`coinbase ${mined++}`, [[SCRIPTS.key(0), 312_500_000n]], "coinbase")
+  const { hash, timestamp } = chain.at(-1)!
+  return [...chain, makeBlock(hash, timestamp + 600, [coinbase], "blake2b")]
+}
+
 const workUpTo = (height: number): string => (height + 1).toString(16).padStart(64, "0")
 
 export type Reply = { readonly result: unknown } | { readonly error: { code: number; message: string } }
@@ -41,6 +49,8 @@ export interface NodeState {
   fault: (method: string, params: ReadonlyArray<any>, honest: Reply) => Reply
   /** If set, it answers others with HTTP 401. */
   login: string | null
+  /** The methods that it answers with HTTP 403, as for a user whose `rpcwhitelist` lacks them. */
+  forbidden?: ReadonlyArray<string>
   /** By method, how long a call of its own takes. */
   takesMs?: Readonly<Record<string, number>>
 }
@@ -51,7 +61,7 @@ export const startBitcoinNode = Effect.fnUntraced(function* (chain: MadeChain) {
   const seen = new Map<string, { readonly chain: MadeChain; readonly height: number }>()
   let indexed: MadeChain = []
 
-  const reply = (method: string, [first]: ReadonlyArray<any>): Reply => {
+  const reply = (method: string, [first, isVerbose]: ReadonlyArray<any>): Reply => {
     if (indexed !== state.chain)
       for (const [height, { hash }] of (indexed = state.chain).entries()) seen.set(hash, { chain: indexed, height })
     const blocks = state.chain.length - 1
@@ -78,6 +88,7 @@ export const startBitcoinNode = Effect.fnUntraced(function* (chain: MadeChain) {
       return height < (state.info.pruneheight ?? 0)
         ? rpcError(-1, "Block not available (pruned data)")
         : { result: hex }
+    if (isVerbose === false) return { result: own[height]!.header }
     const times = own.slice(Math.max(0, height - 10), height + 1).map(({ timestamp }) => timestamp)
     const confirmations = state.chain[height]?.hash === hash ? blocks - height + 1 : -1
     const mediantime = times[Math.floor(times.length / 2)]
@@ -96,6 +107,7 @@ export const startBitcoinNode = Effect.fnUntraced(function* (chain: MadeChain) {
   receiver.always(({ body, headers }) => {
     if (state.login !== null && headers["authorization"] !== `Basic ${btoa(state.login)}`) return respond(401)
     const request = JSON.parse(body.toString())
+    if ([request].flat().some(({ method }) => state.forbidden?.includes(method))) return respond(403)
     if (Array.isArray(request)) return respond(200, { body: JSON.stringify(request.map(answer)) })
     const one = answer(request)
     const afterMs = state.takesMs?.[request.method]

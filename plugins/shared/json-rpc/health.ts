@@ -66,6 +66,8 @@ const causeOf = (failure: RpcFailure): TroubleCause | null => {
 export class NodeTrouble {
   readonly #set: SetTrouble
   #failure: TroubleCause | null = null
+  /** Words that name the other chain which the node serves, if it serves one. */
+  #mismatch: string | undefined
   #lags = false
 
   constructor(set: SetTrouble) {
@@ -75,6 +77,14 @@ export class NodeTrouble {
   /** Records how a request ended; null if it succeeded. */
   answered(failure: RpcFailure | null): void {
     this.#failure = failure === null ? null : causeOf(failure)
+    if (failure?.kind !== "wrong-chain") this.#mismatch = undefined
+    this.#report()
+  }
+
+  /** Records that the node serves another chain. Its fault then says which, because no waiting will repair that. */
+  servesOtherChain(mismatch: string): void {
+    this.#failure = "node_down"
+    this.#mismatch = mismatch
     this.#report()
   }
 
@@ -84,6 +94,6 @@ export class NodeTrouble {
   }
 
   #report(): void {
-    this.#set(this.#failure ?? (this.#lags ? "node_behind" : null))
+    this.#set(this.#failure ?? (this.#lags ? "node_behind" : null), this.#mismatch)
   }
 }

@@ -174,12 +174,10 @@ export const makeNodes = Effect.fnUntraced(function* <Id extends string | number
   /** Whether any node has served the right chain. */
   let isServed = false
 
-  const wrongChain = (node: Node): RpcFailure =>
-    node.client.failure(
-      "wrong-chain",
-      chain.mismatch?.(node.chainId!) ??
-        `the node serves ${node.chainId}, but chain is ${chainId}; correct chain or the URL`,
-    )
+  const mismatchOf = (node: Node): string =>
+    chain.mismatch?.(node.chainId!) ?? `the node serves ${node.chainId}, but chain is ${chainId}; correct chain or the URL`
+
+  const wrongChain = (node: Node): RpcFailure => node.client.failure("wrong-chain", mismatchOf(node))
 
   const askChain = Effect.fnUntraced(function* (node: Node) {
     const before = node.chainId
@@ -189,6 +187,7 @@ export const makeNodes = Effect.fnUntraced(function* <Id extends string | number
       return
     }
     node.health = afterWrongChain(node.health, yield* Clock.currentTimeMillis)
+    node.trouble.servesOtherChain(mismatchOf(node))
     if (before !== node.chainId) yield* Effect.logError(`not using a node: ${wrongChain(node).reason}`)
   })
 

@@ -1,7 +1,6 @@
 import { Effect, Predicate, Schema } from "effect"
 import type { Anchor } from "../../../core/plugin/index.ts"
-import type { Call, ChainCheck, Dialect, RpcClient, RpcFailure, RpcNode } from "../../shared/json-rpc/index.ts"
-import { type ChainName, chainOfGenesis, CHAINS } from "./chains.ts"
+import type { Call, Dialect, RpcFailure, RpcNode } from "../../shared/json-rpc/index.ts"
 
 /* The calls that one node is asked, and what its errors mean. Verbosity is a boolean, which old nodes need. */
 
@@ -66,6 +65,7 @@ export const orNull = (call: Call): Call => ({
 export const CHAIN_INFO: Call = { method: "getblockchaininfo", params: [] }
 export const hashAt = (height: number): Call => ({ method: "getblockhash", params: [height] })
 export const headerOf = (hash: string): Call => ({ method: "getblockheader", params: [hash, true] })
+export const rawHeaderOf = (hash: string): Call => ({ method: "getblockheader", params: [hash, false] })
 export const rawBlockOf = (hash: string): Call => ({ method: "getblock", params: [hash, false] })
 
 export const NO_WORK =
@@ -76,24 +76,4 @@ export const hashesOn = Effect.fnUntraced(function* ({ client }: RpcNode, height
   const hashes = yield* client.getAll(Hash, [...heights, end.primary].map(hashAt))
   if (hashes.at(-1) !== end.hash) return yield* client.failure("missing", `it has another block ${end.primary}`)
   return hashes.slice(0, -1)
-})
-
-/** Bitcoin Cash and its offshoots have Bitcoin's first block. This is their first own. */
-const CASH = { height: 478_559, hash: "000000000000000000651ef99cb9fcbe0dadde1d424bd9f15ff20136191a5eec" }
-
-/** The name of the node's chain, or words for one that has none here. */
-export const identify = Effect.fnUntraced(function* (client: RpcClient): Effect.fn.Return<string, RpcFailure> {
-  const genesis = yield* client.get(Hash, hashAt(0))
-  const name = chainOfGenesis(genesis)
-  if (name === "bitcoin" && (yield* client.call(orNull(hashAt(CASH.height)))) === CASH.hash)
-    return "Bitcoin Cash or an offshoot of it"
-  return name ?? `an unknown chain that begins with the block ${genesis}`
-})
-
-export const isChainName = (served: string): served is ChainName => Object.hasOwn(CHAINS, served)
-
-export const chainCheck = (name: ChainName): ChainCheck<string> => ({
-  id: name,
-  identify,
-  head: (client) => Effect.map(client.get(ChainInfo, CHAIN_INFO), ({ blocks }) => blocks),
 })

@@ -2,7 +2,8 @@ import { Effect } from "effect"
 import { type NetworkPurpose, PluginRefused, type RecognisedNode } from "../../../core/plugin/index.ts"
 import { askNode, type NodeKind } from "../../shared/json-rpc/recognise.ts"
 import { CHAINS, usualConfirmations } from "./chains.ts"
-import { CHAIN_INFO, ChainInfo, dialect, identify, isChainName, isStarting, NO_WORK } from "./node.ts"
+import { adviceOnSplit, identify, isChainName } from "./identify.ts"
+import { CHAIN_INFO, ChainInfo, dialect, isStarting, NO_WORK } from "./node.ts"
 
 const KIND: NodeKind = {
   words: "a node of Bitcoin, Litecoin or Dogecoin",
@@ -17,8 +18,10 @@ export const recogniseBitcoin = Effect.fnUntraced(function* (written: string, pu
     Effect.all({ name: identify(client), info: client.get(ChainInfo, CHAIN_INFO) }),
   )
   const { name, info } = answer
-  if (!isChainName(name))
-    return yield* new PluginRefused({ reason: `the node serves ${name}, which bitcoin-rpc cannot read` })
+  if (!isChainName(name)) {
+    const reasons = [`the node serves ${name}, which bitcoin-rpc cannot read`, adviceOnSplit(name)]
+    return yield* new PluginRefused({ reason: reasons.filter(Boolean).join("; ") })
+  }
   if (info.chainwork === undefined) return yield* new PluginRefused({ reason: `the node cannot be used: ${NO_WORK}` })
   const chain = CHAINS[name]
   const isLocal = chain.network === "local"

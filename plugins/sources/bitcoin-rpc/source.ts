@@ -11,8 +11,9 @@ import {
 import { RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
 import { CHAINS, usualConfirmations } from "./chains.ts"
 import type { Config } from "./config.ts"
+import { chainCheck } from "./identify.ts"
 import { locate } from "./locate.ts"
-import { CHAIN_INFO, chainCheck, ChainInfo, dialect } from "./node.ts"
+import { CHAIN_INFO, ChainInfo, dialect } from "./node.ts"
 import { inspect } from "./presets.ts"
 import { ChainReader } from "./reader.ts"
 import type { Selector } from "./selector.ts"
@@ -20,7 +21,9 @@ import { readsWithSpends } from "./spends/index.ts"
 import { describeTransaction } from "./transaction.ts"
 
 const DAY = 86_400_000
-const CALLS_PER_BLOCK = 7
+
+/** The calls for a new block on Bitcoin. The other chains need a few less to identify the node. */
+const CALLS_PER_BLOCK = 11
 
 /** The start is stored permanently, so the head of a node that is syncing must not become it. */
 const findLatest = Effect.fnUntraced(function* ({ tips }: ChainReader) {

@@ -3,13 +3,13 @@ import { type Condition, textOf } from "../../../model/condition.ts"
 import type { Trouble } from "../../../plugin/trouble.ts"
 import { countRecent } from "../../../model/network-gap.ts"
 import type { NetworkConditions } from "../conditions.ts"
-import { type Fault, faultOf, textOfCause, troubleFault } from "./fault.ts"
+import { type Fault, faultOf, textOfCause, troubleFault, withDetail } from "./fault.ts"
 
 const ofTrouble = (resource: string, trouble: Trouble): Fault => {
   const node = trouble.labels["node"]
   if (node === undefined) return troubleFault(trouble, { kind: "network", resource })
   // Another node does the work, or the network would have an error.
-  const text = `node ${node} ${textOfCause(trouble.cause)}`
+  const text = withDetail(`node ${node} ${textOfCause(trouble.cause)}`, trouble.detail)
   return troubleFault(trouble, { kind: "network", resource, severity: "warning", text, node })
 }
 
@@ -21,7 +21,8 @@ const ofCondition = (resource: string, condition: Condition, troubles: ReadonlyA
   if (sink !== undefined) return faultOf(code === "reset_refused" ? code : "network_held", { ...details, sink })
   const [first] = troubles
   if (first === undefined) return faultOf("network_error", details)
-  const texts = troubles.flatMap((one) => (one.detail === null ? [] : ofTrouble(resource, one).text))
+  const addsToError = ({ detail }: Trouble) => detail !== null && !details.text.includes(detail)
+  const texts = troubles.filter(addsToError).map((one) => ofTrouble(resource, one).text)
   return {
     ...troubleFault(first, { ...details, text: [details.text, ...texts].join("; ") }),
     remedy: [...new Set(troubles.map((one) => ofTrouble(resource, one).remedy))].join(" "),

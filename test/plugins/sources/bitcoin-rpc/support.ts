@@ -4,6 +4,7 @@ import webhook from "../../../../plugins/sinks/webhook/index.ts"
 import { addressOfScript } from "../../../../plugins/sources/bitcoin-rpc/address.ts"
 import { CHAINS } from "../../../../plugins/sources/bitcoin-rpc/chains.ts"
 import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
+import { faultsIn } from "../../../support/advice.ts"
 import { makeTransaction, SCRIPTS } from "../../../support/bitcoin-blocks.ts"
 import { type Receiver, startReceiver } from "../../../support/receiver.ts"
 import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
@@ -65,6 +66,11 @@ export const watch = Effect.fnUntraced(function* (
     says: (reason: RegExp | null) =>
       waitFor(`the error is ${reason}`, network, ({ error }) =>
         reason === null ? error === null : reason.test(error ?? ""),
+      ),
+    /** Waits for a fault that names the node at this URL, and gives this reason. */
+    hasFault: (url: string, reason: RegExp) =>
+      waitFor(`a fault of ${url} says ${reason}`, faultsIn(runtime), (faults) =>
+        faults.some(({ node, text }) => node === new URL(url).host && reason.test(text)),
       ),
     reaches: (height: number) =>
       waitFor(`block ${height} is read`, network, ({ checkpoint }) => checkpoint?.cursor.primary === height),
