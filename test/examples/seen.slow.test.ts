@@ -11,7 +11,7 @@ import payments from "../support/contracts/Payments.json" with { type: "json" }
 import { freePort } from "../support/free-port.ts"
 import { graphqlData } from "../support/graphql.ts"
 import { printed } from "../support/guide-receiver.ts"
-import { payTwice, startLitecoind } from "../support/litecoind.ts"
+import { payTwice, startLitecoind } from "../support/regtest-nodes.ts"
 import { launchProgram, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { programPath } from "../support/programs.ts"
 import { waitFor } from "../support/wait.ts"

@@ -1,10 +1,10 @@
 import { hash } from "node:crypto"
 import { isDeepStrictEqual } from "node:util"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Exit } from "effect"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
 import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
-import { startLitecoind } from "../../../support/litecoind.ts"
+import { type NodeKind, nodeKinds } from "../../../support/regtest-nodes.ts"
 import { startReceiver } from "../../../support/receiver.ts"
 import { databaseFile, networkNow, startProcess } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
@@ -16,16 +16,15 @@ const [ROUNDS, STEPS, FEE] = [6, 8, 20_000]
 const unitsOf = (coins: number) => Math.round(coins * 1e8)
 const coinsOf = (units: number) => (units / 1e8).toFixed(8)
 
-const play = Effect.fnUntraced(function* (seed: number) {
+const play = Effect.fnUntraced(function* ({ title, chain, addressTypes: types, start }: NodeKind, seed: number) {
   let draws = 0
   const below = (limit: number) => hash("sha256", `${seed} ${draws++}`, "buffer").readUInt32LE() % limit
   const pick = <A>(all: ReadonlyArray<A>): A => all[below(all.length)]!
   const confirmations = seed % 2 === 0 ? 2 : 0
 
-  // Without MWEB, the chain can grow beyond block 431.
-  const node = yield* startLitecoind(["-vbparams=mweb:-2:0"])
+  // Without MWEB, Litecoin's chain can grow beyond block 431.
+  const node = yield* start(title === "Litecoin" ? ["-vbparams=mweb:-2:0"] : [])
   const [hook, path] = [yield* startReceiver(), yield* databaseFile]
-  const types = ["legacy", "p2sh-segwit", "bech32"] as const
   const addresses = yield* Effect.forEach([...types, ...types], (type) => node.newAddress(type))
   const stranger = yield* node.newAddress()
   const synced = node.call("syncwithvalidationinterfacequeue")
@@ -51,26 +50,30 @@ const play = Effect.fnUntraced(function* (seed: number) {
   const spend = Effect.flatMap(unspentOf(addresses), (all) =>
     all.length === 0 ? pay : send([...new Set([pick(all), pick(all)])], pick(addresses)),
   )
-  const balanceOf = (address: string) =>
-    Effect.map(node.call("scantxoutset", "start", [`addr(${address})`]), ({ total_amount }) => unitsOf(total_amount))
+  /** The node makes one scan at a time, so this waits while the source makes one. */
+  const balanceOf = Effect.fnUntraced(function* (address: string) {
+    const scan = Effect.exit(node.call("scantxoutset", "start", [`addr(${address})`]))
+    const { total_amount } = yield* Effect.flatten(waitFor("the node scans", scan, Exit.isSuccess))
+    return unitsOf(total_amount)
+  })
 
   yield* node.mine(10)
   for (let i = 0; i < 3; i++) yield* Effect.forEach(addresses, payTo)
   // These coins are then too old to be found in earlier blocks.
   yield* node.call("generatetoaddress", 300, (yield* node.call("decodescript", "51")).p2sh)
 
-  const config = { chain: "litecoin-regtest", urls: [node.url], confirmations, start: 400, poll_interval_ms: 20 }
+  const config = { chain, urls: [node.url], confirmations, start: 400, poll_interval_ms: 20 }
   const list = { list: "wallets" }
   const open = startProcess(path, { plugins: [bitcoinRpc, webhook] })
   let server = yield* open
   yield* server.resources.putList({ id: "wallets", values: [] })
   yield* server.resources.putSink({ id: "hook", module: "webhook", config: { url: hook.origin } })
-  yield* server.resources.putNetwork({ id: "ltc", module: "bitcoin-rpc", config })
+  yield* server.resources.putNetwork({ id: "coins", module: "bitcoin-rpc", config })
   for (const selector of [
     { kind: "output", to: list },
     { kind: "spend", from: list },
   ])
-    yield* server.resources.putMonitor({ id: selector.kind, network: "ltc", selector, sinks: ["hook"] })
+    yield* server.resources.putMonitor({ id: selector.kind, network: "coins", selector, sinks: ["hook"] })
 
   /** The members, each with its balance after the block at which it was added. */
   const openings = new Map<string, { readonly height: number; readonly balance: number }>()
@@ -81,17 +84,18 @@ const play = Effect.fnUntraced(function* (seed: number) {
         .reduce((sum, { event }) => sum + (event.kind === "spend" ? -1 : 1) * Number(event.value), balance),
     ),
   )
-  /** Mines until all is read and scanned. The node makes one scan at a time, so only then can the test make its own. */
+  /** Mines until all is read, and until the older coins are scanned for. A node with `prevout` needs no scan. */
   const settle = Effect.gen(function* () {
     yield* node.mine(1 + confirmations)
     const isScanned = Effect.gen(function* () {
       const last = (yield* node.height) - confirmations
       yield* waitFor(
         `block ${last} is read`,
-        networkNow(server.runtime, "ltc"),
+        networkNow(server.runtime, "coins"),
         ({ checkpoint }) => checkpoint?.cursor.primary === last,
       )
-      const records = yield* server.storage.records("ltc", { after: null, limit: 10_000 })
+      if (title === "Bitcoin") return true
+      const records = yield* server.storage.records("coins", { after: null, limit: 10_000 })
       if (openings.keys().every((address) => records.some(({ value }) => value === address))) return true
       return yield* Effect.as(node.mine(), false)
     })
@@ -124,7 +128,7 @@ const play = Effect.fnUntraced(function* (seed: number) {
   for (const { error } of yield* server.resources.monitors) assert.isNull(error)
 })
 
-describe("an opening balance plus outputs minus spends is what a Litecoin node reports", { timeout: 240_000 }, () => {
+for (const kind of nodeKinds()) describe.skipIf(kind.isMissing)(`an opening balance plus outputs minus spends is what a ${kind.title} node reports`, { timeout: 240_000 }, () => {
   for (const seed of SEEDS)
-    it.live(`through payments, forks, restarts and changes of the list, with seed ${seed}`, () => play(seed))
+    it.live(`through payments, forks, restarts and changes of the list, with seed ${seed}`, () => play(kind, seed))
 })

@@ -1,15 +1,17 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { startLitecoind } from "../../../support/litecoind.ts"
+import { nodeKinds } from "../../../support/regtest-nodes.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { heldAt, watch } from "./support.ts"
 
-it.live(
-  "funds-leaving alarms once for each loss, also through fees, and takes only its own addresses for change",
+for (const { title, chain, unit, addressTypes, start, isMissing } of nodeKinds()) it.live.skipIf(isMissing)(
+  `on ${title}, funds-leaving alarms once for each loss, also through fees, and takes only its own addresses for change`,
   () =>
     Effect.gen(function* () {
-      const node = yield* startLitecoind()
-      const [cold, change, other] = yield* Effect.all([node.newAddress(), node.newAddress(), node.newAddress()])
+      const node = yield* start()
+      // On Bitcoin these are Taproot addresses, whose inputs do not show them.
+      const newAddress = node.newAddress(addressTypes.at(-1))
+      const [cold, change, other] = yield* Effect.all([newAddress, newAddress, newAddress])
       const coins: Array<object> = []
       for (let i = 0; i < 9; i++) {
         const txid = yield* node.pay(cold, i === 8 ? "0.005" : "1")
@@ -19,7 +21,7 @@ it.live(
       }
       yield* node.mine(2)
       const { resources, hook, reaches } = yield* watch([node], {
-        config: { chain: "litecoin-regtest", start: 112 },
+        config: { chain, start: 112 },
         monitor: { selector: { kind: "spend", from: other } },
         lists: [{ id: "wallet", values: [cold, change] }],
       })
@@ -63,8 +65,8 @@ it.live(
           JSON.stringify(found),
         )
       }
-      assert.include(yield* words(0, 1), "Of 2 LTC spent in all, 0.1 LTC returns as change")
-      assert.include(yield* words(1, 0), "2 transactions took 0.01 LTC within 1 h")
+      assert.include(yield* words(0, 1), `Of 2 ${unit} spent in all, 0.1 ${unit} returns as change`)
+      assert.include(yield* words(1, 0), `2 transactions took 0.01 ${unit} within 1 h`)
     }),
   240_000,
 )

@@ -1,19 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type BitcoinNode, extended, rpcError, startBitcoinNode } from "../../../support/bitcoin-node.ts"
-import { type Litecoind, startLitecoind } from "../../../support/litecoind.ts"
+import { copyChain, nodeKinds } from "../../../support/regtest-nodes.ts"
 import { paying, watch } from "./support.ts"
 
-const copyChain = Effect.fnUntraced(function* (from: Litecoind, to: Litecoind, first: number) {
-  for (let height = first, last = yield* from.height; height <= last; height++)
-    yield* to.call("submitblock", yield* from.call("getblock", yield* from.call("getblockhash", height), false))
-})
-
-it.live(
-  "two Litecoin nodes that hold a block invalid outvote a third with 13 blocks on it",
+for (const kind of nodeKinds()) it.live.skipIf(kind.isMissing)(
+  `two ${kind.title} nodes that hold a block invalid outvote a third with 13 blocks on it`,
   () =>
     Effect.gen(function* () {
-      const nodes = yield* Effect.all([startLitecoind(), startLitecoind(), startLitecoind()], { concurrency: 3 })
+      const nodes = yield* Effect.all([kind.start(), kind.start(), kind.start()], { concurrency: 3 })
       const [outdated, ...good] = nodes
       const to = yield* outdated.newAddress()
       yield* Effect.andThen(outdated.pay(to, "0.001"), outdated.mine())
@@ -21,7 +16,7 @@ it.live(
       const [bad] = yield* outdated.mine(13)
       for (const node of good) yield* copyChain(outdated, node, 1)
       const options = {
-        config: { chain: "litecoin-regtest", start: 111, poll_interval_ms: 50 },
+        config: { chain: kind.chain, start: 111, poll_interval_ms: 50 },
         monitor: { selector: { kind: "output", to } },
       }
       const before = yield* watch(nodes, options)
