@@ -40,7 +40,7 @@ export const addressOfScript = (chain: Chain, script: Buffer): string | null => 
   return coderOf(version).encode(chain.bech32, [version, ...bech32.toWords(script.subarray(2))])
 }
 
-/** The prefix and the hash; null unless the checksum is right. */
+/** Decodes a base58 address into its prefix and hash. Returns null unless the checksum is right. */
 const readBase58 = (text: string): Uint8Array | null => {
   if (!BASE58.test(text)) return null
   try {
@@ -101,7 +101,7 @@ const faultFor = (chain: Chain, text: string): string => {
 
 const format = (canonical: string): string => canonical
 
-/** For what is not about one network. */
+/** The format that accepts an address of any of the chains, for use where the network is not known. */
 export const anyAddress: AddressFormat = { parse: (text) => parseFor(ALL, text), format }
 
 const formats = new Map(
@@ -111,5 +111,5 @@ const formats = new Map(
   ]),
 )
 
-/** Always the same object for a chain, so that a list is checked once. */
+/** Returns the address format of a chain. It is always the same object, so that a list is checked only once. */
 export const addressFormatOf = (chain: Chain): AddressFormat => formats.get(chain)!

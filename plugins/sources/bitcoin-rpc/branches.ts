@@ -13,12 +13,12 @@ export const anchorOfTip = ({ blocks, bestblockhash }: Tip): Anchor => ({ primar
 /** A node did not show the chain that ends in its tip. */
 export class Unshown extends Data.TaggedError("Unshown")<{ readonly tip: Tip; readonly failure: RpcFailure }> {}
 
-/** `branchlen` is the number of a branch's blocks that are not on the node's chain. */
+/** The answer of `getchaintips`. `branchlen` is the number of a branch's blocks that are not on the node's chain. */
 const ChainTips = Schema.Array(
   Schema.Struct({ height: Schema.Int, hash: Hash, branchlen: Schema.Int, status: Schema.String }),
 )
 
-/** Finding the first block of a branch takes a call for each block. */
+/** The longest invalid branch that is walked back to its first block, which takes a call for each block. */
 const LONGEST_WALK = 100
 
 /** The last block of each branch that a node holds invalid, and the first of those that begin at `height`. */
@@ -45,7 +45,7 @@ export class Branches {
   readonly #hashes = new Map<string, string>()
   readonly #invalid = new Map<RpcNode, Map<number, ReadonlyArray<Anchor>>>()
 
-  /** Null after the tip. */
+  /** Returns the hash at a height of the chain that ends in `tip`, or null above the tip. */
   hashAt(tip: Tip, height: number): Effect.Effect<string | null, Unshown> {
     if (height >= tip.blocks) return Effect.succeed(height === tip.blocks ? tip.bestblockhash : null)
     const key = `${tip.bestblockhash} ${height}`

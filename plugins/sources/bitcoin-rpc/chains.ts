@@ -1,6 +1,6 @@
 /** What differs between the chains that share Bitcoin's API. */
 export interface Chain {
-  /** For people. */
+  /** The name of the chain in messages, such as "Bitcoin testnet4". */
   readonly title: string
   readonly unit: string
   readonly genesis: string
@@ -11,13 +11,13 @@ export interface Chain {
   readonly oldScriptPrefix?: number
   /** The start of bech32 addresses, if the chain has SegWit. */
   readonly bech32?: string
-  /** What its blocks have beyond Bitcoin's. */
+  /** The data that its blocks hold beyond Bitcoin's format: confidential payments, or a proof of merged mining. */
   readonly extension?: "mweb" | "auxpow"
   /** The time between blocks that it aims at. */
   readonly blockMs: number
   /** In whole coins, a fee that is far above the usual ones. */
   readonly highFee: string
-  /** A test network can be without blocks for long. A local one mines on demand. */
+  /** The kind of network. A test network can go long without a block, and a local one mines on demand. */
   readonly network: "main" | "test" | "local"
   readonly explorer?: string
 }
@@ -127,10 +127,13 @@ export const CHAIN_NAMES = Object.keys(CHAINS) as ReadonlyArray<ChainName>
 export const chainOfGenesis = (hash: string): ChainName | undefined =>
   CHAIN_NAMES.find((name) => CHAINS[name].genesis === hash)
 
-/** An hour of blocks, counting the block itself: Bitcoin's customary six. */
+/** The default of `confirmations`, which makes an hour of blocks. On Bitcoin it is 5, the customary six of wallets. */
 export const usualConfirmations = ({ network, blockMs }: Chain): number =>
   network === "local" ? 0 : 3_600_000 / blockMs - 1
 
-/** A longer time without a block is a fault. By chance, 18 block times pass so less than once in a thousand years. */
+/**
+ * The longest time without a block that is no fault: 3 hours on Bitcoin. By chance, 18 block times pass without a block
+ * less than once in a thousand years.
+ */
 export const standstillMs = ({ network, blockMs }: Chain): number =>
   network === "main" ? Math.max(18 * blockMs, 3_600_000) : Infinity

@@ -42,7 +42,10 @@ export class Matcher {
     this.#wantsOutputs = interests.some(({ selector }) => selector.kind === "output")
   }
 
-  /** Their time is the median time past, because the times that miners write can go backwards. */
+  /**
+   * Returns the events of a block. Their time is the median time past, because the times that miners write can go
+   * backwards.
+   */
   eventsOf({ height, hash, mediantime }: Header, raw: RawBlock): ReadonlyArray<SourceEvent> {
     const { timestamp, parentHash, transactions } = raw
     const block = { number: height, hash, timestamp }

@@ -8,7 +8,10 @@ import { LIST, watchedBy } from "./preset-list.ts"
 /** What does not return to a watched address. Unlike the payments, it includes the fee. */
 const LOSS = "transaction.spent - transaction.change"
 
-/** The payments count on their own too, because the node may not have told of every coin that is spent. */
+/**
+ * What a transaction takes: its loss, or its payments to others if those are larger. They can be, because the node may
+ * not have told of every coin that is spent.
+ */
 const TAKEN = `max(transaction.sent, ${LOSS})`
 
 /**
@@ -21,7 +24,10 @@ const sumOfShares = (millionths: bigint) => ({
 })
 
 /**
- * A node tells no balance, so a loss is compared with what its transaction spends. That never makes its share too small.
+ * The preset that reports coins leaving a wallet. A node tells no balance, so a loss is compared with what its
+ * transaction spends, which never makes its share too small. For example, if a wallet of 100 BTC spends a coin of 1 BTC
+ * and gets 0.4 BTC back, the share is 60 %.
+ *
  * There is no `trusted`, because coins at an address that the monitor does not watch could leave unseen.
  */
 export const fundsLeaving: Preset<Chain> = {

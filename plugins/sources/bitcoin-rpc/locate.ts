@@ -11,7 +11,10 @@ import type { OutputSelector, Selector } from "./selector.ts"
 import { describeInputs } from "./spends/explain.ts"
 import { coins } from "./wording.ts"
 
-/** A node without `txindex` finds a transaction only in a block that it is told. So many are tried, in steps. */
+/**
+ * How many recent blocks are searched for a transaction, and how many at a time. A node without `txindex` finds a
+ * transaction only if it is told the block.
+ */
 const SEARCH = { blocks: 288, step: 16 }
 
 const Known = Schema.NullOr(Schema.Struct({ blockhash: Schema.optionalKey(Hash) }))
@@ -78,7 +81,10 @@ interface Paid {
   readonly output: { readonly index: number }
 }
 
-/** The outputs that a selector would take if it named only their addresses, then what the transaction pays. */
+/**
+ * Describes a block or transaction for `explain`: the outputs that a selector would take if it named only their
+ * addresses, and then what the transaction pays.
+ */
 const describeContents = (
   chain: Chain,
   interest: Interest<Selector>,

@@ -17,7 +17,7 @@ type Block = {
 
 export interface BitcoinOutput<To = string | null, Included = unknown> {
   readonly kind: "output"
-  /** Null if the script has no address. A selector with `to` finds no such output. */
+  /** The address that is paid, or null if the script has none. A selector with `to` finds no such output. */
   readonly to: To
   readonly value: bigint
   readonly coinbase: boolean
@@ -29,11 +29,11 @@ export interface BitcoinOutput<To = string | null, Included = unknown> {
 export interface BitcoinSpend {
   readonly kind: "spend"
   readonly from: string
-  /** Of the whole coin, including what returns as change. */
+  /** The amount of the whole coin, including what returns as change. */
   readonly value: bigint
   /** The output that made the coin. */
   readonly outpoint: { readonly hash: string; readonly index: number }
-  /** `first` is true for one event of each transaction and monitor. */
+  /** The input that spends the coin. `first` is true for one event of each transaction and monitor. */
   readonly input: { readonly index: number; readonly first: boolean }
   readonly outputs: ReadonlyArray<{
     readonly index: number
@@ -45,11 +45,13 @@ export interface BitcoinSpend {
   readonly transaction: {
     readonly hash: string
     readonly index: number
-    /** All its coins that the monitor watches. Less `change`, that is what leaves, with the fee. */
+    /**
+     * The sum of the spent coins that the monitor watches. Without `change`, that is what leaves, including the fee.
+     */
     readonly spent: bigint
-    /** Its outputs to addresses that the monitor watches. */
+    /** The sum of the outputs to addresses that the monitor watches. */
     readonly change: bigint
-    /** Its other outputs. */
+    /** The sum of the other outputs. */
     readonly sent: bigint
   }
   readonly block: Block

@@ -30,7 +30,7 @@ export const workOf = ({ chainwork = "0" }: { readonly chainwork?: string }): bi
 
 export const ChainInfo = Schema.Struct({
   blocks: Count,
-  /** How far it knows the chain to go. */
+  /** The height of the best header that the node knows. It exceeds `blocks` while the node is syncing. */
   headers: Schema.optionalKey(Schema.Int),
   bestblockhash: Hash,
   chainwork: Schema.optionalKey(Work),
@@ -44,7 +44,7 @@ export type ChainInfo = typeof ChainInfo.Type
 export const Header = Schema.Struct({
   hash: Hash,
   height: Count,
-  /** −1 for an orphaned block. */
+  /** The number of blocks from this one to the tip, or −1 for an orphaned block. */
   confirmations: Schema.Int,
   /** The median of its timestamp and the ten before, in seconds. It never decreases. */
   mediantime: Count,
@@ -71,7 +71,7 @@ export const rawBlockOf = (hash: string): Call => ({ method: "getblock", params:
 export const NO_WORK =
   "it gives no chainwork, so forks cannot be compared; btcd and its offshoots are not supported. Use Bitcoin Core, Litecoin Core or Dogecoin Core"
 
-/** The hashes at some heights, if the node's chain contains `end`. */
+/** Returns the node's block hashes at some heights. Fails unless its chain contains `end`. */
 export const hashesOn = Effect.fnUntraced(function* ({ client }: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
   const hashes = yield* client.getAll(Hash, [...heights, end.primary].map(hashAt))
   if (hashes.at(-1) !== end.hash) return yield* client.failure("missing", `it has another block ${end.primary}`)

@@ -3,19 +3,22 @@ import { pushAt } from "./push.ts"
 import type { Output } from "./raw-block.ts"
 
 export type OpReturn = {
-  /** Of its output. */
+  /** The index of the output in its transaction. */
   readonly index: number
   /** What the script pushes, or all that follows `OP_RETURN` if it does more than push data. */
   readonly data: `0x${string}`
-  /** Of the whole data, in bytes. `data` has the first 1,024. */
+  /** The size of the whole data, in bytes. `data` has the first 1,024. */
   readonly size: number
-  /** Null unless the data is complete and printable UTF-8. */
+  /** The data as text, or null unless it is complete and printable UTF-8. */
   readonly text: string | null
 }
 
 const OP_RETURN = 0x6a
 
-/** A sender chooses the data, and each output of the transaction repeats it. */
+/**
+ * The most data outputs, and bytes of each, that an event holds. A sender chooses the data, and the event of each
+ * output repeats it.
+ */
 const MOST = { outputs: 8, bytes: 1024 }
 
 const UNPRINTABLE = /(?![\t\n\r])[\p{Cc}\p{Bidi_Control}]/u

@@ -4,7 +4,7 @@ import { type Chain, DECIMALS } from "./chains.ts"
 import { fundsLeaving } from "./funds-leaving.ts"
 import { LIST, watchedBy } from "./preset-list.ts"
 
-/** An address has no code and no account, so there is nothing to ask a node. */
+/** Inspects an address. It has no code and no account, so there is nothing to ask a node. */
 export const inspect = (chain: Chain, address: string): Inspection<Chain> => ({
   address,
   summary: `${address} is an address of ${chain.title}.`,

@@ -9,7 +9,7 @@ import type { Chain } from "./chains.ts"
  */
 
 export interface Output {
-  /** In the smallest unit. */
+  /** The amount, in the smallest unit. */
   readonly value: bigint
   readonly script: Buffer
 }
@@ -24,11 +24,11 @@ export interface Input {
 }
 
 export interface Transaction {
-  /** In the byte order in which it is hashed. */
+  /** The txid in the byte order in which it is hashed, which is the reverse of how it is shown. */
   readonly id: Buffer
-  /** The outputs with their count. They are decoded on demand, so that no false block is. */
+  /** The bytes of the outputs, with their count. They are decoded on demand, so a false block costs no decoding. */
   readonly outputs: Buffer
-  /** What it was read from, and where its inputs and their witnesses begin in that. */
+  /** The bytes that the transaction was read from. `inputsAt` and `witnessesAt` are offsets into them. */
   readonly bytes: Buffer
   readonly inputsAt: number
   readonly witnessesAt: number | null
@@ -36,14 +36,14 @@ export interface Transaction {
 
 export interface RawBlock {
   readonly parentHash: string
-  /** What the miner wrote, in seconds. It can be before the parent's. */
+  /** The time that the miner wrote, in seconds. It can be before the parent's. */
   readonly timestamp: number
-  /** In bytes. */
+  /** The size of the whole block, in bytes. */
   readonly size: number
   readonly transactions: ReadonlyArray<Transaction>
 }
 
-/** Several times the largest block of any of the chains. */
+/** The largest block that is accepted, which is several times the largest of any of the chains. */
 const MAX_BLOCK_BYTES = 32 * 2 ** 20
 
 const HEADER_BYTES = 80
@@ -62,7 +62,10 @@ const doubleHash = (bytes: Uint8Array): Buffer => hash("sha256", hash("sha256", 
 /** A hash as nodes and explorers show it. */
 export const hashText = (bytes: Buffer): string => Buffer.from(bytes.toReversed()).toString("hex")
 
-/** Every read consumes at least a byte or throws, so no count can cause more work than the block's size. */
+/**
+ * Reads bytes in order. Every read consumes at least a byte or throws, so no count can cause more work than the block's
+ * size.
+ */
 class Reader {
   readonly bytes: Buffer
   at = 0
@@ -71,7 +74,7 @@ class Reader {
     this.bytes = bytes
   }
 
-  /** Returns where the skipped bytes begin. */
+  /** Skips some bytes, and returns where they begin. */
   skip(length: number): number {
     if (length > this.bytes.length - this.at) throw malformed("it ends too early")
     return (this.at += length) - length
@@ -134,7 +137,10 @@ const readTransaction = (reader: Reader, allowedFlags: number) => {
   }
 }
 
-/** The other chain's coinbase transaction and block hash, two Merkle branches with an index each, and its header. */
+/**
+ * Skips a proof of merged mining: the other chain's coinbase transaction and block hash, two Merkle branches with an
+ * index each, and its header.
+ */
 const skipAuxpow = (reader: Reader): void => {
   readTransaction(reader, WITNESS_FLAG)
   reader.skip(HASH_BYTES)
@@ -142,7 +148,10 @@ const skipAuxpow = (reader: Reader): void => {
   reader.skip(HEADER_BYTES)
 }
 
-/** An odd hash is paired with itself, so repeating the last transactions keeps the root, and would pay twice. */
+/**
+ * Computes the Merkle root of txids, and refuses repeated transactions. An odd hash is paired with itself, so repeating
+ * the last transactions would keep the root, and pay twice.
+ */
 const merkleRoot = (ids: ReadonlyArray<Buffer>): Buffer => {
   const pair = Buffer.alloc(2 * HASH_BYTES)
   let level = ids
@@ -160,7 +169,7 @@ const merkleRoot = (ids: ReadonlyArray<Buffer>): Buffer => {
   return level[0]!
 }
 
-/** Throws `MalformedAnswer` unless the text is the whole block with this hash. */
+/** Parses and verifies a block. Throws `MalformedAnswer` unless the text is the whole block with this hash. */
 export const parseBlock = ({ extension }: Chain, hex: unknown, blockHash: string): RawBlock => {
   if (typeof hex !== "string") throw malformed("it is not hex text")
   if (hex.length > 2 * MAX_BLOCK_BYTES) throw malformed(`it has more than ${MAX_BLOCK_BYTES} bytes`)
@@ -189,14 +198,14 @@ export const parseBlock = ({ extension }: Chain, hex: unknown, blockHash: string
   }
 }
 
-/** Throws `MalformedAnswer` unless the text is the transaction with this txid. */
+/** Parses a transaction. Throws `MalformedAnswer` unless the text is the transaction with this txid. */
 export const parseTransaction = (hex: string, txid: string): Transaction => {
   const transaction = readTransaction(new Reader(Buffer.from(hex, "hex")), WITNESS_FLAG | MWEB_FLAG)
   if (hashText(transaction.id) !== txid) throw malformed("it has another txid")
   return transaction
 }
 
-/** Shared by all inputs, because a block has thousands. */
+/** A buffer for reversing a txid. All inputs share it, because a block has thousands. */
 const reversed = Buffer.alloc(HASH_BYTES)
 
 export const inputsOf = ({ bytes, inputsAt, witnessesAt }: Transaction): ReadonlyArray<Input> => {

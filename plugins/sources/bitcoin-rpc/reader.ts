@@ -21,11 +21,11 @@ import { type BestTip, type Reading, Tips } from "./tips.ts"
 /** A batch has about this many bytes of blocks, and at most this many blocks. */
 const BATCH = { bytes: 8 * 2 ** 20, blocks: 32 }
 
-/** As many as a node has threads for requests by default. */
+/** The number of blocks that are downloaded at once. A node has as many threads for requests by default. */
 const CONCURRENCY = 4
 
 export interface WholeBlock extends ReadBlock {
-  /** Null if it was read for no interest. */
+  /** The parsed block. It is null if there was no interest, because only the header is read then. */
   readonly raw: RawBlock | null
 }
 
@@ -104,7 +104,10 @@ export class ChainReader implements BlockChain<Selector> {
     this.tips.vote.emitted = newest
   }
 
-  /** A node that is down counts with what it last had, or with all blocks, so that it is waited for. */
+  /**
+   * The oldest block that any node keeps. A node that is down counts with what it last had, or with all blocks, so that
+   * it is waited for.
+   */
   readonly keptFrom: Effect.Effect<number, SourceError> = Effect.map(this.head, () =>
     Math.min(...this.nodes.list.filter(({ isForked }) => !isForked).map(({ lowest }) => lowest)),
   )
@@ -152,7 +155,10 @@ export class ChainReader implements BlockChain<Selector> {
         : this.nodes.use((node) => Effect.map(headersOn(node, [height], end), ([header]) => timeOf(header!))),
     )
 
-  /** A fork with no more work than what was emitted counts only at a node that has seen the emitted blocks, and left them. */
+  /**
+   * Tells whether an emitted block is orphaned. A fork with no more work than what was emitted counts only at a node
+   * that has seen the emitted blocks, and left them.
+   */
   readonly isOrphaned: NonNullable<BlockChain<Selector>["isOrphaned"]> = (anchor, newest) =>
     orUnavailable(
       this.tips.with(anchor.primary, (tip) => {
@@ -173,19 +179,22 @@ export class ChainReader implements BlockChain<Selector> {
       }),
     )
 
-  /** The header of a block that was read, and that this node does not know. */
+  /** Finds the header of a block that was read but that this node does not know, in memory or at the other nodes. */
   #recall(hash: string, node: RpcNode): Effect.Effect<Header | null> {
     if (this.#heaviest?.hash === hash) return Effect.succeed(this.#heaviest)
     const answers = askOthers(this.nodes, node, (other) => knownHeader(other, hash))
     return Effect.map(answers, (headers) => headers.find((header) => header !== null) ?? null)
   }
 
-  /** A node must not stop the network by announcing blocks that it does not serve. */
+  /**
+   * Deprioritises the only node with this tip after a failed read, so that it cannot stop the network by announcing
+   * blocks that it does not serve.
+   */
   #doubt({ node, isContested }: BestTip, reason: string): Effect.Effect<void> {
     return isContested && !node.health.benched ? this.nodes.bench(node, reason) : Effect.void
   }
 
-  /** The blocks before the first that cannot be read. */
+  /** Reads one batch of blocks. If one cannot be read, it returns those before it, or fails if there are none. */
   readonly #read = Effect.fnUntraced(function* (
     this: ChainReader,
     tip: BestTip,

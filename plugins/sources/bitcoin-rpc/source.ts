@@ -25,7 +25,7 @@ const DAY = 86_400_000
 /** The calls for a new block on Bitcoin. The other chains need a few less to identify the node. */
 const CALLS_PER_BLOCK = 11
 
-/** The start is stored permanently, so the head of a node that is syncing must not become it. */
+/** Finds the block for `start: latest`. It fails while the node is syncing, because the start is stored permanently. */
 const findLatest = Effect.fnUntraced(function* ({ tips }: ChainReader) {
   const tip = yield* tips.poll
   const syncing = tips.syncing(tip)

@@ -8,7 +8,7 @@ import { takesOutput } from "./events.ts"
 import type { BitcoinSpend } from "./monitors.ts"
 import type { Selector, SpendSelector } from "./selector.ts"
 
-/** It pays to the hash of a public key, which all three chains can. */
+/** The script of a test event. It pays to the hash of a public key, which all three chains can do. */
 const SCRIPT = Buffer.from(`76a914${madeUp("to").toString("hex", 0, 20)}88ac`, "hex")
 
 const spendersOf = ({ from }: SpendSelector, { interest, config, primary }: TestEvent<Config, Selector>) => {

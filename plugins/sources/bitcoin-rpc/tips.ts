@@ -40,7 +40,7 @@ export class Tips {
     return { ...info, node }
   })
 
-  /** Asks all nodes that are not deprioritised, or else one that is. */
+  /** Finds the best tip. It asks all nodes that are not deprioritised, or else one that is. */
   readonly poll: Reading<BestTip> = Effect.gen({ self: this }, function* () {
     const nodes = this.#nodes
     const askTip = (node: RpcNode) => this.#askTip(node)

@@ -10,7 +10,7 @@ import type { ChainReader } from "./reader.ts"
 const ONLY_OUTPUTS =
   "Only outputs are shown, and one may be the sender's change. A block does not say whose coins were spent, or the fee."
 
-/** Takes the outputs from the verified block. */
+/** Describes a transaction for the console's page. Its outputs are taken from the verified block. */
 export const describeTransaction = Effect.fnUntraced(function* (
   reader: ChainReader,
   written: string,

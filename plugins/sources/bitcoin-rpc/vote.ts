@@ -9,16 +9,22 @@ import type { Anchor } from "../../../core/plugin/index.ts"
 import { type Nodes, RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
 import { Branches, type Tip } from "./branches.ts"
 
-/** A node can find a block invalid while no tip changes, so it is asked again after so many polls. */
+/**
+ * The number of polls for which comparisons are reused. They expire because a node can find a block invalid while no
+ * tip changes.
+ */
 const KEPT_POLLS = 12
 
-/** Nodes see a reorganisation at different times, so they disagree only if they differ in so many polls. */
+/**
+ * The number of polls in which nodes must differ before that is reported, because they see a reorganisation at
+ * different times.
+ */
 const REPORTED_AFTER = 3
 
 /** Healthy nodes differ by up to this many blocks. */
 const USUAL_LAG = 2
 
-/** About the first block of a branch. */
+/** A disagreement about the first block of a branch: which nodes have that block, and which vote against it. */
 interface Dispute {
   readonly block: Anchor
   readonly holders: ReadonlyArray<Tip>
@@ -72,7 +78,10 @@ export class Vote {
     this.#nodes = nodes
   }
 
-  /** Marks the nodes that lose as forked. It asks nothing while all tips are the same. */
+  /**
+   * Counts the votes on these tips, and marks the nodes that lose as forked. It asks nothing while all tips are the
+   * same.
+   */
   count(tips: ReadonlyArray<Tip>): Effect.Effect<Verdict, RpcFailure> {
     return Effect.catchTag(this.#lock.withPermit(this.#count(tips)), "Unshown", ({ tip, failure }) =>
       tips.length === 1 ? Effect.fail(failure) : this.count(tips.filter((other) => other !== tip)),
@@ -116,7 +125,9 @@ export class Vote {
     return Effect.filter(tips, (tip) => this.#branches.has(tip, block))
   }
 
-  /** A node votes again when it has left the block that lost, or when another node has taken that up. */
+  /**
+   * Gives an outvoted node its vote back once it has left the block that lost, or another node has taken that block up.
+   */
   readonly #readmit = Effect.fnUntraced(function* (this: Vote, tips: ReadonlyArray<Tip>) {
     for (const tip of tips) {
       const lost = this.#outvoted.get(tip.node)

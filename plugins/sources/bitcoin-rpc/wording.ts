@@ -44,7 +44,7 @@ const bookOf = ({ config, nameOf, explorer }: WordingContext<Config, Selector>):
 
 const linkOf = ({ name, url }: WordedField) => (url ? [{ name, url }] : [])
 
-/** Names the recipient of the largest output that is not change. */
+/** Words a spend, and names the recipient of its largest output that is not change. */
 const wordSpend = (event: Spend, book: AddressBook, unit: string) => {
   const { outpoint, outputs, transaction } = event
   const amount = (value: string) => coins(BigInt(value), unit)

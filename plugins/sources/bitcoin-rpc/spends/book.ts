@@ -27,10 +27,15 @@ export class CoinBook {
   readonly #scannedAt = new Map<string, number>()
   /** The first block since which every new coin of an address was added. */
   readonly #trackedFrom = new Map<string, number>()
-  /** A fork can bring back blocks in which these were watched, so they are still tracked. */
+  /**
+   * The first block in which each former address was no longer watched. These addresses are still tracked, because a
+   * fork can bring back earlier blocks.
+   */
   readonly #unwatchedFrom = new Map<string, number>()
   #droppedUpTo = -1
-  /** In the order in which they must be stored. Without a height, a record is deleted. */
+  /**
+   * The changes that are not stored yet, in the order in which they must be. One without a height deletes its record.
+   */
   readonly #unstored = new Map<string, RecordId & { readonly height: number | undefined }>()
 
   /** @param next the first block that is still to be read */
@@ -72,7 +77,7 @@ export class CoinBook {
     return this.#scannedAt.has(address)
   }
 
-  /** Whether it has every coin of the address that this block can spend. */
+  /** Whether the book has every coin of the address that the block at this height can spend. */
   covers(address: string, height: number): boolean {
     return height > Math.max(this.#droppedUpTo, this.#scannedAt.get(address) ?? Infinity)
   }
@@ -98,7 +103,10 @@ export class CoinBook {
     this.#change("spent", coin.outpoint, height)
   }
 
-  /** Has no effect if blocks lie between the scan and those in which the address was tracked. */
+  /**
+   * Records that a scan found all coins of an address at a block. It has no effect if blocks lie between the scan and
+   * those in which the address was tracked.
+   */
   noteScan(address: string, height: number): void {
     if ((this.#trackedFrom.get(address) ?? Infinity) > height + 1) return
     this.#scannedAt.set(address, height)
@@ -121,7 +129,7 @@ export class CoinBook {
       for (const { outpoint, address } of this.#coins.values()) if (!this.tracks(address)) this.#drop(outpoint)
   }
 
-  /** The oldest changes, which the caller must store. */
+  /** Removes and returns the oldest changes, which the caller must store. */
   takeChanges(limit = Infinity): Changes {
     const [records, forget]: [Array<SourceRecord>, Array<RecordId>] = [[], []]
     for (const [id, { height, ...record }] of this.#unstored.entries().take(limit)) {

@@ -9,7 +9,7 @@ import type { Spender } from "./watched.ts"
 
 /** An input whose coin is known. */
 export interface Spend {
-  /** Of the transaction in its block. */
+  /** The position of the transaction in its block. */
   readonly position: number
   readonly index: number
   readonly coin: Coin
@@ -21,7 +21,7 @@ export interface SpendEvent extends SourceEvent {
 
 const total = (all: ReadonlyArray<{ readonly value: bigint }>) => all.reduce((sum, { value }) => sum + value, 0n)
 
-/** In cursor order. Monitors share no event, because each has its own change. */
+/** Makes the events of a block's spends, in cursor order. Monitors share no event, because each has its own change. */
 export const spendEvents = (
   chain: Chain,
   { primary, hash, time, raw }: WholeBlock,

@@ -55,7 +55,10 @@ export class SpendFinder {
   readonly #answers: Answers
   /** What the search of earlier blocks has found, and where it goes on. New addresses need a new search. */
   #earlier: { spenders: unknown; coins: Map<string, Coin>; to: number; lowest: number; bytes: number } | null = null
-  /** By a spender's addresses. One that is covered stays so in later blocks while it is watched, and is not asked again. */
+  /**
+   * For each spender's addresses, those whose coins the book may lack. An address that is covered stays so in later
+   * blocks while it is watched, and is not checked again.
+   */
   readonly #uncovered = new WeakMap<object, { readonly height: number; readonly addresses: ReadonlyArray<string> }>()
 
   constructor(lookups: Lookups, book: CoinBook, answers: Answers) {
@@ -98,7 +101,11 @@ export class SpendFinder {
     return spends.length === 0 ? [] : [{ primary, hash, key: ANSWER, value, keptUntil }]
   }
 
-  /** @param known by outpoint, with null for a stranger's coin. It gets what is found. */
+  /**
+   * Adds its spends and their events to a block.
+   *
+   * @param known the coins by outpoint, with null for a stranger's. What is found is added to it.
+   */
   readonly #withSpends = Effect.fnUntraced(function* (
     this: SpendFinder,
     block: WholeBlock,
@@ -141,7 +148,11 @@ export class SpendFinder {
     return { ...block, events, skipped: [...skipped.values()], created, spends, spendEvents: own }
   })
 
-  /** @param scripts limits the question to addresses with such scripts */
+  /**
+   * Whether the book may lack a coin that a spender watches at this height.
+   *
+   * @param scripts limits the question to addresses with such scripts
+   */
   #lacksCoins({ addresses, watches }: Spender, height: number, scripts?: RegExp): boolean {
     const known = this.#uncovered.get(addresses)
     const candidates = known !== undefined && known.height <= height ? known.addresses : addresses
@@ -152,7 +163,10 @@ export class SpendFinder {
     )
   }
 
-  /** An input that shows a watched address counts even if the book should have its coin. */
+  /**
+   * Finds the inputs with unknown coins that an interest may watch. An input that shows a watched address counts even
+   * if the book should have its coin.
+   */
   #suspectsAmong(
     inputs: ReadonlyArray<Input>,
     spenders: ReadonlyArray<Spender>,

@@ -17,7 +17,7 @@ export const readsWithSpends = (
 ): Required<Pick<Source<Selector>, "run" | "scan" | "recheck">> => {
   const lookups = new Lookups(reader, new Watched(reader.chain))
 
-  /** Has a book of its own, which is not stored. */
+  /** Makes a chain for reading past blocks. It has a book of its own, which is not stored. */
   const pastChain = (request: { from: number; records?: ReadonlyArray<SourceRecord>; answers?: Answers }) => {
     const book = new CoinBook(request.records ?? [], request.from)
     return new SpendFinder(lookups, book, request.answers ?? noAnswers).chain((blocks) => {

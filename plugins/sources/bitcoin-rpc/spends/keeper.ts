@@ -14,7 +14,7 @@ import type { Spender } from "./watched.ts"
 
 const RECORDS_AT_ONCE = 5000
 
-/** They make a request of at most 8 MB. A node takes 32. */
+/** The most addresses in one scan. They make a request of at most 8 MB, and a node takes 32. */
 const ADDRESSES_AT_ONCE = 100_000
 
 /** A scan that ends within this time is not worth a warning. */
@@ -30,7 +30,7 @@ const warningOf = (addresses: number, failure: string | null): string => {
 }
 
 export class BookKeeper {
-  /** What the follower is given. */
+  /** The chain that the follower reads. It gets `run` too, which stores the book's changes with each batch. */
   readonly chain: BlockChain<Selector>
   readonly run: SourceRun<Selector>
   readonly #given: SourceRun<Selector>
@@ -43,7 +43,7 @@ export class BookKeeper {
   #lastRead: ReadonlyArray<SpendingBlock> = []
   /** The watched addresses that no scan has answered for. */
   #unscanned = new Set<string>()
-  /** Its result is null if no scan is needed. */
+  /** The scan that is running. Its result is null if no scan is needed. */
   #scan: { readonly began: number; readonly fiber: Fiber.Fiber<Result.Result<Unspent | null, string>> } | null = null
   /** Scans of blocks that are not read yet. */
   readonly #ahead = new Set<Unspent>()
@@ -82,7 +82,10 @@ export class BookKeeper {
     return { ...batch, ...changes }
   }
 
-  /** Runs at each poll, before blocks are read. What fails for want of a node is done at the next. */
+  /**
+   * Brings the book up to date at each poll, before blocks are read. What fails for want of a node is done at the next
+   * poll.
+   */
   readonly #prepare = Effect.fnUntraced(function* (this: BookKeeper, interests: InterestSet<Selector>) {
     const { watched } = this.#lookups
     const spenders = yield* watched.spendersOf(interests)
@@ -168,7 +171,7 @@ export class BookKeeper {
     this.#watch(this.#spenders!)
   })
 
-  /** A scan counts once its block was read. One of another fork is made again. */
+  /** Accepts the scans whose block has been read. A scan that was made on another fork is made again. */
   readonly #confirmScans = Effect.fnUntraced(function* (this: BookKeeper) {
     for (const scan of this.#ahead) {
       if (scan.primary >= nextOf(this.#cursor)) continue

@@ -131,7 +131,10 @@ export class Lookups {
     })
   }
 
-  /** Null for a stranger's, and undefined if the amount is not exact. */
+  /**
+   * Makes a coin from a node's JSON. Returns null if its address is not watched, and undefined if the amount is not
+   * exact.
+   */
   #coin(outpoint: string, script: string, coins: number): Coin | null | undefined {
     const address = this.watched.addressOf(script)
     if (address === undefined) return null
@@ -139,7 +142,10 @@ export class Lookups {
     return value === null ? undefined : { outpoint, address, value }
   }
 
-  /** Null if the call keeps failing, so that it holds up no deposit. Fails only in an outage. */
+  /**
+   * Makes a call with brief retries. Returns null if it keeps failing, so that it holds up no deposit, and fails only
+   * in an outage.
+   */
   #attempt<A>(ask: Effect.Effect<A, RpcFailure>): Effect.Effect<A | null, SourceError> {
     const once = ask.pipe(
       Effect.catch((failure) => (isTransient(failure) ? Effect.fail(failure) : Effect.succeed(null))),

@@ -11,7 +11,7 @@ const [TAPROOT_LEAF, TAPROOT_ANNEX] = [0xc0, 0x50]
 
 const hash160 = (bytes: Buffer): string => hash("ripemd160", hash("sha256", bytes, "buffer"))
 
-/** Null unless the script only pushes, and ends with data. */
+/** Returns the data that a script pushes last, or null unless the script only pushes, and ends with data. */
 const lastPush = (script: Buffer): Buffer | null => {
   let last: Buffer | null = null
   for (let at = 0; at < script.length;) {

@@ -10,7 +10,7 @@ import type { Coin } from "./coin.ts"
 /** An interest with the selector `spend`. */
 export interface Spender {
   readonly interest: Interest<Selector>
-  /** Those that it watches in any block. */
+  /** The addresses that the interest watches in any block. */
   readonly addresses: ReadonlyArray<string>
   readonly watches: (address: string, height: number) => boolean
 }
@@ -44,7 +44,10 @@ export class Watched {
     })
   }
 
-  /** Returns those that are addresses. A list's former members may be anything. */
+  /**
+   * Remembers the scripts of the values that are addresses, and returns those values. A list's former members may be
+   * any text.
+   */
   learn(values: ReadonlyArray<string>): Effect.Effect<ReadonlyArray<string>> {
     return Effect.gen({ self: this }, function* () {
       for (const value of values) {
@@ -57,7 +60,7 @@ export class Watched {
     })
   }
 
-  /** Always the same array for the same interests. */
+  /** Returns the interests in spends, with their addresses. The same interests always give the same array. */
   spendersOf(interests: InterestSet<Selector>): Effect.Effect<ReadonlyArray<Spender>> {
     return Effect.gen({ self: this }, function* () {
       const known = this.#spenders.get(interests)
