@@ -59,8 +59,10 @@ const startNode = Effect.fnUntraced(function* (command: ReadonlyArray<string>) {
       return result
     })
   /** Returns a function that calls the node, and that gives the calls of wallets to this one. */
-  const callsTo = (wallet: string) => <A = any>(method: string, ...params: ReadonlyArray<unknown>): Effect.Effect<A> =>
-    attempt<A>(method, params, wallet).pipe(Effect.catch(({ cause }) => Effect.die(cause)))
+  const callsTo =
+    (wallet: string) =>
+    <A = any>(method: string, ...params: ReadonlyArray<unknown>): Effect.Effect<A> =>
+      attempt<A>(method, params, wallet).pipe(Effect.catch(({ cause }) => Effect.die(cause)))
   const call = callsTo(OWN_WALLET)
 
   yield* waitFor("the node answers", Effect.isSuccess(attempt("getblockcount", [])), (isUp) => isUp || node.hasEnded())

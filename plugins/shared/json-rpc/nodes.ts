@@ -175,7 +175,8 @@ export const makeNodes = Effect.fnUntraced(function* <Id extends string | number
   let isServed = false
 
   const mismatchOf = (node: Node): string =>
-    chain.mismatch?.(node.chainId!) ?? `the node serves ${node.chainId}, but chain is ${chainId}; correct chain or the URL`
+    chain.mismatch?.(node.chainId!) ??
+    `the node serves ${node.chainId}, but chain is ${chainId}; correct chain or the URL`
 
   const wrongChain = (node: Node): RpcFailure => node.client.failure("wrong-chain", mismatchOf(node))
 

@@ -21,10 +21,9 @@ const KNOTS_HEADER_BYTES = 164
 
 const hasBlake2bHeight = Schema.is(Schema.Struct({ blake2b: Schema.Struct({ height: Schema.Int }) }))
 
-/** Whether the node's newest block has a header of Knots' chain. This also works on test networks. */
-const hasKnotsHeader = Effect.fnUntraced(function* (client: RpcClient) {
-  const { bestblockhash } = yield* client.get(ChainInfo, CHAIN_INFO)
-  const hex = yield* client.call(orNull(rawHeaderOf(bestblockhash)))
+/** Whether a block has a header of Knots' chain. This also works on test networks. */
+const hasKnotsHeader = Effect.fnUntraced(function* (client: RpcClient, hash: string) {
+  const hex = yield* client.call(orNull(rawHeaderOf(hash)))
   return typeof hex === "string" && hex.length === 2 * KNOTS_HEADER_BYTES
 })
 
@@ -49,9 +48,11 @@ export const identify = Effect.fnUntraced(function* (client: RpcClient): Effect.
   if (network === "main")
     for (const { words, height, hash } of SPLITS)
       if ((yield* client.call(orNull(hashAt(height)))) === hash) return words
-  if (yield* hasKnotsHeader(client)) return KNOTS
-  // A local chain has no other side to split from, so it can be read up to the fork.
-  return network !== "local" && (yield* hasKnotsRules(client)) ? KNOTS : name
+  const { bestblockhash, initialblockdownload } = yield* client.get(ChainInfo, CHAIN_INFO)
+  if (yield* hasKnotsHeader(client, bestblockhash)) return KNOTS
+  // Only a node that is behind can be before the fork. A local chain has no other side, so it is read up to the fork.
+  const mayBeBeforeFork = initialblockdownload === true && network !== "local"
+  return mayBeBeforeFork && (yield* hasKnotsRules(client)) ? KNOTS : name
 })
 
 export const isChainName = (served: string): served is ChainName => Object.hasOwn(CHAINS, served)

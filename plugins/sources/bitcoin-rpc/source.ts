@@ -23,7 +23,7 @@ import { describeTransaction } from "./transaction.ts"
 const DAY = 86_400_000
 
 /** The calls for a new block on Bitcoin. The other chains need a few less to identify the node. */
-const CALLS_PER_BLOCK = 11
+const CALLS_PER_BLOCK = 10
 
 /** Finds the block for `start: latest`. It fails while the node is syncing, because the start is stored permanently. */
 const findLatest = Effect.fnUntraced(function* ({ tips }: ChainReader) {

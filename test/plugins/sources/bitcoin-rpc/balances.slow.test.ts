@@ -128,7 +128,12 @@ const play = Effect.fnUntraced(function* ({ title, chain, addressTypes: types, s
   for (const { error } of yield* server.resources.monitors) assert.isNull(error)
 })
 
-for (const kind of nodeKinds()) describe.skipIf(kind.isMissing)(`an opening balance plus outputs minus spends is what a ${kind.title} node reports`, { timeout: 240_000 }, () => {
-  for (const seed of SEEDS)
-    it.live(`through payments, forks, restarts and changes of the list, with seed ${seed}`, () => play(kind, seed))
-})
+for (const kind of nodeKinds())
+  describe.skipIf(kind.isMissing)(
+    `an opening balance plus outputs minus spends is what a ${kind.title} node reports`,
+    { timeout: 240_000 },
+    () => {
+      for (const seed of SEEDS)
+        it.live(`through payments, forks, restarts and changes of the list, with seed ${seed}`, () => play(kind, seed))
+    },
+  )

@@ -33,7 +33,11 @@ const FORKED_NODES: ReadonlyArray<readonly [string, Partial<NodeState>]> = [
     "that has gone back to the split, and holds Bitcoin's blocks invalid",
     {
       invalid: [BITCOIN],
-      fault: answering("getdeploymentinfo", undefined, { deployments: {}, blake2b: { height: 961_640, active: false } }),
+      info: { initialblockdownload: true },
+      fault: answering("getdeploymentinfo", undefined, {
+        deployments: {},
+        blake2b: { height: 961_640, active: false },
+      }),
     },
   ],
 ]
@@ -99,13 +103,13 @@ describe("the fork of Bitcoin Knots", () => {
     }),
   )
 
-  it.live("is not suspected of a node that forbids the call for its deployments", () =>
+  it.live("is not suspected of a syncing node that forbids the call for its deployments", () =>
     Effect.gen(function* () {
       const node = yield* startBitcoinNode(BITCOIN)
-      node.state.forbidden = ["getdeploymentinfo"]
+      Object.assign(node.state, { forbidden: ["getdeploymentinfo"], info: { initialblockdownload: true } })
       const { holds, says } = yield* watch([node])
       yield* holds(1, 2)
-      yield* says(null)
+      yield* says(/is syncing/)
     }),
   )
 })

@@ -4,42 +4,43 @@ import { type BitcoinNode, extended, rpcError, startBitcoinNode } from "../../..
 import { copyChain, nodeKinds } from "../../../support/regtest-nodes.ts"
 import { paying, watch } from "./support.ts"
 
-for (const kind of nodeKinds()) it.live.skipIf(kind.isMissing)(
-  `two ${kind.title} nodes that hold a block invalid outvote a third with 13 blocks on it`,
-  () =>
-    Effect.gen(function* () {
-      const nodes = yield* Effect.all([kind.start(), kind.start(), kind.start()], { concurrency: 3 })
-      const [outdated, ...good] = nodes
-      const to = yield* outdated.newAddress()
-      yield* Effect.andThen(outdated.pay(to, "0.001"), outdated.mine())
-      yield* outdated.pay(to, "0.002")
-      const [bad] = yield* outdated.mine(13)
-      for (const node of good) yield* copyChain(outdated, node, 1)
-      const options = {
-        config: { chain: kind.chain, start: 111, poll_interval_ms: 50 },
-        monitor: { selector: { kind: "output", to } },
-      }
-      const before = yield* watch(nodes, options)
-      yield* before.holds(100_000, 200_000)
+for (const kind of nodeKinds())
+  it.live.skipIf(kind.isMissing)(
+    `two ${kind.title} nodes that hold a block invalid outvote a third with 13 blocks on it`,
+    () =>
+      Effect.gen(function* () {
+        const nodes = yield* Effect.all([kind.start(), kind.start(), kind.start()], { concurrency: 3 })
+        const [outdated, ...good] = nodes
+        const to = yield* outdated.newAddress()
+        yield* Effect.andThen(outdated.pay(to, "0.001"), outdated.mine())
+        yield* outdated.pay(to, "0.002")
+        const [bad] = yield* outdated.mine(13)
+        for (const node of good) yield* copyChain(outdated, node, 1)
+        const options = {
+          config: { chain: kind.chain, start: 111, poll_interval_ms: 50 },
+          monitor: { selector: { kind: "output", to } },
+        }
+        const before = yield* watch(nodes, options)
+        yield* before.holds(100_000, 200_000)
 
-      for (const node of good) yield* node.call("invalidateblock", bad)
-      yield* before.holds(100_000)
-      // The tip that the two call invalid is now on no node's chain.
-      yield* outdated.fork(1)
-      const after = yield* watch(nodes, options)
-      const { error } = yield* after.says(new RegExp(`the nodes disagree: block 112 is ${bad} at .*invalid`))
-      for (const { url } of nodes) assert.include(error, new URL(url).host)
+        for (const node of good) yield* node.call("invalidateblock", bad)
+        yield* before.holds(100_000)
+        // The tip that the two call invalid is now on no node's chain.
+        yield* outdated.fork(1)
+        const after = yield* watch(nodes, options)
+        const { error } = yield* after.says(new RegExp(`the nodes disagree: block 112 is ${bad} at .*invalid`))
+        for (const { url } of nodes) assert.include(error, new URL(url).host)
 
-      yield* good[0].call("generateblock", to, [])
-      yield* copyChain(good[0], good[1], 112)
-      yield* after.reaches(112)
-      yield* outdated.call("invalidateblock", bad)
-      yield* after.says(null)
-      yield* after.holds(100_000)
-      assert.lengthOf(after.hook.requests, 1)
-    }),
-  240_000,
-)
+        yield* good[0].call("generateblock", to, [])
+        yield* copyChain(good[0], good[1], 112)
+        yield* after.reaches(112)
+        yield* outdated.call("invalidateblock", bad)
+        yield* after.says(null)
+        yield* after.holds(100_000)
+        assert.lengthOf(after.hook.requests, 1)
+      }),
+    240_000,
+  )
 
 const BASE = extended(undefined, paying(1))
 const LONG = extended(BASE, paying(66), [], [], [], [])

@@ -101,140 +101,158 @@ const explain = (url: string, transaction: string) =>
 
 const KINDS = nodeKinds()
 
-for (const kind of KINDS) describe.skipIf(kind.isMissing)(`a webhook holds what a ${kind.title} node reports as received`, { timeout: 240_000 }, () => {
-  it.live("for every kind of address, through forks and a restart", () =>
-    Effect.gen(function* () {
-      const { node, hook, addresses, serve, server, agrees } = yield* startWorld(kind)
-      for (const address of addresses) yield* node.pay(address, "0.29000001")
-      const twice = yield* payTwice(node, addresses[2]!)
-      assert.include(yield* explain(server.url, twice), "is pending")
-      const other = yield* node.pay(yield* node.newAddress(), "1.5")
-      yield* node.mine()
-      assert.strictEqual(yield* agrees(server.url), addresses.length + 2)
-      assert.include(yield* explain(server.url, twice), `0.5 ${kind.unit} to ${kind.segwitPrefix}`)
-      assert.match(yield* explain(server.url, other), new RegExp(`NOT_SELECTED.*The transaction pays .*1\\.5 ${kind.unit}`))
-
-      yield* node.fork(1)
-      assert.strictEqual(yield* agrees(server.url), 0)
-      yield* node.mine()
-      assert.strictEqual(yield* agrees(server.url), addresses.length + 2)
-      const minedTwice = eventsAt(hook).flatMap((one) =>
-        one.type === "match" && JSON.stringify(one).includes(twice) ? [one.id] : [],
-      )
-      assert.strictEqual(new Set(minedTwice).size, 4)
-
-      const payInBlocks = Effect.fnUntraced(function* (blocks: number) {
-        for (let i = 0; i < blocks; i++) {
-          if (i < 2 || i === blocks - 1) yield* node.pay(addresses[i % addresses.length]!, "0.01")
+for (const kind of KINDS)
+  describe.skipIf(kind.isMissing)(
+    `a webhook holds what a ${kind.title} node reports as received`,
+    { timeout: 240_000 },
+    () => {
+      it.live("for every kind of address, through forks and a restart", () =>
+        Effect.gen(function* () {
+          const { node, hook, addresses, serve, server, agrees } = yield* startWorld(kind)
+          for (const address of addresses) yield* node.pay(address, "0.29000001")
+          const twice = yield* payTwice(node, addresses[2]!)
+          assert.include(yield* explain(server.url, twice), "is pending")
+          const other = yield* node.pay(yield* node.newAddress(), "1.5")
           yield* node.mine()
-        }
-      })
-      for (const depth of [2, 3, 6, 13, 20]) {
-        yield* payInBlocks(depth + 1)
-        const before = yield* agrees(server.url)
-        yield* node.fork(depth)
-        assert.isBelow(yield* agrees(server.url), before)
-      }
-      let running = server
-      for (const depth of [1, 20]) {
-        yield* payInBlocks(depth + 1)
-        yield* agrees(running.url)
-        yield* running.kill
-        yield* node.fork(depth)
-        yield* payInBlocks(1)
-        running = yield* serve
-        yield* agrees(running.url)
-      }
+          assert.strictEqual(yield* agrees(server.url), addresses.length + 2)
+          assert.include(yield* explain(server.url, twice), `0.5 ${kind.unit} to ${kind.segwitPrefix}`)
+          assert.match(
+            yield* explain(server.url, other),
+            new RegExp(`NOT_SELECTED.*The transaction pays .*1\\.5 ${kind.unit}`),
+          )
 
-      const delivered = hook.requests.length
-      const recheck = `mutation { recheckNetwork(id: "coins", last: 50) { checked found } }`
-      const { recheckNetwork } = yield* Effect.promise(() => graphqlData(running.url, recheck))
-      assert.deepStrictEqual(recheckNetwork, { checked: 50, found: 0 })
-      assert.lengthOf(hook.requests, delivered)
-      assert.notInclude(JSON.stringify(server.output), NODE_PASSWORD)
-    }),
-  )
+          yield* node.fork(1)
+          assert.strictEqual(yield* agrees(server.url), 0)
+          yield* node.mine()
+          assert.strictEqual(yield* agrees(server.url), addresses.length + 2)
+          const minedTwice = eventsAt(hook).flatMap((one) =>
+            one.type === "match" && JSON.stringify(one).includes(twice) ? [one.id] : [],
+          )
+          assert.strictEqual(new Set(minedTwice).size, 4)
 
-  it.live("when clocks go back", () =>
-    Effect.gen(function* () {
-      const { node, track, server, hasRead, agrees, add } = yield* startWorld(kind)
-      const now = Math.floor(Date.now() / 1000)
-      const mineAt = (seconds: number) => Effect.andThen(node.call("setmocktime", seconds), node.mine())
-      const late = yield* node.newAddress()
-      yield* node.mine(5)
-      yield* node.pay(late, "2")
-      // The address is given out before this block. The next blocks claim to be earlier than that.
-      const [paid] = yield* mineAt(now + 3000)
-      for (let i = 0; i < 3; i++) yield* mineAt(now - 1000)
-      const tip = yield* node.call("getblockheader", yield* node.call("getbestblockhash"))
-      assert.isBelow(tip.time, (yield* node.call("getblockheader", paid)).time)
-      yield* hasRead(server.url)
-      yield* track(late)
-      yield* add(server.url, [late], new Date((now + 2000) * 1000))
-      assert.strictEqual(yield* agrees(server.url), 1)
-    }),
-  )
+          const payInBlocks = Effect.fnUntraced(function* (blocks: number) {
+            for (let i = 0; i < blocks; i++) {
+              if (i < 2 || i === blocks - 1) yield* node.pay(addresses[i % addresses.length]!, "0.01")
+              yield* node.mine()
+            }
+          })
+          for (const depth of [2, 3, 6, 13, 20]) {
+            yield* payInBlocks(depth + 1)
+            const before = yield* agrees(server.url)
+            yield* node.fork(depth)
+            assert.isBelow(yield* agrees(server.url), before)
+          }
+          let running = server
+          for (const depth of [1, 20]) {
+            yield* payInBlocks(depth + 1)
+            yield* agrees(running.url)
+            yield* running.kill
+            yield* node.fork(depth)
+            yield* payInBlocks(1)
+            running = yield* serve
+            yield* agrees(running.url)
+          }
 
-  if (kind.title === "Litecoin") it.live("for coins that come out of MWEB", () =>
-    Effect.gen(function* () {
-      const { node, hook, addresses } = yield* startWorld(kind)
-      yield* node.mine(431 - (yield* node.height))
-      yield* node.pay(yield* node.newAddress("mweb"), "10")
-      yield* node.mine(8)
-      const hidden = (yield* node.call<ReadonlyArray<any>>("listunspent")).filter(({ vout }) => vout === undefined)
-      const spendable = (yield* node.call<ReadonlyArray<any>>("listunspent")).filter(({ vout }) => vout !== undefined)
-      assert.isNotEmpty(hidden)
-      yield* node.call(
-        "lockunspent",
-        false,
-        spendable.map(({ txid, vout }) => ({ txid, vout })),
+          const delivered = hook.requests.length
+          const recheck = `mutation { recheckNetwork(id: "coins", last: 50) { checked found } }`
+          const { recheckNetwork } = yield* Effect.promise(() => graphqlData(running.url, recheck))
+          assert.deepStrictEqual(recheckNetwork, { checked: 50, found: 0 })
+          assert.lengthOf(hook.requests, delivered)
+          assert.notInclude(JSON.stringify(server.output), NODE_PASSWORD)
+        }),
       )
-      const sent = yield* node.pay(addresses[2]!, "3")
-      const [hash] = yield* node.mine()
-      // The wallet reports this payment under the sender's txid, which is in no block.
-      const last = (yield* node.call("getblock", hash, 2)).tx.at(-1)
-      const { n } = last.vout.find(({ value }: { value: number }) => value === 3)
-      yield* hook.waitUntil((requests) => requests.length === 1)
-      const { event } = heldAt(hook)[0]!
-      assert.deepStrictEqual(
-        [event.to, event.value, event.transaction.hash, event.output.index],
-        [addresses[2], "300000000", last.txid, n],
+
+      it.live("when clocks go back", () =>
+        Effect.gen(function* () {
+          const { node, track, server, hasRead, agrees, add } = yield* startWorld(kind)
+          const now = Math.floor(Date.now() / 1000)
+          const mineAt = (seconds: number) => Effect.andThen(node.call("setmocktime", seconds), node.mine())
+          const late = yield* node.newAddress()
+          yield* node.mine(5)
+          yield* node.pay(late, "2")
+          // The address is given out before this block. The next blocks claim to be earlier than that.
+          const [paid] = yield* mineAt(now + 3000)
+          for (let i = 0; i < 3; i++) yield* mineAt(now - 1000)
+          const tip = yield* node.call("getblockheader", yield* node.call("getbestblockhash"))
+          assert.isBelow(tip.time, (yield* node.call("getblockheader", paid)).time)
+          yield* hasRead(server.url)
+          yield* track(late)
+          yield* add(server.url, [late], new Date((now + 2000) * 1000))
+          assert.strictEqual(yield* agrees(server.url), 1)
+        }),
       )
-      assert.notStrictEqual(last.txid, sent)
 
-      // Output 0 of that transaction is the pool of MWEB, with what is left of the 10 coins.
-      assert.isAbove(last.vout[0].value, 6)
-      const large = yield* watch([node], {
-        config: { chain: kind.chain, start: 433 },
-        monitor: { selector: { kind: "output", min_value: "100000000" } },
-      })
-      yield* large.holds(300_000_000)
-    }),
-  )
-})
+      if (kind.title === "Litecoin")
+        it.live("for coins that come out of MWEB", () =>
+          Effect.gen(function* () {
+            const { node, hook, addresses } = yield* startWorld(kind)
+            yield* node.mine(431 - (yield* node.height))
+            yield* node.pay(yield* node.newAddress("mweb"), "10")
+            yield* node.mine(8)
+            const hidden = (yield* node.call<ReadonlyArray<any>>("listunspent")).filter(
+              ({ vout }) => vout === undefined,
+            )
+            const spendable = (yield* node.call<ReadonlyArray<any>>("listunspent")).filter(
+              ({ vout }) => vout !== undefined,
+            )
+            assert.isNotEmpty(hidden)
+            yield* node.call(
+              "lockunspent",
+              false,
+              spendable.map(({ txid, vout }) => ({ txid, vout })),
+            )
+            const sent = yield* node.pay(addresses[2]!, "3")
+            const [hash] = yield* node.mine()
+            // The wallet reports this payment under the sender's txid, which is in no block.
+            const last = (yield* node.call("getblock", hash, 2)).tx.at(-1)
+            const { n } = last.vout.find(({ value }: { value: number }) => value === 3)
+            yield* hook.waitUntil((requests) => requests.length === 1)
+            const { event } = heldAt(hook)[0]!
+            assert.deepStrictEqual(
+              [event.to, event.value, event.transaction.hash, event.output.index],
+              [addresses[2], "300000000", last.txid, n],
+            )
+            assert.notStrictEqual(last.txid, sent)
 
-for (const kind of KINDS) describe.skipIf(kind.isMissing)("init and add", { timeout: 240_000 }, () => {
-  it.live(`lead from a ${kind.title} node and an address to a message`, () =>
-    Effect.gen(function* () {
-      const node = yield* kind.start()
-      const cwd = yield* temporaryFolder
-      const address = yield* node.newAddress()
-      yield* node.pay(address, "1.25")
-      yield* node.mine()
-      const init = yield* run(cwd, "init", "--yes", "--rpc-url", node.url)
-      assert.include(init.text, `The node serves ${kind.title} regtest, at block 111`)
-      const add = yield* run(cwd, "add", address, "--yes")
-      assert.match(add.text, /^deposits +1 time/m)
-      assert.match(add.text, /^funds-leaving /m)
-      assert.match(add.text, /--preset NAME(\n .*)*\n +large-transfer needs --set amount=/)
-      assert.notInclude(JSON.stringify(contentOf(join(cwd, "my-seeds"))) + init.text + add.text, NODE_PASSWORD)
-      const server = yield* startServe({}, { cwd })
-      yield* server.waitUntil("it is logged", () => JSON.stringify(server.output).includes(`Deposit: 1.25 ${kind.unit} to ${kind.segwitPrefix}`))
-      const [{ txid, vout }] = yield* node.call("listunspent", 1, 9, [address])
-      const raw = yield* node.call("createrawtransaction", [{ txid, vout }], { [yield* node.newAddress()]: "1.249" })
-      yield* node.call("sendrawtransaction", (yield* node.call("signrawtransactionwithwallet", raw)).hex)
-      yield* node.mine()
-      yield* server.waitUntil("it alarms", () => JSON.stringify(server.output).includes(`Of 1.25 ${kind.unit} spent in all`))
-    }),
+            // Output 0 of that transaction is the pool of MWEB, with what is left of the 10 coins.
+            assert.isAbove(last.vout[0].value, 6)
+            const large = yield* watch([node], {
+              config: { chain: kind.chain, start: 433 },
+              monitor: { selector: { kind: "output", min_value: "100000000" } },
+            })
+            yield* large.holds(300_000_000)
+          }),
+        )
+    },
   )
-})
+
+for (const kind of KINDS)
+  describe.skipIf(kind.isMissing)("init and add", { timeout: 240_000 }, () => {
+    it.live(`lead from a ${kind.title} node and an address to a message`, () =>
+      Effect.gen(function* () {
+        const node = yield* kind.start()
+        const cwd = yield* temporaryFolder
+        const address = yield* node.newAddress()
+        yield* node.pay(address, "1.25")
+        yield* node.mine()
+        const init = yield* run(cwd, "init", "--yes", "--rpc-url", node.url)
+        assert.include(init.text, `The node serves ${kind.title} regtest, at block 111`)
+        const add = yield* run(cwd, "add", address, "--yes")
+        assert.match(add.text, /^deposits +1 time/m)
+        assert.match(add.text, /^funds-leaving /m)
+        assert.match(add.text, /--preset NAME(\n .*)*\n +large-transfer needs --set amount=/)
+        assert.notInclude(JSON.stringify(contentOf(join(cwd, "my-seeds"))) + init.text + add.text, NODE_PASSWORD)
+        const server = yield* startServe({}, { cwd })
+        yield* server.waitUntil("it is logged", () =>
+          JSON.stringify(server.output).includes(`Deposit: 1.25 ${kind.unit} to ${kind.segwitPrefix}`),
+        )
+        const [{ txid, vout }] = yield* node.call("listunspent", 1, 9, [address])
+        const raw = yield* node.call("createrawtransaction", [{ txid, vout }], { [yield* node.newAddress()]: "1.249" })
+        yield* node.call("sendrawtransaction", (yield* node.call("signrawtransactionwithwallet", raw)).hex)
+        yield* node.mine()
+        yield* server.waitUntil("it alarms", () =>
+          JSON.stringify(server.output).includes(`Of 1.25 ${kind.unit} spent in all`),
+        )
+      }),
+    )
+  })
