@@ -34,7 +34,7 @@ export interface Holdings {
   readonly names: Readonly<Record<string, string>>
   /** The tokens that would be watched if there were room, the newest first. */
   readonly surplus?: ReadonlyArray<Pick<Token, "address" | "symbol">>
-  /** Whether the search of transfers failed. */
+  /** Whether the search of transfers failed, or that among the addresses of the watch. */
   readonly isUnsearched?: boolean
   readonly hasUnreadClues?: boolean
 }
@@ -58,6 +58,12 @@ const MAX_SURPLUS = 100
 
 /** The most ranges of logs that a refresh reads: a day of the fastest chains. */
 const REFRESH_RANGES = 50
+
+/**
+ * How long the other addresses of a watch may take to say whether they are tokens that the holder has. They share one call,
+ * so one address for which the nodes hang would otherwise keep the whole watch from being inspected.
+ */
+const SIBLINGS_TIME = "20 seconds"
 
 /** The tokens that were found, and those that the user gave. One that a refresh found takes no declared one's place. */
 export const withDeclared = ({ tokens }: Holdings, declared: ReadonlyArray<Token>): ReadonlyArray<Token> => {
@@ -110,6 +116,9 @@ export const BEFORE_MONITORS =
 
 const FOUND_LATE =
   "A new token that is not major can stay unwatched for up to a day if someone else sends it or pays the fee, or if the address is very busy. List those that you expect under tokens."
+
+const SIBLINGS_UNASKED =
+  "The nodes did not tell whether it holds a token that is itself in the watch. If it does and that token is not listed, give its address as the parameter tokens."
 
 const NEVER_SEEN = [
   "Funds that arrive and leave between two readings are not seen. With every=1s, funds-leaving reads each block, up to one a second.",
@@ -164,14 +173,15 @@ export const findHoldings = Effect.fnUntraced(function* (
   const pairOf = (token: string) => ({ holder: holder.address, token, after: coveredFrom })
   const inWatch = new Set(ofWatch)
   const unknownInWatch = [...inWatch].filter((token) => !known.has(token))
+  const ofSiblings = yield* readBalances(withRetries(nodes), head, unknownInWatch.map(pairOf)).pipe(
+    Effect.timeout(SIBLINGS_TIME),
+    Effect.orElseSucceed(() => null),
+  )
+  const sought = ofSiblings === null ? major : [...major, ...unknownInWatch]
   const sightings = [
     ...clues.flatMap((clue) => sightingIn(holder.address, clue)),
-    ...(yield* readBalances(withRetries(nodes), head, unknownInWatch.map(pairOf)).pipe(
-      Effect.map((read) => read.sightings),
-    )),
-    ...(memory === undefined
-      ? yield* findSightings(withRetries(nodes), [...major, ...unknownInWatch].map(pairOf), head)
-      : []),
+    ...(ofSiblings?.sightings ?? []),
+    ...(memory === undefined ? yield* findSightings(withRetries(nodes), sought.map(pairOf), head) : []),
   ]
   const moved = [...history.byToken()].toSorted(([, a], [, b]) => b.length - a.length).map(([token]) => token)
   const waiting = (memory?.surplus ?? []).map(({ address }) => address.toLowerCase())
@@ -232,6 +242,7 @@ export const findHoldings = Effect.fnUntraced(function* (
       ...(ofWatch === null ? [LATER_TOKENS, BEFORE_MONITORS] : [FOUND_LATE]),
       ...NEVER_SEEN,
       ...(history.searchedBlocks === null ? [] : [unsearched(history.searchedBlocks)]),
+      ...(ofSiblings === null ? [SIBLINGS_UNASKED] : []),
       ...(moved.length > MAX_ASKED
         ? [`Of the tokens in its transfers, only the ${MAX_ASKED} most frequent were checked.`]
         : []),
@@ -240,7 +251,7 @@ export const findHoldings = Effect.fnUntraced(function* (
       ...leftOut(dust, "of which it holds only dust or nothing"),
       ...leftOut(surplus, `beyond the first ${ofWatch === null ? ROOM.held : `${ROOM.warning} that only warn`}`),
     ],
-    isUnsearched: history.isUnsearched(),
+    isUnsearched: history.isUnsearched() || ofSiblings === null,
     hasUnreadClues: history.hasUnreadClues(),
   }
 })
