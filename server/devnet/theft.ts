@@ -17,6 +17,9 @@ const SAMPLE_BLOCKS = 30
 
 const ADVICE = "start the demo with npm start, and use the command that it prints"
 
+/** Anvil refuses a call that arrives in the middle of one of the demo's reorganisations, so reads are tried again. */
+const PAST_A_REORGANISATION = { times: 3, schedule: Schedule.spaced("300 millis") }
+
 /** Many local chains have the demo's id, but none has its reserve. */
 const requireDemo = Effect.fnUntraced(function* (wallet: Wallet, url: string) {
   const chainId = yield* wallet
@@ -24,7 +27,10 @@ const requireDemo = Effect.fnUntraced(function* (wallet: Wallet, url: string) {
     .pipe(Effect.mapError((cause) => new DevnetError({ reason: `no node answers at ${url}; ${ADVICE}`, cause })))
   const name = yield* wallet
     .attempt((client) => client.readContract({ address: RESERVE_ADDRESS, abi: erc20Abi, functionName: "name" }))
-    .pipe(Effect.orElseSucceed(() => null))
+    .pipe(
+      Effect.retry(PAST_A_REORGANISATION),
+      Effect.orElseSucceed(() => null),
+    )
   if (chainId !== CHAIN_ID || name !== "Devnet Reserve")
     return yield* new DevnetError({ reason: `${url} is not the demo's chain, so nothing was sent; ${ADVICE}` })
 })
@@ -41,9 +47,11 @@ const waitBlocks = Effect.fnUntraced(function* (wallet: Wallet, count: number) {
 })
 
 const lootOf = (wallet: Wallet) =>
-  wallet.attempt((client) =>
-    client.readContract({ address: TOKEN_ADDRESS, abi: erc20Abi, functionName: "balanceOf", args: [THIEF] }),
-  )
+  wallet
+    .attempt((client) =>
+      client.readContract({ address: TOKEN_ADDRESS, abi: erc20Abi, functionName: "balanceOf", args: [THIEF] }),
+    )
+    .pipe(Effect.retry(PAST_A_REORGANISATION))
 
 /** Sends the thief's call, and again if a reorganisation drops it. Returns what the thief then has. */
 const sendForGood = Effect.fnUntraced(function* (wallet: Wallet, to: Address, data: Hex) {
