@@ -126,11 +126,13 @@ it.live("the ledger takes simultaneous requests, and follows a reset", () =>
 it.live("the ledger books a log of EIP-7708 as the coin, unless a monitor of the coin reports that payment", () =>
   Effect.gen(function* () {
     const { post, totals } = yield* startGuideReceiver
-    const payment = { to: "0x1", value: "5" }
+    const payment = { from: "0x2", to: "0x1", value: "5" }
     const transaction = { hash: "0xaa" }
+    const address = "0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE"
     const events = {
       coin: { ...payment, transaction },
-      log: { address: "0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE", args: payment, transaction },
+      log: { address, args: payment, transaction },
+      logOfOtherSender: { address, args: { ...payment, from: "0x3" }, transaction },
     }
     const after = Effect.fnUntraced(function* (id: string, body: object) {
       assert.strictEqual(yield* post(id, JSON.stringify(body)), 200)
@@ -148,5 +150,9 @@ it.live("the ledger books a log of EIP-7708 as the coin, unless a monitor of the
     assert.deepStrictEqual(yield* report("e", "log"), { "0x1 null": 15n })
     for (const id of ["a", "b", "c", "d"]) yield* retract(id)
     assert.deepStrictEqual(yield* retract("e"), {})
+
+    // The preset's monitors report a transaction's own value as the coin, and an equal payment of a contract as a log.
+    yield* report("f", "coin")
+    assert.deepStrictEqual(yield* report("g", "logOfOtherSender"), { "0x1 null": 10n })
   }),
 )
