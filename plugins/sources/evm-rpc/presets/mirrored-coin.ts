@@ -75,29 +75,37 @@ const mirrorsOf = (chainId: number): ReadonlyArray<Mirror> => {
   ]
 }
 
+/** The condition with which a predicate leaves out all logs of a mirror. */
+const exclusionOf = (mirror: string): string => `address != '${mirror}'`
+
 const reasonFor = (mirror: string): string =>
   `${mirror === SYSTEM_ADDRESS ? "on a chain with EIP-7708, " : ""}${mirror} logs payments of coin as a Transfer; ` +
-  `add \`address != '${mirror}'\` to this monitor's predicate, or list your tokens under address`
+  `add \`${exclusionOf(mirror)}\` to this monitor's predicate, or list your tokens under address`
 
 /** Matches a predicate that reads `address` or `token`, and so may choose its tokens in a way that only a match can show. */
 const CHOOSES_TOKENS = /(?<![.\w])(?:address|token)\b/
+
+/** Whether the text of a predicate shows that it lets some logs of a mirror through. If not, a match can still show it. */
+const visiblyPasses = (predicate: string, mirror: string): boolean => {
+  const lowerCase = predicate.toLowerCase()
+  if (lowerCase.includes(exclusionOf(mirror))) return false
+  const isOfPreset = predicate.includes(`'${ZK_BASE_TOKEN}', '${SYSTEM_ADDRESS}'`)
+  if (!isOfPreset) return !CHOOSES_TOKENS.test(predicate)
+  return !lowerCase.includes(mirror) || predicate.includes(IS_OWN_VALUE)
+}
 
 const repetitionOf = (
   { address, reach, isKnown }: Mirror,
   parties: ReadonlyArray<string>,
   predicate: string,
 ): Repetition => {
-  const isNamed = predicate.toLowerCase().includes(address)
-  const isOfPreset = predicate.includes(`'${ZK_BASE_TOKEN}', '${SYSTEM_ADDRESS}'`)
-  const passesSome = isNamed
-    ? isOfPreset && predicate.includes(IS_OWN_VALUE)
-    : isOfPreset || !CHOOSES_TOKENS.test(predicate)
+  // A predicate that compares a mirror's logs with their transaction, as the preset's does, keeps only what contracts pay.
+  const omitsOwnValue = predicate.toLowerCase().includes(address) && /\btransaction\./.test(predicate)
   return {
-    // A predicate that names the address leaves out at least the transaction's own value.
-    groups: groupsOf(isNamed && reach === "transaction" ? "safe" : reach, parties),
+    groups: groupsOf(omitsOwnValue && reach === "transaction" ? "safe" : reach, parties),
     field: "address",
     value: address,
-    isExpected: isKnown && passesSome,
+    isExpected: isKnown && visiblyPasses(predicate, address),
     reason: reasonFor(address),
   }
 }

@@ -178,6 +178,19 @@ it.live("on Ethereum, a monitor that will repeat payments has a critical fault b
   }),
 )
 
+it.live.each([1, 324])("on chain %i, that fault ends when its remedy is added to the preset's predicate", (chainId) =>
+  Effect.gen(function* () {
+    const { runtime, resources } = yield* start(chainId)
+    const inspection = yield* resources.inspectAddress("net", addressOf(WALLET))
+    const tokens = (yield* resources.generateMonitors(inspection, "deposits", {})).at(-1)!.definition
+    yield* resources.putMonitor({ ...tokens, sinks: [] })
+    yield* resources.putMonitor({ id: "coin", network: "net", selector: { ...COIN, depth: "any" }, sinks: [] })
+    const { text } = (yield* Effect.provideContext(faults, runtime)).find(({ cause }) => cause === "matches_repeated")!
+    yield* resources.putMonitor({ ...tokens, predicate: `${tokens.predicate} && ${/`(.*)`/.exec(text)![1]}`, sinks: [] })
+    assert.deepStrictEqual(yield* repeating(runtime), [])
+  }),
+)
+
 it.live.each([SYSTEM, BASE_TOKEN])("on an unknown chain, that fault begins with the first log of %s", (mirror) =>
   Effect.gen(function* () {
     const { chain, runtime, resources, values } = yield* start(987_654)
@@ -189,6 +202,7 @@ it.live.each([SYSTEM, BASE_TOKEN])("on an unknown chain, that fault begins with 
     yield* put("coin", { ...COIN, to })
     yield* put("all", { ...ALL_TOKENS, args: { to } })
     yield* put("listed", { ...ALL_TOKENS, args: { to } }, { predicate: "address in list('tokens')" })
+    yield* put("named", { ...ALL_TOKENS, args: { to } }, { predicate: `address in ['${mirror}', '${CELO}']` })
     const monitors = Effect.andThen(
       Effect.sync(() => chain.mine(1)),
       resources.monitors,
@@ -197,8 +211,8 @@ it.live.each([SYSTEM, BASE_TOKEN])("on an unknown chain, that fault begins with 
     assert.deepStrictEqual(yield* repeating(runtime), [])
     const [transaction, log] = direct(mirror)
     chain.mine(1, [{ ...log!, transaction: 0 }], [transaction])
-    yield* waitUntil("both matches arrive", () => values.length === 2)
+    yield* waitUntil("all three matches arrive", () => values.length === 3)
     yield* waitForCheckpoint(runtime, "net", chain.head.number)
-    assert.deepStrictEqual(yield* repeating(runtime), ["critical all"])
+    assert.sameMembers(yield* repeating(runtime), ["critical all", "critical named"])
   }),
 )
