@@ -72,7 +72,12 @@ export const startEip7708Node = Effect.fnUntraced(function* (node: Anvil) {
   }
   const rewritten = new Map<string, ReturnType<typeof rewriteReceipts>>()
   const receiptsOf = (blockHash: string) => {
-    if (!rewritten.has(blockHash)) rewritten.set(blockHash, rewriteReceipts(blockHash))
+    if (!rewritten.has(blockHash)) {
+      const receipts = rewriteReceipts(blockHash)
+      rewritten.set(blockHash, receipts)
+      // A failure is not kept, or one lost request to anvil would make the block unreadable for good.
+      receipts.catch(() => rewritten.delete(blockHash))
+    }
     return rewritten.get(blockHash)!
   }
   const logsOfBlock = async (blockHash: string) => (await receiptsOf(blockHash)).flatMap(({ logs }) => logs)

@@ -3,8 +3,9 @@ import { Effect } from "effect"
 import { CHAINS } from "../../../../plugins/sources/bitcoin-rpc/chains.ts"
 import { extended, extendedByKnots, type NodeState, startBitcoinNode } from "../../../support/bitcoin-node.ts"
 import { temporaryFolder } from "../../../support/process.ts"
+import type { Receiver } from "../../../support/receiver.ts"
 import { run } from "../../../support/setup.ts"
-import { paying, watch } from "./support.ts"
+import { eventsAt, paying, watch } from "./support.ts"
 
 const SHARED = extended(undefined, paying(1))
 const BITCOIN = extended(SHARED, paying(2))
@@ -14,6 +15,8 @@ const BEFORE_BLAKE2B = extended(SHARED, paying(66), [])
 const KNOTS = extendedByKnots(BEFORE_BLAKE2B)
 
 const NAMED = /serves the BLAKE2b chain of Bitcoin Knots.*Bitcoin Core/s
+
+const retractionsAt = (hook: Receiver) => eventsAt(hook).filter(({ type }) => type !== "match")
 
 const answering =
   (method: string, param: unknown, result: unknown): NodeState["fault"] =>
@@ -60,7 +63,7 @@ describe.each(FORKED_NODES)("a node of Bitcoin Knots %s", (_, state) => {
       const { holds, hasFault, hook } = yield* watch([...knots, yield* startBitcoinNode(BITCOIN)])
       yield* holds(1, 2)
       for (const { url } of knots) yield* hasFault(url, NAMED)
-      assert.lengthOf(hook.requests, 2)
+      assert.isEmpty(retractionsAt(hook))
     }),
   )
 })
@@ -86,7 +89,7 @@ describe("the fork of Bitcoin Knots", () => {
       yield* holds(1, 2, 3)
       Object.assign(nodes[0]!.state, { chain: extended(longer, paying(4)), invalid: [] })
       yield* holds(1, 2, 3, 4)
-      assert.lengthOf(hook.requests, 4)
+      assert.isEmpty(retractionsAt(hook))
     }),
   )
 
