@@ -8,6 +8,7 @@ import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { joinLogs } from "../wire/log-identity.ts"
 import { joinAnswers, type Log } from "../wire/logs.ts"
+import { receiptOfCall } from "../wire/receipt.ts"
 import { MalformedAnswer } from "../wire/values.ts"
 import { chainChanged } from "./block-reads.ts"
 import { type Block, hashesOfUnknownOutcome } from "./blocks.ts"
@@ -15,7 +16,6 @@ import type { Chain } from "./chain.ts"
 import type { BlockLogs } from "./logs/near-head.ts"
 import { numberAlike } from "./logs/numbering.ts"
 import { checkSameFork, type RangeContents } from "./range-reads.ts"
-import { receiptOfCall } from "../wire/receipt.ts"
 
 /** The records of new children, and the node that returned the logs. */
 interface Followed {

@@ -186,7 +186,11 @@ it.live.each([1, 324])("on chain %i, that fault ends when its remedy is added to
     yield* resources.putMonitor({ ...tokens, sinks: [] })
     yield* resources.putMonitor({ id: "coin", network: "net", selector: { ...COIN, depth: "any" }, sinks: [] })
     const { text } = (yield* Effect.provideContext(faults, runtime)).find(({ cause }) => cause === "matches_repeated")!
-    yield* resources.putMonitor({ ...tokens, predicate: `${tokens.predicate} && ${/`(.*)`/.exec(text)![1]}`, sinks: [] })
+    yield* resources.putMonitor({
+      ...tokens,
+      predicate: `${tokens.predicate} && ${/`(.*)`/.exec(text)![1]}`,
+      sinks: [],
+    })
     assert.deepStrictEqual(yield* repeating(runtime), [])
   }),
 )
