@@ -150,7 +150,9 @@ const assemble = Effect.fnUntraced(function* (
       untraced[hash] = outcome.failure.reason
     } else if ((yield* receiptsOf(node, [{ header, transactions: listed.get(hash)! }])).size > 0) {
       const omission = node.client.failure("missing", `${name} returned no complete trace of transaction ${hash}`)
-      if (!isFinal || !hasAny) return yield* omission
+      // A node may never trace a type that we cannot read. Its block is reported as skipped anyway.
+      const mayCome = listed.get(hash)![0]!.isUnreadable !== true && (!isFinal || !hasAny)
+      if (mayCome) return yield* omission
       untraced[hash] = omission.reason
     }
   }

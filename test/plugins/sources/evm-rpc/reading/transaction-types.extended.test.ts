@@ -137,6 +137,25 @@ describe("a transaction of an unknown type", () => {
     }),
   )
 
+  live(
+    "is reported if it is alone in its block and the node gives no trace of it",
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(new SimulatedChain().mine(1, [], [{ to: addressOf(1), hash: HASH }]))
+      node.misbehave({
+        name: "untraced-type",
+        says: "has a transaction of another type, which it does not trace",
+        answer: onObjects((one) => (one["hash"] === HASH ? { ...one, type: "0x55", to: [SHOP] } : one)),
+      })
+      node.fault = (method) => (/^(debug_traceBlock|trace_block)/.test(method) ? { result: [] } : undefined)
+      const source = yield* makeSource({ ...quick, url: node.url })
+      const batches = yield* scan(source, 1, 1, watching({ ...payments, depth: "any" }))
+      assert.include(
+        batches.flatMap(({ skipped = [] }) => skipped.map(({ from }) => from)),
+        1,
+      )
+    }),
+  )
+
   it("hides no other pending transaction", () => {
     const ofSender = { 0: { hash: HASH, type: "0x55", to: [SHOP] }, 1: { hash: HASH, type: "0x2", to: SHOP } }
     assert.deepStrictEqual(
