@@ -17,12 +17,32 @@ export interface Waiting {
   readonly from: number
 }
 
+/** A running total of waiting events. A network that is far behind has too many records to add them up for each question. */
+class Tally implements Waiting {
+  count = 0
+  /** The number of records at each primary. */
+  readonly #records = new Map<number, number>()
+
+  get from(): number {
+    return this.#records.keys().reduce((oldest, primary) => Math.min(oldest, primary), Infinity)
+  }
+
+  change({ count, from }: Waiting, sign: 1 | -1): void {
+    this.count += sign * count
+    const records = (this.#records.get(from) ?? 0) + sign
+    if (records === 0) this.#records.delete(from)
+    else this.#records.set(from, records)
+  }
+}
+
 export class WaitingEvents {
   readonly #plugin: Journaling
   /** The waiting events, by the value of their record. */
   readonly #records = new Map<string, Waiting & { readonly interest: string | null }>()
   /** The records whose events are committed. A later batch forgets them. */
   readonly #finished = new Set<string>()
+  /** The totals of the records that are not finished: by monitor, and under `undefined` for all. */
+  readonly #tallies = new Map<string | null | undefined, Tally>()
 
   constructor(plugin: Journaling = {}) {
     this.#plugin = plugin
@@ -33,30 +53,39 @@ export class WaitingEvents {
     for (const record of records) {
       if (record.key !== deferralKey) continue
       const { interest = null, size = 1 } = deferredIn?.(record) ?? {}
+      this.#tally(record.value, -1)
       this.#records.set(record.value, { interest, count: size, from: record.cursor.primary })
+      this.#tally(record.value, 1)
     }
   }
 
   finish({ value }: RecordId): void {
+    this.#tally(value, -1)
     this.#finished.add(value)
   }
 
   forget(records: ReadonlyArray<RecordId>): void {
     for (const { key, value } of records) {
       if (key !== this.#plugin.deferralKey) continue
+      this.#tally(value, -1)
       this.#records.delete(value)
       this.#finished.delete(value)
     }
   }
 
+  /** Adds a record to the totals or takes it out, if it exists and is not finished. */
+  #tally(value: string, sign: 1 | -1): void {
+    const record = this.#records.get(value)
+    if (record === undefined || this.#finished.has(value)) return
+    for (const monitor of [record.interest, undefined]) {
+      if (!this.#tallies.has(monitor)) this.#tallies.set(monitor, new Tally())
+      this.#tallies.get(monitor)!.change(record, sign)
+    }
+  }
+
   /** Counts the waiting events of one monitor, or of all. */
   of(monitor?: string): Waiting {
-    let [count, from] = [0, Infinity]
-    for (const [value, one] of this.#records) {
-      if (this.#finished.has(value) || (monitor !== undefined && one.interest !== monitor)) continue
-      count += one.count
-      from = Math.min(from, one.from)
-    }
+    const { count = 0, from = Infinity } = this.#tallies.get(monitor) ?? {}
     return { count, from }
   }
 
