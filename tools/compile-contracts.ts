@@ -15,6 +15,7 @@ export const SOURCES = [
   "../test/support/contracts/Standard.sol",
   "../test/support/contracts/Scripted.sol",
   "../test/support/contracts/State.sol",
+  "../test/support/contracts/Trader.sol",
   "../test/support/contracts/Trees.sol",
   "../test/support/contracts/Unusual.sol",
 ]

@@ -110,6 +110,10 @@ export const PROGRAMS = {
   ntfy: { commands: ["ntfy"], conda: "ntfy" },
   "nats-server": { commands: ["nats-server"], apt: "nats-server", conda: "nats-server" },
   hardhat: npmPackage("hardhat", "3.18.0"),
+  // Only the compiled contracts of these three are used. They have no dependencies.
+  "aave-v3": npmPackage("@aave/core-v3", "1.19.3"),
+  "uniswap-v3": npmPackage("@uniswap/v3-core", "1.0.1"),
+  "uniswap-v4": npmPackage("@uniswap/v4-core", "1.0.2"),
   kcat: { commands: ["kcat"], apt: "kcat" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
   "rabbitmq-server": {
