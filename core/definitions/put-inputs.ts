@@ -233,6 +233,8 @@ export interface PutInputs {
       readonly address?: string | undefined
       /** What messages call it. */
       readonly name?: string | number | bigint | boolean | null | undefined
+      /** Its ABI, in any form that a selector's `abi` takes. In a seed file, `{ file: out/Vault.json }` names a file, relative to the seeds directory. It is merged with what the ABI services know. */
+      readonly abi?: string | ReadonlyArray<unknown> | Record<string, unknown> | null | undefined
       /** Choices for this address, which override those of the watch value by value. */
       readonly presets?: Record<string, unknown> | null | undefined
       readonly [key: string]: unknown

@@ -29,10 +29,17 @@ export const PresetChoices = Schema.Record(
 ).check(atMost(MAX_CHOICES))
 export type PresetChoices = typeof PresetChoices.Type
 
+/** An ABI as it was written. Core stores it unchanged, and the network's source reads it. */
+const Abi = Schema.Union([Schema.String, Schema.Array(Schema.Unknown), Schema.Record(Schema.String, Schema.Unknown)])
+
 export const WatchedAddress = Schema.Struct({
   network: ResourceId.annotateKey({ description: "The id of the network that the address is on." }),
   address: Schema.String.check(upTo(MAX_ADDRESS_LENGTH)).annotateKey({ description: "A contract or wallet of yours." }),
   name: AddressName.annotateKey({ description: "What messages call it." }),
+  abi: optional(Abi).annotateKey({
+    description:
+      "Its ABI, in any form that a selector's `abi` takes. In a seed file, `{ file: out/Vault.json }` names a file, relative to the seeds directory. It is merged with what the ABI services know.",
+  }),
   presets: optional(PresetChoices).annotateKey({
     description: "Choices for this address, which override those of the watch value by value.",
   }),

@@ -139,8 +139,11 @@ export class Resources extends Context.Service<
       readonly inspectAddress: (
         network: string,
         address: string,
-        /** With `vouched`, it judges tokens as a watch of those canonical addresses would, and not as `add` does. */
-        options?: { readonly vouched?: ReadonlyArray<string> },
+        /**
+         * With `vouched`, it judges tokens as a watch of those canonical addresses would, and not as `add` does. `abis`
+         * has what such a watch gives as `abi`, by canonical address.
+         */
+        options?: { readonly vouched?: ReadonlyArray<string>; readonly abis?: Readonly<Record<string, unknown>> },
       ) => Effect.Effect<InspectionView, Refused | NotFound | SourceFailure>
       /** The monitors of one preset, given values such as `{ amount: "250,000" }`; nothing is stored. */
       readonly generateMonitors: (

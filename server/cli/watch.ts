@@ -23,6 +23,10 @@ export const watch = Command.make(
     from: optional("from", "A table with rows of address, name and chain, such as Safe's address book.").pipe(
       Flag.withMetavar("FILE"),
     ),
+    abi: optional(
+      "abi",
+      "The ABI of these addresses: a bare one, or the JSON of Foundry, Hardhat or Etherscan. The watch names the file, so keep it.",
+    ).pipe(Flag.withMetavar("FILE")),
     ...places,
     yes: yesFlag("Asks nothing, and takes over the files of add that nobody edited."),
   },
@@ -35,7 +39,7 @@ export const watch = Command.make(
   withHelp({
     summary: "Watches your addresses, with monitors that the server keeps current.",
     details: "It adds them to a watch in the seeds, and needs no running server.",
-    examples: ["watch ADDRESS", "watch --from addresses.csv"],
+    examples: ["watch ADDRESS", "watch ADDRESS --abi out/Vault.sol/Vault.json", "watch --from addresses.csv"],
   }),
 )
 

@@ -1,18 +1,20 @@
 import { Effect, FileSystem, Path, Predicate } from "effect"
-import { type AbiFile, abiPathOf } from "../../core/definitions/seeds/abi-file.ts"
+import { type AbiFile, abiPathsOf } from "../../core/definitions/seeds/abi-file.ts"
 import { positionsIn } from "../../core/definitions/seeds/document.ts"
 import { readSeedFiles, type SeedFile } from "../../core/definitions/seeds/read.ts"
 import { tooLarge } from "../../core/model/resource.ts"
 import { decodeText } from "../../core/base/decode-text.ts"
 
-const TYPES = new Set<unknown>(["event", "function", "error", "constructor", "fallback", "receive"])
-
 const FORMS = "expected an ABI, an artifact of Foundry or Hardhat, or an answer of Etherscan"
 
-/** Reads an ABI file. Its problems quote nothing of the file, which may be a secret that was named by mistake. */
-const readAbi = Effect.fnUntraced(
-  function* (location: string) {
-    const { entriesOf, MAX_ABI_BYTES } = yield* Effect.promise(
+/**
+ * Reads an ABI file. Its problems quote nothing of the file, which may be a secret that was named by mistake.
+ *
+ * @param base what the path that the user wrote is relative to
+ */
+export const readAbiFile = Effect.fnUntraced(
+  function* (location: string, _base: string) {
+    const { entriesOf, ITEM_TYPES, MAX_ABI_BYTES } = yield* Effect.promise(
       () => import("../../plugins/sources/evm-rpc/selectors/json-abi.ts"),
     )
     const fileSystem = yield* FileSystem.FileSystem
@@ -26,16 +28,16 @@ const readAbi = Effect.fnUntraced(
     const abi = documents.length === 0 ? "" : entriesOf(documents[0]!.value)
     if (typeof abi === "string" || !abi.every(isEntry)) return { problem: `holds no ABI; ${FORMS}` }
     // A selector would skip such an item, and so miss its events.
-    const unknown = abi.findIndex((item) => Predicate.hasProperty(item, "type") && !TYPES.has(item.type))
+    const unknown = abi.findIndex((item) => Predicate.hasProperty(item, "type") && !ITEM_TYPES.has(item.type))
     if (unknown === -1) return { abi }
-    return { problem: `has an unknown type in item ${unknown + 1} of its ABI; expected ${[...TYPES].join(", ")}` }
+    return { problem: `has an unknown type in item ${unknown + 1} of its ABI; expected ${[...ITEM_TYPES].join(", ")}` }
   },
-  (read, location) =>
+  (read, location, base) =>
     Effect.catchTag(read, "PlatformError", ({ reason, message }) =>
       Effect.succeed({
         problem:
           reason._tag === "NotFound"
-            ? `does not exist: looked for ${location}; the path is relative to the seeds directory`
+            ? `does not exist: looked for ${location}; the path is relative to ${base}`
             : `cannot be read: ${message}`,
       }),
     ),
@@ -44,19 +46,19 @@ const readAbi = Effect.fnUntraced(
 const isEntry = (entry: unknown): boolean =>
   typeof entry === "string" ? /[({]/.test(entry) : Predicate.isObject(entry) && ("type" in entry || "name" in entry)
 
-/** Adds the ABIs that monitors name with `abi: { file }` to their seed files. `read` has them by their location. */
+/** Adds the ABIs that monitors and watches name with `abi: { file }` to their seed files. `read` has them by their location. */
 export const withAbiFiles = Effect.fnUntraced(function* (directory: string, seedFiles: ReadonlyArray<SeedFile>) {
   const { resolve } = yield* Path.Path
   const read = new Map<string, AbiFile>()
   const files: Array<SeedFile> = []
   for (const file of seedFiles) {
     // Most files need not be parsed twice.
-    const mayName = file.kind === "monitor" && file.text.includes("abi") && file.text.includes("file")
-    const paths = mayName ? (yield* readSeedFiles([file])).seeds.flatMap(({ input }) => abiPathOf(input) ?? []) : []
+    const mayName = ["monitor", "watch"].includes(file.kind) && file.text.includes("abi") && file.text.includes("file")
+    const paths = mayName ? (yield* readSeedFiles([file])).seeds.flatMap(({ input }) => abiPathsOf(input)) : []
     const abis = new Map<string, AbiFile>()
     for (const path of paths) {
       const location = resolve(directory, path.replaceAll("\\", "/"))
-      if (!read.has(location)) read.set(location, yield* readAbi(location))
+      if (!read.has(location)) read.set(location, yield* readAbiFile(location, "the seeds directory"))
       abis.set(path, read.get(location)!)
     }
     files.push(abis.size === 0 ? file : { ...file, abis: Object.fromEntries(abis) })

@@ -85,7 +85,7 @@ export interface SeedsDirectory {
   /** One problem for each file or folder that cannot be read. */
   readonly problems: ReadonlyArray<Problem>
   readonly ignored: ReadonlyArray<Ignored>
-  /** The locations of the files that monitors name as their `abi`. */
+  /** The locations of the files that monitors and watches name as their `abi`. */
   readonly abiFiles: ReadonlyArray<string>
 }
 

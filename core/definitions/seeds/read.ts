@@ -4,7 +4,7 @@ import { forEachYielding } from "../../base/for-each-yielding.ts"
 import { canonicalJson } from "../../model/canonical.ts"
 import { firstProblems, type Problem, under } from "../../model/problem.ts"
 import { MAX_DEFINITION_BYTES, MAX_LIST_BYTES, type ResourceKind, tooLarge } from "../../model/resource.ts"
-import { type AbiFile, withAbi } from "./abi-file.ts"
+import { type AbiFile, withAbis } from "./abi-file.ts"
 import { dataMessage, hasDataEntries, isDataText } from "./data-file.ts"
 import { type Diagnostic, type SeedDocument, positionsIn } from "./document.ts"
 import { toDefinition } from "./keys.ts"
@@ -17,7 +17,7 @@ export interface SeedFile {
   /** Relative to the seeds directory. A path that ends in `.yaml` or `.yml` is parsed as YAML, a list's `.txt` or `.csv` as lines, any other as JSON. */
   readonly path: string
   readonly text: string
-  /** The content of each file that its monitors name with `abi: { file }`, by the path as it is written. */
+  /** The content of each file that its monitors or watches name with `abi: { file }`, by the path as it is written. */
   readonly abis?: Readonly<Record<string, AbiFile>>
   /** Whether `add` wrote it, and nobody has edited it. It then undoes no edit that was made through the API. */
   readonly isGenerated?: boolean
@@ -185,9 +185,9 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile, isStrict: boolean)
     }
     const { input: written, problems: wrongKeys } = toDefinition(withoutSchemaKey(item.value))
     problems.push(...locate(wrongKeys))
-    const copied = withAbi(written, file.abis)
-    if (copied !== undefined && "problem" in copied) {
-      problems.push(...locate([copied.problem]))
+    const copied = withAbis(written, file.abis)
+    if (copied !== undefined && "problems" in copied) {
+      problems.push(...locate(copied.problems))
       continue
     }
     const input = copied?.input ?? written

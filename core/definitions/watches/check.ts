@@ -11,6 +11,7 @@ import { decodeDefinition } from "../decode-definition.ts"
 import { chainDoubt } from "../named-chain.ts"
 import { type NetworkSource, pluginOfNetwork } from "../network-plugin.ts"
 import { addressMessage, type WatchableSource } from "./address.ts"
+import { abiLimitProblem, makeAbiCheck } from "./check-abis.ts"
 import { choiceProblems } from "./check-choices.ts"
 
 /** The definitions as they will be once the change is stored. */
@@ -40,7 +41,7 @@ const sourceOf = Effect.fnUntraced(function* (
   const plugin = pluginOfNetwork(plugins, network)
   if (plugin === undefined) return `network "${id}" is read by the plugin ${module}, which is not loaded`
   const presets = yield* plugin.presets ?? Effect.succeed([])
-  if (presets.length > 0) return { module, format: plugin.address, presets }
+  if (presets.length > 0) return { module, format: plugin.address, presets, abiProblems: plugin.abiProblems }
   return `network "${id}" is read by ${module}, which cannot inspect addresses; write monitors for it instead`
 })
 
@@ -54,11 +55,14 @@ const checkWatch = Effect.fnUntraced(function* (
   input: unknown,
   taken: Map<string, { readonly watch: string; readonly index?: number }>,
 ): Effect.fn.Return<Result.Result<StoredWatch, ReadonlyArray<Problem>>> {
-  const count = Predicate.isObject(input) && Array.isArray(input["addresses"]) ? input["addresses"].length : 0
-  if (count > MAX_WATCHED_ADDRESSES) {
-    const message = `has ${count} entries; at most ${MAX_WATCHED_ADDRESSES} are accepted`
+  const entries = Predicate.isObject(input) && Array.isArray(input["addresses"]) ? input["addresses"] : []
+  if (entries.length > MAX_WATCHED_ADDRESSES) {
+    const message = `has ${entries.length} entries; at most ${MAX_WATCHED_ADDRESSES} are accepted`
     return Result.fail([{ path: "addresses", message }])
   }
+  const excess = abiLimitProblem(entries)
+  if (excess !== null) return Result.fail([excess])
+  const checkAbi = makeAbiCheck()
   const { definition, fields, problems: wrong } = decodeDefinition(WatchDefinition, input)
   const { id: watch = "", addresses: given = [] } = fields
   const problems = [...wrong]
@@ -74,6 +78,7 @@ const checkWatch = Effect.fnUntraced(function* (
     if (source === null) return
     if (typeof source === "string") return report("network", source)
     for (const { path, message } of choiceProblems(entry.presets, [source])) report(`presets.${path}`, message)
+    if (entry.abi !== undefined) for (const { path, message } of checkAbi(source, entry.abi)) report(path, message)
     const bare = pastedId(entry.address)
     const address = source.format.parse(bare)
     if (address === null) return report("address", addressMessage(source, entry.address))

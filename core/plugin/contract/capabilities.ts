@@ -2,6 +2,7 @@
 import { Context, Effect, type Stream } from "effect"
 import type { BlockTime } from "../../model/block-time.ts"
 import type { Cursor } from "../../model/cursor.ts"
+import type { Problem } from "../../model/problem.ts"
 import type { Answers } from "./answers.ts"
 import type { SourceRecord } from "./batch.ts"
 import type { Egress } from "../egress.ts"
@@ -251,6 +252,11 @@ export interface Guidance<Config, Selector> {
    * explorer. Undefined for a name that it does not know. Must be pure.
    */
   readonly readsChain?: (config: Config, name: string) => "yes" | "no" | "maybe" | undefined
+  /**
+   * Checks the `abi` that a user gives for a watched address. The path of each problem begins with `abi`. Without this
+   * hook, the key is refused. Must be pure.
+   */
+  readonly abiProblems?: (abi: unknown) => ReadonlyArray<Problem>
   /** Words its events for people. Without it, a message lists the fields of the event. */
   readonly wording?: Wording<Config, Selector>
   /** Loads its presets. It runs only when they are asked for. Its sources then need `inspect`. */

@@ -84,6 +84,11 @@ export interface InspectOptions {
    * watch itself. If one of them is a token, its loss may page.
    */
   readonly vouched?: ReadonlyArray<string> | undefined
+  /**
+   * The `abi` of each watched address of the network that has one, by its canonical address. Each is as the user wrote
+   * it, and has passed the plugin's `abiProblems`.
+   */
+  readonly abis?: Readonly<Record<string, unknown>> | undefined
 }
 
 /** A watched address, as `findArrivals` gets it. */

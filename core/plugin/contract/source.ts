@@ -218,6 +218,7 @@ export const SourcePlugin = {
           | "watchedIn"
           | "subjectsIn"
           | "readsChain"
+          | "abiProblems"
           | "wording"
           | "testEvents"
         >

@@ -17,6 +17,7 @@ import {
   oneOf,
   optional,
   type Shape,
+  struct,
   text,
   texts,
   WrongResult,
@@ -180,6 +181,15 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
           optional(oneOf("yes", "no", "maybe")),
           () => plugin.readsChain!(config, name),
           () => undefined,
+        ),
+    }),
+    ...(plugin.abiProblems && {
+      abiProblems: (abi) =>
+        pure(
+          "abiProblems",
+          listOf(struct({ path: text, message: text })),
+          () => plugin.abiProblems!(abi),
+          (message) => [{ path: "abi", message }],
         ),
     }),
     ...(plugin.recognise && {

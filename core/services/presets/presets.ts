@@ -199,7 +199,7 @@ export const inspectAddress = (
   backtests: Backtests,
   network: NetworkDefinition,
   address: string,
-  options: Pick<InspectOptions, "vouched"> = {},
+  options: Pick<InspectOptions, "vouched" | "abis"> = {},
 ) =>
   Effect.flatMap(inspect(backtests, network, address, "address", options), (found) => withSuggestions(network, found))
 

@@ -158,9 +158,9 @@ const make = Effect.gen(function* () {
       return matches
     }),
     presets: Effect.provideContext(listPresets, context),
-    inspectAddress: Effect.fn("Resources.inspectAddress")(function* (network, address, { vouched } = {}) {
+    inspectAddress: Effect.fn("Resources.inspectAddress")(function* (network, address, { vouched, abis } = {}) {
       const { definition } = yield* known(network)
-      return yield* Effect.provideContext(inspectAddress(backtests, definition, address, { vouched }), context)
+      return yield* Effect.provideContext(inspectAddress(backtests, definition, address, { vouched, abis }), context)
     }),
     advise: Effect.fn("Resources.advise")(function* (inspection, preset, fired) {
       const { definition } = yield* known(inspection.network)

@@ -27,7 +27,7 @@ export type DerivedMonitor = {
   readonly goneAt?: number
 }
 
-/** Up to where the matches and values of an address's monitors were read before its last inspection. */
+/** What the last inspection of an address took into account: up to where its matches and values were read, and its ABI. */
 export type Marks = {
   /** The position in the network's feed up to which matches were read. */
   readonly position: number
@@ -37,6 +37,8 @@ export type Marks = {
   readonly fellAt: number
   /** The primary up to which the source was asked for arrivals. The release db2deb18 did not store it. */
   readonly arrivalsTo?: number
+  /** The revision of the `abi` that the watch gave for the address, if it gave one. */
+  readonly abi?: string
 }
 
 /** Why a monitor is left out as noise. */

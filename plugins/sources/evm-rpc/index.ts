@@ -30,6 +30,7 @@ import { isLocalNode } from "./head/known-chains.ts"
 import { warnOfReplacedChain } from "./head/waiting.ts"
 import { missedPayments } from "./missed-payments.ts"
 import { ChainPeer } from "./peer/peer.ts"
+import { abiProblems } from "./inspection/given-abi.ts"
 import { coinAsTokenWarnings, coinOverlapOf } from "./presets/mirrored-coin.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import { makeChain } from "./reading/chain.ts"
@@ -76,6 +77,7 @@ export default SourcePlugin.make({
     // A local node may have forked that chain.
     return named === chain_id ? "yes" : LOCAL_CHAINS.has(chain_id) && !LOCAL_CHAINS.has(named) ? "maybe" : "no"
   },
+  abiProblems,
   wording: evmWording,
   testEvents: lazyTestEvents<Config, Selector>(() => import("./test-events/events.ts")),
   presets: Effect.promise(async () => (await import("./presets/presets.ts")).PRESETS),

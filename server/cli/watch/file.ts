@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Struct } from "effect"
 import { visit } from "jsonc-parser"
 import { isMap, isNode, isSeq, stringify, type YAMLMap, type YAMLSeq } from "yaml"
 import { decodeDefinition } from "../../../core/definitions/decode-definition.ts"
@@ -39,8 +39,8 @@ export const watchesIn = Effect.fnUntraced(function* (seeds: ReadSeeds) {
   })
 })
 
-/** The keys that an entry lacks, and the presets that its `presets` lack. */
-export type Completion = Pick<WatchedAddress, "name" | "presets">
+/** The keys that an entry lacks, the presets that its `presets` lack, and an ABI that replaces the one that it has. */
+export type Completion = Pick<WatchedAddress, "name" | "abi" | "presets">
 
 export interface Edit {
   readonly added?: ReadonlyArray<WatchedAddress>
@@ -90,9 +90,21 @@ const append = (text: string, watch: YAMLMap, list: YAMLSeq, entries: Lines): st
 /** Where further keys go. */
 const placeOf = (map: unknown) => (isMap(map) && map.flow ? startOf(map) : endOf(map))
 
+/** Replaces the ABIs that entries have. It begins at the end, so that the offsets stay true. */
+const replaceAbis = (text: string, list: YAMLSeq, completed: ReadonlyMap<number, Completion>, format: Format): string =>
+  [...completed]
+    .toSorted(([a], [b]) => b - a)
+    .reduce((edited, [index, { abi }]) => {
+      const entry = list.items[index]
+      const old = isMap(entry) ? entry.get("abi", true) : undefined
+      if (abi === undefined || old === undefined) return edited
+      return spliced(edited, startOf(old), format(abi), edited.slice(0, endOf(old)).trimEnd().length)
+    }, text)
+
 const complete = (text: string, list: YAMLSeq, completed: ReadonlyMap<number, Completion>, format: Format): string => {
-  const additions = [...completed].flatMap(([index, { presets, ...rest }]): Array<[unknown, object]> => {
+  const additions = [...completed].flatMap(([index, { presets, ...keys }]): Array<[unknown, object]> => {
     const entry = list.items[index]
+    const rest = isMap(entry) && entry.has("abi") ? Struct.omit(keys, ["abi"]) : keys
     const own = isMap(entry) ? entry.get("presets") : undefined
     return own === undefined
       ? [[entry, { ...rest, ...(presets && { presets }) }]]
@@ -153,7 +165,10 @@ const applyEdit = (path: string, written: string, id: string, { added = [], comp
     return isSeq(list) ? change(watch!, list) : text
   }
   let text = written
-  if (completed !== undefined) text = step(text, (_, list) => complete(text, list, completed, format))
+  if (completed !== undefined) {
+    text = step(text, (_, list) => replaceAbis(text, list, completed, format))
+    text = step(text, (_, list) => complete(text, list, completed, format))
+  }
   if (removed !== undefined) text = step(text, (_, list) => remove(text, list, removed))
   return added.length === 0 ? text : step(text, (watch, list) => append(text, watch, list, added.map(format)))
 }

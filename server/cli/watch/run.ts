@@ -8,12 +8,14 @@ import { namedBeside } from "../../../core/services/watches/vouched.ts"
 import { existingIn } from "../add/existing.ts"
 import { section, unrouted } from "../add/report.ts"
 import { refused } from "../backtest/monitor-file.ts"
+import { failed } from "../client/command-failed.ts"
 import { saidOnce } from "../client/said-once.ts"
 import { oneLine } from "../client/table.ts"
 import { configuredSeeds, serveCommand } from "../hints.ts"
 import { offlinePlugins } from "../offline-plugins.ts"
 import { chosenSeeds, resourcesWith } from "../offline.ts"
 import { ask, canAsk } from "../questions.ts"
+import { readAbiFlag } from "./abi.ts"
 import { watchesIn } from "./file.ts"
 import { networksIn } from "./networks.ts"
 import { firstLines, labelOf, report } from "./report.ts"
@@ -26,6 +28,7 @@ import { DEFAULT_ID, putBack, type Target, write } from "./write.ts"
 interface Options {
   readonly addresses: ReadonlyArray<string>
   readonly from: Option.Option<string>
+  readonly abi: Option.Option<string>
   readonly network: Option.Option<string>
   readonly seeds: Option.Option<string>
   readonly yes: boolean
@@ -53,6 +56,9 @@ export const runWatch = Effect.fnUntraced(
     const networks = yield* networksIn(seeds, Option.getOrUndefined(options.network))
     const { keyOf } = networks
     const [watches, existing] = [yield* watchesIn(seeds), existingIn(seeds)]
+    if (Option.isSome(options.abi) && options.addresses.length === 0 && Option.isNone(options.from))
+      return yield* failed("nothing was written: give the addresses that have the ABI of --abi")
+    const abi = Option.isSome(options.abi) ? yield* readAbiFlag(options.abi.value, seeds.directory) : undefined
     const { entries, stray } = yield* wantedAddresses(options, networks, existing)
 
     const usual = watches.length === 1 ? watches[0] : watches.find(({ id }) => id === DEFAULT_ID)
@@ -70,7 +76,7 @@ export const runWatch = Effect.fnUntraced(
       .filter((entry) => !isElsewhere(entry))
       .map((entry): Target => {
         const found = inFiles.get(keyOf(entry))
-        return found === undefined ? { entry, watch: usual } : { ...found, entry: { ...entry, ...found.entry } }
+        return { watch: usual, ...found, entry: { ...entry, ...found?.entry, ...(abi && { abi: abi.content }) } }
       })
 
     const resources = yield* resourcesWith(seeds, new Set(targets.map(({ entry }) => entry.network)))
@@ -89,7 +95,8 @@ export const runWatch = Effect.fnUntraced(
           ...inWatch.flatMap((one) => parse(one.address) ?? []),
           ...namedBeside(parse(address)!, selectors, parse),
         ]
-        const inspection = yield* resources.inspectAddress(network, address, { vouched })
+        const abis = Object.fromEntries(inWatch.flatMap((one) => (one.abi ? [[parse(one.address), one.abi]] : [])))
+        const inspection = yield* resources.inspectAddress(network, address, { vouched, abis })
         const subject = { resources, inspection, existing }
         const plan = yield* planTakeOver(subject, watch ?? {}, entry, tested)
         const presets = { ...entry.presets, ...plan.presets }
@@ -108,7 +115,7 @@ export const runWatch = Effect.fnUntraced(
       return Record.size(presets) === 0 ? target : { ...target, entry: { ...target.entry, presets } }
     })
     const restored = stored === null ? [] : yield* putBack(final, stored, networks)
-    const written = yield* write(seeds, final, isTaken ? ids : new Set())
+    const written = yield* write(seeds, final, isTaken ? ids : new Set(), abi?.reference)
 
     const elsewhere = entries.filter(isElsewhere)
     const isDown = stored === null && warning === null
@@ -119,6 +126,7 @@ export const runWatch = Effect.fnUntraced(
       ...firstLines(
         elsewhere.map((one) => oneLine(`The server's watch ${onServer.get(keyOf(one))} already has ${labelOf(one)}.`)),
       ),
+      ...(abi && elsewhere.length > 0 ? ["Those did not get the ABI. Give it to them as abi with putWatch."] : []),
       ...(unasked ? ["If you removed one of them in the console, repeat this while the server runs."] : []),
       ...(warning === null ? [] : [warning]),
     ]

@@ -57,4 +57,4 @@ export const storedWatches = Effect.fnUntraced(
 )
 
 export const putAddresses = ({ id, revision, presets }: StoredWatch, addresses: ReadonlyArray<WatchedAddress>) =>
-  send(Option.none(), PUT, { input: Option.some({ id, presets, addresses, ifRevision: revision }) })
+  send(Option.none(), PUT, { input: Option.some({ id, presets, addresses, keepAbis: true, ifRevision: revision }) })

@@ -8,6 +8,7 @@ import { oneLine } from "../client/table.ts"
 import type { NewFile } from "../new-files.ts"
 import { idOf, type ReadSeeds } from "../offline.ts"
 import { refreshSchemas } from "../schema/write.ts"
+import type { GivenAbi } from "./abi.ts"
 import { type Completion, newWatchFile, replacementOf, type WatchSeed } from "./file.ts"
 import type { Networks } from "./networks.ts"
 import { labelOf } from "./report.ts"
@@ -24,17 +25,22 @@ export interface Target {
   readonly index?: number
 }
 
-/** Changes the files. Returns the lines that say so. */
+/**
+ * Changes the files. Returns the lines that say so.
+ *
+ * @param abi the file that all these addresses get as their ABI
+ */
 export const write = Effect.fnUntraced(function* (
   seeds: ReadSeeds,
   targets: ReadonlyArray<Target>,
   taken: ReadonlySet<string>,
+  abi?: GivenAbi["reference"],
 ) {
   const files: Array<NewFile> = []
   const lines: Array<string> = []
   const replacements = new Map<string, Replacement>()
   for (const [watch, own] of Map.groupBy(targets, (target) => target.watch)) {
-    const added = own.flatMap(({ entry, index }) => (index === undefined ? [entry] : []))
+    const added = own.flatMap(({ entry, index }) => (index === undefined ? [{ ...entry, ...(abi && { abi }) }] : []))
     const count = counted(added.length, "address", "addresses")
     if (watch === undefined) {
       files.push(newWatchFile(DEFAULT_ID, added))
@@ -46,13 +52,14 @@ export const write = Effect.fnUntraced(function* (
       const old = watch.addresses[index!]!
       const presets = Record.filter(entry.presets ?? {}, (_, name) => old.presets?.[name] === undefined)
       const name = Object.hasOwn(old, "name") ? undefined : entry.name
-      const more = { ...(name && { name }), ...(Record.size(presets) > 0 && { presets }) }
+      const more = { ...(name && { name }), ...(abi && { abi }), ...(Record.size(presets) > 0 && { presets }) }
       if (Object.keys(more).length > 0) completed.set(index!, more)
     }
     const location = seeds.locationOf(watch.seed)
     const known = own.length - added.length
     if (added.length > 0) lines.push(`Added ${count} to ${location}.`)
     if (known > 0) lines.push(`${location} already has ${counted(known, "address", "addresses")} of these.`)
+    if (known > 0 && abi) lines.push(oneLine(`${known === 1 ? "Its" : "Their"} ABI is now ${abi.file}.`))
     if (added.length + completed.size === 0) continue
     // One file may have several watches.
     const textOf = () => replacements.get(location)?.text ?? seeds.textOf(watch.seed)

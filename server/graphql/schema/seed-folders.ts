@@ -200,7 +200,11 @@ mutation("applySeeds", {
     "With the header `blockwatcher-upload`, the request may have 100 MiB.",
   args: {
     files: arg({ type: [SeedFileInput], description: "All files of the directory." }),
-    abis: arg({ type: "JSON", required: false, description: "The ABIs that monitors name as files, by path." }),
+    abis: arg({
+      type: "JSON",
+      required: false,
+      description: "The ABIs that monitors and watches name as files, by path.",
+    }),
     prune: arg.boolean({ required: false, description: "Deletes the resources that the files lack, except lists." }),
     pruneLists: arg.boolean({ required: false, description: "Deletes the lists that the files lack." }),
     dryRun: arg.boolean({ required: false, description: "Returns the plan or its refusal, and stores nothing." }),

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { pastedId } from "../../../core/base/explorer-link.ts"
 import type { WatchDefinition, WatchedAddress } from "../../../core/model/watch.ts"
 import { Resources, type WatchedAddressView, type WatchView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
@@ -17,6 +18,7 @@ const ADDRESS = {
   network: "The id of the network that it is on.",
   address: "Its address.",
   name: "What messages call it.",
+  abi: "Its ABI, in any form that a selector's `abi` takes. It is merged with what the ABI services know.",
   presets: 'Choices that override those of the watch value by value, such as { "funds-leaving": { percent: 30 } }.',
 }
 
@@ -26,6 +28,7 @@ const WatchedAddressType = builder.objectRef<WatchedAddressView>("WatchedAddress
     network: t.exposeID("network", { description: ADDRESS.network }),
     address: t.exposeString("address", { description: ADDRESS.address }),
     name: t.exposeString("name", { nullable: true, description: ADDRESS.name }),
+    abi: t.expose("abi", { type: "JSON", nullable: true, description: ADDRESS.abi }),
     presets: t.expose("presets", { type: "JSON", nullable: true, description: ADDRESS.presets }),
     summary: t.exposeString("summary", {
       nullable: true,
@@ -89,6 +92,7 @@ const WatchedAddressInput = builder.inputType("WatchedAddressInput", {
       network: t.id({ description: ADDRESS.network }),
       address: t.string({ description: "Its address, or an explorer's link to it." }),
       name: t.string({ required: false, description: ADDRESS.name }),
+      abi: t.field({ type: "JSON", required: false, description: ADDRESS.abi }),
       presets: t.field({ type: "JSON", required: false, description: ADDRESS.presets }),
     }) satisfies InputFields<WatchedAddress>,
 })
@@ -100,13 +104,22 @@ const WatchInput = builder.inputType("WatchInput", {
       id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
       addresses: t.field({ type: [WatchedAddressInput], description: WATCH.addresses }),
       presets: t.field({ type: "JSON", required: false, description: WATCH.presets }),
+      keepAbis: t.boolean({
+        required: false,
+        defaultValue: false,
+        description:
+          "An address without `abi` keeps the one that it has in the stored watch, so an edit need not send it.",
+      }),
       ifRevision: t.string({
         required: false,
         description: 'CONFLICT unless the stored watch has this revision. With "", it only creates.',
       }),
       validateOnly: t.boolean(VALIDATE_ONLY),
-    }) satisfies InputFields<WatchDefinition>,
+    }) satisfies InputFields<WatchDefinition & { keepAbis: boolean }>,
 })
+
+const placeOf = ({ network, address }: Pick<WatchedAddress, "network" | "address">): string =>
+  `${network} ${pastedId(address).toLowerCase()}`
 
 mutation("putWatch", {
   scope: "admin",
@@ -115,10 +128,13 @@ mutation("putWatch", {
     "Creates or replaces a watch. The monitors of new addresses are derived in the background, and those of removed " +
     "ones are deleted at once. Invalid input returns INVALID with its problems.",
   args: { input: arg({ type: WatchInput, description: "The watch's complete definition." }) },
-  resolve: ({ input }) => {
-    const definition = toDefinition({ ...input, addresses: input.addresses.map(defined) })
-    return Resources.use((resources) => resources.putWatch(definition, toPutOptions(input)))
-  },
+  resolve: Effect.fnUntraced(function* ({ input: { keepAbis, ...input } }) {
+    const resources = yield* Resources
+    const stored = keepAbis ? (yield* resources.watches).find(({ id }) => id === input.id) : undefined
+    const abis = new Map(stored?.addresses.map((one) => [placeOf(one), one.abi]))
+    const addresses = input.addresses.map((one) => defined({ ...one, abi: one.abi ?? abis.get(placeOf(one)) }))
+    return yield* resources.putWatch(toDefinition({ ...input, addresses }), toPutOptions(input))
+  }),
 })
 
 mutation("deleteWatch", {

@@ -51,6 +51,8 @@ describe("the file of a watch", () => {
   const EDITS: ReadonlyArray<Edit> = [
     { added: [{ network: "n", address: C, name: 'Gold: "bar" #1' }] },
     { completed: new Map([0, 1].map((i) => [i, { name: "true", presets: { "funds-leaving": { trusted: [C] } } }])) },
+    { completed: new Map([[1, { abi: ["event A()"] }]]) },
+    { completed: new Map([0, 1].map((i) => [i, { abi: { file: "../out/A b.json" } }])) },
     { removed: 0 },
     { removed: 1 },
     { removed: 0 },

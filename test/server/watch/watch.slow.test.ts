@@ -57,6 +57,31 @@ const derives = (count: number) => (data: any) =>
   data.watch?.addresses.length === count && data.watch.addresses.every(({ monitors }: any) => monitors.length > 0)
 
 describe("watch", () => {
+  it.live("names the file of --abi, which a server follows and an edit keeps", () =>
+    Effect.gen(function* () {
+      const { cwd, chains, run, read } = yield* startChains({ local: 31_337 })
+      const timelock = yield* Effect.promise(() => chains[0]!.contracts.timelock())
+      const [first, second] = ["A", "B"].map((name) => [{ type: "event", name, inputs: [] }])
+      yield* writeFiles(cwd, { "out/A.json": { abi: first, bytecode: "0x" }, "out/B.json": second!, "out/no.json": {} })
+      assert.match(yield* run(`watch ${timelock} --abi out/no.json`, { code: 1 }), /nothing was written.*holds no ABI/)
+      assert.match(yield* run(`watch ${timelock} --abi A.json`, { code: 1 }), /does not exist.*working directory/)
+      yield* run(`watch ${timelock} --abi out/B.json`)
+      yield* run(`watch ${timelock} --abi out/A.json`)
+      assert.deepStrictEqual(parse(read()).addresses[0].abi, { file: "../out/A.json" })
+
+      const server = yield* startServe({ SEEDS_DIR: join(cwd, "seeds"), DATABASE_URL: `sqlite:${cwd}/test.db` })
+      const ABIS = '{ watch(id: "protocol") { addresses { abi } } }'
+      const put = (keepAbis: boolean) =>
+        query(server, "mutation ($input: WatchInput!) { putWatch(input: $input) { addresses { abi } } }", {
+          input: { id: "protocol", keepAbis, addresses: [{ network: "local", address: timelock, name: "Lock" }] },
+        })
+      assert.deepStrictEqual((yield* put(true)).putWatch.addresses, [{ abi: first }])
+      yield* writeFiles(cwd, { "out/A.json": second! })
+      yield* until(server, ABIS, ({ watch }) => watch.addresses[0].abi?.[0].name === "B")
+      assert.deepStrictEqual((yield* put(false)).putWatch.addresses, [{ abi: null }])
+    }),
+  )
+
   it.live("names the tokens that only warn, and takes over a monitor of add without lowering it", () =>
     Effect.gen(function* () {
       const { chains, run, monitorFiles } = yield* startChains({ local: 31_337 })

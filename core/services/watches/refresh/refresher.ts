@@ -1,4 +1,4 @@
-import { Clock, Effect, FiberHandle } from "effect"
+import { Clock, Effect, FiberHandle, Struct } from "effect"
 import type { Derivation } from "../../../model/watch.ts"
 import type { Refresh } from "../../../plugin/contract/preset.ts"
 import { Engine } from "../../../runtime/engine/engine.ts"
@@ -170,10 +170,11 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     yield* FiberHandle.run(findingArrivals, asking, { onlyIfMissing: true })
   })
 
-  const dueOf = ({ key }: WatchTarget, last: Derivation | undefined, now: number): Due | null => {
+  const dueOf = ({ key, abiRevision }: WatchTarget, last: Derivation | undefined, now: number): Due | null => {
     const followed = all.get(key)
     if (followed === undefined) return null
     if (last?.inspectedAt == null) return "first"
+    if (stateOf(last).marks?.abi !== abiRevision) return "event"
     const { triggers, allowances, retry } = followed
     const causes = triggers.filter((trigger) => allowances.has(trigger, now)).map(({ cause }) => cause)
     if (causes.some(needsInspection) || now >= (retry?.at ?? Infinity)) return "event"
@@ -199,12 +200,14 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     ]
     const found = yield* generator.inspect(address, {
       vouched,
+      abis: Object.fromEntries(targets().flatMap((one) => (one.written.abi ? [[one.address, one.written.abi]] : []))),
       ...(isFirst ? { since } : { refresh: refreshOf(last!, triggers) }),
     })
     // The search for arrivals begins at the first inspection, and goes back if the chain has become shorter.
     const { primary = arrivalsTo } = found
     if (primary < arrivalsTo) followed.arrivalsTo = primary
-    const marks = { ...read, ...(primary < Infinity && { arrivalsTo: Math.min(primary, arrivalsTo) }) }
+    const abi = target.abiRevision === undefined ? {} : { abi: target.abiRevision }
+    const marks = { ...read, ...abi, ...(primary < Infinity && { arrivalsTo: Math.min(primary, arrivalsTo) }) }
     const count = followed.retry?.count ?? 0
     const wait = found.hasUnreadClues === true ? CLUE_RETRIES_MS[count] : undefined
     followed.retry = wait === undefined ? undefined : { count: count + 1, at: (yield* Clock.currentTimeMillis) + wait }
@@ -220,7 +223,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
       followed,
       triggers.flatMap((trigger) => (trigger.clue === undefined ? [] : [{ ...trigger, cause: "clue" as const }])),
     )
-    return { found, marks: stateOf(last).marks ?? marks }
+    return { found, marks: { ...Struct.omit(stateOf(last).marks ?? marks, ["abi"]), ...abi } }
   })
 
   /** Follows the clues alone, and asks for an inspection only if they show something new. */

@@ -17,7 +17,7 @@ export interface OwnFacts extends Recognised, Powers, Pick<Route, "proxies"> {
   readonly fragile: ReadonlyArray<string>
   /** Whether it can run other code whose address cannot be read. */
   readonly unexplained: boolean
-  /** The events and functions of its verified ABI; empty if none was found. */
+  /** The events and functions of its ABI, as the user gave it and as the services know it; empty if none was found. */
   readonly abi: ReadonlyArray<AbiEntry>
   /** Its name in the verified source code. */
   readonly sourceName: string | null

@@ -96,9 +96,9 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   nodes: Nodes,
   config: Config,
   canonical: string,
-  { brief, refresh, since, vouched }: InspectOptions = { brief: false },
+  { brief, refresh, since, vouched, abis }: InspectOptions = { brief: false },
 ): Effect.fn.Return<Inspected, SourceError, Egress | Secrets> {
-  const lookUp = yield* makeLookUp(config)
+  const lookUp = yield* makeLookUp(config, abis)
   const head = brief ? null : yield* headOf(nodes)
   const earlier = head && (yield* recall(nodes, head, refresh))
   const reverts = { earlier: new Set(earlier?.memory.reverted), now: new Set<string>() }

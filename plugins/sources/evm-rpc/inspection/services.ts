@@ -4,6 +4,7 @@ import {
   excerpt,
   firstFew,
   harmless,
+  type InspectOptions,
   isTextTooDeep,
   parseHttpUrl,
   resolveField,
@@ -15,6 +16,7 @@ import { evmAddress } from "../../../shared/evm-address.ts"
 import { separateCredentials } from "../../../shared/json-rpc/index.ts"
 import { type Config, LOCAL_CHAINS } from "../config.ts"
 import { type AbiEntry, mergeAbis, readAbi, readErrors } from "./abi.ts"
+import { readGivenAbi } from "./given-abi.ts"
 
 /* Looks ABIs up at Sourcify and Etherscan. Whatever goes wrong there becomes a note. */
 
@@ -204,8 +206,15 @@ export interface LookUp {
   readonly hasFailed: () => boolean
 }
 
-/** Makes the look-up of ABIs that the contracts of one inspection share. */
-export const makeLookUp = Effect.fnUntraced(function* (config: Config): Effect.fn.Return<LookUp, never, Secrets> {
+/**
+ * Makes the look-up of ABIs that the contracts of one inspection share.
+ *
+ * @param given the ABIs that the user gave, by canonical address. They take precedence over what the services know.
+ */
+export const makeLookUp = Effect.fnUntraced(function* (
+  config: Config,
+  given: InspectOptions["abis"] = {},
+): Effect.fn.Return<LookUp, never, Secrets> {
   const ofConfig: Array<string> = []
   const services = (yield* servicesOf(config, ofConfig)).map(sessionWith)
   const lacksKey = services.length === 1 && services[0]!.name === "Sourcify" && !LOCAL_CHAINS.has(config.chain_id)
@@ -223,10 +232,13 @@ export const makeLookUp = Effect.fnUntraced(function* (config: Config): Effect.f
       if (known.length > 0) notes.push(`${name} has the ABI of ${listed(known)}`)
       if (known.length < asked.length) notes.push(`${name} ${failure() ?? `has no ABI of ${listed(open())}`}`)
     }
-    if (open().length > 0 && lacksKey) notes.push("to ask Etherscan too, set abi_services.etherscan_key")
+    const own = addresses.filter((address) => Object.hasOwn(given, address))
+    if (own.length > 0) notes.push(`the watch gives the ABI of ${listed(own)}`)
+    else if (open().length > 0 && lacksKey) notes.push("to ask Etherscan too, set abi_services.etherscan_key")
     const all = addresses.toReversed().flatMap((address) => found.get(address) ?? [])
     const errors = all.flatMap((one) => one.errors)
-    return { name: all[0]?.name, abi: found.size === 0 ? null : mergeAbis(all.map(({ abi }) => abi)), errors, notes }
+    const abis = [...own.map((address) => readGivenAbi(given[address])), ...all.map(({ abi }) => abi)]
+    return { name: all[0]?.name, abi: abis.length === 0 ? null : mergeAbis(abis), errors, notes }
   })
   const implementationOf = (proxy: string) =>
     Effect.map(

@@ -114,7 +114,8 @@ const TYPES = new Set(["struct", "enum", "type", "contract", "interface"])
 /** Keywords of declarations that are skipped unless they are of the wanted kind. */
 const OTHERS = new Set(["event", "function", "error", "constructor", "fallback", "receive", "pragma", "import"])
 
-const declaredTypes = (abi: ReadonlyArray<unknown>): DeclaredTypes =>
+/** The structs, enums and other types that an ABI in signatures declares. */
+export const declaredTypes = (abi: ReadonlyArray<unknown>): DeclaredTypes =>
   new DeclaredTypes(
     abi.flatMap((item) => {
       if (typeof item !== "string" || item.length > MAX_SIGNATURE) return []

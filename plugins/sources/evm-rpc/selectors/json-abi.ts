@@ -13,6 +13,16 @@ const MAX_WRAPPERS = 8
 /** An artifact also holds bytecode, and often a syntax tree. */
 export const MAX_ABI_BYTES = 16 * 2 ** 20
 
+/** The types of the items of an ABI in JSON. */
+export const ITEM_TYPES: ReadonlySet<unknown> = new Set([
+  "event",
+  "function",
+  "error",
+  "constructor",
+  "fallback",
+  "receive",
+])
+
 /** Whether text is meant as JSON: no declaration begins like this. */
 export const looksLikeJson = (text: string): boolean => /^\s*["[{]/.test(text)
 

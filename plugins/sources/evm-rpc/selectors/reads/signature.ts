@@ -31,14 +31,14 @@ const EXPECTED = `expected a signature such as ${READ_FUNCTION}`
 
 const VIEW: ReadonlySet<unknown> = new Set(["view", "pure", "constant"])
 
-const returnsOfText = (text: string): Returns => {
+/** Reads what follows the inputs in the valid signature of a function. */
+export const returnsOfText = (text: string, types = new DeclaredTypes()): Returns => {
   const tokens = new Tokens(text)
   while (tokens.peek() !== "(") tokens.take()
   let isView = false
   for (tokens.skipGroup("(", ")"); tokens.peek() !== ""; tokens.skipGroup("(", ")")) {
     const word = tokens.take()
-    if (word === "returns")
-      return { isView, outputs: orMessage(() => new ParameterReader(new DeclaredTypes()).list(tokens, false)) }
+    if (word === "returns") return { isView, outputs: orMessage(() => new ParameterReader(types).list(tokens, false)) }
     isView ||= VIEW.has(word)
   }
   return { isView, outputs: [] }

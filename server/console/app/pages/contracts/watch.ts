@@ -78,5 +78,6 @@ export const watchInput = ({ id, revision, presets, addresses }: Watch): WatchIn
     name: one.name,
     presets: one.presets,
   })),
+  keepAbis: true,
   ifRevision: revision,
 })

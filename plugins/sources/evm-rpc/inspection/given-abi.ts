@@ -1,0 +1,55 @@
+/* Reads the ABI that a user gives for a watched address. Unlike one from a service, it is refused for any mistake. */
+import { Predicate } from "effect"
+import type { JsonObject, Problem } from "../../../../core/plugin/index.ts"
+import { declaredTypes, readItems, type Signatures } from "../selectors/items.ts"
+import { entriesOf, ITEM_TYPES } from "../selectors/json-abi.ts"
+import { returnsOfText } from "../selectors/reads/signature.ts"
+import { Tokens } from "../selectors/solidity.ts"
+import { type AbiEntry, mergeAbis, readAbi } from "./abi.ts"
+
+/** The most items of an ABI. The largest diamonds have about a thousand. */
+const MAX_ITEMS = 5000
+
+const KINDS = ["event", "function"] as const
+
+const kindOf = (entry: unknown): unknown => {
+  if (typeof entry === "string") return new Tokens(entry).peek()
+  // Early compilers left out the type of functions.
+  return Predicate.isObject(entry) ? (entry["type"] ?? ("name" in entry ? "function" : undefined)) : undefined
+}
+
+/** Turns the events and functions of a given ABI into items in JSON. The paths of its problems begin with `abi`. */
+const jsonItemsOf = (written: unknown, problems: Array<Problem>): ReadonlyArray<unknown> => {
+  const refuse = (message: string, path = "abi") => (problems.push({ path, message }), [])
+  const entries = entriesOf(written)
+  if (typeof entries === "string") return refuse(entries)
+  if (entries.length > MAX_ITEMS) return refuse(`it has ${entries.length} items; at most ${MAX_ITEMS} are accepted`)
+  const stray = entries.findIndex((entry) => typeof entry !== "string" && !ITEM_TYPES.has(kindOf(entry)))
+  if (stray !== -1)
+    return refuse(`expected a signature, or an item of the type ${[...ITEM_TYPES].join(", ")}`, `abi.${stray}`)
+  const kinds = KINDS.filter((kind) => entries.some((entry) => kindOf(entry) === kind))
+  if (kinds.length === 0) return refuse("it has no event and no function")
+  const types = declaredTypes(entries)
+  return kinds
+    .flatMap((kind) => readItems(kind, { abi: entries as typeof Signatures.Type }, problems))
+    .flatMap(({ path, abi }) => {
+      const entry = entries[Number(path.slice("abi.".length))]
+      if (typeof entry !== "string") return [entry as JsonObject]
+      if (abi.type === "event") return [abi]
+      const { outputs, isView } = returnsOfText(entry, types)
+      if (typeof outputs === "string") return refuse(outputs, path)
+      return [{ ...abi, outputs, stateMutability: isView ? "view" : "nonpayable" }] as ReadonlyArray<unknown>
+    })
+}
+
+/** Says what is wrong with a given ABI. */
+export const abiProblems = (written: unknown): ReadonlyArray<Problem> => {
+  const problems: Array<Problem> = []
+  jsonItemsOf(written, problems)
+  // An entry that is no declaration is found both among the events and among the functions.
+  return [...Map.groupBy(problems, ({ path }) => path).values()].map(([first]) => first!)
+}
+
+/** Reads the events and functions of a given ABI. Its `json` is an item in JSON, also where a signature was written. */
+export const readGivenAbi = (written: unknown): ReadonlyArray<AbiEntry> =>
+  mergeAbis([readAbi(jsonItemsOf(written, [])) ?? []])

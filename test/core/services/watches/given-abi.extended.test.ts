@@ -1,0 +1,70 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import type { Facts } from "../../../../plugins/sources/evm-rpc/inspection/inspect.ts"
+import { openZeppelin } from "../../../support/standard-contracts.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { startWorld } from "./world.ts"
+
+const TIMELOCK = openZeppelin("TimelockController")
+
+const watchOf = (address: string, abi?: any) => ({ id: "w", addresses: [{ network: "n", address, abi }] })
+
+describe("the ABI of a watched address", () => {
+  it.live("is read in each form, and refused with its cause", () =>
+    Effect.gen(function* () {
+      const { contracts, start } = yield* startWorld
+      const address = yield* Effect.promise(() => contracts.timelock())
+      const { resources } = yield* start()
+      const json = JSON.stringify(TIMELOCK.abi)
+      const signatures = ["event MinDelayChange(uint a, uint b)", "function getMinDelay() view returns (uint)"]
+      for (const abi of [
+        TIMELOCK,
+        TIMELOCK.abi,
+        json,
+        { status: "1", result: json },
+        signatures,
+        signatures.join(";"),
+      ]) {
+        yield* resources.putWatch(watchOf(address, abi), { validateOnly: true })
+        const { facts } = yield* resources.inspectAddress("n", address, { abis: { [address.toLowerCase()]: abi } })
+        const entries = new Map((facts as Facts).abi.map((entry) => [entry.signature, entry.json]))
+        assert.isTrue(entries.has("MinDelayChange(uint256,uint256)"))
+        const getter = entries.get("getMinDelay()")
+        assert.nestedInclude(getter, { stateMutability: "view", "outputs.0.type": "uint256" })
+      }
+
+      const nested = JSON.parse("[".repeat(300) + "]".repeat(300))
+      const mistakes: ReadonlyArray<readonly [unknown, RegExp]> = [
+        [7, /addresses\.0\.abi: must be a string, a list, an object or null/],
+        [[], /addresses\.0\.abi: it has no event and no function/],
+        ["[{", /addresses\.0\.abi: it is not valid JSON/],
+        [{ bytecode: "0x" }, /an artifact that has one under the key abi/],
+        [{ file: "out/Vault.json" }, /only a seed file/],
+        [[signatures[0], { type: "evnet", name: "A" }], /addresses\.0\.abi\.1: expected a signature/],
+        [[signatures[0], "setFee(uint256)"], /addresses\.0\.abi\.1: 'setFee\(uint256\)' is not a declaration/],
+        [[{ type: "function", name: "a b", inputs: [] }], /abi\.0: "a b" is not a valid name/],
+        [["function a() view returns (adress)"], /abi\.0: .*adress/],
+        [Array.from({ length: 5001 }, (_, i) => `event E${i}()`), /5001 items; at most 5000/],
+        [`event A()${" ".repeat(17 * 2 ** 20)}`, /larger than 16 MiB/],
+        [nested, /addresses\.0\.abi: is nested more than 256 levels/],
+      ]
+      for (const [abi, cause] of mistakes)
+        assert.match((yield* Effect.flip(resources.putWatch(watchOf(address, abi)))).message, cause)
+      assert.isEmpty(yield* resources.watches)
+    }),
+  )
+
+  it.live("causes an inspection when it is given, changed or removed", () =>
+    Effect.gen(function* () {
+      const { contracts, start } = yield* startWorld
+      const address = yield* Effect.promise(() => contracts.timelock())
+      const { resources, addresses } = yield* start()
+      let last = 0
+      for (const abi of [undefined, TIMELOCK.abi, ["event A()"], undefined]) {
+        yield* resources.putWatch(watchOf(address, abi))
+        const [entry] = yield* waitFor("it is inspected", addresses, ([one]) => (one!.inspectedAt ?? 0) > last)
+        last = entry!.inspectedAt!
+      }
+    }),
+  )
+})
