@@ -10,6 +10,7 @@ import type { Storage } from "../storage/storage.ts"
 import type { Catalog } from "./catalog.ts"
 import { pluginOfNetwork } from "./network-plugin.ts"
 import { namedNetwork } from "./watches/names.ts"
+import { vocabulariesOn } from "./watches/vocabularies.ts"
 
 type MatchDefinitions = Pick<Origin, "monitor" | "isFormer" | "correction">
 
@@ -78,6 +79,7 @@ export const catalogMessages = (
           {
             ...made,
             network,
+            vocabularyOf: vocabulariesOn(catalog.watches, match.network),
             controlled: catalog.watches.controlledThrough(match.monitor),
             source: network && pluginOfNetwork(plugins, network),
             // The matches of a tested monitor are not stored.

@@ -26,6 +26,8 @@ export interface Origin {
   /** The addresses whose controller the monitor watches. */
   readonly controlled?: ReadonlyArray<string> | undefined
   readonly network?: NetworkDefinition | undefined
+  /** Looks up the vocabulary of a canonical address of that network. */
+  readonly vocabularyOf?: ((address: string) => Json | undefined) | undefined
   readonly source?: SourcePlugin | undefined
   /** The address of the console that has the match. */
   readonly publicUrl?: string | undefined
@@ -102,12 +104,18 @@ const plainEvent = (event: JsonObject): WordedEvent => {
   }
 }
 
-export const wordingContextOf = ({ monitor, network, source }: Origin): WordingContext<unknown, unknown> => {
+export const wordingContextOf = ({
+  monitor,
+  network,
+  source,
+  vocabularyOf,
+}: Origin): WordingContext<unknown, unknown> => {
   const names = namesOf(source, network?.names)
   return {
     selector: selectorOf(source, monitor?.selector),
     config: source?.wording && configOf(source, network?.config),
     nameOf: (address) => names?.get(source?.address.parse(address) ?? address) || undefined,
+    vocabularyOf: (address) => vocabularyOf?.(source?.address.parse(address) ?? address),
     explorer: network?.explorer?.replace(/\/$/, ""),
   }
 }

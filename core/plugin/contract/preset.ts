@@ -36,6 +36,11 @@ export interface Inspection<Facts = unknown> {
   readonly unwatched?: ReadonlyArray<string>
   /** What messages could call the addresses that were found, as in a network's `names`. */
   readonly names?: Readonly<Record<string, string>>
+  /**
+   * What the plugin's wording should know of this address and of others that were found, by their canonical form, such
+   * as the names of their functions. A watch stores each, and gives it to `vocabularyOf`. Keep them small.
+   */
+  readonly vocabularies?: Readonly<Record<string, Json>>
   /** Whether it holds funds for its owners alone, as an account or a Safe does. A vault or pool does not. */
   readonly isWallet?: boolean
   /** The newest primary when the inspection began. */

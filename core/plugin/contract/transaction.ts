@@ -3,7 +3,10 @@ import type { WordingContext } from "./wording.ts"
 export const TRANSACTION_STATUSES = ["SUCCEEDED", "REVERTED", "PENDING", "ORPHANED", "UNKNOWN"] as const
 export type TransactionStatus = (typeof TRANSACTION_STATUSES)[number]
 
-export interface TransactionContext<Selector> extends Pick<WordingContext<unknown, unknown>, "nameOf"> {
+export interface TransactionContext<Selector> extends Pick<
+  WordingContext<unknown, unknown>,
+  "nameOf" | "vocabularyOf"
+> {
   /** The selectors of the network's monitors. Their signatures help to decode. */
   readonly selectors: ReadonlyArray<Selector>
 }

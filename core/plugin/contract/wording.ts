@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import type { JsonObject } from "../../model/fields.ts"
+import type { Json, JsonObject } from "../../model/fields.ts"
 
 /* How a source words its events for people. Core makes every text harmless, and limits lengths and counts. */
 
@@ -71,6 +71,8 @@ export interface WordingContext<Config, Selector> {
   readonly config: Config | undefined
   /** Looks an address up in the network's `names`. */
   readonly nameOf: (address: string) => string | undefined
+  /** Looks up what the inspection of a watch has given for an address under `vocabularies`. */
+  readonly vocabularyOf?: ((address: string) => Json | undefined) | undefined
   /** The network's `explorer`, without a slash at its end. */
   readonly explorer: string | undefined
 }

@@ -165,6 +165,7 @@ export const inspection = struct({
   unwatched: optional(texts),
   doubt: optional(text),
   names: optional(recordOf(text)),
+  vocabularies: optional(recordOf(anything)),
   primary: optional(finite),
   undoneFrom: optional(finite),
 })

@@ -4,6 +4,7 @@ import { NotFound } from "../../definitions/error.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { wordingContextOf } from "../../flow/message/words.ts"
 import { namedNetwork } from "../../definitions/watches/names.ts"
+import { vocabulariesOn } from "../../definitions/watches/vocabularies.ts"
 import { unobserved } from "../../history/backtest/run.ts"
 import type { ExplainError } from "../../history/explain/explain.ts"
 import { type Explanation, refuse } from "../../history/explain/explanation.ts"
@@ -81,11 +82,15 @@ export const makeTransactions = Effect.fnUntraced(function* (
         reason: `network "${id}" uses ${network.module}, which cannot look up transactions`,
       })
     const origin = { network: namedNetwork(catalog, id), source: pluginOfNetwork(plugins, network) }
-    const book = wordingContextOf(origin)
+    const book = wordingContextOf({ ...origin, vocabularyOf: vocabulariesOn(catalog.watches, id) })
     const selectors = yield* Effect.forEach(monitors, (monitor) =>
       Effect.map(awaitSlice, () => wordingContextOf({ ...origin, monitor }).selector),
     )
-    const facts = yield* transaction(pastedId(hash), { nameOf: book.nameOf, selectors: selectors.filter(Boolean) })
+    const facts = yield* transaction(pastedId(hash), {
+      nameOf: book.nameOf,
+      vocabularyOf: book.vocabularyOf,
+      selectors: selectors.filter(Boolean),
+    })
     return facts._tag === "Malformed" ? yield* refuse("hash", `expected ${facts.expected}`) : reportOf(facts, book)
   })
 

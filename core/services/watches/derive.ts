@@ -261,6 +261,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
   const foundNames = Object.fromEntries(
     [...inspected.inspections.values()].toReversed().flatMap(({ names = {} }) => Object.entries(names)),
   )
+  const vocabularies = { ...(newest.isPartial && previous?.vocabularies), ...newest.vocabularies }
   // A thief could make a contract look like a wallet, so a refresh can only take that away.
   const isWallet = newest.isWallet === true && (previous?.inspectedAt == null || previous.keepers !== undefined)
   return {
@@ -270,6 +271,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
     monitors: listed.toSorted(),
     summary: newest.summary,
     names: newNames({ ...generator.network.names, ...labels }, foundNames),
+    ...(Record.size(vocabularies) > 0 && { vocabularies }),
     inspectedAt,
     notes: [...notes],
     problems: problemsWith(previous, now, {

@@ -23,6 +23,7 @@ import type { Proxy } from "./proxies.ts"
 import { makeReader } from "./reader.ts"
 import type { Kind } from "./recognise.ts"
 import { makeLookUp } from "./services.ts"
+import { vocabulariesOf } from "./vocabulary.ts"
 
 /** What presets know of an address. */
 export interface Facts extends OwnFacts {
@@ -123,6 +124,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
           ],
           { concurrency: 2 },
         )
+  const vocabularies = vouched && (yield* vocabulariesOf(reader, [own, ...control.controllers]))
   const found = {
     own,
     control,
@@ -162,6 +164,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     blindSpots: [...control.blindSpots, ...holdings.blindSpots],
     closedByWatch: [LATER_CONTROL, LATER_TOKENS, BEFORE_MONITORS],
     names: { ...namesOf(own, known), ...holdings.names },
+    ...(vocabularies && { vocabularies }),
     ...(head && { primary: head.number, memory }),
     unwatched: (holdings.surplus ?? []).map(describeToken),
     isPartial: isPartial(earlier?.memory, found),

@@ -3,7 +3,7 @@ import { Effect, Predicate, Result } from "effect"
 import { parseAbiItem } from "viem/utils"
 import type { Fields, FieldValue, Json } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
-import { type AddressBook, type Value, valuesOf } from "../../../shared/worded-values.ts"
+import { type Value, valuesOf } from "../../../shared/worded-values.ts"
 import type { Config } from "../config.ts"
 import { type AbiEntry, readAbi, readErrors } from "../inspection/abi.ts"
 import { followProxies } from "../inspection/proxies.ts"
@@ -18,8 +18,8 @@ import { forwarderOf } from "../wire/calls/batches.ts"
 import { effectOf } from "../wire/calls/effects.ts"
 import { compileArguments, type Encoded } from "../wire/decode.ts"
 import { SELECTOR_LENGTH } from "../wire/transactions.ts"
-import { selectedBy } from "../wording/context.ts"
-import { withRoleName } from "../wording/known.ts"
+import { type Context, selectedBy } from "../wording/context.ts"
+import { declaredFunction, roleNamer } from "../wording/vocabulary.ts"
 import { STANDARDS } from "./standards.ts"
 
 type Item = Omit<Encoded, "firstTopic">
@@ -66,23 +66,31 @@ const jsonOf = (value: FieldValue, type: string, components: ReadonlyArray<Named
   return type === "string" ? JSON.stringify(value) : typeof value === "bigint" ? `${value}` : (value as Json)
 }
 
-const decodeWith = (items: ReadonlyArray<Item>, data: string, book: AddressBook): Decoded | undefined => {
+const decodeWith = (
+  items: ReadonlyArray<Item>,
+  contract: string | null,
+  data: string,
+  context: Context,
+): Decoded | undefined => {
   for (const { signature, parameters } of items) {
     if (!data.startsWith(selectorOf(signature))) continue
     const decode = compileArguments({ signature, parameters, firstTopic: 0 })
     const json = attempt(() => jsonOf(decode([], `0x${data.slice(SELECTOR_LENGTH)}`), "tuple", parameters))
     if (json !== undefined)
-      return { signature, values: valuesOf("", json, recordOf(parameters), book).map(withRoleName) }
+      return {
+        signature,
+        values: valuesOf("", json, recordOf(parameters), context).map(roleNamer(contract ?? "", context)),
+      }
   }
   return undefined
 }
 
-/** Tries the monitors of the contract, the standards and the other monitors. Only then does it ask a service for the ABI. */
+/** Tries the monitors of the contract, its watch's ABI, the standards and the other monitors. Only then does it ask a service for the ABI. */
 export const makeDecoder = Effect.fnUntraced(function* (
   nodes: Nodes,
   config: Config,
   selectors: ReadonlyArray<Selector>,
-  book: AddressBook,
+  context: Context,
 ) {
   const lookUp = yield* makeLookUp(config)
   const notes = new Set<string>()
@@ -102,6 +110,8 @@ export const makeDecoder = Effect.fnUntraced(function* (
       "address" in selector &&
       [selector.address].flat().some((one) => typeof one === "string" && one.toLowerCase() === contract)
     for (const selector of selectors) if (isOwn(selector)) yield itemsOfSelector(selector)
+    const declared = contract === null ? undefined : declaredFunction(contract, data, context)
+    if (declared !== undefined) yield itemsIn([declared])
     yield STANDARD_ITEMS
     for (const selector of selectors) if (!isOwn(selector)) yield itemsOfSelector(selector)
     const [worded] = effectOf(data) ?? forwarderOf(data) ?? []
@@ -110,13 +120,13 @@ export const makeDecoder = Effect.fnUntraced(function* (
 
   const decode = Effect.fnUntraced(function* (what: "function" | "error", contract: string | null, data: string) {
     for (const items of knownItems(contract, data)) {
-      const decoded = decodeWith(items, data, book)
+      const decoded = decodeWith(items, contract, data, context)
       if (decoded !== undefined) return decoded
       if (items.length > 0) yield* Effect.yieldNow
     }
     if (contract === null) return undefined
     const found = yield* lookedUp(contract)
-    const decoded = decodeWith(itemsOf([...(found.abi ?? []), ...found.errors]), data, book)
+    const decoded = decodeWith(itemsOf([...(found.abi ?? []), ...found.errors]), contract, data, context)
     if (decoded === undefined)
       notes.add(
         `${[`No monitor or standard has a signature that fits the ${what} ${data.slice(0, SELECTOR_LENGTH)}`, ...found.notes].join("; ")}.`,

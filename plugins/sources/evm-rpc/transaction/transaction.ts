@@ -164,12 +164,12 @@ export const describeTransaction = Effect.fnUntraced(function* (
   chain: Chain,
   config: Config,
   written: string,
-  { selectors, nameOf }: TransactionContext<Selector>,
+  { selectors, nameOf, vocabularyOf }: TransactionContext<Selector>,
 ): Effect.fn.Return<TransactionFacts | Malformed, SourceError, Egress | Secrets> {
   const hash = written.toLowerCase().replace(/^(0x)?/, "0x")
   if (!isWordHex(hash as unknown)) return NO_HASH
   const found = yield* orUnavailable(findTransaction(chain, hash))
-  const context = contextOf({ config, nameOf, selector: undefined, explorer: undefined })
+  const context = contextOf({ config, nameOf, vocabularyOf, selector: undefined, explorer: undefined })
   const decoder = yield* makeDecoder(chain.nodes, config, selectors, context)
   const coin = { address: null, symbol: context.coin, decimals: 18 }
   const chainId = config.chain_id

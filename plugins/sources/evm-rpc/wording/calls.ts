@@ -6,8 +6,8 @@ import { forwarderOf } from "../wire/calls/batches.ts"
 import { effectOf, tokenOfCall } from "../wire/calls/effects.ts"
 import { coinValue, type Context } from "./context.ts"
 import type { MadeCall } from "./event.ts"
-import { withRoleName } from "./known.ts"
 import { marked, tokenAmountText, tokenNote } from "./tokens.ts"
+import { declaredCall, roleNamer } from "./vocabulary.ts"
 
 /* Says what the calls of a Safe, timelock or governor do. */
 
@@ -32,6 +32,8 @@ const MAX_LENGTH = 600
 interface Deed {
   readonly kind: Kind
   readonly text: string
+  /** For a function of the contract's ABI: the text with the arguments, which is shown if there is room. */
+  readonly detailed?: string
   readonly call: MadeCall
   /** In whole coins or tokens, to compare deeds of a kind. */
   readonly size: number
@@ -65,14 +67,25 @@ const deedOf = (call: MadeCall, next: MadeCall | undefined, context: Context): D
       ? deed("other", `makes an empty call to ${target}`)
       : deed("payment", `pays ${coin} to ${target}`)
 
+  const declared = declaredCall(to, input, context)
+  if (declared !== undefined) {
+    addresses.push(...declared.values.filter(({ identifies }) => identifies))
+    const calling = (what: string) =>
+      value === "0"
+        ? deed("other", `calls ${what} on ${target}`)
+        : deed("payment", `calls ${what} on ${target}, and pays it ${coin}`)
+    return { ...calling(declared.brief), detailed: calling(declared.text).text }
+  }
+
   const effect = effectOf(input)?.[1]
+  const nameRole = roleNamer(to, context)
   const argument = (args: Arguments, i: number, form: string | undefined): string => {
     switch (form) {
       case "amount":
         size = token.decimals === null ? 0 : Number(`${args.integer(i)}e-${token.decimals}`)
         return tokenAmountText(args.integer(i), marked(token, tokenOfCall(call), context), effect?.kind === "approval")
       case "role":
-        return withRoleName({ name: form, value: args.word(i), short: shortHex(args.word(i)), isOpaque: true }).short
+        return nameRole({ name: form, value: args.word(i), short: shortHex(args.word(i)), isOpaque: true }).short
       case "hash":
         return shortHex(args.word(i))
       case "number":
@@ -150,13 +163,16 @@ export const wordCalls = (
 ): { readonly text: string; readonly addresses: ReadonlyArray<Value> } => {
   const deeds = calls.map((call, i) => deedOf(call, calls[i + 1], context))
   // Different addresses can have the same short form.
-  const alike = Map.groupBy(deeds, ({ text, addresses }) => text + addresses.map(({ value }) => value).join())
-  const distinct = Array.from(alike.values(), (all) => ({
-    ...all[0]!,
-    ...(all.length > 1 && { text: `${all[0]!.text}, ${formatCount(all.length)} times` }),
-    size: all[0]!.size * all.length,
-    all,
-  }))
+  const alike = Map.groupBy(
+    deeds,
+    ({ text, detailed, call, addresses }) =>
+      text + addresses.map(({ value }) => value).join() + (detailed ? call.input : ""),
+  )
+  const distinct = Array.from(alike.values(), (all) => {
+    const { text, detailed = text, size } = all[0]!
+    const times = all.length > 1 ? `, ${formatCount(all.length)} times` : ""
+    return { ...all[0]!, text: text + times, detailed: detailed + times, size: size * all.length, all }
+  })
   let length = 0
   const chosen = new Set(
     byImportance(distinct, caller, context)
@@ -165,6 +181,13 @@ export const wordCalls = (
   )
   const rest = distinct.flatMap((deed) => (chosen.has(deed) ? [] : deed.all))
   const shown = rest.length > 0 ? [...chosen] : distinct.toSorted((a, b) => urgency(a) - urgency(b))
-  const parts = [...shown.map(({ text }) => text), ...(rest.length === 0 ? [] : [restText(rest, context)])]
+  // Arguments get only the room that is left, so that long ones push no other call out of the message.
+  let room = MAX_LENGTH - shown.reduce((sum, { text }) => sum + text.length + 2, 0)
+  const texts = shown.map(({ text, detailed }) => {
+    if (detailed.length - text.length > room) return text
+    room -= detailed.length - text.length
+    return detailed
+  })
+  const parts = [...texts, ...(rest.length === 0 ? [] : [restText(rest, context)])]
   return { text: parts.join("; ") || "makes no call", addresses: shown.flatMap(({ addresses }) => addresses) }
 }

@@ -35,7 +35,7 @@ export interface Selected {
   readonly windowMs?: number
 }
 
-export interface Context extends AddressBook {
+export interface Context extends AddressBook, Pick<WordingContext<unknown, unknown>, "vocabularyOf"> {
   readonly selected: Selected
   readonly coin: string
   /** Whether a token is well known, or the operator has named or selected it. Any other can claim any symbol. */
@@ -101,11 +101,13 @@ export const contextOf = ({
   selector,
   config,
   nameOf,
+  vocabularyOf,
   explorer,
 }: WordingContext<{ readonly chain_id: number }, Selector>): Context => {
   const chain = config && CHAINS.get(config.chain_id)
   return {
     nameOf,
+    vocabularyOf,
     explorer: explorer ?? chain?.explorer,
     coin: chain?.coin ?? UNKNOWN_COIN,
     isVerified: (token) =>

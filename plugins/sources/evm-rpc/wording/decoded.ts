@@ -5,22 +5,25 @@ import { nameParameters, recordOf } from "../wire/abi.ts"
 import { coinAmount, coinValue, type Context } from "./context.ts"
 import type { Call, Decoded, Event, Log } from "./event.ts"
 import { wordGovernance } from "./governance.ts"
-import { meaningOf, withRoleName } from "./known.ts"
+import { meaningOf } from "./known.ts"
 import { stateOf, viaFields, wordCoinLog, wordReceived } from "./payments.ts"
 import { sentBy, tokenActionOf, wordIssue, wordPermit2 } from "./tokens.ts"
+import { roleNamer } from "./vocabulary.ts"
 
 /* Words logs and calls. The types of their arguments come from the signature, so the monitor may be gone. */
 
-const argumentsOf = ({ name, signature, args }: Decoded, context: Context): ReadonlyArray<Value> => {
+const argumentsOf = ({ name, signature, args }: Decoded, contract: string, context: Context): ReadonlyArray<Value> => {
   const types = signature.slice(name.length + 1, -1)
   if (types === "") return []
-  return valuesOf("", args, recordOf(nameParameters(parseAbiParameters(types))), context).map(withRoleName)
+  return valuesOf("", args, recordOf(nameParameters(parseAbiParameters(types))), context).map(
+    roleNamer(contract, context),
+  )
 }
 
 const withDetail = (text: string, detail: string): string => (detail === "" ? text : `${text}: ${detail}`)
 
 export const wordLog = (log: Log, context: Context): WordedEvent => {
-  const args = argumentsOf(log, context)
+  const args = argumentsOf(log, log.address, context)
   const own =
     wordGovernance(log, args, context) ??
     wordPermit2(log, args, context) ??
@@ -30,7 +33,7 @@ export const wordLog = (log: Log, context: Context): WordedEvent => {
   if (own !== undefined) return own
   const action = tokenActionOf(log, args, context)
   const contract = addressValue(action === undefined ? "Contract" : "Token", log.address, context)
-  const { text = summaryOf(args), values = args } = action ?? meaningOf(log.signature, args, context) ?? {}
+  const { text = summaryOf(args), values = args } = action ?? meaningOf(log, args, context) ?? {}
   return {
     text:
       (action?.hasDecimals && action.amount
@@ -60,7 +63,7 @@ export const logValues = ({ logs = {} }: Event, context: Context): ReadonlyArray
     })
 
 export const wordCall = (call: Call, context: Context): WordedEvent => {
-  const args = argumentsOf(call, context)
+  const args = argumentsOf(call, call.to, context)
   const action = tokenActionOf(call, args, context)
   const contract = addressValue(action === undefined ? "Contract" : "Token", call.to, context)
   const caller = call.from === null ? [] : [addressValue("Caller", call.from, context)]

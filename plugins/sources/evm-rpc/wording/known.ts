@@ -1,13 +1,13 @@
 import { decodeAbiParameters, keccak256, stringToBytes, toFunctionSelector } from "viem/utils"
-import { firstFew, formatAmount, formatDuration } from "../../../../core/plugin/index.ts"
+import { firstFew, formatAmount, formatDuration, type Json } from "../../../../core/plugin/index.ts"
 import { plainValue, type Value, valuesOf, ZERO_ADDRESS } from "../../../shared/worded-values.ts"
 import { isWord } from "../wire/abi.ts"
 import { coinValue, type Context } from "./context.ts"
+import type { Decoded } from "./event.ts"
+import { ZERO_HASH } from "./roles.ts"
+import { declaredCall, roleNamer } from "./vocabulary.ts"
 
-/* What the events, roles and functions of widely used contracts mean. */
-
-const ROLES = `ADMIN BURNER CANCELLER EXECUTOR FREEZER GOVERNOR GUARDIAN KEEPER MANAGER MINTER OPERATOR ORACLE OWNER PAUSER
-  PROPOSER RELAYER SNAPSHOT TIMELOCK_ADMIN UNPAUSER UPGRADER`
+/* What the events and functions of widely used contracts mean. */
 
 const FUNCTIONS = `acceptOwnership() addOwnerWithThreshold(address,uint256) approve(address,uint256) changeAdmin(address)
   changeThreshold(uint256) disableModule(address,address) enableModule(address)
@@ -17,21 +17,7 @@ const FUNCTIONS = `acceptOwnership() addOwnerWithThreshold(address,uint256) appr
   transfer(address,uint256) transferFrom(address,address,uint256) transferOwnership(address) unpause() updateDelay(uint256)
   upgrade(address,address) upgradeAndCall(address,address,bytes) upgradeTo(address) upgradeToAndCall(address,bytes)`
 
-const ZERO_HASH = `0x${"0".repeat(64)}`
-
-let roles: ReadonlyMap<string, string> | undefined
 let functions: ReadonlyMap<string, string> | undefined
-
-/** Names a value that is the hash of a well-known role. */
-export const withRoleName = (value: Value): Value => {
-  if (!value.isOpaque || !/role/i.test(value.name)) return value
-  roles ??= new Map([
-    [ZERO_HASH, "DEFAULT_ADMIN_ROLE"],
-    ...ROLES.split(/\s+/).map((role) => [keccak256(stringToBytes(`${role}_ROLE`)), `${role}_ROLE`] as const),
-  ])
-  const role = roles.get(value.value)
-  return role === undefined ? value : { name: value.name, short: role, value: `${role} (${value.value})` }
-}
 
 /** The signature of the well-known function that a lower-case input calls. */
 export const functionOfInput = (input: string): string | undefined => {
@@ -39,15 +25,19 @@ export const functionOfInput = (input: string): string | undefined => {
   return functions.get(input.slice(0, 10))
 }
 
-/** What an input calls: a well-known function with its arguments, or else the first four bytes. */
-export const calledBy = (input: string, context: Context): Required<Meaning> => {
+/** What an input calls: a function of the ABI of `contract` or a well-known one, or else the first four bytes. */
+export const calledBy = (contract: string, input: string, context: Context): Required<Meaning> => {
+  const declared = declaredCall(contract, input, context)
+  if (declared !== undefined) return declared
   const [name, types = ""] = functionOfInput(input)?.split(/[()]/) ?? [`function ${input.slice(0, 10)}`]
   const words = types.split(",")
   if (!words.every(isWord) || input.length < 10 + 64 * words.length) return { text: name!, values: [] }
   const values = decodeAbiParameters(
     words.map((type) => ({ type })),
     `0x${input.slice(10, 10 + 64 * words.length)}`,
-  ).flatMap((value, i) => valuesOf(`${name} #${i}`, String(value), undefined, context).map(withRoleName))
+  ).flatMap((value, i) =>
+    valuesOf(`${name} #${i}`, String(value), undefined, context).map(roleNamer(contract, context)),
+  )
   return { text: `${name}(${values.map(({ short }) => short).join(", ")})`, values }
 }
 
@@ -57,24 +47,27 @@ interface Meaning {
   readonly values?: ReadonlyArray<Value>
 }
 
-/** Arguments are taken by position, because contracts name them as they like. */
-type Explain = (args: ReadonlyArray<Value>, context: Context) => Meaning | undefined
+/** Arguments are taken by position, because contracts name them as they like. `written` has them as the event does. */
+type Explain = (args: ReadonlyArray<Value>, context: Context, written: ReadonlyArray<Json>) => Meaning | undefined
 
 /** `{0}` stands for the first argument. */
 const saying =
-  (text: string): Explain =>
-  (args) => ({ text: text.replaceAll(/\{(\d)\}/g, (_, i: string) => args[Number(i)]!.short) })
+  (text: string) =>
+  (args: ReadonlyArray<Value>): Meaning => ({
+    text: text.replaceAll(/\{(\d)\}/g, (_, i: string) => args[Number(i)]!.short),
+  })
 
 const secondsValue = (value: Value): Value =>
   value.quantity === undefined || value.quantity > 1e12
     ? value
     : plainValue(value.name, formatDuration(Number(value.quantity) * 1000))
 
-const timelockCall: Explain = ([id, index, target, wei, data, predecessor, seconds], context) => {
+const timelockCall: Explain = ([id, index, target, wei, data, predecessor, seconds], context, written) => {
   if (wei!.quantity === undefined) return undefined
   const value = coinValue(wei!.name, `${wei!.quantity}`, context)
   const paying = value.quantity === 0n ? "" : ` with ${value.short}`
-  const called = calledBy(data!.value, context)
+  const [address, , input] = written.slice(2)
+  const called = calledBy(String(address), String(input), context)
   const what =
     data!.value === "0x" ? `${value.short} to ${target!.short}` : `${called.text} on ${target!.short}${paying}`
   const values = [target!, ...called.values, value, data!, id!, index!]
@@ -110,12 +103,12 @@ const pauseOf =
       : undefined
 
 const EVENTS: Readonly<Record<string, Explain>> = {
-  "OwnershipTransferred(address,address)": (args, context) =>
+  "OwnershipTransferred(address,address)": (args) =>
     saying(
       args[1]!.value.includes(ZERO_ADDRESS)
         ? "{0} gave up ownership, and nobody has it now"
         : "the owner is now {1}, was {0}",
-    )(args, context),
+    )(args),
   "OwnershipTransferStarted(address,address)": saying("{0} offers ownership to {1}"),
   "OwnershipTransferRequested(address,address)": saying("{0} offers ownership to {1}"),
   "LogSetOwner(address)": saying("the owner is now {0}"),
@@ -140,8 +133,8 @@ const EVENTS: Readonly<Record<string, Explain>> = {
   "Unpaused(address)": saying("{0} ended the pause"),
   "Paused(address,uint256)": pauseOf((switches) => `paused ${switches}`, "paused nothing"),
   "Unpaused(address,uint256)": pauseOf((switches) => `left ${switches} paused`, "ended the pause"),
-  "ApprovalForAll(address,address,bool)": (args, context) =>
-    saying(`{0} ${args[2]!.value === "true" ? "lets" : "no longer lets"} {1} move all its tokens`)(args, context),
+  "ApprovalForAll(address,address,bool)": (args) =>
+    saying(`{0} ${args[2]!.value === "true" ? "lets" : "no longer lets"} {1} move all its tokens`)(args),
   "AddedOwner(address)": saying("{0} is now an owner"),
   "RemovedOwner(address)": saying("{0} is no longer an owner"),
   "ChangedThreshold(uint256)": saying("the threshold is now {0}"),
@@ -160,8 +153,8 @@ const EVENTS: Readonly<Record<string, Explain>> = {
 }
 
 /** Undefined unless the event is well known. */
-export const meaningOf = (signature: string, args: ReadonlyArray<Value>, context: Context): Meaning | undefined =>
-  EVENTS[signature]?.(args, context)
+export const meaningOf = (log: Decoded, args: ReadonlyArray<Value>, context: Context): Meaning | undefined =>
+  EVENTS[log.signature]?.(args, context, Object.values(log.args))
 
 const TOKEN_EVENTS = ["Transfer(address,address,uint256)", "Approval(address,address,uint256)"]
 

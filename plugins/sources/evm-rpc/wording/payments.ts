@@ -66,7 +66,7 @@ export const wordPayment = (payment: Payment, context: Context): WordedEvent => 
   const wei = payment.value ?? "0"
   const value = coinValue("Amount", wei, context)
   const input = payment.input ?? "0x"
-  const called = to !== undefined && input.length >= 10 ? calledBy(input, context) : undefined
+  const called = to !== undefined && input.length >= 10 ? calledBy(payment.to!, input, context) : undefined
   const sender = from?.short ?? (payment.via === "withdrawal" ? "a validator's withdrawal" : "an unknown sender")
   const paying = wei === "0" ? "" : ` with ${value.short}`
   const state = stateOf(payment)

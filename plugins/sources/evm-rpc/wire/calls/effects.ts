@@ -10,7 +10,7 @@ export interface CallEffect {
 const ofKind = (kind: CallEffect["kind"], texts: Readonly<Record<string, string>>) =>
   Object.fromEntries(Object.entries(texts).map(([signature, text]) => [signature, { kind, text }]))
 
-export const effectOf = byFunction<CallEffect>({
+const EFFECTS: Readonly<Record<string, CallEffect>> = {
   ...ofKind("upgrade", {
     "upgradeTo(address)": "upgrades {to} to {0}",
     "upgradeToAndCall(address,bytes)": "upgrades {to} to {0}{1:call}",
@@ -70,7 +70,11 @@ export const effectOf = byFunction<CallEffect>({
     "unpause()": "ends the pause of {to}",
     "approveHash(bytes32)": "approves the transaction {0:hash} of {to}",
   }),
-})
+}
+
+export const EFFECT_SIGNATURES = Object.keys(EFFECTS)
+
+export const effectOf = byFunction(EFFECTS)
 
 /** The token whose amount a call names, if it does. Permit2 takes it as an argument. */
 export const tokenOfCall = ({ via, to, input }: { via: string; to: string; input: string }): string | null => {

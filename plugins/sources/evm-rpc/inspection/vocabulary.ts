@@ -1,0 +1,106 @@
+/* Collects the names of the functions and roles of contracts. A watch stores them, and messages use them. */
+import { Effect, Predicate, Record } from "effect"
+import type { AbiParameter } from "viem"
+import type { SourceError } from "../../../../core/plugin/index.ts"
+import { selectorOf } from "../wire/calls/arguments.ts"
+import { forwarderOf } from "../wire/calls/batches.ts"
+import { effectOf } from "../wire/calls/effects.ts"
+import type { Vocabulary } from "../wording/vocabulary.ts"
+import type { AbiEntry } from "./abi.ts"
+import type { Contract } from "./contract.ts"
+import { type Reader, view } from "./reader.ts"
+
+/** The most characters of functions that one address stores, together with its controllers. Aave's Pool needs 3,000. */
+const MAX_FUNCTIONS_LENGTH = 48_000
+/** The most characters of one function. */
+const MAX_FUNCTION_LENGTH = 2000
+/** The most getters of roles that are read for one address, together with its controllers. */
+const MAX_ROLES = 128
+const MAX_ROLE_LENGTH = 64
+/** The most names that are shown for a hash which several getters return. */
+const MAX_SYNONYMS = 3
+
+/** Matches a type whose values take no space. A few bytes could claim a list of billions of them. */
+const EMPTY_TYPE = /[(,]\(\)|\[0+\]/
+
+/** Matches the name of a getter that may return a role: a constant, or anything that speaks of one. */
+const ROLE_GETTER = /^(?!.*(?:TYPE_?HASH|SEPARATOR|SLOT))[A-Z][A-Z\d_]*$|[Rr]ole|ROLE/
+
+const isView = ({ json }: AbiEntry): boolean =>
+  json["stateMutability"] === "view" || json["stateMutability"] === "pure" || json["constant"] === true
+
+const parametersText = (parameters: ReadonlyArray<AbiParameter>): string => {
+  const texts = parameters.map((one) => {
+    const type = "components" in one ? parametersText(one.components) + one.type.slice("tuple".length) : one.type
+    return one.name ? `${type} ${one.name}` : type
+  })
+  return `(${texts.join(",")})`
+}
+
+/**
+ * Lists the functions that change a contract and that we have no words of our own for, by their selectors. A selector
+ * that two functions share, as those of a proxy and its implementation can, names neither.
+ */
+const functionsIn = (abi: ReadonlyArray<AbiEntry>): ReadonlyArray<readonly [selector: string, text: string]> => {
+  const functions = abi.filter(({ item }) => item.type === "function")
+  return [...Map.groupBy(functions, ({ signature }) => selectorOf(signature))].flatMap(([selector, [entry, other]]) => {
+    if (other !== undefined || isView(entry!) || EMPTY_TYPE.test(entry!.signature)) return []
+    const text = entry!.item.name + parametersText(entry!.item.inputs)
+    return text.length > MAX_FUNCTION_LENGTH || (effectOf(selector) ?? forwarderOf(selector)) ? [] : [[selector, text]]
+  })
+}
+
+const returnsHash = ({ json: { outputs } }: AbiEntry): boolean =>
+  Array.isArray(outputs) &&
+  outputs.length === 1 &&
+  Predicate.hasProperty(outputs[0], "type") &&
+  outputs[0].type === "bytes32"
+
+const roleGettersIn = (abi: ReadonlyArray<AbiEntry>): ReadonlyArray<string> =>
+  abi.some(({ item }) => /role/i.test(item.name))
+    ? abi
+        .filter((entry) => entry.item.inputs.length === 0 && isView(entry) && returnsHash(entry))
+        .map(({ item }) => item.name)
+        .filter((name) => name.length <= MAX_ROLE_LENGTH && name !== "DEFAULT_ADMIN_ROLE" && ROLE_GETTER.test(name))
+    : []
+
+/**
+ * Makes the vocabulary of each contract that has an ABI, by its canonical address. It asks the getters of roles for
+ * their hashes, because a hash need not be that of the getter's name.
+ *
+ * @param contracts the most important first, because the limits hold for all of them together
+ */
+export const vocabulariesOf = Effect.fnUntraced(function* (
+  reader: Reader,
+  contracts: ReadonlyArray<Contract>,
+): Effect.fn.Return<Readonly<Record<string, Vocabulary>>, SourceError> {
+  const abis = new Map(contracts.map(({ address, facts }) => [address.toLowerCase(), facts.abi]))
+  const getters = [...abis]
+    .flatMap(([address, abi]) => roleGettersIn(abi).map((name) => ({ address, name })))
+    .slice(0, MAX_ROLES)
+  const questions = getters.map(({ address, name }, i) => [i, view(address, `${name}()`, "bytes32")] as const)
+  const hashes = getters.length === 0 ? {} : yield* reader.ask(Object.fromEntries(questions))
+  const answered = getters.flatMap((getter, i) => {
+    const hash = hashes[i]
+    // A getter that is not set returns zero, as does an argument that is not used.
+    return typeof hash === "string" && BigInt(hash) !== 0n ? [{ ...getter, hash }] : []
+  })
+  let length = 0
+  const vocabularies = Array.from(abis, ([address, abi]) => {
+    const functions = functionsIn(abi).filter(([, text]) => (length += text.length) <= MAX_FUNCTIONS_LENGTH)
+    const own = answered.filter((getter) => getter.address === address)
+    const roles = Array.from(
+      Map.groupBy(own, ({ hash }) => hash),
+      ([hash, same]) =>
+        [
+          hash,
+          same
+            .slice(0, MAX_SYNONYMS)
+            .map(({ name }) => name)
+            .join(" or "),
+        ] as const,
+    )
+    return [address, Object.fromEntries([...functions, ...roles])] as const
+  })
+  return Record.filter(Object.fromEntries(vocabularies), (one) => !Record.isEmptyRecord(one))
+})
