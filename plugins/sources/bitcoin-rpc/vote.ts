@@ -95,8 +95,11 @@ export class Vote {
     yield* this.#readmit(tips)
     const open: Array<Dispute> = []
     for (const tip of tips) {
-      if (this.#outvoted.has(tip.node)) continue
-      for (const dispute of yield* this.#disputesOf(tip, this.#standing(tips))) {
+      // An outvoted chain can lose at an earlier block too, because nodes take an invalid branch back block by block.
+      const lostAt = this.#outvoted.get(tip.node)?.block.primary ?? Infinity
+      const voters = tips.filter((one) => one === tip || !this.#outvoted.has(one.node))
+      for (const dispute of yield* this.#disputesOf(tip, voters)) {
+        if (dispute.block.primary >= lostAt) break
         if (yield* this.#loses(dispute)) {
           for (const { node } of dispute.holders) this.#outvoted.set(node, dispute)
           break

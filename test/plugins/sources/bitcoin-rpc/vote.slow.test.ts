@@ -86,6 +86,20 @@ describe("the vote of bitcoin-rpc", () => {
     }),
   )
 
+  it.live("retracts all of a branch that two nodes take back in steps, as invalidateblock does", () =>
+    Effect.gen(function* () {
+      const nodes = yield* start(LONG, LONG, LONG)
+      const { holds, reaches } = yield* watch(nodes)
+      yield* reaches(6)
+      for (const height of [3, 1]) {
+        for (const { state } of nodes.slice(1))
+          Object.assign(state, { chain: LONG.slice(0, height + 1), invalid: [LONG] })
+        yield* reaches(height)
+      }
+      yield* holds(1)
+    }),
+  )
+
   it.live("names one node of three that holds a block invalid, and goes on", () =>
     Effect.gen(function* () {
       const nodes = yield* start(BASE, LONG, LONG)
