@@ -12,6 +12,7 @@ export const SOURCES = [
   "../test/support/contracts/Market.sol",
   "../test/support/contracts/Payments.sol",
   "../test/support/contracts/Puppet.sol",
+  "../test/support/contracts/Settings.sol",
   "../test/support/contracts/Standard.sol",
   "../test/support/contracts/Scripted.sol",
   "../test/support/contracts/State.sol",

@@ -23,6 +23,7 @@ import type { Proxy } from "./proxies.ts"
 import { makeReader } from "./reader.ts"
 import type { Kind } from "./recognise.ts"
 import { makeLookUp } from "./services.ts"
+import { findSettings, mayHaveSettings, type Settings, trafficBlindSpots } from "./settings/settings.ts"
 import { vocabulariesOf } from "./vocabulary.ts"
 
 /** What presets know of an address. */
@@ -35,6 +36,8 @@ export interface Facts extends OwnFacts {
   /** The contracts whose code it needs, or needed within the last week. */
   readonly neededCode: ReadonlyArray<string>
   readonly holdings: Holdings
+  /** Absent if it can have no settings of its own, and in what the release db2deb18 stored. */
+  readonly settings?: Settings | undefined
 }
 
 export type Inspected = Inspection<Facts>
@@ -124,8 +127,13 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
           ],
           { concurrency: 2 },
         )
+  const settings =
+    head !== null && mayHaveSettings(own)
+      ? yield* findSettings(nodes, reader, own, control.controllers, head.number, earlier?.memory.settings)
+      : undefined
   const vocabularies = vouched && (yield* vocabulariesOf(reader, [own, ...control.controllers]))
   const found = {
+    settings,
     own,
     control,
     holdings,
@@ -145,6 +153,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     controllers: control.controllers.map((one) => (strangers.includes(one) ? nameless(one) : one)),
     neededCode: memory?.code.map((one) => one.address) ?? neededCodeOf(own),
     holdings,
+    settings,
   }
   return {
     address,
@@ -161,7 +170,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     notes: facts.codes[0]!.length === 0 ? [noCode] : own.notes,
     control: control.steps,
     holdings: holdings.shown,
-    blindSpots: [...control.blindSpots, ...holdings.blindSpots],
+    blindSpots: [...control.blindSpots, ...holdings.blindSpots, ...trafficBlindSpots(settings)],
     closedByWatch: [LATER_CONTROL, LATER_TOKENS, BEFORE_MONITORS],
     names: { ...namesOf(own, known), ...holdings.names },
     ...(vocabularies && { vocabularies }),

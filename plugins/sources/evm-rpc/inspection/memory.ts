@@ -39,6 +39,10 @@ const Memory = Schema.Struct({
       isUnverified: Schema.optionalKey(Schema.Boolean),
     }),
   ),
+  /** See `SettingsPast`. The release db2deb18 did not store it. */
+  settings: Schema.optionalKey(
+    Schema.Struct({ traffic: Schema.Record(Schema.String, Schema.Finite), administrators: Addresses }),
+  ),
   /** The controllers of the first inspection. */
   named: Addresses,
   /** The contracts whose holders of roles were listed once. */
@@ -105,6 +109,7 @@ interface Found {
   readonly coveredFrom: number
   readonly own: Contract
   readonly control: Control
+  readonly settings?: Memory["settings"]
   readonly holdings: {
     readonly tokens: ReadonlyArray<Token>
     readonly surplus?: NonNullable<Memory["surplus"]>
@@ -123,6 +128,7 @@ export const isPartial = (before: Memory | undefined, { own, control, haveServic
 export const remember = (before: Memory | undefined, found: Found, { number, hash }: Header, now: number): Memory => {
   const { own, holdings } = found
   const { controllers } = found.control
+  const settings = found.settings ?? before?.settings
   const needed = neededCodeOf(own)
   const former = (before?.code ?? [])
     .filter(({ address }) => !needed.includes(address))
@@ -149,6 +155,7 @@ export const remember = (before: Memory | undefined, found: Found, { number, has
       warnsOnly: token.warnsOnly === true,
       isUnverified: token.isUnverified === true,
     })),
+    ...(settings && { settings: { traffic: settings.traffic, administrators: settings.administrators } }),
     named: before?.named ?? controllers.map(({ address }) => address),
     withRoles: withRoles.map(({ address }) => address),
     hadServices: !found.haveServicesFailed || before?.hadServices === true,

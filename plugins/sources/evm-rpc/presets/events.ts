@@ -19,7 +19,7 @@ const indexedIn = ({ inputs }: AbiEvent): number => inputs.filter(({ indexed }) 
  * The events of a contract's ABI that it can emit. An ABI also declares the inherited events whose code the compiler has
  * dropped as unreachable, such as `RoleAdminChanged` in OpenZeppelin 5's timelock. A monitor of one would have a warning.
  */
-const declaredEvents = oncePerObject(({ abi, codes: [own] }: Contract["facts"]) => {
+export const declaredEvents = oncePerObject(({ abi, codes: [own] }: Contract["facts"]) => {
   const events = abi.flatMap(({ item, signature }) =>
     item.type === "event" && !item.anonymous ? [{ item, signature, topic: keccak256(toHex(signature)) }] : [],
   )
@@ -65,7 +65,7 @@ const written = (
     .join(", ")
 
 /** A JSON ABI can have names that a signature cannot. */
-const formOf = ({ name, inputs }: AbiEvent): string => {
+export const formOf = ({ name, inputs }: AbiEvent): string => {
   const form = `${name}(${written(inputs, true)})`
   return Result.isSuccess(Result.try(() => parse(form))) ? form : `${name}(${written(inputs, false)})`
 }

@@ -9,6 +9,7 @@ import { proposalCreated, safeExecuted, timelockScheduled } from "./governance.t
 import { fundsLeaving } from "./funds-leaving.ts"
 import { priceMoved, supplyChanged } from "./moves.ts"
 import { feedStale, sharePriceFell, sharePriceRose } from "./prices.ts"
+import { settingChanged } from "./settings/setting-changed.ts"
 import { largeMint, largeTransfer } from "./tokens.ts"
 import { balanceBelow, deposits } from "./wallets.ts"
 
@@ -36,4 +37,5 @@ export const PRESETS = [
   codeChanged,
   delayChanged,
   controlChanged,
+  settingChanged,
 ]

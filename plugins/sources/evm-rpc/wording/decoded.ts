@@ -12,7 +12,11 @@ import { roleNamer } from "./vocabulary.ts"
 
 /* Words logs and calls. The types of their arguments come from the signature, so the monitor may be gone. */
 
-const argumentsOf = ({ name, signature, args }: Decoded, contract: string, context: Context): ReadonlyArray<Value> => {
+export const argumentsOf = (
+  { name, signature, args }: Decoded,
+  contract: string,
+  context: Context,
+): ReadonlyArray<Value> => {
   const types = signature.slice(name.length + 1, -1)
   if (types === "") return []
   return valuesOf("", args, recordOf(nameParameters(parseAbiParameters(types))), context).map(

@@ -15,6 +15,7 @@ import type { Block, Event } from "./event.ts"
 import { wordPayment } from "./payments.ts"
 import { readValues, unitOf, wordSample } from "./reads.ts"
 import { wordSelector } from "./selectors.ts"
+import { isSetting, wordSettings } from "./settings.ts"
 import { tokenFields } from "./tokens.ts"
 
 /** So many of an event's own fields come before its transaction and block, which a long list must not push out. */
@@ -43,6 +44,7 @@ const wordBlock = (
 const wordOwn = (event: Event, context: Context): WordedEvent => {
   switch (event.kind) {
     case "event":
+      if (isSetting(event)) return wordSettings(event, context)
       return isControl(event) ? withControl(wordLog(event, context), event, context) : wordLog(event, context)
     case "call":
       return wordCall(event, context)

@@ -1,0 +1,79 @@
+/**
+ * Writes the gate that bounds the messages of `setting-changed`, whatever a contract's users do.
+ *
+ * The gate lets one hit through for each key and day. A key has two parts:
+ * - Which settings have changed together. So all logs of a transaction have one key and give one message, and the flood
+ *   of one event cannot hide another event, even in the same transaction.
+ * - A slot, which is a counter's remainder. The counter is the sender's nonce, or the block of a sample. With five slots,
+ *   an account's five transactions in a row are all reported, and a thousand transactions give five messages.
+ *
+ * The more a change looks like administration, the more slots it has. Their numbers are primes, so that a script which
+ * repeats every few transactions does not keep meeting one slot.
+ */
+import { evmAddress } from "../../../../shared/evm-address.ts"
+import type { Inspected } from "../../inspection/inspect.ts"
+import { powerfulOf } from "../../inspection/settings/settings.ts"
+
+/** The slots of a day, by the sender and by whether one of the settings is clearly named or was named by the user. */
+const SLOTS = {
+  controller: { clear: 31, other: 5 },
+  stranger: { clear: 5, other: 1 },
+  paging: 31,
+}
+
+/** The most addresses that an expression lists, within the limit on its length. */
+const MAX_SENDERS = 18
+const MAX_EXECUTORS = 6
+
+export const MUTING = "Repeats within a day may be muted."
+
+const isAmong = (field: string, addresses: ReadonlyArray<string>): ReadonlyArray<string> =>
+  addresses.length === 0
+    ? []
+    : [`has(${field}) && ${field} in [${addresses.map((one) => `'${evmAddress.format(one)}'`).join(", ")}]`]
+
+/**
+ * The expression that says whether a transaction is a controller's: it was sent by one or by an earlier administrator,
+ * or it was sent to a Safe, timelock or governor that controls the contract. Null if none is known.
+ */
+export const byController = (subject: Inspected): string | null => {
+  const { controllers, settings } = subject.facts
+  const senders = new Set([...(settings?.administrators ?? []), ...powerfulOf(subject, controllers)])
+  const executors = controllers
+    .filter(({ facts }) => facts.kinds.some((kind) => kind === "safe" || kind === "timelock" || kind === "governor"))
+    .map(({ address }) => address.toLowerCase())
+  const tests = [
+    ...isAmong("transaction.from", [...senders].slice(0, MAX_SENDERS)),
+    ...isAmong("transaction.to", executors.slice(0, MAX_EXECUTORS)),
+  ]
+  return tests.length === 0 ? null : tests.join(" || ")
+}
+
+interface Muted {
+  /** An expression for a list with one text, which has a 1 for each setting that has changed and a 0 for each other. */
+  readonly changed: string
+  /** How many of the first settings are clear ones. */
+  readonly clear: number
+  readonly pages: boolean
+  readonly counter: string
+  /** See `byController`. */
+  readonly isController: string | null
+}
+
+/** The text of ones and zeros for `changed`, from a test for each setting. */
+export const digitsOf = (tests: ReadonlyArray<string>): string =>
+  tests.map((test) => `(${test} ? '1' : '0')`).join("\n+ ")
+
+export const mutingGate = ({ changed, clear, pages, counter, isController }: Muted) => {
+  const slotOf = (slots: typeof SLOTS.stranger) =>
+    `string(${counter} % (c.substring(0, ${clear}).contains('1') ? ${slots.clear} : ${slots.other}))`
+  const [ofController, ofStranger] = pages
+    ? [`string(block.number) + ' ' + string(${counter})`, `string(${counter} % ${SLOTS.paging})`]
+    : [slotOf(SLOTS.controller), slotOf(SLOTS.stranger)]
+  const slot =
+    isController === null ? ofStranger : `(${isController})\n? 'controller ' + ${ofController}\n: ${ofStranger}`
+  return { type: "max_once", window: "1d", by: `${changed}\n.map(c, c + ' ' + (${slot}))[0]` } as const
+}
+
+export const GATE_COMMENT =
+  "One message for each transaction, and a limited number a day for the same settings. The key says which settings have changed, so a flood of one hides no other."

@@ -1,0 +1,151 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { type Address, parseAbi } from "viem"
+import { ACCOUNT } from "../../../support/anvil.ts"
+import compiled from "../../../support/contracts/Settings.json" with { type: "json" }
+import { resourcesOf } from "../../../support/runtime.ts"
+import { callData } from "../../../support/standard-contracts.ts"
+import { DAY, startRefreshWorld, THIEF, wait, WALLET } from "./refresh-world.ts"
+
+const ABI = parseAbi([
+  "event OwnershipTransferred(address indexed previousOwner, address indexed newOwner)",
+  "event FeeSet(uint256 fee)",
+  "event CapChanged(address indexed asset, uint256 cap)",
+  "event OracleUpdated(address oracle)",
+  "event Tuned(uint256 level)",
+  "event MoodUpdated(uint256 mood)",
+  "event RecipientSet(uint256 id)",
+  "event Deposit(address indexed user, uint256 amount)",
+  "function owner() view returns (address)",
+  "function oracle() view returns (address)",
+  "function treasury() view returns (address)",
+  "function leader() view returns (address)",
+  "function slack() view returns (uint256)",
+])
+
+const STRANGERS = [
+  WALLET,
+  THIEF,
+  "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC",
+  "0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65",
+] as const
+
+const startSettingsWorld = Effect.gen(function* () {
+  const world = yield* startRefreshWorld()
+  const address = yield* wait(() => world.contracts.deploy(compiled.Settings))
+  const resources = resourcesOf(world.runtime())
+  const sendAs = (account: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
+    wait(() => world.contracts.transact({ account, to: address, data: callData(signature, ...args) }))
+  const watch = Effect.fnUntraced(function* (values?: object) {
+    const presets = { "funds-leaving": false, ...(values && { "setting-changed": values }) }
+    yield* resources.putWatch({ id: "w", addresses: [{ network: "n", address, name: "Ours", abi: ABI, presets }] })
+  })
+  const texts = () => world.messages.filter(({ title }) => title === "Setting of Ours changed").map(({ text }) => text)
+  let fee = 1_000
+  /** Returns the messages about settings since the last call, once a last change of the fee has been told. */
+  const drain = Effect.gen(function* () {
+    yield* world.sampled
+    yield* sendAs(ACCOUNT, "setFee(uint256)", BigInt(++fee))
+    const last = yield* world.told(new RegExp(`FeeSet on Ours: fee ${fee.toLocaleString("en")},`))
+    const all = texts().filter((text) => text !== last.text)
+    world.messages.length = 0
+    return all
+  })
+  const send = (signature: string, ...args: ReadonlyArray<unknown>) => sendAs(ACCOUNT, signature, ...args)
+  return { ...world, resources, send, sendAs, watch, drain }
+})
+
+it.live("each transaction that changes settings warns once, with all changes and its sender", () =>
+  Effect.gen(function* () {
+    const { watch, sampled, send, sendAs, told, drain, faults } = yield* startSettingsWorld
+    yield* watch()
+    yield* sampled
+
+    yield* send("setAll(address,uint256)", WALLET, 2n)
+    assert.deepStrictEqual(yield* drain, [
+      "OracleUpdated on Ours: oracle 0x7099…79C8; CapChanged: asset 0x0000…00C1, cap 1; FeeSet: fee 7; CapChanged: asset 0x0000…00c2, cap 2, in a transaction by 0xf39F…2266. Repeats within a day may be muted.",
+    ])
+
+    yield* send("setAll(address,uint256)", THIEF, 200n)
+    const [many, ...more] = yield* drain
+    assert.match(many!, /FeeSet: fee 7; .*also CapChanged 19\d times, in a transaction by 0xf39F…2266/)
+    assert.isEmpty(more)
+
+    for (const fee of [1n, 2n, 3n, 4n, 5n, 6n]) yield* send("setFee(uint256)", fee)
+    assert.lengthOf(yield* drain, 6)
+
+    yield* send("setTreasury(address)", THIEF)
+    yield* told(
+      /^warning: Setting of Ours changed. treasury is 0x90F7…b906, was 0x0000…00A2 on Ours, .*by 0xf39F…2266/i,
+    )
+    assert.lengthOf(yield* drain, 1)
+
+    // An event that is not named like a setting counts only for a controller, and traffic does not even then.
+    yield* sendAs(WALLET, "tune(uint256)", 1n)
+    yield* send("tune(uint256)", 2n)
+    yield* send("deposit(uint256)", 3n)
+    assert.match((yield* drain).join("\n"), /^Tuned on Ours: level 2,.*$/)
+
+    yield* send("transferOwnership(address)", ACCOUNT)
+    yield* told(/^critical: Owner of Ours changed/)
+    assert.isEmpty(yield* drain)
+    assert.isEmpty(yield* faults)
+  }),
+)
+
+it.live("traffic that begins after the inspection is muted, hides no change, and is then left out with a notice", () =>
+  Effect.gen(function* () {
+    const { watch, sampled, send, sendAs, pass, told, drain, refreshAfter, notices } = yield* startSettingsWorld
+    yield* watch()
+    yield* sampled
+    for (let i = 0; i < 40; i++) {
+      yield* sendAs(STRANGERS[i % 4]!, "setMood(uint256)", BigInt(i))
+      yield* sendAs(STRANGERS[i % 4]!, "setRecipient(uint256)", BigInt(i))
+      if (i % 3 === 0) yield* pass(30)
+    }
+    yield* told(/leader is/)
+    const flood = yield* drain
+    const count = (start: string) => flood.filter((text) => text.startsWith(start)).length
+    assert.deepStrictEqual([count("MoodUpdated"), count("leader is")], [1, 1])
+    assert.isAtMost(count("RecipientSet"), 5)
+
+    yield* sendAs(THIEF, "setMoodAndFee(uint256,uint256)", 1n, 99n)
+    yield* told(/MoodUpdated on Ours: mood 1; FeeSet: fee 99, in a transaction by 0x90F7…b906/)
+    yield* sendAs(WALLET, "setMood(uint256)", 1n)
+    yield* send("setTreasury(address)", THIEF)
+    yield* told(/treasury is 0x90F7…b906/)
+
+    yield* refreshAfter(DAY + 7_200)
+    yield* told(/No longer watched: the setting RecipientSet, the setting MoodUpdated\./)
+    assert.lengthOf(notices(), 1)
+    yield* drain
+    yield* sendAs(WALLET, "setRecipient(uint256)", 1n)
+    assert.isEmpty(yield* drain)
+  }),
+)
+
+it.live("a user adds settings, leaves them out, and makes them page", () =>
+  Effect.gen(function* () {
+    const world = yield* startSettingsWorld
+    const { watch, sampled, send, sendAs, told, drain, pages } = world
+    yield* watch({ also: ["Deposit", "slack()"], ignore: "CapChanged, leader", page: ["oracle", "Tuned"] })
+    yield* sampled
+
+    yield* sendAs(WALLET, "deposit(uint256)", 3n)
+    yield* told(/^warning: .*Deposit on Ours/)
+    yield* send("setSlack(uint256)", 4n)
+    yield* told(/^warning: .*slack is 4, was 0/)
+    yield* send("setAll(address,uint256)", THIEF, 1n)
+    yield* told(/^critical: .*oracle is 0x90F7…b906/)
+    yield* sendAs(WALLET, "tune(uint256)", 1n)
+    yield* told(/^critical: .*Tuned on Ours: level 1, in a transaction by 0x7099…79C8$/)
+    assert.lengthOf(pages(), 2)
+    assert.notMatch((yield* drain).join(), /CapChanged/)
+
+    yield* watch({ page: "FeeSat" })
+    const refusal = yield* world.until("the name is refused", () =>
+      Effect.map(world.faults, (all) => all.map(({ text }) => text).find((text) => text.includes("FeeSat"))),
+    )
+    assert.match(refusal, /no event or getter 'FeeSat'; it has CapChanged, Deposit, FeeSet, .* and treasury/)
+  }),
+)
