@@ -91,6 +91,8 @@ export interface WatchedAddressView extends WatchedAddress {
   readonly derivedPresets: Readonly<Record<string, Readonly<Record<string, string>>>>
   /** The names of the presets that it gets without a choice, unless they are noise. */
   readonly usualPresets: ReadonlyArray<string>
+  /** Whether its last inspection found out anything about who controls it. Null if that is not known. */
+  readonly hasController: boolean | null
   /** The ids of the monitors that it derives. */
   readonly monitors: ReadonlyArray<string>
 }

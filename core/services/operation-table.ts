@@ -135,6 +135,8 @@ const OPERATIONS = {
     presets: local,
     inspectAddress: local,
     contracts: { ...local, effectOnly: true },
+    holdings: { ...local, effectOnly: true },
+    largestHoldings: { ...local, effectOnly: true },
     coverage: { ...local, effectOnly: true },
     generateMonitors: { ...local, keepsBigints: true },
     advise: { ...local, keepsBigints: true },

@@ -16,6 +16,8 @@ export interface Inspection<Facts = unknown> {
   readonly address: string
   /** What it is, in one sentence. */
   readonly summary: string
+  /** What it is, what it holds and who controls it, in one line without its address. `watch` prints it. */
+  readonly outline?: string
   /** What it was recognised as, such as `erc20` and `ownable`. */
   readonly kinds: ReadonlyArray<string>
   /** The steps from the address to its code, starting at the address. */
@@ -26,6 +28,8 @@ export interface Inspection<Facts = unknown> {
   readonly notes: ReadonlyArray<string>
   /** Who can change it, one step in each: `Its owner is the Safe 0x…, which needs 2 of 3 owners`. */
   readonly control?: ReadonlyArray<string>
+  /** Who signs for each multisig in `control`: `The owners of the Safe 0x… are 0x…, 0x…`. The console shows them. */
+  readonly signers?: ReadonlyArray<string>
   /** What it holds: `1,500 USDC (token 0x…)`. */
   readonly holdings?: ReadonlyArray<string>
   /** What no preset can see here, as sentences. */
@@ -209,6 +213,33 @@ export interface PresetAdvice {
   readonly about?: ReadonlyArray<string>
 }
 
+/** The coin or token whose balance a monitor guards, and that monitor's limits. */
+export interface GuardedHolding {
+  /** What people call it, such as `USDC`. */
+  readonly asset: string
+  /** The address of the token. The chain's coin has none. */
+  readonly token?: string | undefined
+  /** Whether the number is a vault's total assets, which include what the vault has lent out. */
+  readonly isTotal?: boolean | undefined
+  /** Where the monitor's samples have the balance, such as `["reads", "balance"]`. Left out if it takes no samples. */
+  readonly path?: ReadonlyArray<string> | undefined
+  /** A rough guess of what one whole unit is worth in US dollars. It only orders holdings, and is never shown. */
+  readonly worth?: number | undefined
+  /** The loss at which the monitor warns, such as `a fall of 20 % within 1 h`. Left out if it has no such level. */
+  readonly warnsAt?: string | undefined
+  /** The loss at which the monitor is critical. Left out if it never is. */
+  readonly pagesAt?: string | undefined
+}
+
+/** The parts of a stored monitor that decide what it reports, and how urgently. */
+export interface MonitorRules {
+  readonly selector: JsonObject
+  readonly predicate: string
+  readonly severity: Severity
+  /** Whether its gate has `criticalWhen`. */
+  readonly hasLevels: boolean
+}
+
 /** Generates ordinary monitors for an address. Its functions must be pure. */
 export interface Preset<Facts = any> {
   readonly name: string
@@ -231,6 +262,16 @@ export interface Preset<Facts = any> {
     fired: ReadonlyArray<JsonObject>,
     inspected?: Readonly<Record<string, Inspection<Facts>>>,
   ) => PresetAdvice | null
+  /**
+   * Tells which holding one of its monitors guards; null if it guards none. An earlier release may have generated that
+   * monitor.
+   *
+   * @param unitAt gives the unit of a number in the monitor's samples, such as `ETH`
+   */
+  readonly holdingOf?: (
+    monitor: MonitorRules,
+    unitAt: (path: ReadonlyArray<string>) => string | undefined,
+  ) => GuardedHolding | null
   /** Why it does not suit the address; null if it does. It is then not suggested, and its monitors come with a warning. */
   readonly misfit: (inspection: Inspection<Facts>, values: PresetValues) => string | null
   /**

@@ -100,6 +100,13 @@ const guardPreset = (preset: Preset): Preset => ({
       () => preset.advise?.(...args),
       () => null,
     ) ?? null,
+  holdingOf: (...args) =>
+    pure(
+      "holdingOf",
+      shapes.holding,
+      () => preset.holdingOf?.(...args),
+      () => null,
+    ) ?? null,
   misfit: (...args) => pure("misfit", maybeText, () => preset.misfit(...args), String) || null,
   generate: (...args) => pure("generate", shapes.drafts, () => preset.generate(...args), refusal),
 })

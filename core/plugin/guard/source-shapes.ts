@@ -155,10 +155,12 @@ export const transaction = variants("_tag", {
 export const inspection = struct({
   address: text,
   summary: text,
+  outline: optional(text),
   kinds: texts,
   proxies: listOf(struct({ kind: text, implementations: texts })),
   notes: texts,
   control: optional(texts),
+  signers: optional(texts),
   holdings: optional(texts),
   blindSpots: optional(texts),
   closedByWatch: optional(texts),
@@ -247,6 +249,17 @@ export const presets = listOf(
 )
 
 export const advice = optional(struct({ text, values: recordOf(text), about: optional(listOf(text)) }))
+
+export const holding = optional(
+  struct({
+    asset: text,
+    token: optional(text),
+    path: optional(texts),
+    worth: optional(finite),
+    warnsAt: optional(text),
+    pagesAt: optional(text),
+  }),
+)
 
 export const drafts = orRefusal(
   listOf(

@@ -1,11 +1,13 @@
 import { Cache, Clock, Effect, Exit, Semaphore } from "effect"
 import { pastedId } from "../../base/explorer-link.ts"
 import { keyOfPageCursor, pageCursor } from "../../base/page-cursor.ts"
+import type { Catalog } from "../../definitions/catalog.ts"
 import { InvalidPosition, NotFound, type Refused } from "../../definitions/error.ts"
 import { idOf } from "../../definitions/monitor-table.ts"
 import { namedNetwork } from "../../definitions/watches/names.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { severityOf } from "../../model/resource.ts"
+import { addressKey } from "../../model/watch.ts"
 import { type SourceError, SourceUnavailable } from "../../plugin/contract/error.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
@@ -13,6 +15,8 @@ import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 import { inspectAddress } from "../presets/presets.ts"
 import type { Backtests } from "../trials/backtests.ts"
+import { type ProfileView, profileView } from "../watches/profile.ts"
+import { type Holding, largestFirst, makeHoldings } from "./holdings.ts"
 import { type MissingPreset, missingPresets } from "./missing-presets.ts"
 import { findWatched, type Watched, type WatchedAddress } from "./watched.ts"
 
@@ -26,6 +30,8 @@ export interface ContractView {
   readonly watch: string | null
   /** The ids of the address's monitors, in order. */
   readonly monitors: ReadonlyArray<string>
+  /** Gives what its watch's last inspection has found; null if there is none. */
+  readonly profile: () => ProfileView | null
   /** Whether these texts of an event name other addresses of the monitor, and not this one. */
   readonly isAboutOthers: (monitor: string, texts: ReadonlyArray<string>) => boolean
 }
@@ -63,6 +69,12 @@ export interface Coverage {
 export interface ContractQueries {
   /** @internal The addresses that watches and selectors name. No node is asked. */
   readonly contracts: (search: ContractSearch) => Effect.Effect<ContractPage, NotFound | InvalidPosition | StorageError>
+  /** @internal For each address, what it holds according to the monitors of its watch, the largest first. */
+  readonly holdings: (
+    contracts: ReadonlyArray<Pick<ContractView, "network" | "address">>,
+  ) => Effect.Effect<ReadonlyArray<ReadonlyArray<Holding>>, StorageError>
+  /** @internal The largest holdings of all watches. It leaves out those that are empty or were not read yet. */
+  readonly largestHoldings: (count: number) => Effect.Effect<ReadonlyArray<Holding>, StorageError>
   /**
    * Compares a recent inspection of an address with the monitors as they are now. Null if its source has no presets.
    *
@@ -81,13 +93,19 @@ const tooBusy = () =>
     reason: `it was not inspected within ${INSPECTIONS.waitS} s, as others came first; try again`,
   })
 
-const viewOf = (network: string, one: WatchedAddress, { plugin, byMonitor }: Watched): ContractView => {
+const viewOf = (
+  catalog: Catalog,
+  network: string,
+  one: WatchedAddress,
+  { plugin, byMonitor }: Watched,
+): ContractView => {
   const { canonical, name, watch, monitors } = one
   const isAboutOthers: ContractView["isAboutOthers"] = (monitor, texts) => {
     const named = texts.flatMap((text) => plugin.address.parse(text) ?? [])
     return !named.includes(canonical) && named.some((other) => byMonitor.get(monitor)?.has(other))
   }
-  return { network, address: plugin.address.format(canonical), name, watch, monitors, isAboutOthers }
+  const profile = () => profileView(catalog, addressKey({ network, address: canonical }))
+  return { network, address: plugin.address.format(canonical), name, watch, monitors, profile, isAboutOthers }
 }
 
 export const makeContractQueries = Effect.fnUntraced(function* (
@@ -154,7 +172,22 @@ export const makeContractQueries = Effect.fnUntraced(function* (
     return codes.some((code) => format.parse(code) === canonical) ? proxy : null
   })
 
+  const holdingsAt = yield* makeHoldings
+  const keyOf = ({ network, address }: Pick<ContractView, "network" | "address">): string => {
+    const definition = networks.get(network)?.definition
+    const canonical = definition && pluginOfNetwork(plugins, definition)?.address.parse(address)
+    return addressKey({ network, address: canonical ?? address })
+  }
+
   return {
+    holdings: (contracts) => holdingsAt(contracts.map(keyOf)),
+    largestHoldings: Effect.fnUntraced(function* (count) {
+      const all = (yield* holdingsAt([...watches.addresses.keys()])).flat()
+      return all
+        .filter(({ balance }) => Number(balance) > 0)
+        .toSorted(largestFirst)
+        .slice(0, count)
+    }),
     contracts: Effect.fnUntraced(function* ({ network: only, watch, firingFirst, search = "", first, after }) {
       if (only !== undefined) yield* known(only)
       const last = after === undefined ? "" : keyOfPageCursor("contract", after)
@@ -183,7 +216,7 @@ export const makeContractQueries = Effect.fnUntraced(function* (
       const rest = selected.filter(({ key }) => key > last).toSorted((a, b) => (a.key < b.key ? -1 : 1))
       const items = rest.slice(0, first).map(({ key, network, one, watched }) => ({
         cursor: pageCursor("contract", key),
-        node: viewOf(network, one, watched),
+        node: viewOf(catalog, network, one, watched),
       }))
       const endCursor = items.at(-1)?.cursor ?? null
       return { items, hasNextPage: rest.length > first, endCursor, totalCount: selected.length }

@@ -21,6 +21,7 @@ import type { Draft } from "./draft.ts"
 import { type StoredInspections, packInspections } from "./stored-inspections.ts"
 import { decide } from "./noise.ts"
 import { problemsWith } from "./problems.ts"
+import { profileOf } from "./profile.ts"
 import { refreshNotice, unwatchedNote } from "./refresh/notice.ts"
 import { RECHECK_MS } from "./refresh/pace.ts"
 import { revise } from "./refresh/revise.ts"
@@ -82,7 +83,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
   const [inspectedAt, newest] = inspected.inspections.entries().next().value!
   const isNew = inspectedAt !== previous?.inspectedAt
   const { widened, leftOut, quiet } = decide(before, offers, isNew)
-  const { versions, refusals, usual } = yield* generateVersions(
+  const { versions, refusals, newestView, usual } = yield* generateVersions(
     generator,
     target,
     inspected,
@@ -249,6 +250,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
       inspections: new Map(inspected.inspections.entries().filter(([at]) => usedInspections.has(at))),
       values: inspected.values,
     }),
+    profile: isNew || before.profile !== null ? profileOf(newestView) : null,
     memory: newest.memory ?? null,
     marks: marks ?? before.marks,
     recheckAt: !isNew ? before.recheckAt : notice !== null || newest.isWorthRepeating ? now + RECHECK_MS : null,

@@ -49,6 +49,16 @@ type LeftOut = {
   readonly isCounted: boolean
 }
 
+/** What the last inspection of an address has found, as far as people are shown it. */
+export type Profile = {
+  /** The chain of control, one step in each sentence. Null if the source does not look for controllers. */
+  readonly control: ReadonlyArray<string> | null
+  readonly proxies: ReadonlyArray<{ readonly kind: string; readonly implementations: ReadonlyArray<string> }>
+  /** What the address held at that time, in words. */
+  readonly held: ReadonlyArray<string>
+  readonly blindSpots: ReadonlyArray<string>
+}
+
 /** The `state` of a derivation. */
 export type State = {
   /** The revision of the choices that the address was derived with. */
@@ -74,6 +84,8 @@ export type State = {
   readonly leftOut: Readonly<Record<string, LeftOut>>
   /** The stored inspections, as `packInspections` writes them. */
   readonly findings: string | null
+  /** Null until the address is inspected, and while its last inspection is one of the release db2deb18. */
+  readonly profile: Profile | null
   /** The `memory` of the last inspection, which the next one is given. */
   readonly memory: Json
   readonly marks: Marks | null
@@ -92,6 +104,7 @@ const NOTHING: State = {
   widened: {},
   leftOut: {},
   findings: null,
+  profile: null,
   memory: null,
   marks: null,
   recheckAt: null,

@@ -1,26 +1,9 @@
-import { deserialize, serialize } from "node:v8"
-import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib"
-import { Effect, Result } from "effect"
+import { Effect } from "effect"
 import { revisionOf } from "../../model/canonical.ts"
-import type { Inspection } from "../../plugin/contract/preset.ts"
 import type { MonitorGenerator } from "./monitor-generator.ts"
+import { NO_INSPECTIONS, pack, type StoredInspections, unpack } from "./packing.ts"
 
-/** What was read from the chain for an address. With it, its monitors can be generated again without a node. */
-export interface StoredInspections {
-  /**
-   * The inspections of the address by their time, the newest first. An older one is kept as long as a monitor is made
-   * from it.
-   */
-  readonly inspections: ReadonlyMap<number, Inspection>
-  /**
-   * The inspections of the addresses that its choices name, such as further tokens, by the text that is written there.
-   */
-  readonly values: ReadonlyMap<string, Inspection>
-}
-
-const NO_INSPECTIONS: StoredInspections = { inspections: new Map(), values: new Map() }
-
-const QUICKLY = { params: { [constants.BROTLI_PARAM_QUALITY]: 4 } }
+export type { StoredInspections }
 
 /**
  * A hash of what today's presets make of some inspections. Their facts have no version, so this shows whether they
@@ -35,15 +18,9 @@ const fingerprintOf = Effect.fnUntraced(function* (
   return revisionOf(suggestions.map(({ preset, monitors }) => [preset.name, monitors.map((one) => one.definition)]))
 })
 
-type Packed = readonly [fingerprint: string, StoredInspections]
-
-/**
- * Turns inspections into text for storage. Facts hold bytes and big integers, and repeat their bytecode, so they are
- * serialized and compressed. Returns null if they hold more than data.
- */
+/** Turns inspections into text for storage, with their fingerprint. Returns null if they hold more than data. */
 export const packInspections = Effect.fnUntraced(function* (generator: MonitorGenerator, stored: StoredInspections) {
-  const packed: Packed = [yield* fingerprintOf(generator, stored), stored]
-  return Result.getOrNull(Result.try(() => brotliCompressSync(serialize(packed), QUICKLY).toString("base64")))
+  return pack([yield* fingerprintOf(generator, stored), stored])
 })
 
 /**
@@ -51,9 +28,6 @@ export const packInspections = Effect.fnUntraced(function* (generator: MonitorGe
  * reads them otherwise. The address is then inspected again.
  */
 export const unpackInspections = Effect.fnUntraced(function* (generator: MonitorGenerator, packed: string | null) {
-  const [fingerprint, stored] = Result.getOrElse(
-    Result.try(() => deserialize(brotliDecompressSync(Buffer.from(packed ?? "", "base64"))) as Packed),
-    (): Packed => ["", NO_INSPECTIONS],
-  )
+  const [fingerprint, stored] = unpack(packed)
   return fingerprint === (yield* fingerprintOf(generator, stored)) ? stored : NO_INSPECTIONS
 })

@@ -3,6 +3,7 @@ import { canonicalJson } from "../../model/canonical.ts"
 import type { PresetValues } from "../../plugin/contract/preset.ts"
 import type { Existing, PlacedMonitor } from "../presets/offers/existing.ts"
 import type { Candidate } from "../presets/offers/offers.ts"
+import type { InspectionView } from "../presets/presets.ts"
 import { candidatesOf, usualSuggestions, valuesFor, type Widened } from "./candidates.ts"
 import type { StoredInspections } from "./stored-inspections.ts"
 import type { State } from "./state.ts"
@@ -31,7 +32,7 @@ export const generateVersions = Effect.fnUntraced(function* (
 ) {
   const versions = new Map<string, Array<Version>>()
   const refusals = new Map<string, string>()
-  const usual: Array<ReadonlyArray<string>> = []
+  const views: Array<InspectionView> = []
   for (const [from, found] of inspections) {
     // With an origin, the generator knows that a monitor is about to be replaced.
     const existing = new Map(stored)
@@ -41,7 +42,7 @@ export const generateVersions = Effect.fnUntraced(function* (
       existing.set(id, { ...stored.get(id)!, origin })
     }
     const subject = yield* generator.subjectOf({ ...found, labels }, values, existing)
-    usual.push(usualSuggestions(subject.inspection).map(({ preset }) => preset.name))
+    views.push(subject.inspection)
     const generated = yield* candidatesOf(subject, generator.presets, choices, widened)
     for (const [preset, reason] of generated.refusals) if (!refusals.has(preset)) refusals.set(preset, reason)
     for (const candidate of generated.candidates) {
@@ -51,5 +52,6 @@ export const generateVersions = Effect.fnUntraced(function* (
       }
     }
   }
-  return { versions, refusals, usual: usual[0]! }
+  const newestView = views[0]!
+  return { versions, refusals, newestView, usual: usualSuggestions(newestView).map(({ preset }) => preset.name) }
 })

@@ -18,6 +18,7 @@ const addressView = (catalog: Catalog, entry: WatchEntry): WatchedAddressView =>
   const { doubts = [], errors = [] } = Object.groupBy(problems, ({ code }) =>
     code === "address_doubtful" ? "doubts" : "errors",
   )
+  const control = stateOf(derivation).profile?.control ?? null
   return {
     ...entry.written,
     summary,
@@ -31,6 +32,7 @@ const addressView = (catalog: Catalog, entry: WatchEntry): WatchedAddressView =>
     ],
     derivedPresets: presetsOf(stateOf(derivation)),
     usualPresets: stateOf(derivation).usual,
+    hasController: control === null ? null : control.length > 0,
     monitors,
   }
 }

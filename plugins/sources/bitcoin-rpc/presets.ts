@@ -8,6 +8,7 @@ import { LIST, watchedBy } from "./preset-list.ts"
 export const inspect = (chain: Chain, address: string): Inspection<Chain> => ({
   address,
   summary: `${address} is an address of ${chain.title}.`,
+  outline: `an address of ${chain.title}; its balance is not read; whoever has its keys controls it`,
   kinds: ["address"],
   proxies: [],
   abi: null,

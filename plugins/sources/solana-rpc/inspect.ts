@@ -1,5 +1,11 @@
 import { Effect, Predicate } from "effect"
-import { formatAmount, type Inspection, type InspectOptions, type SourceError } from "../../../core/plugin/index.ts"
+import {
+  firstFew,
+  formatAmount,
+  type Inspection,
+  type InspectOptions,
+  type SourceError,
+} from "../../../core/plugin/index.ts"
 import { type Nodes, orUnavailable } from "../../shared/json-rpc/index.ts"
 import { SOL_DECIMALS } from "./address.ts"
 import { canHaveKey, TOKEN_PROGRAMS } from "./associated-accounts.ts"
@@ -33,6 +39,9 @@ const NOTHING: Holdings = { all: [], watched: [], blindSpots: [] }
 
 const LATER_TOKENS =
   "Unless it is in a watch, tokens that it acquires later are not watched for theft. Add the address again then, or name their mints under tokens."
+
+const NO_CONTROLLER =
+  "No controller was found, because the authorities of programs and mints and the members of multisigs are not looked up. A change of them is not seen."
 
 const BLIND_SPOTS: Partial<Record<Facts["kind"], ReadonlyArray<string>>> = {
   wallet: [
@@ -73,8 +82,10 @@ const readAccount = (
   }
 }
 
-const shownOf = ({ mint, amount, decimals }: Token): string =>
-  `${formatAmount(amount, decimals)} ${WRAPPED_SOL.has(mint) ? "wrapped SOL" : (DOLLARS.get(mint) ?? "tokens")} (mint ${mint})`
+const amountOf = ({ mint, amount, decimals }: Token): string =>
+  `${formatAmount(amount, decimals)} ${WRAPPED_SOL.has(mint) ? "wrapped SOL" : (DOLLARS.get(mint) ?? "tokens")}`
+
+const shownOf = (token: Token): string => `${amountOf(token)} (mint ${token.mint})`
 
 export const inspect = Effect.fnUntraced(function* (
   nodes: Nodes,
@@ -92,12 +103,17 @@ export const inspect = Effect.fnUntraced(function* (
   return {
     address,
     summary: `${address} ${what}.`,
+    outline: [
+      what.replace(/^is /, ""),
+      `holds ${firstFew([...sol, ...holdings.watched.map(amountOf)], 3) || "nothing that was found"}`,
+      facts.hasKey ? "obeys a single key" : "no controller was found",
+    ].join("; "),
     kinds: [facts.kind],
     proxies: [],
     abi: null,
     notes: [],
     holdings: [...sol, ...holdings.watched.map(shownOf)],
-    blindSpots: [...holdings.blindSpots, ...(BLIND_SPOTS[facts.kind] ?? [])],
+    blindSpots: [...holdings.blindSpots, ...(BLIND_SPOTS[facts.kind] ?? []), ...(facts.hasKey ? [] : [NO_CONTROLLER])],
     closedByWatch: [LATER_TOKENS],
     names: Object.fromEntries([...DOLLARS].filter(([mint]) => holdings.watched.some((token) => token.mint === mint))),
     unwatched,

@@ -11,7 +11,7 @@ import { section } from "../add/report.ts"
 import { saidOnce } from "../client/said-once.ts"
 import { oneLine, table } from "../client/table.ts"
 
-/* What `watch` says, as paragraphs that stay short for any number of addresses. */
+/* What `watch` says: a line for each address, and paragraphs that say each other text once. */
 
 export interface Preview {
   readonly inspection: InspectionView
@@ -24,14 +24,14 @@ interface Surveyed {
   readonly result: Result.Result<Preview, string>
 }
 
-/** Up to so many addresses are described one by one. */
+/** Up to so many addresses, their presets are listed too. */
 const FEW = 3
 const MAX_LINES = 6
 
 export const labelOf = ({ name, address }: WatchedAddress): string => name ?? shortHex(address)
 
-export const firstLines = (lines: ReadonlyArray<string>, rest = ""): ReadonlyArray<string> =>
-  lines.length > MAX_LINES + 1 ? [...lines.slice(0, MAX_LINES), `and ${lines.length - MAX_LINES} more${rest}`] : lines
+export const firstLines = (lines: ReadonlyArray<string>): ReadonlyArray<string> =>
+  lines.length > MAX_LINES + 1 ? [...lines.slice(0, MAX_LINES), `and ${lines.length - MAX_LINES} more`] : lines
 
 /** Each text once, after the addresses that it is about unless those are all. */
 const byText = (all: ReadonlyArray<Surveyed>, textsOf: (one: Surveyed) => ReadonlyArray<string>) => {
@@ -45,11 +45,38 @@ const byText = (all: ReadonlyArray<Surveyed>, textsOf: (one: Surveyed) => Readon
 
 const previewOf = ({ result }: Surveyed): Preview | undefined => Result.getOrUndefined(result)
 
-const described = (one: Surveyed): ReadonlyArray<string> => {
-  const preview = previewOf(one)
-  if (preview === undefined) return []
-  const presets = inWords(new Set(preview.monitors.map(({ origin }) => origin.preset))) || "nothing"
-  return section(oneLine(preview.inspection.summary), [`On ${one.entry.network}, it gets ${presets}.`])
+/** The line that says what an address is, what it holds and who controls it. */
+const lineOf = (one: Surveyed): string => {
+  const { network, name, address } = one.entry
+  const inspection = previewOf(one)?.inspection
+  const what = inspection === undefined ? "could not be inspected" : (inspection.outline ?? inspection.summary)
+  return oneLine(`${name === undefined ? address : `${name} (${shortHex(address)})`} on ${network}: ${what}`)
+}
+
+const presetsOf = (one: Surveyed): ReadonlyArray<string> => {
+  const presets = previewOf(one)?.monitors.map(({ origin }) => origin.preset)
+  return presets === undefined ? [] : [`  It gets ${inWords(new Set(presets)) || "nothing"}.`]
+}
+
+/** The most addresses that are named before a blind spot that they share. */
+const MAX_NAMED = 10
+
+/** Says each blind spot once, after the addresses that have it. Those that all of them have come last. */
+const blindSpotsOf = (all: ReadonlyArray<Surveyed>): ReadonlyArray<string> => {
+  const pairs = all.flatMap((one) => {
+    const { blindSpots = [], closedByWatch = [] } = previewOf(one)?.inspection ?? {}
+    return [...new Set(blindSpots)].flatMap((text) =>
+      closedByWatch.includes(text) ? [] : [[labelOf(one.entry), text] as const],
+    )
+  })
+  const byBlindSpot = Map.groupBy(pairs, ([, text]) => text)
+  const isCommon = (text: string) => byBlindSpot.get(text)!.length === all.length
+  const ofSome = pairs.filter(([, text]) => !isCommon(text))
+  const ofAll = [...byBlindSpot.keys()].filter(isCommon)
+  return section("Not watched, among other things. The console's page Contracts lists these for each address", [
+    ...saidOnce(ofSome, MAX_NAMED),
+    ...ofAll.map((text) => (all.length === 1 ? text : `Every address: ${text}`)),
+  ])
 }
 
 const HOW_TO_LIST =
@@ -99,12 +126,8 @@ export const report = Effect.fnUntraced(function* (resources: Resources["Service
     const cautions = new Set(monitors.flatMap(({ caution }) => caution ?? []))
     return [...(inspection?.doubt === undefined ? [] : [inspection.doubt]), ...refusals, ...cautions]
   })
-  const blindSpots = byText(all, (one) => {
-    const { blindSpots: texts = [], closedByWatch = [] } = previewOf(one)?.inspection ?? {}
-    return texts.filter((text) => !closedByWatch.includes(text))
-  })
   return [
-    ...(all.length <= FEW ? all.flatMap(described) : []),
+    all.flatMap((one) => [lineOf(one), ...(all.length <= FEW ? presetsOf(one) : [])]).join("\n"),
     table(["network", "addresses", "monitors", "calls a day"], rows),
     ...section(
       `${counted(failed.length, "address", "addresses")} could not be inspected. The server tries again, and reports a fault until it can`,
@@ -113,6 +136,6 @@ export const report = Effect.fnUntraced(function* (resources: Resources["Service
     ...warningTokens(all),
     ...section("Check", firstLines(doubts)),
     ...new Set(networks.flatMap(({ warnings }) => warnings.map((warning) => `Warning: ${oneLine(warning)}`))),
-    ...section("Not watched", firstLines(blindSpots, "; the console's page Contracts shows each address's")),
+    ...blindSpotsOf(all),
   ]
 })

@@ -3,15 +3,17 @@ import type { ContractPage, ContractView, Coverage } from "../../../core/service
 import { lastMatches } from "../../../core/services/contracts/last-matches.ts"
 import type { MissingPreset } from "../../../core/services/contracts/missing-presets.ts"
 import { Resources } from "../../../core/services/resources.ts"
+import type { ProfileView } from "../../../core/services/watches/profile.ts"
 import { batched, READS_DATABASE } from "../batches.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { defined, pageSize } from "../input.ts"
 import { run } from "../run.ts"
 import { needs } from "../scopes.ts"
+import { HoldingType } from "./holding.ts"
 import { MatchType } from "./match.ts"
 import { PageInfoType } from "./page-info.ts"
-import { PresetType } from "./preset.ts"
+import { PresetType, ProxyType } from "./preset.ts"
 import { MonitorType } from "./refs.ts"
 
 const MAX_SEARCH = 500
@@ -59,6 +61,29 @@ const CoverageType = builder.objectRef<Partial<Coverage> & { readonly error?: st
   }),
 })
 
+const ProfileType = builder.objectRef<ProfileView>("ContractProfile").implement({
+  description: "What the last inspection of a watched address has found.",
+  fields: (t) => ({
+    control: t.exposeStringList("control", {
+      nullable: true,
+      description:
+        "Who can change it, one step in each sentence. Empty if nobody was found; null if its source does not look.",
+    }),
+    proxies: t.expose("proxies", { type: [ProxyType], description: "The steps from the address to its code." }),
+    held: t.exposeStringList("held", { description: "What it held at that time, in words." }),
+    blindSpots: t.exposeStringList("blindSpots", {
+      description: "What its monitors are known not to see. There may be more.",
+    }),
+    controllerMonitors: t.exposeIDList("controllerMonitors", {
+      description: "The ids of the monitors that watch those who control it.",
+    }),
+  }),
+})
+
+const holdingsOf = batched((contracts: ReadonlyArray<ContractView>) =>
+  Resources.use(({ holdings }) => holdings(contracts)),
+)
+
 const lastMatchOf = batched((contracts: ReadonlyArray<ContractView>) => lastMatches(contracts))
 
 const ContractType = builder.objectRef<ContractView>("Contract").implement({
@@ -83,6 +108,18 @@ const ContractType = builder.objectRef<ContractView>("Contract").implement({
         const found = await Promise.all(monitors.slice(0, pageSize(first)).map(async (id) => views.monitor(id)))
         return found.filter((monitor) => monitor !== undefined)
       },
+    }),
+    profile: t.field({
+      type: ProfileType,
+      nullable: true,
+      description: "Its control, code and blind spots. Null unless a watch has inspected it. No node is asked.",
+      resolve: ({ profile }) => profile(),
+    }),
+    holdings: t.field({
+      type: [HoldingType],
+      description: "The coin and the tokens that its watch guards, the largest first. No node is asked.",
+      extensions: READS_DATABASE,
+      resolve: (contract, _, context) => holdingsOf(context, contract),
     }),
     lastMatch: t.field({
       type: MatchType,

@@ -79,7 +79,7 @@ const SuggestionType = builder.objectRef<Suggestion>("Suggestion").implement({
   }),
 })
 
-const ProxyType = builder.objectRef<InspectedProxy>("InspectedProxy").implement({
+export const ProxyType = builder.objectRef<InspectedProxy>("InspectedProxy").implement({
   description: "One step from an address to the code that runs for it.",
   fields: (t) => ({
     kind: t.exposeString("kind", { description: "The standard that it follows, such as `eip-1967`." }),

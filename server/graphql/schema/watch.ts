@@ -51,6 +51,10 @@ const WatchedAddressType = builder.objectRef<WatchedAddressView>("WatchedAddress
     usualPresets: t.exposeStringList("usualPresets", {
       description: "The names of the presets that it gets without a choice, unless they are noise.",
     }),
+    hasController: t.exposeBoolean("hasController", {
+      nullable: true,
+      description: "Whether its last inspection found out anything about who controls it. Null if that is not known.",
+    }),
     monitors: t.field({
       type: [MonitorType],
       description: "The monitors that it derives. Addresses with the same controller share some.",

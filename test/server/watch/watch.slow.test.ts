@@ -103,6 +103,44 @@ describe("watch", () => {
     }),
   )
 
+  it.live("says what each address is, holds and who controls it, and gives each its own blind spots", () =>
+    Effect.gen(function* () {
+      const { cwd, chains, run } = yield* startChains({ ethereum: 1 })
+      const { contracts } = chains[0]!
+      const rows = yield* Effect.promise(async () => {
+        const [Treasury, Gold, Orphan] = [
+          await contracts.safe("1.4.1"),
+          await contracts.token("GOLD"),
+          await contracts.token(),
+        ]
+        await contracts.send(Gold, "mint(address,uint256)", Treasury, 1_500_250_000n)
+        await contracts.transact({ to: Treasury, value: 2n * 10n ** 18n + 1n })
+        await contracts.send(Gold, "transferOwnership(address)", Treasury)
+        await contracts.execute(Treasury, Gold, callData("acceptOwnership()"))
+        // Its code holds only the selector of validatePaymasterUserOp, as ERC-4337 declares it since version 0.7.
+        await chains[0]!.node.client.setCode({ address: Orphan, bytecode: "0x6352b7512c5f5ffd" })
+        return Object.entries({ Treasury, Gold, Paymaster: Orphan, Friend: FRIEND }).map(
+          ([name, address]) => `${address},${name},1`,
+        )
+      })
+      yield* writeFiles(cwd, { "book.csv": rows.join("\n") })
+      const text = yield* run("watch --from book.csv")
+      for (const line of [
+        /^Treasury \(0x\S+\) on ethereum: a Safe 1\.4\.1.*; holds 2 ETH, 1,500\.25 GOLD; needs \d of \d owners?$/m,
+        /^Gold .*: an ERC-20 token named "GOLD".*; holds nothing that was found; controlled by the Safe 0x\S+ \(owner, needs /m,
+        /^Paymaster .*: a contract; holds nothing that was found; no controller was found$/m,
+        /^Friend .*: an account; holds 10,000 ETH; obeys a single key$/m,
+        /^Not watched, among other things/m,
+        /^ {2}Gold, Paymaster: Changes of its settings.* are not seen.*--abi /m,
+        /^ {2}Paymaster: No controller was found/m,
+        /^ {2}Paymaster: Its deposit and stake at the ERC-4337 EntryPoint/m,
+        /^ {2}Treasury: If the issuer of a token freezes/m,
+        /^ {2}Every address: NFTs/m,
+      ])
+        assert.match(text, line)
+    }),
+  )
+
   it.live("watches 75 contracts on three chains by one command and one file", () =>
     Effect.gen(function* () {
       const { cwd, chains, run, read } = yield* startChains({ ethereum: 1, base: 8453, arbitrum: 42_161 })
@@ -118,7 +156,10 @@ describe("watch", () => {
       assert.match(text, /^total +75 +[\d,]+ +about [\d,]+$/m)
       assert.match(text, /chain 137, so these are not watched: Elsewhere \(line 77\)[^]*blockwatcher init/)
       assert.include(text, "Inspected 50 of 75")
-      assert.isBelow(text.split("\n").length, 40, text)
+      const line =
+        /^Token \d+ of \d+ \(0x\S+\) on \w+: an ERC-20 token .*; holds nothing .*; controlled by the account .*\n/gm
+      assert.lengthOf(text.match(line)!, 75, text)
+      assert.isBelow(text.replace(line, "").split("\n").length, 40, text)
       const written = Object.keys(contentOf(cwd)).filter((path) => !before.includes(path) && !path.includes(".schemas"))
       assert.deepStrictEqual(written, [join(cwd, FILE)])
       assert.deepInclude(parse(read()).addresses[25], { network: "base", name: "Token 0 of 8453" })

@@ -29,8 +29,10 @@ export interface Contract {
   readonly facts: OwnFacts
 }
 
-interface Examined extends Contract {
+export interface Examined extends Contract {
   readonly hasAbi: boolean
+  /** Whether the ABI describes the code that runs, and not only a proxy before it. */
+  readonly hasAbiOfCode: boolean
   readonly notes: ReadonlyArray<string>
 }
 
@@ -78,6 +80,7 @@ export const examine = Effect.fnUntraced(function* (
       sourceName: verified?.name ?? null,
     },
     hasAbi: verified?.abi != null,
+    hasAbiOfCode: verified?.isOfCode === true,
     notes: [
       ...route.notes,
       ...(unexplained ? [UNEXPLAINED] : []),

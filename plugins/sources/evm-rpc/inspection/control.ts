@@ -24,12 +24,25 @@ export interface Control {
   readonly controllers: ReadonlyArray<Contract>
   /** The chain of control, as one sentence for each step. */
   readonly steps: ReadonlyArray<string>
+  /** The owners of each multisig in that chain, as one sentence for each. */
+  readonly signers: ReadonlyArray<string>
+  /** Who controls the address, as one clause: `controlled by the Safe 0x5afe…5AfE (owner, needs 2 of 3 owners)`. */
+  readonly outline: string
   readonly blindSpots: ReadonlyArray<string>
   /** Whether the search stopped at its limit of time or of controllers, so that some may be missing. */
   readonly isCut: boolean
 }
 
-export const NO_CONTROL: Control = { controllers: [], steps: [], blindSpots: [], isCut: false }
+const NONE_FOUND = "no controller was found"
+
+export const NO_CONTROL: Control = {
+  controllers: [],
+  steps: [],
+  signers: [],
+  outline: NONE_FOUND,
+  blindSpots: [],
+  isCut: false,
+}
 
 /** Says what it takes to make a contract act, such as `needs 2 of 3 owners`. Returns null if that is not known. */
 const ruleOf = ({ facts: { kinds, answers, signers } }: Contract): string | null => {
@@ -47,6 +60,42 @@ const inShort = (one: Contract): string => `the ${nounOf(one)} ${shortHex(one.ad
 
 const inFull = (one: Contract): string =>
   [`the ${nounOf(one)} ${one.address}`, ruleOf(one)].filter(Boolean).join(", which ")
+
+const signersOf = (one: Contract, subject: Contract): ReadonlyArray<string> => {
+  const { signers } = one.facts
+  const [noun, verb] = signers.length === 1 ? ["owner", "is"] : ["owners", "are"]
+  const whose = one === subject ? `Its ${noun}` : `The ${noun} of ${inShort(one)}`
+  return signers.length === 0 ? [] : [`${whose} ${verb} ${firstFew(signers, MAX_SIGNERS, evmAddress.format)}`]
+}
+
+/** The most controllers that an outline names, of the direct ones and of those behind them. */
+const OUTLINED = 3
+
+/** Names the direct controllers with their roles, and the keys, multisigs, timelocks and governors behind them. */
+const outlineOf = (subject: Contract, controllers: ReadonlyArray<Contract>): string => {
+  const rolesOf = ({ address }: Contract) =>
+    subject.facts.powers.flatMap(({ role, holder }) => (holder === address.toLowerCase() ? [role] : []))
+  const named = (one: Contract) =>
+    `${inShort(one)} (${[...new Set(rolesOf(one)), ruleOf(one)].filter(Boolean).join(", ")})`
+  const direct = controllers.filter((one) => rolesOf(one).length > 0).map(named)
+  const behind = controllers.filter((one) => rolesOf(one).length === 0 && ruleOf(one) !== null).map(named)
+  const clauses = [
+    ruleOf(subject),
+    direct.length > 0 && `controlled by ${firstFew(direct, OUTLINED)}`,
+    behind.length > 0 && `${direct.length > 0 ? "and" : "controlled"} indirectly by ${firstFew(behind, OUTLINED)}`,
+    lacksController(subject, controllers) && NONE_FOUND,
+  ]
+  return clauses.filter(Boolean).join(", ")
+}
+
+/** Whether nobody was found who can change a contract. The key of an account, the owners of a multisig and voters count. */
+const lacksController = ({ facts }: Contract, controllers: ReadonlyArray<Contract>): boolean =>
+  controllers.length + facts.signers.length === 0 &&
+  !facts.kinds.includes("account") &&
+  !facts.kinds.includes("governor")
+
+const NO_CONTROLLER =
+  "No controller was found. If another contract decides who may change it, a change of control is seen only if that contract is watched too."
 
 /** Finds the controllers of `subject`, breadth first, and describes how they control it. */
 export const followControl = Effect.fnUntraced(function* (
@@ -100,10 +149,17 @@ export const followControl = Effect.fnUntraced(function* (
     blindSpots.push(
       `Control was followed to only ${MAX_CONTROLLERS} addresses; add these yourself: ${firstFew([...beyond], 10, evmAddress.format)}.`,
     )
+  const controllers = [...found.values()].slice(1)
   return {
-    controllers: [...found.values()].slice(1),
+    controllers,
     steps,
-    blindSpots: [...blindSpots, ...unseenIn([...found.values()])],
+    signers: [...found.values()].flatMap((one) => signersOf(one, subject)),
+    outline: outlineOf(subject, controllers),
+    blindSpots: [
+      ...blindSpots,
+      ...unseenIn([...found.values()]),
+      ...(lacksController(subject, controllers) ? [NO_CONTROLLER] : []),
+    ],
     isCut: !isComplete || beyond.size > 0,
   }
 })
@@ -122,7 +178,8 @@ const UNSEEN: ReadonlyArray<readonly [holds: (facts: Contract["facts"]) => boole
     ],
     [
       ({ kinds }) => kinds.includes("access-control") || kinds.includes("access-manager"),
-      (which) => `A role that is written into ${which} without an event is not seen.`,
+      (which) =>
+        `Of the roles of ${which}, only the holders of admin, proposer and upgrader roles are followed. If a Safe with another role gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
     ],
     [
       ({ kinds }) => kinds.includes("safe"),
@@ -145,7 +202,9 @@ export const LATER_CONTROL =
 const unseenIn = (contracts: ReadonlyArray<Contract>): ReadonlyArray<string> => [
   ...UNSEEN.flatMap(([holds, text]) => {
     const some = contracts.filter(({ facts }) => holds(facts))
-    return some.length === 0 ? [] : [text(inWords(some.map(inShort)))]
+    // The inspected address is not named, so that `watch` can say a text once for all the addresses that have it.
+    const names = some.map((one) => (one === contracts[0] ? `this ${nounOf(one)}` : inShort(one)))
+    return some.length === 0 ? [] : [text(inWords(names))]
   }),
   ...(contracts.length > 1 || contracts[0]!.facts.proxies.length > 0 ? [LATER_CONTROL] : []),
 ]

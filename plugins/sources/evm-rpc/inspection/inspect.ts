@@ -13,6 +13,7 @@ import type { Config } from "../config.ts"
 import { fetchLatestHeader } from "../reading/block-reads.ts"
 import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
+import { blindSpotsOf } from "./blind-spots.ts"
 import { type Contract, examine, neededCodeOf, type OwnFacts } from "./contract.ts"
 import { followControl, NO_CONTROL, LATER_CONTROL } from "./control.ts"
 import { BEFORE_MONITORS, findHoldings, type Holdings, NO_HOLDINGS, LATER_TOKENS } from "./holdings/holdings.ts"
@@ -77,19 +78,19 @@ const PROXIES: Record<Proxy["kind"], string> = {
   custom: "a proxy of its own design",
 }
 
-const summaryOf = (address: string, { kinds, name, version, decimals, proxies }: Facts): string => {
+/** Says what an address is: `an ERC-20 token named "USDC" with 6 decimals, behind an EIP-1967 proxy`. */
+const whatItIs = ({ kinds, name, version, decimals, proxies }: Facts): string => {
   const main = kinds.filter((kind) => !FEATURES.has(kind) && !(kind === "erc20" && kinds.includes("erc4626")))
   const features = [
     ...(decimals === null ? [] : [`${decimals} decimals`]),
     ...kinds.filter((kind) => FEATURES.has(kind)).map((kind) => KINDS[kind]),
   ]
   return [
-    `${address} is ${inWords(main.map((kind) => KINDS[kind])) || "a contract"}`,
+    inWords(main.map((kind) => KINDS[kind])) || "a contract",
     version === null ? "" : ` ${version}`,
     name === null ? "" : ` named ${JSON.stringify(name)}`,
     features.length === 0 ? "" : ` with ${inWords(features)}`,
     proxies.length === 0 ? "" : `, behind ${inWords(proxies.map(({ kind }) => PROXIES[kind]))}`,
-    ".",
   ].join("")
 }
 
@@ -157,7 +158,8 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   }
   return {
     address,
-    summary: summaryOf(address, facts),
+    summary: `${address} is ${whatItIs(facts)}.`,
+    outline: [whatItIs(facts), holdings.outline, control.outline].join("; "),
     kinds: facts.kinds,
     isWallet: facts.kinds.some((kind) => WALLETS.has(kind)) && !facts.hasBalances,
     proxies: facts.proxies.map(({ kind, implementations }) => ({
@@ -169,8 +171,14 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     abi: own.hasAbi ? facts.abi.map(({ json }) => json) : null,
     notes: facts.codes[0]!.length === 0 ? [noCode] : own.notes,
     control: control.steps,
+    signers: control.signers,
     holdings: holdings.shown,
-    blindSpots: [...control.blindSpots, ...holdings.blindSpots, ...trafficBlindSpots(settings)],
+    blindSpots: [
+      ...control.blindSpots,
+      ...blindSpotsOf(own, control.controllers),
+      ...trafficBlindSpots(settings),
+      ...holdings.blindSpots,
+    ],
     closedByWatch: [LATER_CONTROL, LATER_TOKENS, BEFORE_MONITORS],
     names: { ...namesOf(own, known), ...holdings.names },
     ...(vocabularies && { vocabularies }),

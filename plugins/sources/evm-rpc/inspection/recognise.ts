@@ -62,10 +62,14 @@ const SOMEBODY = `0x${"1".repeat(40)}`
 const ZERO_WORD = `0x${"0".repeat(64)}`
 const MAX_NAME_LENGTH = 40
 
-/** The function that marks an ERC-4337 account, as it is declared up to version 0.6 and since. */
-const VALIDATE_USER_OP = ["uint256,uint256,uint256,uint256,uint256", "bytes32,uint256,bytes32"].map(
-  (gas) => `validateUserOp((address,uint256,bytes,bytes,${gas},bytes,bytes),bytes32,uint256)`,
-)
+/** The signatures of a function that validates a user operation of ERC-4337, up to version 0.6 and since. */
+export const validatorSignatures = (name: "validateUserOp" | "validatePaymasterUserOp"): ReadonlyArray<string> =>
+  ["uint256,uint256,uint256,uint256,uint256", "bytes32,uint256,bytes32"].map(
+    (gas) => `${name}((address,uint256,bytes,bytes,${gas},bytes,bytes),bytes32,uint256)`,
+  )
+
+/** The function that marks an ERC-4337 account. */
+const VALIDATE_USER_OP = validatorSignatures("validateUserOp")
 
 const questionsTo = (address: string) => ({
   nonsense: {

@@ -197,6 +197,8 @@ const sessionWith = ({ name, abiOf, pauseMs }: Service) => {
 interface Found extends Pick<Verified, "name" | "errors"> {
   /** The merged ABI; null if none was found. */
   readonly abi: Abi | null
+  /** Whether `abi` describes the code that runs. The ABI of a proxy without that of its implementation does not. */
+  readonly isOfCode: boolean
   readonly notes: ReadonlyArray<string>
 }
 
@@ -238,7 +240,8 @@ export const makeLookUp = Effect.fnUntraced(function* (
     const all = addresses.toReversed().flatMap((address) => found.get(address) ?? [])
     const errors = all.flatMap((one) => one.errors)
     const abis = [...own.map((address) => readGivenAbi(given[address])), ...all.map(({ abi }) => abi)]
-    return { name: all[0]?.name, abi: abis.length === 0 ? null : mergeAbis(abis), errors, notes }
+    const isOfCode = own.length > 0 || addresses.slice(addresses.length > 1 ? 1 : 0).every((one) => found.has(one))
+    return { name: all[0]?.name, abi: abis.length === 0 ? null : mergeAbis(abis), isOfCode, errors, notes }
   })
   const implementationOf = (proxy: string) =>
     Effect.map(

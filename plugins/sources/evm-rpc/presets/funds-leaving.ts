@@ -9,6 +9,7 @@ import type { Facts, Inspected } from "../inspection/inspect.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { Sample } from "../wording/event.ts"
 import { cashLevels, type Holding, holdingLevels, type Levels } from "./fall-levels.ts"
+import { holdingOf } from "./guarded-holding.ts"
 import { GATE_COMMENT, OFTEN, watchingWindow } from "./moves.ts"
 import { COIN_DECIMALS, type Draft, idPart, is, labelOf, preset, unitOf } from "./preset.ts"
 import { totalAssetsMonitors } from "./total-assets.ts"
@@ -84,6 +85,7 @@ export const fundsLeaving = preset({
   essential: true,
   reveals: "outflow",
   advise,
+  holdingOf,
   misfit: () => null,
   generate: (holder, values, inspected) => {
     const { shown, isReachedBy } = values.percent("percent", 100, PERCENT)

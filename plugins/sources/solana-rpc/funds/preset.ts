@@ -1,6 +1,7 @@
 import type { JsonObject, MonitorDraft, Preset } from "../../../../core/plugin/index.ts"
 import { formatAmount, formatDuration } from "../../../../core/plugin/index.ts"
 import { isCritical, isNews, LEVELS, LONG_WINDOW, passesBy } from "../../../shared/fall-levels.ts"
+import { limitsOf } from "../../../shared/fall-limits.ts"
 import { draftsFrom, EXCLUDE, INCIDENT_COMMENT, levelParameters, type Values } from "../../../shared/preset-values.ts"
 import { adviseTrusting, cautionAbout, itemsOf, payoutsOf, TRUSTED } from "../../../shared/trusted.ts"
 import { shortAddress } from "../../../shared/worded-values.ts"
@@ -103,6 +104,10 @@ export const fundsLeaving: Preset<Facts> = {
       inspected,
       isWallet,
     ),
+  holdingOf: (monitor) => {
+    const token = monitor.selector["mint"] as string | undefined
+    return { asset: token === undefined ? "SOL" : (DOLLARS.get(token) ?? "tokens"), token, ...limitsOf(monitor) }
+  },
   misfit: ({ address, facts: { kind } }) =>
     kind === "mint" || kind === "program" ? `${address} is a ${kind}, not a wallet` : null,
   generate: (holder, written, inspected) =>

@@ -29,6 +29,8 @@ export interface Holdings {
   readonly payouts: ReadonlyArray<Payout>
   /** The balances in words. */
   readonly shown: ReadonlyArray<string>
+  /** The balances that are not zero, as one clause: `holds 2 ETH, 1,500 USDC`. */
+  readonly outline: string
   readonly blindSpots: ReadonlyArray<string>
   /** The symbols of the major tokens that are watched, by their addresses. */
   readonly names: Readonly<Record<string, string>>
@@ -39,6 +41,8 @@ export interface Holdings {
   readonly hasUnreadClues?: boolean
 }
 
+const NONE_FOUND = "holds nothing that was found"
+
 export const NO_HOLDINGS: Holdings = {
   coin: null,
   tokens: [],
@@ -46,6 +50,7 @@ export const NO_HOLDINGS: Holdings = {
   major: [],
   payouts: [],
   shown: [],
+  outline: NONE_FOUND,
   blindSpots: [],
   names: {},
 }
@@ -107,6 +112,30 @@ const isPlausible = (token: Candidate) => !token.lies && token.balance > dustOf(
 
 const shownOf = (one: Held) =>
   `${formatAmount(one.balance, one.decimals ?? 0)} ${one.symbol ?? "units"} (token ${one.address})`
+
+/** An amount for an outline, cut to at most four decimals unless nothing would be left of it. */
+const roughly = (amount: bigint, decimals: number): string => {
+  const step = 10n ** BigInt(Math.max(0, decimals - 4))
+  return formatAmount(amount < step ? amount : amount - (amount % step), decimals)
+}
+
+/** A token's symbol for an outline. One that is more than a word is quoted, so that it cannot pass for our own text. */
+const symbolOf = ({ symbol }: Token): string =>
+  symbol === null ? "tokens" : /^[\w.+₮$-]+$/.test(symbol) ? symbol : JSON.stringify(symbol)
+
+const outlineOf = (coinBalance: bigint, coin: string | null, tokens: ReadonlyArray<Held>): string => {
+  const amounts = [
+    ...(coinBalance > 0n ? [`${roughly(coinBalance, 18)} ${coin ?? "of the chain's coin"}`] : []),
+    ...tokens
+      .filter(({ balance }) => balance > 0n)
+      .toSorted((a, b) => Number(a.warnsOnly === true) - Number(b.warnsOnly === true))
+      .map((one) => `${roughly(one.balance, one.decimals ?? 0)} ${one.warnsOnly ? "unverified " : ""}${symbolOf(one)}`),
+  ]
+  return amounts.length === 0 ? NONE_FOUND : `holds ${firstFew(amounts, 4)}`
+}
+
+const FREEZE =
+  "If the issuer of a token freezes this address or pauses the token, as that of USDC can, the balance does not fall, and nothing is reported."
 
 export const LATER_TOKENS =
   "Unless the address is in a watch, tokens that it acquires later are not watched until you add it again."
@@ -234,11 +263,13 @@ export const findHoldings = Effect.fnUntraced(function* (
     major: major.flatMap((token) => answered.get(token)?.address ?? []),
     payouts: watched.flatMap((token) => payoutsIn(token, byToken.get(token.address.toLowerCase()) ?? [])),
     shown: [`${formatAmount(coinBalance, 18)} ${coin ?? "of the chain's coin"}`, ...watched.map(shownOf)],
+    outline: outlineOf(coinBalance, coin, watched),
     names: Object.fromEntries(
       watched.filter(isMajor).flatMap(({ address, symbol }) => (symbol ? [[address, symbol]] : [])),
     ),
     surplus: [...new Map(unwatched).values()].slice(0, MAX_SURPLUS),
     blindSpots: [
+      ...(watched.length > 0 ? [FREEZE] : []),
       ...(ofWatch === null ? [LATER_TOKENS, BEFORE_MONITORS] : [FOUND_LATE]),
       ...NEVER_SEEN,
       ...(history.searchedBlocks === null ? [] : [unsearched(history.searchedBlocks)]),

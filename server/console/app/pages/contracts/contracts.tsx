@@ -68,8 +68,10 @@ const Cards = ({ edges, watches }: CardsProps) => {
   const next = new Set(cards.filter(({ key, isOrdinary }) => isOrdinary && !settled.has(key)).slice(0, AT_ONCE))
   return cards.map((card) => {
     const { contract, key, watched, isOrdinary } = card
+    const nameOf = (address: string) =>
+      findWatched(watches, { network: contract.network, address })?.entry.name ?? undefined
     return (
-      <Card key={key} contract={contract} watch={watched?.watch}>
+      <Card key={key} contract={contract} watch={watched?.watch} summary={watched?.entry.summary} nameOf={nameOf}>
         {watched && <EntryState {...watched} />}
         {!watched && !isOrdinary && (
           <p className="muted">A watch follows it for another address, such as one that it controls.</p>

@@ -51,7 +51,6 @@ export const EntryState = ({ watch, entry }: Watched) => (
         </>
       )}
       {entry.error === null && entry.inspectedAt === null && <Status tone="warning">Not inspected yet</Status>}
-      {entry.summary !== null && <p>{visible(entry.summary.replace(/0x[\da-f]{40}/gi, shortHex))}</p>}
       <ChoicesInWords choices={choicesOf(entry)} />
       {entry.notes.map((note) => (
         <p key={note} className="hint">

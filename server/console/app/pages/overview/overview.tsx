@@ -15,6 +15,7 @@ import { Alerts, Faults, Silences, Unacknowledged } from "./attention.tsx"
 import { FirstSteps } from "./first-steps.tsx"
 import { Networks, NETWORKS } from "./networks.tsx"
 import { Sinks, SINKS } from "./sinks.tsx"
+import { Watched } from "./watched.tsx"
 import "./overview.css"
 
 const ids = (all: ReadonlyArray<{ readonly id: string }>) => all.map(({ id }) => id)
@@ -60,6 +61,7 @@ export const Overview = () => {
       </Loaded>
       <Loaded query={faults}>{(data) => <Faults faults={data.faults} />}</Loaded>
       {isWatching && <FaultsHint />}
+      <Watched />
       <Loaded query={networks}>
         {(data) => (
           <>

@@ -1,0 +1,59 @@
+/* What people are shown of a watched address: who controls it, which code it runs, and what stays unseen. No node is asked. */
+import type { Catalog } from "../../definitions/catalog.ts"
+import type { Derivation } from "../../model/watch.ts"
+import type { Inspection } from "../../plugin/contract/preset.ts"
+import { choicesOf } from "./choices.ts"
+import { unpack } from "./packing.ts"
+import { type Profile, stateOf } from "./state.ts"
+
+export interface ProfileView extends Profile {
+  /** The ids of the monitors that watch its controllers. */
+  readonly controllerMonitors: ReadonlyArray<string>
+}
+
+/** The part of an inspection that a derivation stores for people. It leaves out the blind spots that a watch closes. */
+export const profileOf = (inspection: Inspection): Profile => {
+  const { control = null, signers = [], proxies, holdings = [], blindSpots = [], closedByWatch = [] } = inspection
+  return {
+    control: control && [...control, ...signers],
+    proxies: proxies.map(({ kind, implementations }) => ({ kind, implementations })),
+    held: holdings,
+    blindSpots: [...new Set(blindSpots)].filter((text) => !closedByWatch.includes(text)),
+  }
+}
+
+const OF_EARLIER_RELEASE =
+  "It was last inspected by an earlier release, which watched none of a contract's own settings and listed fewer blind spots. It is inspected again within a day."
+
+const earlierProfiles = new WeakMap<Derivation, Profile | null>()
+
+/** The profile of an address that the release db2deb18 inspected last. Null if that inspection cannot be read. */
+const earlierProfileOf = (derivation: Derivation): Profile | null => {
+  if (!earlierProfiles.has(derivation)) {
+    // The fingerprint does not matter here, because it is only about the facts that presets read.
+    const [, { inspections }] = unpack(stateOf(derivation).findings)
+    const [inspection] = inspections.values()
+    const blindSpots = [OF_EARLIER_RELEASE, ...(inspection?.blindSpots ?? [])]
+    earlierProfiles.set(derivation, inspection === undefined ? null : profileOf({ ...inspection, blindSpots }))
+  }
+  return earlierProfiles.get(derivation)!
+}
+
+/**
+ * The profile of the address with an `addressKey`. The presets that its watch leaves out count as blind spots. Null if
+ * the address is in no watch, or no inspection of it is stored.
+ */
+export const profileView = ({ watches }: Catalog, key: string): ProfileView | null => {
+  const [entry, derivation] = [watches.addresses.get(key), watches.derivations.get(key)]
+  if (entry === undefined || derivation === undefined) return null
+  const { profile: stored, usual } = stateOf(derivation)
+  const profile = stored ?? earlierProfileOf(derivation)
+  if (profile === null) return null
+  const choices = choicesOf(watches.all.get(entry.watch)!.definition, entry.written)
+  const leftOut = usual.filter((preset) => choices[preset] === false)
+  return {
+    ...profile,
+    blindSpots: [...leftOut.map((preset) => `Its watch leaves out the preset ${preset}.`), ...profile.blindSpots],
+    controllerMonitors: derivation.ofControllers ?? [],
+  }
+}

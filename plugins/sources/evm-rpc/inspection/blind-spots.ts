@@ -1,0 +1,37 @@
+/* The blind spots that follow from what an address is. Those of its control and its holdings are found with them. */
+import type { Contract, Examined } from "./contract.ts"
+import { hasFunction } from "./proxies.ts"
+import { type Kind, validatorSignatures } from "./recognise.ts"
+
+/** The kinds whose settings the presets know without an ABI. */
+const KNOWN_SETTINGS: ReadonlyArray<Kind> = ["account", "safe", "proxy-admin", "beacon", "timelock"]
+
+const NO_ABI =
+  "Changes of its settings, such as a fee, a limit or an oracle, are not seen, because no ABI of its code was found. Give one, such as Foundry's artifact, with: blockwatcher watch ADDRESS --abi out/Vault.sol/Vault.json"
+
+const SILENT_SETTINGS =
+  'A change of a setting can go unseen if its event does not look like one, or if a number or a mapping changes without an event. List such events and getters under "also" of setting-changed.'
+
+const ENTRY_POINT = "Its deposit and stake at the ERC-4337 EntryPoint are not watched, so their withdrawal is not seen."
+
+const validates = ({ facts: { codes } }: Contract, name: Parameters<typeof validatorSignatures>[0]): boolean => {
+  const has = (signature: string) => codes.some((code) => hasFunction(code, signature))
+  // The EntryPoint holds these selectors too, because it calls them.
+  return validatorSignatures(name).some(has) && !has("getSenderAddress(bytes)")
+}
+
+/** Whether an address pays for user operations: as a paymaster, as an account, or as a Safe with a module for them. */
+const usesEntryPoint = (own: Contract, controllers: ReadonlyArray<Contract>): boolean => {
+  const modules = controllers.filter(({ address }) =>
+    own.facts.powers.some(({ role, holder }) => role === "module" && holder === address.toLowerCase()),
+  )
+  return validates(own, "validatePaymasterUserOp") || [own, ...modules].some((one) => validates(one, "validateUserOp"))
+}
+
+/** Lists what stays unseen of an address's settings, and of its funds at the EntryPoint. */
+export const blindSpotsOf = (own: Examined, controllers: ReadonlyArray<Contract>): ReadonlyArray<string> => [
+  ...(KNOWN_SETTINGS.some((kind) => own.facts.kinds.includes(kind))
+    ? []
+    : [own.hasAbiOfCode ? SILENT_SETTINGS : NO_ABI]),
+  ...(usesEntryPoint(own, controllers) ? [ENTRY_POINT] : []),
+]

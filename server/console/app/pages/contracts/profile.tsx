@@ -1,0 +1,103 @@
+/* What the last inspection of a watched address has found: who controls it, which code it runs, and what stays unseen. */
+import { Fragment } from "react"
+import { Link } from "wouter"
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { paths } from "../../shell/paths.ts"
+import { Status } from "../../ui/badge.tsx"
+import { Address } from "../../ui/identifiers.tsx"
+import { visible } from "../../ui/values.tsx"
+
+export const ProfileFields = graphql(`
+  fragment ProfileFields on ContractProfile {
+    control
+    proxies {
+      kind
+      implementations
+    }
+    held
+    blindSpots
+    controllerMonitors
+  }
+`)
+
+type Profile = ResultOf<typeof ProfileFields>
+
+interface ControlProps extends Pick<Profile, "control"> {
+  readonly network: string
+  /** Gives the name that a watch has for an address of that network. */
+  readonly nameOf: (address: string) => string | undefined
+}
+
+/** One step of control. An address in it is shown whole, after its name in a watch if it has one. */
+const Step = ({ text, network, nameOf }: Omit<ControlProps, "control"> & { readonly text: string }) =>
+  text.split(/(0x[\da-f]{40})/i).map((part, i) => {
+    if (i % 2 === 0) return visible(part)
+    const name = nameOf(part)
+    return (
+      <Fragment key={i}>
+        {name !== undefined && <Link href={paths.contracts({ network, search: part })}>{visible(name)}</Link>}{" "}
+        <Address value={part} />
+      </Fragment>
+    )
+  })
+
+export const Control = ({ control, ...props }: ControlProps) => (
+  <section aria-label="Control">
+    <h3>Who controls it</h3>
+    {control === null && <p>Controllers are not looked up on this kind of chain.</p>}
+    {control?.length === 0 && <Status tone="warning">No controller was found</Status>}
+    {control !== null && control.length > 0 && (
+      <ol className="contract-sentences">
+        {control.map((text) => (
+          <li key={text}>
+            <Step text={text} {...props} />
+          </li>
+        ))}
+      </ol>
+    )}
+  </section>
+)
+
+/** Further implementations of one proxy, such as the facets of a diamond, are folded. */
+const SHOWN = 3
+
+const Addresses = ({ all }: { readonly all: ReadonlyArray<string> }) =>
+  all.map((address) => (
+    <div key={address}>
+      <Address value={address} />
+    </div>
+  ))
+
+/** The code behind an address's proxies. It shows nothing for an address without a proxy. */
+export const Implementation = ({ proxies }: Pick<Profile, "proxies">) =>
+  proxies.length > 0 && (
+    <section aria-label="Implementation">
+      <h3>Its implementation</h3>
+      {proxies.map(({ kind, implementations }, i) => (
+        <div key={i}>
+          <Addresses all={implementations.slice(0, SHOWN)} />
+          {implementations.length > SHOWN && (
+            <details>
+              <summary>{implementations.length - SHOWN} more</summary>
+              <Addresses all={implementations.slice(SHOWN)} />
+            </details>
+          )}
+          <p className="hint">
+            {implementations.length === 0 ? "Not found, behind" : "Behind"} a proxy of the kind {kind}
+          </p>
+        </div>
+      ))}
+    </section>
+  )
+
+export const BlindSpots = ({ blindSpots }: Pick<Profile, "blindSpots">) => (
+  <section aria-label="Blind spots">
+    <h3>What you would miss, among other things</h3>
+    {blindSpots.length === 0 && <p>Its inspection has named no blind spot.</p>}
+    <ul className="contract-sentences contract-blind-spots">
+      {blindSpots.map((text) => (
+        <li key={text}>{visible(text)}</li>
+      ))}
+    </ul>
+  </section>
+)
