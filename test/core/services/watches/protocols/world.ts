@@ -1,0 +1,101 @@
+import { assert } from "@effect/vitest"
+import { Context, Effect } from "effect"
+import type { Address, TransactionReceipt } from "viem"
+import { Feed } from "../../../../../core/index.ts"
+import type { Message } from "../../../../../core/plugin/index.ts"
+import { stateOf } from "../../../../../core/services/watches/state.ts"
+import { Deployer, startSourcify } from "../../../../support/protocols/deployer.ts"
+import { openStorage, resourcesOf } from "../../../../support/runtime.ts"
+import { waitFor } from "../../../../support/wait.ts"
+import { startRefreshWorld, wait } from "../refresh-world.ts"
+import { networkOf } from "../world.ts"
+
+/** Something that an admin or a user does, in one transaction. */
+export type Act = () => Promise<TransactionReceipt>
+
+/** Longer than the time between two readings of any getter that these tests change. */
+const READING_SECONDS = 600
+
+const wording = ({ title, text }: Message) => `${title}: ${text}`
+
+const isOfSettings = ({ monitor }: Message) => monitor.includes("setting-changed")
+
+/** A chain for real protocols, a Sourcify that knows them, and a server whose chat gets every message. */
+export const startProtocolWorld = Effect.gen(function* () {
+  const world = yield* startRefreshWorld()
+  const deployer = new Deployer(world.chain)
+  const resources = resourcesOf(world.runtime())
+  const storage = yield* openStorage(world.path)
+  const network = networkOf(world.node.url)
+  const abi_services = { sourcify_url: yield* startSourcify(deployer) }
+  yield* resources.putNetwork({ ...network, config: { ...network.config, abi_services } })
+
+  /** Waits until all that has happened is judged and delivered. Returns every message about a match so far. */
+  const delivered = Effect.gen(function* () {
+    yield* world.pass(READING_SECONDS)
+    yield* world.sampled
+    const { items } = yield* Context.get(world.runtime(), Feed).matches({ first: 1000 })
+    const monitors = new Set(items.map(({ match }) => match.monitor))
+    const told = Effect.sync(() => world.messages.filter(({ monitor }) => monitors.has(monitor)))
+    return yield* waitFor("the chat has every match", told, ({ length }) => length >= items.length)
+  })
+
+  let seen = 0
+  /** Returns the messages that have come since its last use. */
+  const newMessages = Effect.map(delivered, (all) => {
+    const fresh = all.slice(seen)
+    seen = all.length
+    return fresh
+  })
+
+  /** Runs an act, and returns the messages that it causes. */
+  const messagesOf = (act: () => Promise<unknown>) => Effect.andThen(wait(act), newMessages)
+
+  return {
+    deployer,
+    messagesOf,
+    /** Watches contracts by their names, with the defaults. */
+    watch: Effect.fnUntraced(function* (contracts: Readonly<Record<string, { readonly address: Address }>>) {
+      const addresses = Object.entries(contracts).map(([name, { address }]) => ({ network: "n", name, address }))
+      yield* resources.putWatch({ id: "protocol", addresses })
+      yield* waitFor("all are inspected", resources.watches, ([watch]) =>
+        watch!.addresses.every(({ summary }) => summary !== null),
+      )
+      yield* world.until("no preset waits for a backtest", () =>
+        Effect.map(storage.resources, ({ derivations }) =>
+          derivations.every((derivation) => stateOf(derivation).uncounted.length === 0),
+        ),
+      )
+      assert.deepStrictEqual((yield* newMessages).map(wording), [])
+    }),
+    /** Checks that each act gives one warning of `setting-changed`, which matches the pattern and names the sender. */
+    expectWarnings: Effect.fnUntraced(function* (acts: Readonly<Record<string, readonly [Act, RegExp]>>) {
+      const wrong: Record<string, ReadonlyArray<string>> = {}
+      for (const [name, [act, pattern]] of Object.entries(acts)) {
+        const { from } = yield* wait(act)
+        const messages = yield* newMessages
+        const sender = new RegExp(`${from.slice(0, 6)}…${from.slice(-4)}`, "i")
+        const isRight = (message: Message) =>
+          isOfSettings(message) &&
+          message.severity === "warning" &&
+          pattern.test(wording(message)) &&
+          sender.test(message.text)
+        if (messages.length !== 1 || !messages.every(isRight)) wrong[name] = messages.map(wording)
+      }
+      assert.deepStrictEqual(wrong, {})
+    }),
+    /** Runs the acts of users, and returns the wording of what `setting-changed` reports, by the act's name. */
+    falseWarnings: Effect.fnUntraced(function* (acts: Readonly<Record<string, Act>>) {
+      const reported: Record<string, ReadonlyArray<string>> = {}
+      for (const [name, act] of Object.entries(acts)) {
+        const messages = yield* messagesOf(act)
+        if (messages.some(isOfSettings)) reported[name] = messages.filter(isOfSettings).map(wording)
+      }
+      return reported
+    }),
+  }
+})
+
+/** Checks that at most one in twenty acts was reported. */
+export const assertRare = (reported: object, acts: object): void =>
+  assert.isAtMost(Object.keys(reported).length, Object.keys(acts).length / 20, JSON.stringify(reported, null, 2))
