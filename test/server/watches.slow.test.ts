@@ -18,7 +18,8 @@ it.live("a server follows watches/, and offers watches through GraphQL, export, 
     node.always(respond(503))
     yield* writeFiles(seeds, {
       "networks/main.json": { id: "main", module: "evm-rpc", config: { chain_id: 1, urls: [node.origin] } },
-      "watches/protocol.yaml": `id: protocol\naddresses:\n  - { network: main, address: ${VAULT}, name: Vault }\npresets: { safe-executed: false }\n`,
+      "watches/protocol.yaml": `id: protocol\naddresses:\n  - { network: main, address: ${VAULT}, name: Vault, abi: { file: abis/Vault.json } }\npresets: { safe-executed: false }\n`,
+      "abis/Vault.json": { abi: ["event FeeSet(uint256 fee)"] },
       "watches/other-tool.json": { addresses: [SAFE] },
     })
     const server = yield* startServe({ SEEDS_DIR: seeds, DATABASE_URL: `sqlite:${yield* temporaryFolder}/test.db` })
@@ -44,6 +45,7 @@ it.live("a server follows watches/, and offers watches through GraphQL, export, 
 
     assert.include(yield* cli("export", exported, "--url", server.url), "2 watches")
     assert.include(readFileSync(join(exported, "watches/protocol.yaml"), "utf8"), VAULT)
+    assert.include(readFileSync(join(exported, "watches/protocol.yaml"), "utf8"), "event FeeSet(uint256 fee)")
     assert.include(yield* cli("check", exported, "--no-secrets"), "3 seed files")
 
     rmSync(join(seeds, "watches/other-tool.json"))

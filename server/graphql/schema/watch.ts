@@ -112,7 +112,7 @@ const WatchInput = builder.inputType("WatchInput", {
         required: false,
         defaultValue: false,
         description:
-          "An address without `abi` keeps the one that it has in the stored watch, so an edit need not send it.",
+          "An address without `abi` keeps the one that it has in the stored watch, so an edit need not send it. `abi: null` removes it.",
       }),
       ifRevision: t.string({
         required: false,
@@ -136,7 +136,7 @@ mutation("putWatch", {
     const resources = yield* Resources
     const stored = keepAbis ? (yield* resources.watches).find(({ id }) => id === input.id) : undefined
     const abis = new Map(stored?.addresses.map((one) => [placeOf(one), one.abi]))
-    const addresses = input.addresses.map((one) => defined({ ...one, abi: one.abi ?? abis.get(placeOf(one)) }))
+    const addresses = input.addresses.map((one) => defined({ abi: abis.get(placeOf(one)), ...one }))
     return yield* resources.putWatch(toDefinition({ ...input, addresses }), toPutOptions(input))
   }),
 })

@@ -71,14 +71,20 @@ describe("watch", () => {
 
       const server = yield* startServe({ SEEDS_DIR: join(cwd, "seeds"), DATABASE_URL: `sqlite:${cwd}/test.db` })
       const ABIS = '{ watch(id: "protocol") { addresses { abi } } }'
-      const put = (keepAbis: boolean) =>
+      const put = (keepAbis: boolean, keys = {}) =>
         query(server, "mutation ($input: WatchInput!) { putWatch(input: $input) { addresses { abi } } }", {
-          input: { id: "protocol", keepAbis, addresses: [{ network: "local", address: timelock, name: "Lock" }] },
+          input: {
+            id: "protocol",
+            keepAbis,
+            addresses: [{ network: "local", address: timelock, name: "Lock", ...keys }],
+          },
         })
       assert.deepStrictEqual((yield* put(true)).putWatch.addresses, [{ abi: first }])
       yield* writeFiles(cwd, { "out/A.json": second! })
       yield* until(server, ABIS, ({ watch }) => watch.addresses[0].abi?.[0].name === "B")
       assert.deepStrictEqual((yield* put(false)).putWatch.addresses, [{ abi: null }])
+      assert.deepStrictEqual((yield* put(true, { abi: first })).putWatch.addresses, [{ abi: first }])
+      assert.deepStrictEqual((yield* put(true, { abi: null })).putWatch.addresses, [{ abi: null }])
     }),
   )
 

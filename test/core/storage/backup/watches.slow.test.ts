@@ -94,7 +94,7 @@ describe.each(DATABASES)("watches on %s", (name) => {
       const usual = networkOf(node.url)
       const network = { ...usual, config: { ...usual.config, head_first: true } }
       const presets = { paused: true, "supply-changed": true, "safe-executed": true }
-      const addresses = [ACCOUNT, safe, token].map((address) => ({ network: "n", address }))
+      const addresses = [ACCOUNT, safe, token].map((address) => ({ network: "n", address, abi: ["function poke()"] }))
       const watch = { id: "w", presets, addresses }
       const files = [fileOf("network", network), fileOf("watch", watch)]
       const monitors = ({ resources }: Server) =>
