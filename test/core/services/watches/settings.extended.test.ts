@@ -1,10 +1,11 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Address, parseAbi } from "viem"
+import { type Address, parseAbi, toHex } from "viem"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import compiled from "../../../support/contracts/Settings.json" with { type: "json" }
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
+import { waitFor } from "../../../support/wait.ts"
 import { DAY, startRefreshWorld, THIEF, wait, WALLET } from "./refresh-world.ts"
 
 const ABI = parseAbi([
@@ -52,7 +53,7 @@ const startSettingsWorld = Effect.gen(function* () {
     return all
   })
   const send = (signature: string, ...args: ReadonlyArray<unknown>) => sendAs(ACCOUNT, signature, ...args)
-  return { ...world, resources, send, sendAs, watch, drain }
+  return { ...world, address, resources, send, sendAs, watch, drain }
 })
 
 it.live("each transaction that changes settings warns once, with all changes and its sender", () =>
@@ -142,10 +143,66 @@ it.live("a user adds settings, leaves them out, and makes them page", () =>
     assert.lengthOf(pages(), 2)
     assert.notMatch((yield* drain).join(), /CapChanged/)
 
+    // An event that is left out also excuses the change of its getter.
+    yield* watch({ ignore: "OracleUpdated" })
+    yield* world.until("nothing pages any more", () =>
+      Effect.map(world.monitors, (all) => !all.some(({ id }) => id.includes("setting-changed-critical"))),
+    )
+    yield* sampled
+    yield* send("setOracle(address)", WALLET)
+    assert.isEmpty(yield* drain)
+
     yield* watch({ page: "FeeSat" })
     const refusal = yield* world.until("the name is refused", () =>
       Effect.map(world.faults, (all) => all.map(({ text }) => text).find((text) => text.includes("FeeSat"))),
     )
-    assert.match(refusal, /no event or getter 'FeeSat'; it has CapChanged, Deposit, FeeSet, .* and treasury/)
+    assert.match(refusal, /no event or getter 'FeeSat'; it has CapChanged, Deposit, FeeSet, .*, treasury$/)
+  }),
+)
+
+it.live("a watched address that gets the preset later says so once, and reports nothing old", () =>
+  Effect.gen(function* () {
+    const { address, resources, watch, sampled, send, sendAs, told, drain, notices } = yield* startSettingsWorld
+    const entry = { network: "n", address, name: "Ours", presets: { "funds-leaving": false } }
+    yield* resources.putWatch({ id: "w", addresses: [entry] })
+    yield* sampled
+    yield* send("setAll(address,uint256)", THIEF, 1n)
+    yield* send("setTreasury(address)", THIEF)
+    for (const stranger of STRANGERS) yield* sendAs(stranger, "setMood(uint256)", 1n)
+    yield* sampled
+
+    yield* watch()
+    yield* told(/inspected again. Now watched: the setting FeeSet, /)
+    yield* sampled
+    assert.lengthOf(notices(), 1)
+    // The inspection has found this event to be traffic. It also sets a getter, which keeps its value here.
+    yield* sendAs(STRANGERS[3], "setMood(uint256)", 2n)
+    assert.isEmpty(yield* drain)
+  }),
+)
+
+it.live("a contract with hundreds of settings and many controllers gets monitors that are valid", () =>
+  Effect.gen(function* () {
+    const { address, contracts, resources, sampled, send, told, faults, monitors } = yield* startSettingsWorld
+    const safe = yield* wait(() => contracts.safe("1.4.1"))
+    for (let i = 0; i < 20; i++) {
+      const data = callData("addOwnerWithThreshold(address,uint256)", toHex(1_000 + i, { size: 20 }), 1n)
+      yield* wait(() => contracts.execute(safe, safe, data))
+    }
+    yield* send("transferOwnership(address)", safe)
+    // Behind a proxy, no event of an ABI is known to be missing from the code.
+    const proxy = yield* wait(() => contracts.behind("eip-1967", address, callData("owner()")))
+    const names = Array.from({ length: 200 }, (_, i) => `event LiquidationProtocolFee${i}${i % 2 ? "Changed" : ""}(uint256 fee)`)
+    const presets = { "funds-leaving": false }
+    const addresses = [address, proxy].map((one) => ({ network: "n", address: one, abi: [...ABI, ...parseAbi(names)], presets }))
+    yield* resources.putWatch({ id: "w", addresses })
+    yield* waitFor("both are inspected", resources.watches, ([one]) => one!.addresses.every(({ summary }) => summary !== null))
+    yield* sampled
+    assert.isAbove((yield* monitors).filter(({ id }) => id.includes("setting-changed")).length, 4)
+    assert.isEmpty(yield* faults)
+    yield* wait(() => contracts.send(proxy, "setRecipient(uint256)", 1n))
+    yield* told(/RecipientSet on/)
+    yield* wait(() => contracts.execute(safe, address, callData("tune(uint256)", 1n)))
+    yield* told(/Tuned on/)
   }),
 )

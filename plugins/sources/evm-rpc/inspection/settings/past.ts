@@ -12,7 +12,7 @@ import { likenessOf } from "./rule.ts"
 export interface SettingsPast {
   /** The names of the events that look like settings but are ordinary traffic, each with when that was last seen, in ms. */
   readonly traffic: Readonly<Record<string, number>>
-  /** The accounts that have changed its settings, in lower case, in the order in which they were found. */
+  /** The accounts that alone have caused a rare event of a setting, in lower case, in the order in which they were found. */
   readonly administrators: ReadonlyArray<string>
 }
 
@@ -22,7 +22,7 @@ const KEEPS_TRAFFIC_MS = 7 * 86_400_000
 const MAX_ADMINISTRATORS = 6
 
 /** How many transactions are asked for their senders: the newest of each event, and of all events together. */
-const SAMPLED = { ofBusyEvent: 6, ofRareEvent: 1, inAll: 48 }
+const SAMPLED = { ofBusyEvent: 6, ofRareEvent: 2, inAll: 48 }
 
 /** An event is traffic if this many strangers have sent its sampled transactions. */
 const CROWD = 4
@@ -33,7 +33,7 @@ const CROWD = 4
  */
 const TRANSACTIONS = { ofCrowd: 12, ofHabit: 30, ofAny: 100 }
 
-/** A habit shows in this many different stretches of this many blocks. */
+/** An event is a habit if several strangers cause it, or if it comes in this many stretches of this many blocks. */
 const HABIT = { stretches: 6, blocks: 300 }
 
 interface Sent {
@@ -104,12 +104,13 @@ export const readSettingsPast = Effect.fnUntraced(function* (
         .flatMap(({ from, to }) => (from === null || controllers.has(from) || controllers.has(to ?? "") ? [] : [from])),
     )
     const isCrowd = strangers.size >= CROWD
-    const isHabit = new Set(own.map(({ block }) => Math.floor(block / HABIT.blocks))).size >= HABIT.stretches
+    const stretches = new Set(own.map(({ block }) => Math.floor(block / HABIT.blocks)))
+    const isHabit = strangers.size > 1 || stretches.size >= HABIT.stretches
     const isTraffic = isClear
       ? hashes.length >= (isCrowd ? TRANSACTIONS.ofCrowd : isHabit ? TRANSACTIONS.ofHabit : TRANSACTIONS.ofAny)
       : isCrowd || hashes.length >= TRANSACTIONS.ofHabit
     if (isTraffic) traffic.push([event.name, now])
-    else if (isClear && !isCrowd) for (const sender of strangers) administrators.add(sender)
+    else if (isClear && strangers.size === 1 && hashes.length < TRANSACTIONS.ofCrowd) administrators.add([...strangers][0]!)
   }
   return { traffic: Object.fromEntries(traffic), administrators: [...administrators].slice(0, MAX_ADMINISTRATORS) }
 })

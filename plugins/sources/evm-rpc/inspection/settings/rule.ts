@@ -3,7 +3,7 @@
  * contracts commonly use, and no single protocol. What the names leave open is decided by who sends a transaction, and by
  * the contract's recent past (past.ts).
  */
-import type { AbiEvent } from "viem"
+import type { AbiEvent, AbiFunction } from "viem"
 
 /**
  * How much an event looks like the change of a setting:
@@ -118,18 +118,33 @@ const subjectOf = (name: string): ReadonlySet<string> =>
 /** How much an address getter looks like a setting. One such as `lastDepositor` is traffic. */
 export const likenessOfGetter = (name: string): Likeness => {
   const words = wordsOf(name)
-  if (words.some((word) => SETTINGS.has(word) && word !== "address")) return "clear"
-  return words.some((word) => /^(?:last|latest|highest|winner)$/.test(word)) ? "traffic" : "likely"
+  if (words.some((word) => /^(?:last|highest|winner)$/.test(word))) return "traffic"
+  return words.some((word) => SETTINGS.has(word) && word !== "address") ? "clear" : "likely"
 }
 
-/** Whether an event says just that a getter has a new value, as `SetGuardian` does for `guardian`. */
-export const isSetterOf = (getter: string, { name }: AbiEvent): boolean =>
-  wordsOf(name).some((word) => REPLACEMENTS.has(word)) &&
-  subjectOf(name).symmetricDifference(subjectOf(getter)).size === 0
+/** Whether a getter names someone with power over its contract, as `curator` and `feeManager` do. */
+export const namesPower = (getter: string): boolean =>
+  likenessOfGetter(getter) === "clear" && POWERS.has(wordsOf(getter).findLast((word) => word !== "address")!)
 
-/** Whether the name of an event or of one of its arguments has the subject of a getter. */
-export const mentions = (getter: string, { name, inputs }: AbiEvent): boolean =>
-  [name, ...inputs.map((input) => input.name ?? "")].some((one) => subjectOf(one).isSupersetOf(subjectOf(getter)))
+/**
+ * Whether an event says just that a getter has a new value, as `SetGuardian` does for `guardian`. With a flag or a list,
+ * as in `AdminSet(account, isAdmin)`, an event is about a set of such addresses instead.
+ */
+export const isSetterOf = (getter: string, { name, inputs }: AbiEvent): boolean =>
+  wordsOf(name).some((word) => REPLACEMENTS.has(word)) &&
+  subjectOf(name).symmetricDifference(subjectOf(getter)).size === 0 &&
+  !inputs.some(({ type }) => type.endsWith("]") || (type === "bool" && inputs.length > 1))
+
+const subjectsOf = ({ name, inputs }: AbiEvent | AbiFunction): ReadonlyArray<ReadonlySet<string>> =>
+  [name, ...inputs.map((input) => input.name ?? "")].map(subjectOf)
+
+/** Whether the name of an event or function, or that of one of its arguments, has the whole subject of a getter. */
+export const mentions = (getter: string, item: AbiEvent | AbiFunction): boolean =>
+  subjectsOf(item).some((subject) => subject.isSupersetOf(subjectOf(getter)))
+
+/** Whether one of those names has a word of that subject, as `newOwner` has for `pendingOwner`. */
+export const resembles = (getter: string, item: AbiEvent): boolean =>
+  subjectsOf(item).some((subject) => !subject.isDisjointFrom(subjectOf(getter)))
 
 /** Whether an event can be about any setting, because only its arguments say which, as in `AddressSet(id, value)`. */
 export const isGeneric = ({ name }: AbiEvent): boolean =>

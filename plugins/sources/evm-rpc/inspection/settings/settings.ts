@@ -3,12 +3,15 @@ import { Clock, Effect, Predicate } from "effect"
 import { firstFew, type SourceError } from "../../../../../core/plugin/index.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import type { Contract } from "../contract.ts"
-import { type Reader, view } from "../reader.ts"
+import { isSet, type Reader, view } from "../reader.ts"
 import { NO_PAST, readSettingsPast, type SettingsPast } from "./past.ts"
+import { mentions, namesPower } from "./rule.ts"
 
 export interface Settings extends SettingsPast {
-  /** The names of the address getters that answer, and whose values are not constants of the code. */
+  /** The names of the address getters that answer, and whose values are not fixed by the code. */
   readonly getters: ReadonlyArray<string>
+  /** The addresses that getters such as `curator()` return, in lower case. */
+  readonly officers: ReadonlyArray<string>
 }
 
 /** The most address getters of one contract that are read. */
@@ -47,6 +50,21 @@ export const powerfulOf = (own: Contract, controllers: ReadonlyArray<Contract>):
 export const mayHaveSettings = ({ facts: { abi, kinds } }: Contract): boolean =>
   abi.length > 0 && !kinds.includes("safe") && !kinds.includes("account")
 
+/**
+ * Whether a getter can change only with the contract's code: it repeats a slot of its proxy, or its value is in the code
+ * and it has no setter.
+ */
+const isFixed = ({ facts: { abi, codes, proxies, powers } }: Contract, name: string, value: string): boolean => {
+  if (name === "implementation" && proxies.some(({ implementations }) => implementations.includes(value))) return true
+  if (name === "admin" && powers.some(({ role, holder }) => role === "proxy admin" && holder === value)) return true
+  const hasSetter = abi.some(
+    ({ item }) => item.type === "function" && /^_?(?:set|update|change)/i.test(item.name) && mentions(name, item),
+  )
+  // Small numbers are in any code.
+  return !hasSetter && BigInt(value) >= 2n ** 64n && codes.some((code) => code.includes(Buffer.from(value.slice(2), "hex")))
+}
+
+/** Reads a contract's address getters and its recent past. */
 export const findSettings = Effect.fnUntraced(function* (
   nodes: Nodes,
   reader: Reader,
@@ -61,15 +79,11 @@ export const findSettings = Effect.fnUntraced(function* (
     .slice(0, MAX_GETTERS)
   const questions = names.map((name) => [name, view(own.address.toLowerCase(), `${name}()`, "address")] as const)
   const values = names.length === 0 ? {} : yield* reader.ask(Object.fromEntries(questions))
-  const isConstant = (name: string, value: string) =>
-    name === name.toUpperCase() &&
-    BigInt(value) !== 0n &&
-    own.facts.codes.some((code) => code.includes(Buffer.from(value.slice(2), "hex")))
-  const getters = Object.entries(values).flatMap(([name, value]) =>
-    typeof value === "string" && !isConstant(name, value) ? [name] : [],
-  )
-  const now = yield* Clock.currentTimeMillis
-  return { getters, ...(yield* readSettingsPast(nodes, own, powerfulOf(own, controllers), { head, now, before })) }
+  const changeable = Object.entries(values).filter(([name, value]) => typeof value === "string" && !isFixed(own, name, value))
+  const officers = changeable.flatMap(([name, value]) => (namesPower(name) && isSet(value) ? [value] : []))
+  const powerful = powerfulOf(own, controllers).union(new Set(officers))
+  const past = yield* readSettingsPast(nodes, own, powerful, { head, now: yield* Clock.currentTimeMillis, before })
+  return { getters: changeable.map(([name]) => name), officers, ...past }
 })
 
 /** The blind spot that names the events which were left out as traffic, if there are any. */

@@ -31,8 +31,11 @@ export type SettingGetter = Setting & Getter
 export interface Choice {
   readonly events: ReadonlyArray<SettingEvent>
   readonly getters: ReadonlyArray<SettingGetter>
-  /** The events that other presets report. A getter's change that one of them announces is not reported again. */
-  readonly reportedElsewhere: ReadonlyArray<Pick<SettingEvent, "item" | "form">>
+  /**
+   * The events that other presets report, and those that the user has left out. A getter's change that one of them
+   * announces is not reported either.
+   */
+  readonly dealtWith: ReadonlyArray<Pick<SettingEvent, "item" | "form">>
 }
 
 const OTHER_PRESETS = [
@@ -59,9 +62,7 @@ const watchedByOthers = (subject: Inspected) => {
     .flatMap(({ kind, reads }) => (kind === "state" ? Object.values(reads as Record<string, JsonObject>) : []))
     .filter(isOwn)
     .flatMap((read) => /^function (\w+)\(\)/.exec(String(read["function"]))?.[1] ?? [])
-  // These only repeat the slots that `proxy-upgraded` reads.
-  const ofProxy = subject.facts.proxies.length > 0 ? ["implementation", "admin"] : []
-  return { signatures: new Set(forms.map(signatureOf)), getters: [...getters, ...ofProxy] }
+  return { signatures: new Set(forms.map(signatureOf)), getters }
 }
 
 /** Reads a parameter that lists names. A signature or a getter with its brackets counts as its name. */
@@ -124,6 +125,8 @@ export const chooseSettings = (subject: Inspected, values: Values): Choice => {
       return setsGetter && likeness !== "clear" ? "likely" : likeness
     }),
     getters: chosenGetters,
-    reportedElsewhere: events.filter(({ name, signature }) => others.signatures.has(signature) && !wanted.has(name)),
+    dealtWith: events.filter(
+      ({ name, signature }) => ignored!.has(name) || (others.signatures.has(signature) && !wanted.has(name)),
+    ),
   }
 }

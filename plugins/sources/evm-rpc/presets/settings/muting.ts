@@ -1,9 +1,10 @@
 /**
  * Writes the gate that bounds the messages of `setting-changed`, whatever a contract's users do.
  *
- * The gate lets one hit through for each key and day. A key has two parts:
+ * The gate lets one hit through for each key and day. A key has three parts:
  * - Which settings have changed together. So all logs of a transaction have one key and give one message, and the flood
  *   of one event cannot hide another event, even in the same transaction.
+ * - Who caused it: one of the controllers, or any stranger. So strangers cannot hide what a controller does.
  * - A slot, which is a counter's remainder. The counter is the sender's nonce, or the block of a sample. With five slots,
  *   an account's five transactions in a row are all reported, and a thousand transactions give five messages.
  *
@@ -22,31 +23,32 @@ const SLOTS = {
 }
 
 /** The most addresses that an expression lists, within the limit on its length. */
-const MAX_SENDERS = 18
+const MAX_SENDERS = 14
 const MAX_EXECUTORS = 6
 
 export const MUTING = "Repeats within a day may be muted."
 
-const isAmong = (field: string, addresses: ReadonlyArray<string>): ReadonlyArray<string> =>
-  addresses.length === 0
-    ? []
-    : [`has(${field}) && ${field} in [${addresses.map((one) => `'${evmAddress.format(one)}'`).join(", ")}]`]
+/** Writes the expression that gives the place of a field among some addresses, counted from `first`. */
+const numbered = (field: string, addresses: ReadonlyArray<string>, first: number, otherwise: string) => {
+  const cases = addresses.map((one, i) => `${field} == '${evmAddress.format(one)}' ? ${first + i}\n: `)
+  return cases.length === 0 ? otherwise : `!has(${field}) ? 0\n: ${cases.join("")}${otherwise}`
+}
 
 /**
- * The expression that says whether a transaction is a controller's: it was sent by one or by an earlier administrator,
- * or it was sent to a Safe, timelock or governor that controls the contract. Null if none is known.
+ * Writes the expression that numbers the controller behind a transaction, and is 0 for a stranger. A transaction is a
+ * controller's if one has sent it, or if it was sent to a Safe, timelock or governor that controls the contract. Accounts
+ * that have changed settings before count too. The result is null if no controller is known.
  */
-export const byController = (subject: Inspected): string | null => {
+export const controllerNumber = (subject: Inspected): string | null => {
   const { controllers, settings } = subject.facts
-  const senders = new Set([...(settings?.administrators ?? []), ...powerfulOf(subject, controllers)])
+  const { administrators = [], officers = [] } = settings ?? {}
   const executors = controllers
     .filter(({ facts }) => facts.kinds.some((kind) => kind === "safe" || kind === "timelock" || kind === "governor"))
     .map(({ address }) => address.toLowerCase())
-  const tests = [
-    ...isAmong("transaction.from", [...senders].slice(0, MAX_SENDERS)),
-    ...isAmong("transaction.to", executors.slice(0, MAX_EXECUTORS)),
-  ]
-  return tests.length === 0 ? null : tests.join(" || ")
+  const senders = new Set([...administrators, ...officers, ...powerfulOf(subject, controllers)])
+  const accounts = [...senders].filter((one) => !executors.includes(one)).slice(0, MAX_SENDERS)
+  const byTarget = numbered("transaction.to", executors.slice(0, MAX_EXECUTORS), accounts.length + 1, "0")
+  return senders.size === 0 ? null : `(${numbered("transaction.from", accounts, 1, byTarget)})`
 }
 
 interface Muted {
@@ -56,23 +58,25 @@ interface Muted {
   readonly clear: number
   readonly pages: boolean
   readonly counter: string
-  /** See `byController`. */
-  readonly isController: string | null
+  /** See `controllerNumber`. */
+  readonly controller: string | null
 }
 
 /** The text of ones and zeros for `changed`, from a test for each setting. */
 export const digitsOf = (tests: ReadonlyArray<string>): string =>
   tests.map((test) => `(${test} ? '1' : '0')`).join("\n+ ")
 
-export const mutingGate = ({ changed, clear, pages, counter, isController }: Muted) => {
+export const mutingGate = ({ changed, clear, pages, counter, controller }: Muted) => {
   const slotOf = (slots: typeof SLOTS.stranger) =>
     `string(${counter} % (c.substring(0, ${clear}).contains('1') ? ${slots.clear} : ${slots.other}))`
   const [ofController, ofStranger] = pages
     ? [`string(block.number) + ' ' + string(${counter})`, `string(${counter} % ${SLOTS.paging})`]
     : [slotOf(SLOTS.controller), slotOf(SLOTS.stranger)]
   const slot =
-    isController === null ? ofStranger : `(${isController})\n? 'controller ' + ${ofController}\n: ${ofStranger}`
-  return { type: "max_once", window: "1d", by: `${changed}\n.map(c, c + ' ' + (${slot}))[0]` } as const
+    controller === null
+      ? ofStranger
+      : `[${controller}]\n.map(who, string(who) + ' ' + (who > 0\n? ${ofController}\n: ${ofStranger}))[0]`
+  return { type: "max_once", window: "1d", by: `${changed}\n.map(c, c + ' ' + ${slot})[0]` } as const
 }
 
 export const GATE_COMMENT =

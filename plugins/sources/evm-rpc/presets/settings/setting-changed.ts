@@ -2,18 +2,18 @@
 import type { PresetParameter } from "../../../../../core/plugin/index.ts"
 import { Values } from "../../../../shared/preset-values.ts"
 import type { Inspected } from "../../inspection/inspect.ts"
-import { isGeneric, isSetterOf, mentions } from "../../inspection/settings/rule.ts"
+import { isGeneric, isSetterOf, mentions, resembles } from "../../inspection/settings/rule.ts"
 import { mayHaveSettings } from "../../inspection/settings/settings.ts"
 import { SILENTLY } from "../../state/gap-changes.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import { OTHER_SETTINGS } from "../../wording/settings.ts"
-import { changed, getter, SAMPLED } from "../control/watch.ts"
+import { getter, SAMPLED } from "../control/watch.ts"
 import { DEFAULT_SENTENCE, type Draft, labelOf, preset } from "../preset.ts"
 import { type Choice, chooseSettings, type SettingEvent, type SettingGetter } from "./choice.ts"
-import { byController, digitsOf, GATE_COMMENT, MUTING, mutingGate } from "./muting.ts"
+import { controllerNumber, digitsOf, GATE_COMMENT, MUTING, mutingGate } from "./muting.ts"
 
 /** The characters of a gate's key that the tests of its settings may take. The rest is for the addresses of controllers. */
-const TESTS_LENGTH = 2_400
+const TESTS_LENGTH = 2_000
 
 /** Splits settings among as few monitors as the limit on an expression's length allows. Most contracts need one. */
 const inGroups = <A>(all: ReadonlyArray<A>, testOf: (one: A) => string): ReadonlyArray<ReadonlyArray<A>> => {
@@ -51,7 +51,7 @@ const gateOf = (subject: Inspected, group: Group, digits: string, counter: strin
     clear: group.filter(({ likeness }) => likeness === "clear").length,
     pages: group[0]!.pages,
     counter,
-    isController: byController(subject),
+    controller: controllerNumber(subject),
   })
 
 const isLogged = ({ name }: SettingEvent): string => `'${name}' in s`
@@ -59,8 +59,8 @@ const isLogged = ({ name }: SettingEvent): string => `'${name}' in s`
 const LOGGED = `has(logs.${OTHER_SETTINGS}) ? [name] + logs.${OTHER_SETTINGS}.map(l, l.name) : [name]`
 
 const eventMonitors = (subject: Inspected, events: ReadonlyArray<SettingEvent>): ReadonlyArray<Draft> => {
-  const isController = byController(subject)
-  const watched = events.filter(({ likeness }) => likeness !== "doubtful" || isController !== null)
+  const controller = controllerNumber(subject)
+  const watched = events.filter(({ likeness }) => likeness !== "doubtful" || controller !== null)
   return inGroups(watched, isLogged).map((group, index) => {
     const { address } = subject
     const event = group.map(({ form }) => form)
@@ -75,7 +75,7 @@ const eventMonitors = (subject: Inspected, events: ReadonlyArray<SettingEvent>):
         include: ["transaction"],
         logs: { [OTHER_SETTINGS]: { address, event, optional: true } },
       },
-      ...(doubtful.length > 0 && { predicate: `!(name in [${doubtful.join(", ")}])\n|| ${isController}` }),
+      ...(doubtful.length > 0 && { predicate: `!(name in [${doubtful.join(", ")}])\n|| ${controller} > 0` }),
       gate: gateOf(subject, group, digits, "(has(transaction.nonce) ? transaction.nonce : block.number)"),
       comments: {
         selector: "The list in logs has the other changes of the same transaction, so that one message tells them all.",
@@ -89,19 +89,22 @@ const eventMonitors = (subject: Inspected, events: ReadonlyArray<SettingEvent>):
 }
 
 /**
- * The reported events that can announce a getter's change. Only the last of them between two samples counts, so the list
- * is as narrow as the names allow.
+ * Chooses the reported events that can announce a getter's change. The list is as narrow as the names allow, because only
+ * the last of them between two samples counts, and because an unrelated event with the same address must hide nothing.
  */
-const announcersOf = ({ name, type, pages }: SettingGetter, { events, reportedElsewhere }: Choice) => {
-  const reported = [
-    ...events.filter((event) => event.likeness !== "doubtful" && (event.pages || !pages)),
-    ...(pages ? [] : reportedElsewhere),
-  ]
+const announcersOf = ({ name, type, pages }: SettingGetter, { events, getters, dealtWith }: Choice) => {
+  const own = events.filter((event) => event.likeness !== "doubtful" && (event.pages || !pages))
+  const reported = [...own, ...(pages ? [] : dealtWith)]
   const withValue = reported.filter(({ item }) => item.inputs.some((input) => input.type === type))
-  const setters = reported.filter(({ item }) => isSetterOf(name, item))
-  const named = setters.length > 0 ? setters : withValue.filter(({ item }) => mentions(name, item))
-  const generic = withValue.filter(({ item }) => isGeneric(item))
-  const all = named.length > 0 ? [...new Set([...named, ...generic])] : withValue
+  const isUnclaimed = ({ item, likeness }: SettingEvent) =>
+    likeness === "clear" && !getters.some((other) => mentions(other.name, item))
+  const [closest = []] = [
+    reported.filter(({ item }) => isSetterOf(name, item)),
+    withValue.filter(({ item }) => mentions(name, item)),
+    withValue.filter(({ item }) => resembles(name, item)),
+    own.filter((event) => withValue.includes(event) && isUnclaimed(event)),
+  ].filter(({ length }) => length > 0)
+  const all = [...new Set([...closest, ...withValue.filter(({ item }) => isGeneric(item))])]
   // An event such as `OracleUpdated()` does not log the value, so it announces any.
   return { forms: all.map(({ form }) => form), logsValue: all.every((event) => withValue.includes(event)) }
 }
@@ -114,7 +117,8 @@ const readingOf = (subject: Inspected, setting: SettingGetter, choice: Choice, k
   const isNomination =
     setting.type === "address" && /^_*(?:get)?(?:pending|nominated|proposed|future)/i.test(setting.name)
   const test = [
-    changed(key, { read }),
+    // A getter that stops answering has changed. One without an earlier value has not, because a refresh may have added it.
+    `has(previous.reads.${key}) && (!has(reads.${key}) || reads.${key} != previous.reads.${key})`,
     ...(forms.length === 0 ? [] : [logsValue ? `!announced.${key}.complete` : `!has(announced.${key}.name)`]),
     ...(isNomination ? [`has(reads.${key}) && reads.${key} != '${ZERO_ADDRESS}'`] : []),
   ].join(" && ")
@@ -145,13 +149,16 @@ const getterMonitors = (subject: Inspected, getters: ReadonlyArray<SettingGetter
 
 const generate = (subject: Inspected, values: Values): ReadonlyArray<Draft> => {
   const choice = chooseSettings(subject, values)
-  return [false, true].flatMap((pages) => {
+  const drafts = [false, true].flatMap((pages) => {
     const isOfLevel = (setting: { readonly pages: boolean }) => setting.pages === pages
     return [
       ...eventMonitors(subject, choice.events.filter(isOfLevel)),
       ...getterMonitors(subject, choice.getters.filter(isOfLevel), choice),
     ]
   })
+  if (drafts.length === 0 && values.text("ignore") !== undefined)
+    values.refuse("ignore", "leaves no setting to watch; switch the preset off instead, with setting-changed: false")
+  return drafts
 }
 
 const names = (name: string, description: string): PresetParameter => ({
