@@ -4,6 +4,8 @@
  * It runs in virtual time, so the counts do not depend on the machine. Arguments choose among the plans, the chains,
  * and the rows `watch` and `viem`. The argument `cost` prints only the first table.
  */
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
 import { mock } from "node:test"
 import { Context, Effect } from "effect"
 import { createPublicClient, http, parseAbiItem } from "viem"
@@ -17,6 +19,7 @@ import { serve, setUp, startNode } from "../test/support/plans/newcomer.ts"
 import type { Scene } from "../test/support/plans/paced-chain.ts"
 import { VirtualTime } from "../test/support/plans/virtual-time.ts"
 import { type ChainName, deployWorld, PACES, USD, type World } from "../test/support/plans/world.ts"
+import { temporaryFolder } from "../test/support/process.ts"
 
 const MINUTE = 60_000
 const DAY = 1440 * MINUTE
@@ -25,14 +28,24 @@ const MEASURED_MS = 10 * MINUTE
 
 const PRICED = ["alchemy", "infura", "quicknode", "drpc"] as const
 
-type Case = readonly [ChainName, string, { safes: number; vaults: number } | "viem"]
+type Case = readonly [ChainName, string, { safes: number; vaults: number; hasAbis?: true } | "viem"]
 
 const CASES: ReadonlyArray<Case> = [
   ["Ethereum", "one vault", { safes: 0, vaults: 1 }],
   ["Ethereum", "10 Safes and 20 vaults", { safes: 10, vaults: 20 }],
+  ["Ethereum", "the same, with the vaults' settings", { safes: 10, vaults: 20, hasAbis: true }],
   ["Ethereum", "viem `watchEvent`", "viem"],
   ["Arbitrum", "one vault", { safes: 0, vaults: 1 }],
   ["Arbitrum", "viem `watchEvent`", "viem"],
+]
+
+/** An ABI that gives a vault both monitors of `setting-changed`. Its getter counts as a setting because of the setter. */
+const VAULT_ABI = [
+  "event FeeSet(uint256 fee)",
+  "event CapChanged(uint256 cap)",
+  "event AssetChanged(address asset)",
+  "function asset() view returns (address)",
+  "function setAsset(address asset)",
 ]
 
 const time = new VirtualTime()
@@ -83,7 +96,10 @@ const tables = chosen(["cost", "refresh"])
 const row = (cells: ReadonlyArray<string>) => console.log(`| ${cells.join(" | ")} |`)
 
 const report = Effect.fnUntraced(function* ([name, what, watched]: Case, world: World) {
-  const calls = [["watch", ...world.safes.map(({ address }) => address), ...world.vaults]]
+  const abi = join(yield* temporaryFolder, "Vault.json")
+  writeFileSync(abi, JSON.stringify(VAULT_ABI))
+  const options = watched !== "viem" && watched.hasAbis ? ["--abi", abi] : []
+  const calls = [["watch", ...world.safes.map(({ address }) => address), ...world.vaults, ...options]]
   if (watched !== "viem") yield* setUp((yield* startNode(time, "alchemy", name, world)).url, calls)
   const meters = yield* Effect.forEach(plans, (plan) => measure(name, world, plan, watched === "viem"))
   const costs = meters.map((meter, i) => {
@@ -162,7 +178,7 @@ if (tables.includes("refresh")) {
     "the daily inspections",
     "a fall that is no alarm",
   ])
-  for (const one of cases.filter(([name, , watched]) => name === "Ethereum" && watched !== "viem"))
+  for (const one of cases.filter(([name, , watched]) => name === "Ethereum" && watched !== "viem" && !watched.hasAbis))
     await inWorld(one, async (world) => {
       const fall = await world.stage(
         call(world.vaults[0]!, "withdraw(uint256,address,address)", 100_000n * USD, ACCOUNT, ACCOUNT),

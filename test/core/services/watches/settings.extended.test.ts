@@ -192,11 +192,21 @@ it.live("a contract with hundreds of settings and many controllers gets monitors
     yield* send("transferOwnership(address)", safe)
     // Behind a proxy, no event of an ABI is known to be missing from the code.
     const proxy = yield* wait(() => contracts.behind("eip-1967", address, callData("owner()")))
-    const names = Array.from({ length: 200 }, (_, i) => `event LiquidationProtocolFee${i}${i % 2 ? "Changed" : ""}(uint256 fee)`)
+    const names = Array.from(
+      { length: 200 },
+      (_, i) => `event LiquidationProtocolFee${i}${i % 2 ? "Changed" : ""}(uint256 fee)`,
+    )
     const presets = { "funds-leaving": false }
-    const addresses = [address, proxy].map((one) => ({ network: "n", address: one, abi: [...ABI, ...parseAbi(names)], presets }))
+    const addresses = [address, proxy].map((one) => ({
+      network: "n",
+      address: one,
+      abi: [...ABI, ...parseAbi(names)],
+      presets,
+    }))
     yield* resources.putWatch({ id: "w", addresses })
-    yield* waitFor("both are inspected", resources.watches, ([one]) => one!.addresses.every(({ summary }) => summary !== null))
+    yield* waitFor("both are inspected", resources.watches, ([one]) =>
+      one!.addresses.every(({ summary }) => summary !== null),
+    )
     yield* sampled
     assert.isAbove((yield* monitors).filter(({ id }) => id.includes("setting-changed")).length, 4)
     assert.isEmpty(yield* faults)

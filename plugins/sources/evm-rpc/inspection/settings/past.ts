@@ -110,7 +110,8 @@ export const readSettingsPast = Effect.fnUntraced(function* (
       ? hashes.length >= (isCrowd ? TRANSACTIONS.ofCrowd : isHabit ? TRANSACTIONS.ofHabit : TRANSACTIONS.ofAny)
       : isCrowd || hashes.length >= TRANSACTIONS.ofHabit
     if (isTraffic) traffic.push([event.name, now])
-    else if (isClear && strangers.size === 1 && hashes.length < TRANSACTIONS.ofCrowd) administrators.add([...strangers][0]!)
+    else if (isClear && strangers.size === 1 && hashes.length < TRANSACTIONS.ofCrowd)
+      administrators.add([...strangers][0]!)
   }
   return { traffic: Object.fromEntries(traffic), administrators: [...administrators].slice(0, MAX_ADMINISTRATORS) }
 })

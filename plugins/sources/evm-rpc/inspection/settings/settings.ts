@@ -61,7 +61,9 @@ const isFixed = ({ facts: { abi, codes, proxies, powers } }: Contract, name: str
     ({ item }) => item.type === "function" && /^_?(?:set|update|change)/i.test(item.name) && mentions(name, item),
   )
   // Small numbers are in any code.
-  return !hasSetter && BigInt(value) >= 2n ** 64n && codes.some((code) => code.includes(Buffer.from(value.slice(2), "hex")))
+  return (
+    !hasSetter && BigInt(value) >= 2n ** 64n && codes.some((code) => code.includes(Buffer.from(value.slice(2), "hex")))
+  )
 }
 
 /** Reads a contract's address getters and its recent past. */
@@ -79,7 +81,9 @@ export const findSettings = Effect.fnUntraced(function* (
     .slice(0, MAX_GETTERS)
   const questions = names.map((name) => [name, view(own.address.toLowerCase(), `${name}()`, "address")] as const)
   const values = names.length === 0 ? {} : yield* reader.ask(Object.fromEntries(questions))
-  const changeable = Object.entries(values).filter(([name, value]) => typeof value === "string" && !isFixed(own, name, value))
+  const changeable = Object.entries(values).filter(
+    ([name, value]) => typeof value === "string" && !isFixed(own, name, value),
+  )
   const officers = changeable.flatMap(([name, value]) => (namesPower(name) && isSet(value) ? [value] : []))
   const powerful = powerfulOf(own, controllers).union(new Set(officers))
   const past = yield* readSettingsPast(nodes, own, powerful, { head, now: yield* Clock.currentTimeMillis, before })
