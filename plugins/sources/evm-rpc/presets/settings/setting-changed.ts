@@ -98,13 +98,13 @@ const announcersOf = ({ name, type, pages }: SettingGetter, { events, getters, d
   const withValue = reported.filter(({ item }) => item.inputs.some((input) => input.type === type))
   const isUnclaimed = ({ item, likeness }: SettingEvent) =>
     likeness === "clear" && !getters.some((other) => mentions(other.name, item))
-  const [closest = []] = [
+  const closest = [
     reported.filter(({ item }) => isSetterOf(name, item)),
     withValue.filter(({ item }) => mentions(name, item)),
     withValue.filter(({ item }) => resembles(name, item)),
     own.filter((event) => withValue.includes(event) && isUnclaimed(event)),
-  ].filter(({ length }) => length > 0)
-  const all = [...new Set([...closest, ...withValue.filter(({ item }) => isGeneric(item))])]
+  ].find(({ length }) => length > 0)
+  const all = [...new Set([...(closest ?? []), ...withValue.filter(({ item }) => isGeneric(item))])]
   // An event such as `OracleUpdated()` does not log the value, so it announces any.
   return { forms: all.map(({ form }) => form), logsValue: all.every((event) => withValue.includes(event)) }
 }
