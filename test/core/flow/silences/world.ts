@@ -191,7 +191,7 @@ export const makeWorld = Effect.fnUntraced(function* (
     tells: Effect.fnUntraced(function* (expected: Partial<Record<Sink, ReadonlyArray<string>>>) {
       const count = Object.values(expected).flat().length
       const next = Effect.sync(() => told.slice(taken))
-      yield* waitFor(JSON.stringify(expected).slice(0, 200), next, ({ length }) => length >= count, 20_000)
+      yield* waitFor(JSON.stringify(expected).slice(0, 200), next, ({ length }) => length >= count)
       yield* isDelivered
       const bySink = Map.groupBy(yield* next, ({ sink }) => sink)
       taken = told.length
