@@ -59,7 +59,7 @@ const SETTINGS = POWERS.union(
 /** The words for what a contract counts or records as it is used. An event whose subject is one of them is traffic. */
 const RECORDS = wordSet(`
   data index answer round transmission balance vote nonce debt share supply liquidity position checkpoint snapshot
-  observation metadata interest accrued`)
+  observation metadata interest accrued cache`)
 
 /** The words that make any subject such a record, unless it is a setting: `UpdateLastTotalAssets`. */
 const TALLIES = wordSet("total last")
@@ -80,6 +80,9 @@ const USERS =
 /** The same for an event whose name has no setting. Beside one, such an account is what was set. */
 const ACCOUNTS = /^_?(?:account|owner|member|wallet|tokenId|node)_?$/i
 
+/** The names of an argument that says who has given an approval. */
+const APPROVERS = /^_?(?:sender|caller|user|owner|account|holder)_?$/i
+
 /** The words of a name in lower case and in the singular: `ACLManagersUpdated` has acl, manager and updated. */
 const wordsOf = (name: string): ReadonlyArray<string> =>
   (name.match(/[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+/g) ?? []).map((word) =>
@@ -97,6 +100,8 @@ export const likenessOf = ({ name, inputs }: AbiEvent): Likeness => {
     const isAboutUser = words.includes("user") || words.includes("used")
     return isAboutUser || (has(ACTS) && !(isChange && has(SETTINGS))) ? "traffic" : "doubtful"
   }
+  // An approval that names its giver is usually that user's own choice, even if it is for a relayer or a minter.
+  if (isChange && subject === "approval" && hasInput(APPROVERS)) return "doubtful"
   const isLimit = words.some((word) => /^(?:max|maximum|min|minimum|target)$/.test(word))
   const isRecord = RECORDS.has(subject) || (!SETTINGS.has(subject) && has(TALLIES))
   if (isRecord && !isLimit && !has(POWERS)) return "traffic"
