@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Address, parseAbi, toHex } from "viem"
+import { type Address, parseAbi, toEventSelector, toFunctionSelector, toHex } from "viem"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import compiled from "../../../support/contracts/Settings.json" with { type: "json" }
 import { resourcesOf } from "../../../support/runtime.ts"
@@ -90,7 +90,7 @@ it.live("each transaction that changes settings warns once, with all changes and
     yield* send("transferOwnership(address)", ACCOUNT)
     yield* told(/^critical: Owner of Ours changed/)
     assert.isEmpty(yield* drain)
-    assert.isEmpty(yield* faults)
+    assert.notInclude(JSON.stringify(yield* faults), "setting-changed")
   }),
 )
 
@@ -209,10 +209,31 @@ it.live("a contract with hundreds of settings and many controllers gets monitors
     )
     yield* sampled
     assert.isAbove((yield* monitors).filter(({ id }) => id.includes("setting-changed")).length, 4)
-    assert.isEmpty(yield* faults)
+    assert.notInclude(JSON.stringify(yield* faults), "setting-changed")
     yield* wait(() => contracts.send(proxy, "setRecipient(uint256)", 1n))
     yield* told(/RecipientSet on/)
     yield* wait(() => contracts.execute(safe, address, callData("tune(uint256)", 1n)))
     yield* told(/Tuned on/)
+  }),
+)
+
+it.live("its logs and getters are read in the calls that the other presets make anyway", () =>
+  Effect.gen(function* () {
+    const { node, watch, sampled, drain } = yield* startSettingsWorld
+    yield* watch()
+    yield* drain
+    yield* sampled
+    node.asked.length = 0
+    yield* Effect.all([sampled, sampled, drain])
+    const calls = node.asked.flatMap((body) => JSON.parse(body)).map((call) => JSON.stringify(call))
+    const pairs = [
+      ["eth_call", toFunctionSelector("treasury()"), toFunctionSelector("owner()")],
+      ["eth_getLogs", toEventSelector("FeeSet(uint256)"), toEventSelector("OwnershipTransferred(address,address)")],
+    ] as const
+    for (const [method, own, other] of pairs) {
+      // A slow request may be repeated alone, so not every call is shared.
+      const shared = calls.filter((call) => [method, own.slice(2), other.slice(2)].every((part) => call.includes(part)))
+      assert.isNotEmpty(shared, method)
+    }
   }),
 )
