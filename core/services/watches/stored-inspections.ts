@@ -3,8 +3,6 @@ import { revisionOf } from "../../model/canonical.ts"
 import type { MonitorGenerator } from "./monitor-generator.ts"
 import { NO_INSPECTIONS, pack, type StoredInspections, unpack } from "./packing.ts"
 
-export type { StoredInspections }
-
 /**
  * A hash of what today's presets make of some inspections. Their facts have no version, so this shows whether they
  * still fit.

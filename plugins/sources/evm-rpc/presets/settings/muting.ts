@@ -5,7 +5,7 @@
  * - Which settings have changed together. So all logs of a transaction have one key and give one message, and the flood
  *   of one event cannot hide another event, even in the same transaction.
  * - Who caused it: one of the controllers, or any stranger. So strangers cannot hide what a controller does.
- * - A slot, which is a counter's remainder. The counter is the sender's nonce, or the block of a sample. With five slots,
+ * - A slot, which is a counter's remainder. The counter is the sender's nonce, or the number of a sample. With five slots,
  *   an account's five transactions in a row are all reported, and a thousand transactions give five messages.
  *
  * The more a change looks like administration, the more slots it has. Their numbers are primes, so that a script which
@@ -37,15 +37,17 @@ const numbered = (field: string, addresses: ReadonlyArray<string>, first: number
 /**
  * Writes the expression that numbers the controller behind a transaction, and is 0 for a stranger. A transaction is a
  * controller's if one has sent it, or if it was sent to a Safe, timelock or governor that controls the contract. Accounts
- * that have changed settings before count too. The result is null if no controller is known.
+ * that have changed settings before count too, but after those with known power, because they may be strangers.
+ * The result is null if no controller is known.
  */
 export const controllerNumber = (subject: Inspected): string | null => {
-  const { controllers, settings } = subject.facts
+  const { controllers, powers, settings } = subject.facts
   const { administrators = [], officers = [] } = settings ?? {}
   const executors = controllers
     .filter(({ facts }) => facts.kinds.some((kind) => kind === "safe" || kind === "timelock" || kind === "governor"))
     .map(({ address }) => address.toLowerCase())
-  const senders = new Set([...administrators, ...officers, ...powerfulOf(subject, controllers)])
+  const holders = powers.map(({ holder }) => holder.toLowerCase())
+  const senders = new Set([...officers, ...holders, ...administrators, ...powerfulOf(subject, controllers)])
   const accounts = [...senders].filter((one) => !executors.includes(one)).slice(0, MAX_SENDERS)
   const byTarget = numbered("transaction.to", executors.slice(0, MAX_EXECUTORS), accounts.length + 1, "0")
   return senders.size === 0 ? null : `(${numbered("transaction.from", accounts, 1, byTarget)})`

@@ -128,6 +128,12 @@ const readingOf = (subject: Inspected, setting: SettingGetter, choice: Choice, k
 /** The name of a getter's read. It must begin with a letter, and cannot be a word of the predicates' language. */
 const keyOf = (name: string): string => (/^(?:_|(?:in|true|false|null)$)/.test(name) ? `get${name}` : name)
 
+/**
+ * Counts the samples. The number of their block would not do: with blocks of two seconds it rises by 15 each time, and so
+ * would always meet the same one of five slots.
+ */
+const SAMPLE_NUMBER = `(block.timestamp / ${Number.parseInt(SAMPLED.every)})`
+
 const getterMonitors = (subject: Inspected, getters: ReadonlyArray<SettingGetter>, choice: Choice) => {
   const readings = getters.map((setting) => readingOf(subject, setting, choice, keyOf(setting.name)))
   return inGroups(readings, ({ test }) => test).map((group, index): Draft => {
@@ -137,7 +143,7 @@ const getterMonitors = (subject: Inspected, getters: ReadonlyArray<SettingGetter
       ...draftOf(subject, settings, index, SILENTLY),
       selector: { ...SAMPLED, reads: Object.fromEntries(group.map(({ key, read }) => [key, read])) },
       predicate: tests.join("\n|| "),
-      gate: gateOf(subject, settings, `[${digitsOf(tests)}]`, "block.number"),
+      gate: gateOf(subject, settings, `[${digitsOf(tests)}]`, SAMPLE_NUMBER),
       comments: {
         selector:
           "A setting can change without an event, so these getters are read too. A change that an event has announced is left to the monitor of that event.",
