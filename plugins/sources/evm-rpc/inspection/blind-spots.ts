@@ -10,7 +10,10 @@ const NO_ABI =
   "Changes of its settings, such as a fee, a limit or an oracle, are not seen, because no ABI of its code was found. Give one, such as Foundry's artifact, with: blockwatcher watch ADDRESS --abi out/Vault.sol/Vault.json"
 
 const SILENT_SETTINGS =
-  'A change of a setting can go unseen if its event does not look like one, or if a number or a mapping changes without an event. List such events and getters under "also" of setting-changed.'
+  'A change of a setting can go unseen if its event does not look like one, or if a number or a mapping changes without an event. List such events and getters under "also" of setting-changed. Settings only warn, unless you list them under "page".'
+
+const RELIED_ON =
+  "The contracts that it relies on, such as price feeds, are not watched unless you add them. So a false price is not seen."
 
 const ENTRY_POINT = "Its deposit and stake at the ERC-4337 EntryPoint are not watched, so their withdrawal is not seen."
 
@@ -28,10 +31,10 @@ const usesEntryPoint = (own: Contract, controllers: ReadonlyArray<Contract>): bo
   return validates(own, "validatePaymasterUserOp") || [own, ...modules].some((one) => validates(one, "validateUserOp"))
 }
 
-/** Lists what stays unseen of an address's settings, and of its funds at the EntryPoint. */
+/** Lists what stays unseen of an address's settings, of the contracts that it relies on, and of its funds at the EntryPoint. */
 export const blindSpotsOf = (own: Examined, controllers: ReadonlyArray<Contract>): ReadonlyArray<string> => [
   ...(KNOWN_SETTINGS.some((kind) => own.facts.kinds.includes(kind))
     ? []
-    : [own.hasAbiOfCode ? SILENT_SETTINGS : NO_ABI]),
+    : [own.hasAbiOfCode ? SILENT_SETTINGS : NO_ABI, RELIED_ON]),
   ...(usesEntryPoint(own, controllers) ? [ENTRY_POINT] : []),
 ]

@@ -179,7 +179,7 @@ const UNSEEN: ReadonlyArray<readonly [holds: (facts: Contract["facts"]) => boole
     [
       ({ kinds }) => kinds.includes("access-control") || kinds.includes("access-manager"),
       (which) =>
-        `Of the roles of ${which}, only the holders of admin, proposer and upgrader roles are followed. If a Safe with another role gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
+        `Of the roles of ${which}, only the holders of the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE are followed and shown. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
     ],
     [
       ({ kinds }) => kinds.includes("safe"),
