@@ -1,9 +1,11 @@
 /* Words all the settings that one transaction has changed on a contract. */
-import { firstFew, formatCount, type WordedEvent } from "../../../../core/plugin/index.ts"
+import { Predicate, Record } from "effect"
+import { firstFew, formatCount, type Json, type JsonObject, type WordedEvent } from "../../../../core/plugin/index.ts"
 import { addressValue, summaryOf } from "../../../shared/worded-values.ts"
 import type { Context } from "./context.ts"
 import { argumentsOf, wordLog } from "./decoded.ts"
 import type { Decoded, Log } from "./event.ts"
+import { quotable } from "./vocabulary.ts"
 
 /** The name of the list in a selector's `logs` that holds the other changes of the transaction. */
 export const OTHER_SETTINGS = "_settings"
@@ -15,6 +17,15 @@ const MAX_FIELDS = 10
 
 export const isSetting = ({ logs }: Log): boolean => logs !== undefined && OTHER_SETTINGS in logs
 
+const quotableJson = (json: Json): Json => {
+  if (Array.isArray(json)) return json.map(quotableJson)
+  if (Predicate.isString(json)) return quotable(json)
+  return Predicate.isObject(json) ? Record.map(json as JsonObject, quotableJson) : json
+}
+
+/** Makes the texts among a log's arguments `quotable`, because a stranger may have chosen them to name another sender. */
+const withQuotableArgs = <A extends Decoded>(log: A): A => ({ ...log, args: Record.map(log.args, quotableJson) })
+
 /** Puts the first log of each event before all repeats, so that many logs of one event cannot push out another. */
 const firstsBeforeRepeats = (own: Decoded, others: ReadonlyArray<Decoded>): ReadonlyArray<Decoded> => {
   const firsts = new Set(Array.from(Map.groupBy([own, ...others], ({ name }) => name).values(), ([first]) => first!))
@@ -23,12 +34,12 @@ const firstsBeforeRepeats = (own: Decoded, others: ReadonlyArray<Decoded>): Read
 
 /** `FeeSet on Vault: fee 30; CapSet: cap 1,000, in a transaction by Keeper`. */
 export const wordSettings = (log: Log, context: Context): WordedEvent => {
-  const own = wordLog(log, context)
+  const own = wordLog(withQuotableArgs(log), context)
   const listed = log.logs![OTHER_SETTINGS]
   const others = firstsBeforeRepeats(log, listed ?? [])
   const details = others
     .slice(0, MAX_FIELDS)
-    .map((other) => ({ name: other.name, args: argumentsOf(other, log.address, context) }))
+    .map((other) => ({ name: other.name, args: argumentsOf(withQuotableArgs(other), log.address, context) }))
   const parts = [own.text]
   for (const { name, args } of details) {
     const part = args.length === 0 ? name : `${name}: ${summaryOf(args)}`

@@ -29,6 +29,9 @@ const MAX_ARGUMENTS = 8
 /** Matches what looks like the quote that ends a text. Two apostrophes do, so a run becomes one. */
 const QUOTES = /[\p{Quotation_Mark}\p{Lm}\p{Sk}\p{Default_Ignorable_Code_Point}′-‷⁗״׳〃❛-❠]+/gu
 
+/** Keeps a text from closing its quotes, and from passing for a further call or setting, which a semicolon begins. */
+export const quotable = (text: string): string => text.replaceAll(QUOTES, "'").replaceAll(";", ",")
+
 const entryIn = ({ vocabularyOf }: Context, contract: string, key: string): string | undefined => {
   const vocabulary = vocabularyOf?.(contract)
   const entry = Predicate.hasProperty(vocabulary, key) ? vocabulary[key] : undefined
@@ -60,8 +63,7 @@ const jsonOf = (value: unknown, type: string, components: ReadonlyArray<NamedPar
   if (type === "tuple")
     return Object.fromEntries(components.map((one, i) => [one.name, jsonOf(parts[i], one.type, one.components)]))
   if (typeof value === "boolean") return value
-  // A semicolon separates the calls of a batch.
-  return type === "string" ? String(value).replaceAll(QUOTES, "'").replaceAll(";", ",") : String(value)
+  return type === "string" ? quotable(String(value)) : String(value)
 }
 
 /** Decodes arguments only if they encode to the same bytes again. Otherwise the contract may read other values. */
