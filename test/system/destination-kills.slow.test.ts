@@ -75,6 +75,12 @@ const DESTINATIONS: ReadonlyArray<Effect.Effect<Destination, Error, Scope.Scope>
 
 const [PAYMENTS, GAUGE, FUNDS] = [1, 2, 5]
 
+/**
+ * The part of the default sentence that tells one transfer from all others. A monitor's own `message` would not do: just
+ * after a start on a busy machine, it can give way to the default sentence.
+ */
+const sentenceOf = (token: number, value: number): string => `000${token}: ${value} base unit`
+
 const undeliveredIn = async (url: string): Promise<ReadonlyArray<unknown>> => {
   const query = "SELECT sink, kind FROM deliveries WHERE settled_at IS NULL"
   if (url.startsWith("sqlite:")) {
@@ -97,7 +103,6 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
   const monitor = (id: string, token: number, rest: object = {}) => ({
     id,
     network: "net",
-    message: `${id} {{ event.args.value }}!`,
     selector: { kind: "event", address: addressOf(token), event: TRANSFER },
     sinks: destinations.map(({ sink }) => sink.id),
     ...rest,
@@ -176,7 +181,7 @@ describe.concurrent("the original message is corrected", () => {
           const world = yield* setUp()
           let server = yield* world.launch()
           for (const [i, [first, second]] of kills.entries()) {
-            const text = `paid ${i}!`
+            const text = sentenceOf(PAYMENTS, i)
             // The kill may come between another destination's answer and its commit.
             const duplicates = /^(?:mint|offer:before)/.test(first) ? 0 : 1
             yield* waitForCheckpoint(yield* server.url, "net", world.chain.head.number)
@@ -206,25 +211,25 @@ describe.concurrent("the original message is corrected", () => {
         )
         const first = yield* join
         chain.mine(1, [transfer(GAUGE, 3, 4, 9)])
-        yield* world.shows("level 9!", "open")
+        yield* world.shows(sentenceOf(GAUGE, 9), "open")
         yield* waitForCheckpoint(yield* first.url, "net", chain.mine(10_000).head.number)
         chain.mine(1, [transfer(PAYMENTS, 3, 4, 7)])
-        yield* world.shows("paid 7!", "open")
+        yield* world.shows(sentenceOf(PAYMENTS, 7), "open")
         yield* world.settled
 
         const second = yield* join
         yield* first.kill
         chain.reorg(1, { length: 2 })
-        yield* world.shows("paid 7!", "retracted")
+        yield* world.shows(sentenceOf(PAYMENTS, 7), "retracted")
         // The receipt must outlive the pruning of the journal.
         yield* arm(world, second, { point: "prune:after", passing: 2, fate: "kill" })
         assert.strictEqual(yield* second.ended, "SIGKILL")
         yield* join
         chain.mine(1, [transfer(GAUGE, 3, 4, 50)])
-        yield* world.shows("level 9!", "resolved")
+        yield* world.shows(sentenceOf(GAUGE, 9), "resolved")
         yield* world.settled
         chain.reorg(1, { length: 2 })
-        yield* world.shows("level 9!", "open")
+        yield* world.shows(sentenceOf(GAUGE, 9), "open")
       }),
     TIMEOUT_MS,
   )
@@ -239,7 +244,7 @@ describe("an alert that a silence kept back", () => {
         const { chain } = world
         let server = yield* world.launch()
         for (const [i, point] of [...both("mintLate"), "offer:after", "deliver:after"].entries()) {
-          const [url, text] = [yield* server.url, `level ${i}!`]
+          const [url, text] = [yield* server.url, sentenceOf(GAUGE, i)]
           const put = (until: number) =>
             graphqlData(url, "mutation ($input: SilenceInput!) { putSilence(input: $input) { id } }", {
               input: { id: "quiet", match: {}, until: new Date(until).toISOString() },
@@ -279,10 +284,10 @@ describe("a loss that began and resolved in a silence", () => {
           // The server may die before it answers.
           const end = () => void graphqlData(url, 'mutation { deleteSilence(id: "quiet") }').catch(() => {})
           server = yield* killAt(world, server, point, end)
-          yield* world.shows(`loss ${i}!`, "open")
+          yield* world.shows(sentenceOf(FUNDS, i), "open")
           yield* world.settled
         }
-        yield* world.shows("loss 0!", "open")
+        yield* world.shows(sentenceOf(FUNDS, 0), "open")
       }),
     TIMEOUT_MS,
   )
