@@ -57,11 +57,13 @@ export const declaredFunction = (contract: string, input: string, context: Conte
   return typeof item === "object" ? item : undefined
 }
 
-const jsonOf = (value: unknown, type: string, components: ReadonlyArray<NamedParameter>): Json => {
+const shownArgumentOf = (value: unknown, type: string, components: ReadonlyArray<NamedParameter>): Json => {
   const [items, parts] = [itemType(type), value as ReadonlyArray<unknown>]
-  if (items !== undefined) return parts.map((item) => jsonOf(item, items, components))
+  if (items !== undefined) return parts.map((item) => shownArgumentOf(item, items, components))
   if (type === "tuple")
-    return Object.fromEntries(components.map((one, i) => [one.name, jsonOf(parts[i], one.type, one.components)]))
+    return Object.fromEntries(
+      components.map((one, i) => [one.name, shownArgumentOf(parts[i], one.type, one.components)]),
+    )
   if (typeof value === "boolean") return value
   return type === "string" ? quotable(String(value)) : String(value)
 }
@@ -73,7 +75,9 @@ const decodeExactly = (parameters: ReadonlyArray<NamedParameter>, digits: string
   return Result.getOrUndefined(
     Result.try(() => {
       const values = decodeAbiParameters(types, `0x${digits}`)
-      return encodeAbiParameters(types, values) === `0x${digits}` ? jsonOf(values, "tuple", parameters) : undefined
+      return encodeAbiParameters(types, values) === `0x${digits}`
+        ? shownArgumentOf(values, "tuple", parameters)
+        : undefined
     }),
   )
 }

@@ -68,7 +68,7 @@ const REFRESH_RANGES = 50
  * How long the other addresses of a watch may take to say whether they are tokens that the holder has. They share one call,
  * so one address for which the nodes hang would otherwise keep the whole watch from being inspected.
  */
-const SIBLINGS_TIME = "20 seconds"
+const WATCH_BALANCES_TIMEOUT = "20 seconds"
 
 /** The tokens that were found, and those that the user gave. One that a refresh found takes no declared one's place. */
 export const withDeclared = ({ tokens }: Holdings, declared: ReadonlyArray<Token>): ReadonlyArray<Token> => {
@@ -146,7 +146,7 @@ export const BEFORE_MONITORS =
 const FOUND_LATE =
   "A new token that is not major can stay unwatched for up to a day if someone else sends it or pays the fee, or if the address is very busy. List those that you expect under tokens."
 
-const SIBLINGS_UNASKED =
+const WATCH_BALANCES_UNREAD =
   "The nodes did not tell whether it holds a token that is itself in the watch. If it does and that token is not listed, give its address as the parameter tokens."
 
 const NEVER_SEEN = [
@@ -202,14 +202,14 @@ export const findHoldings = Effect.fnUntraced(function* (
   const pairOf = (token: string) => ({ holder: holder.address, token, after: coveredFrom })
   const inWatch = new Set(ofWatch)
   const unknownInWatch = [...inWatch].filter((token) => !known.has(token))
-  const ofSiblings = yield* readBalances(withRetries(nodes), head, unknownInWatch.map(pairOf)).pipe(
-    Effect.timeout(SIBLINGS_TIME),
+  const watchBalances = yield* readBalances(withRetries(nodes), head, unknownInWatch.map(pairOf)).pipe(
+    Effect.timeout(WATCH_BALANCES_TIMEOUT),
     Effect.orElseSucceed(() => null),
   )
-  const sought = ofSiblings === null ? major : [...major, ...unknownInWatch]
+  const sought = watchBalances === null ? major : [...major, ...unknownInWatch]
   const sightings = [
     ...clues.flatMap((clue) => sightingIn(holder.address, clue)),
-    ...(ofSiblings?.sightings ?? []),
+    ...(watchBalances?.sightings ?? []),
     ...(memory === undefined ? yield* findSightings(withRetries(nodes), sought.map(pairOf), head) : []),
   ]
   const moved = [...history.byToken()].toSorted(([, a], [, b]) => b.length - a.length).map(([token]) => token)
@@ -273,7 +273,7 @@ export const findHoldings = Effect.fnUntraced(function* (
       ...(ofWatch === null ? [LATER_TOKENS, BEFORE_MONITORS] : [FOUND_LATE]),
       ...NEVER_SEEN,
       ...(history.searchedBlocks === null ? [] : [unsearched(history.searchedBlocks)]),
-      ...(ofSiblings === null ? [SIBLINGS_UNASKED] : []),
+      ...(watchBalances === null ? [WATCH_BALANCES_UNREAD] : []),
       ...(moved.length > MAX_ASKED
         ? [`Of the tokens in its transfers, only the ${MAX_ASKED} most frequent were checked.`]
         : []),
@@ -282,7 +282,7 @@ export const findHoldings = Effect.fnUntraced(function* (
       ...leftOut(dust, "of which it holds only dust or nothing"),
       ...leftOut(surplus, `beyond the first ${ofWatch === null ? ROOM.held : `${ROOM.warning} that only warn`}`),
     ],
-    isUnsearched: history.isUnsearched() || ofSiblings === null,
+    isUnsearched: history.isUnsearched() || watchBalances === null,
     hasUnreadClues: history.hasUnreadClues(),
   }
 })

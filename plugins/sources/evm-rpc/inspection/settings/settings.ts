@@ -30,8 +30,8 @@ const PLAIN_TYPE = /^(?:address|bool|string|bytes\d*|u?int\d*)$/
 export const gettersOf = ({ facts }: Contract): ReadonlyArray<Getter> =>
   facts.abi.flatMap(({ item: { type: kind, name, inputs }, json: { stateMutability, constant, outputs } }) => {
     // Early compilers wrote `constant`.
-    const isView = stateMutability === "view" || (stateMutability === undefined && constant === true)
-    if (kind !== "function" || !isView || inputs.length > 0 || !/^_*[A-Za-z]\w{0,99}$/.test(name)) return []
+    const readsState = stateMutability === "view" || (stateMutability === undefined && constant === true)
+    if (kind !== "function" || !readsState || inputs.length > 0 || !/^_*[A-Za-z]\w{0,99}$/.test(name)) return []
     const type = Array.isArray(outputs) && outputs.length === 1 && Predicate.isObject(outputs[0]) && outputs[0]["type"]
     return typeof type === "string" && PLAIN_TYPE.test(type) ? [{ name, type }] : []
   })
