@@ -1,0 +1,106 @@
+/*
+ * Calls that wait in a timelock, a governor, a Zodiac Delay or a Safe's queue, and the queues that list them.
+ *
+ * A `state` selector with `each: { queue, address }` has one member for each such call. At each sampled block, the queue is
+ * given what waited at the sample before, and returns what waits now. The calls are then judged, and the result is stored
+ * with the sample. So a restart or a recheck gives the same events without asking again, and a fork continues from the last
+ * sample that it shares.
+ */
+import type { Effect } from "effect"
+import type { JsonObject } from "../../../../core/plugin/index.ts"
+import type { Chain, Reading } from "../reading/chain.ts"
+import type { ContractCall } from "../wire/calls/announced.ts"
+import type { Header } from "../wire/header.ts"
+
+/** The sampled block at which a queue is read. */
+export type QueueBlock = Pick<Header, "number" | "hash" | "timestamp">
+
+/**
+ * How far a call has come. Each step to another stage but `ready` is told as an update.
+ *
+ * - `proposed`: it still needs votes or signatures.
+ * - `approved`: it has them. A governor's proposal may still have to be queued in a timelock.
+ * - `scheduled`: it only waits for its time.
+ * - `ready`: its time has come.
+ */
+export type Stage = "proposed" | "approved" | "scheduled" | "ready"
+
+/** Why a call waits no more. */
+export type Ending = "cancelled" | "defeated" | "expired" | "replaced" | "run"
+
+/** A Safe's transaction as its owners sign it, without its `to`, `value`, `data` and `operation`. Amounts are decimal. */
+export type SafeTerms = {
+  readonly safeTxGas: string
+  readonly baseGas: string
+  readonly gasPrice: string
+  readonly gasToken: string
+  readonly refundReceiver: string
+  readonly nonce: string
+}
+
+/** How the executor comes to make the calls. The judge needs this to run them ahead of time. */
+export type Execution =
+  /** The executor makes them one after the other, as a timelock does. */
+  | { readonly by: "itself" }
+  /** `module` asks the executor for the one call with `execTransactionFromModule`. */
+  | { readonly by: "module"; readonly module: string }
+  /** The executor is a Safe, whose owners sign the first call. A second one is the refund. */
+  | { readonly by: "owners"; readonly terms: SafeTerms }
+
+/** One operation of a timelock, one proposal, or one transaction of a Safe. A batch is one. Addresses are in lower case. */
+export interface WaitingCall {
+  /** Unique in its queue. It is the `key` of the call's samples and of its alert. */
+  readonly id: string
+  /** The contract that would make the calls: a timelock, also for the proposals of its governor, or a Safe. */
+  readonly executor: string
+  readonly execution: Execution
+  /** The calls as they were scheduled, with batches still packed. Null if they cannot be decoded. */
+  readonly calls: ReadonlyArray<ContractCall> | null
+  /** Who scheduled or proposed it, if that is known. */
+  readonly sender: string | null
+  /** The hash of the transaction that scheduled it, if there is one. */
+  readonly transaction: string | null
+  readonly stage: Stage
+  /** Set in the last listing that has the call. */
+  readonly ended: Ending | null
+  /** From when it can run, in seconds since 1970. Null if no time is set yet. */
+  readonly runsFrom: number | null
+  /** Until when it can run. Null if it never expires. */
+  readonly runsUntil: number | null
+  /**
+   * `never` while a stranger could have made the call wait, whatever it would do. `always` if the queue has a reason of its
+   * own. Otherwise the judge decides.
+   */
+  readonly pages: "never" | "if_harmful" | "always"
+  /** What only this kind of queue knows. It becomes the event's `waiting.details`, as typed in `QUEUE_DETAILS`. */
+  readonly details: JsonObject
+}
+
+/** What a queue is asked at a sampled block. */
+export interface QueueRequest {
+  readonly chain: Chain
+  /** The contract at which the calls wait, in lower case. */
+  readonly address: string
+  readonly block: QueueBlock
+  /** The block of the monitor's last sample on this fork, and the calls that had not ended there. Null at the first sample. */
+  readonly previous: { readonly block: QueueBlock; readonly calls: ReadonlyArray<WaitingCall> } | null
+  /** Whether a running network asks. A recheck, backtest or monitor test reads the past, of which a service knows nothing. */
+  readonly isLive: boolean
+  /** The `trusted` addresses of the selector's `each`, in lower case. */
+  readonly trusted: ReadonlySet<string>
+  /** Shows a warning on the monitor, or ends it with null. It does nothing unless `isLive`. */
+  readonly warn: (problem: string | null) => Effect.Effect<void>
+}
+
+/** A kind of place where calls wait. `queues.ts` has them all by name. */
+export interface Queue {
+  /**
+   * Lists the calls that wait at the block, and with `ended` those that have stopped waiting since the last sample. It must
+   * return every call of `previous`.
+   *
+   * A failure means that the nodes did not answer. The sample is then tried again, and the monitor's later samples wait for
+   * it. A network that catches up waits too. So a queue that asks anything but the nodes must neither wait long for it nor
+   * fail with it: it goes on with the calls of `previous`.
+   */
+  readonly list: (request: QueueRequest) => Reading<ReadonlyArray<WaitingCall>>
+}
