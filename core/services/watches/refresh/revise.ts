@@ -26,9 +26,11 @@ export const revise = (
   [now, { isPartial = false, undoneFrom = Infinity }]: readonly [number, Inspection],
 ): DerivedMonitor | null => {
   if (fresh !== undefined) {
-    const isReplaced = isOfControl(made)
-      ? !matchesAlike(stored, fresh.monitor.definition) && (!isPartial || selectsAllOf(stored, fresh))
-      : made.warnsOnly === true && fresh.monitor.upkeep?.warnsOnly !== true
+    // The build db2deb18 of 0.5.0 did not mark the monitor of a watched timelock or governor as one of plans.
+    const isReplaced =
+      isOfControl(made) || fresh.monitor.upkeep?.reveals === "plan"
+        ? !matchesAlike(stored, fresh.monitor.definition) && (!isPartial || selectsAllOf(stored, fresh))
+        : made.warnsOnly === true && fresh.monitor.upkeep?.warnsOnly !== true
     return { ...Struct.omit(made, ["goneAt"]), ...(isReplaced && { from: fresh.from, isStale: true }) }
   }
   if (isPartial) return made

@@ -89,7 +89,7 @@ export class DeferralReader {
       return yield* new RpcFailure({ kind: "missing", reason: searching })
     if (route !== undefined) {
       const header = shared?.header ?? (yield* servedHeader(chain.nodes, block))
-      return yield* this.#sampler.readLate(route, header, reach, shared?.due)
+      return yield* this.#sampler.readLate(routing, route, header, reach, shared?.due)
     }
     const rows = yield* chain.answers.get([eventsKey(deferral)], block.number, block.number)
     const row = rows.find(({ hash }) => hash === block.hash)

@@ -32,6 +32,8 @@ export interface Facts extends OwnFacts {
   readonly chainId: number
   /** Whether its network has `trust_logs`, whose saving a monitor of whole blocks would undo. */
   readonly trustsLogs: boolean
+  /** Whether it is inspected for a watch, whose other monitors tell what a waiting call could harm. */
+  readonly isWatched: boolean
   /** Who can change it, directly or through others. */
   readonly controllers: ReadonlyArray<Contract>
   /** The contracts whose code it needs, or needed within the last week. */
@@ -55,6 +57,7 @@ const KINDS: Record<Kind, string> = {
   "access-manager": "an AccessManager",
   timelock: "a timelock",
   governor: "a governor",
+  "zodiac-delay": "a Zodiac Delay module",
   "price-feed": "a price feed",
   ownable: "an owner",
   "access-control": "roles",
@@ -151,6 +154,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     ...own.facts,
     chainId: config.chain_id,
     trustsLogs: config.trust_logs === true,
+    isWatched: vouched !== undefined,
     controllers: control.controllers.map((one) => (strangers.includes(one) ? nameless(one) : one)),
     neededCode: memory?.code.map((one) => one.address) ?? neededCodeOf(own),
     holdings,

@@ -12,6 +12,7 @@ const NOUNS: ReadonlyArray<readonly [Kind, string]> = [
   ["smart-account", "smart account"],
   ["timelock", "timelock"],
   ["governor", "governor"],
+  ["zodiac-delay", "Delay module"],
   ["proxy-admin", "ProxyAdmin"],
   ["beacon", "beacon"],
   ["access-manager", "AccessManager"],

@@ -17,6 +17,7 @@ export type Kind =
   | "access-manager"
   | "timelock"
   | "governor"
+  | "zodiac-delay"
   | "price-feed"
   | "ownable"
   | "access-control"
@@ -107,6 +108,8 @@ const questionsTo = (address: string) => ({
   queuedTransactions: view(address, "queuedTransactions(bytes32)", "bool", [ZERO_WORD]),
   votingDelay: view(address, "votingDelay()", "uint256"),
   votingPeriod: view(address, "votingPeriod()", "uint256"),
+  txCooldown: view(address, "txCooldown()", "uint256"),
+  queueNonce: view(address, "queueNonce()", "uint256"),
   latestRoundData: view(address, "latestRoundData()", "uint80, int256, uint256, uint256, uint80"),
   description: view(address, "description()", "string"),
   owner: view(address, "owner()", "address"),
@@ -172,6 +175,7 @@ export const recognise = Effect.fnUntraced(function* (
     "access-manager": has("isTargetClosed", "getRoleGuardian"),
     timelock: has("getMinDelay", "isOperation") || has("delay", "queuedTransactions"),
     governor: has("votingDelay", "votingPeriod"),
+    "zodiac-delay": has("txCooldown", "queueNonce"),
     // A feed without an answer reverts.
     "price-feed": has("decimals") && (has("latestRoundData") || (has("description") && isInCode("latestRoundData"))),
     ownable: has("owner"),

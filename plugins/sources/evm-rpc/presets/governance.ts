@@ -1,6 +1,8 @@
 import type { Inspected } from "../inspection/inspect.ts"
-import { alarmSelector, declares, eventSelector, orUnindexed } from "./events.ts"
+import type { QueueName } from "../selectors/queue.ts"
+import { alarmSelector, declares, eventSelector, mayEmit, orUnindexed } from "./events.ts"
 import { DEFAULT_SENTENCE, is, labelOf, preset, unless } from "./preset.ts"
+import { waitingCalls } from "./waiting.ts"
 
 const needsSafe = (subject: Inspected) => unless(is(subject, "safe"), subject, "a Safe")
 
@@ -36,18 +38,34 @@ const SCHEDULED = [
   "QueueTransaction(bytes32 indexed txHash, address indexed target, uint256 value, string signature, bytes data, uint256 eta)",
 ]
 
+/**
+ * Whether a contract's calls can be followed while they wait. It must log them in the usual form, and be in a watch, whose
+ * other monitors say what would page. Otherwise only the event is reported.
+ */
+const isFollowable = (subject: Inspected, form: string): boolean =>
+  subject.facts.isWatched && mayEmit(subject, [form]) && alarmSelector(subject, [form]).event.length === 1
+
+/** The kind of queue that a timelock or a Delay is, if its calls are to be followed. */
+const queueOf = (subject: Inspected): QueueName | null => {
+  if (is(subject, "zodiac-delay")) return "zodiac-delay"
+  const [queue, form] =
+    "getMinDelay" in subject.facts.answers
+      ? (["timelock", SCHEDULED[0]!] as const)
+      : (["compound-timelock", SCHEDULED[1]!] as const)
+  return is(subject, "timelock") && isFollowable(subject, form) ? queue : null
+}
+
 export const timelockScheduled = preset({
   name: "timelock-scheduled",
   description: "A call is scheduled in a timelock.",
-  misfit: (subject) => unless(is(subject, "timelock") || declares(subject, SCHEDULED), subject, "a timelock"),
-  generate: (timelock) => [
-    {
-      title: `Call scheduled in ${labelOf(timelock)}`,
-      severity: "warning",
-      selector: { ...alarmSelector(timelock, SCHEDULED), include: ["transaction", "calls"] },
-      message: DEFAULT_SENTENCE,
-    },
-  ],
+  misfit: (subject) =>
+    unless(is(subject, "timelock", "zodiac-delay") || declares(subject, SCHEDULED), subject, "a timelock"),
+  generate: (timelock) => {
+    const [title, queue] = [`Call scheduled in ${labelOf(timelock)}`, queueOf(timelock)]
+    if (queue !== null) return [waitingCalls(timelock, queue, title)]
+    const selector = { ...alarmSelector(timelock, SCHEDULED), include: ["transaction", "calls"] }
+    return [{ title, severity: "warning", selector, message: DEFAULT_SENTENCE }]
+  },
 })
 
 const PROPOSED = [
@@ -59,12 +77,10 @@ export const proposalCreated = preset({
   essential: true,
   description: "A proposal is made to a governor.",
   misfit: (subject) => unless(is(subject, "governor") || declares(subject, PROPOSED), subject, "a governor"),
-  generate: (governor) => [
-    {
-      title: `New proposal in ${labelOf(governor)}`,
-      severity: "info",
-      selector: { ...alarmSelector(governor, PROPOSED), include: ["calls"] },
-      message: DEFAULT_SENTENCE,
-    },
-  ],
+  generate: (governor) => {
+    if (is(governor, "governor") && isFollowable(governor, PROPOSED[0]!))
+      return [waitingCalls(governor, "governor", `Proposal in ${labelOf(governor)}`)]
+    const selector = { ...alarmSelector(governor, PROPOSED), include: ["calls"] }
+    return [{ title: `New proposal in ${labelOf(governor)}`, severity: "info", selector, message: DEFAULT_SENTENCE }]
+  },
 })

@@ -72,7 +72,8 @@ const TOKEN: RecordType = {
   },
 }
 
-const CALLS: FieldType = {
+/** The type of the field `calls`. */
+export const CALLS: FieldType = {
   kind: "list",
   optional: true,
   items: {

@@ -4,6 +4,7 @@ import { evmAddress } from "../../../shared/evm-address.ts"
 import { Factory, readFactory, type WatchedFactory } from "./factory.ts"
 import { Signature } from "./items.ts"
 import { MEMBER_FUNCTION, type MemberCall, readMemberCall } from "./member-call.ts"
+import { QUEUE_NAMES, readQueue, type WatchedQueue } from "./queue.ts"
 
 export const MAX_MEMBERS = 10_000
 
@@ -15,7 +16,13 @@ const Reference = Schema.Struct({
     description: "The id of the list whose values are the members.",
   }),
   factory: Schema.optionalKey(Factory).annotateKey({ description: "The factory whose contracts are the members." }),
+  queue: Schema.optionalKey(Schema.Literals(QUEUE_NAMES)).annotateKey({
+    description: "The kind of contract at address. The members are the calls that wait there.",
+  }),
   address: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract that lists the members." }),
+  trusted: Schema.optionalKey(Schema.Array(Schema.String)).annotateKey({
+    description: "With queue: further contracts to which a Safe may make delegate calls.",
+  }),
   function: Schema.optionalKey(Signature).annotateKey({
     description: "The signature of its function that returns the members as an array.",
   }),
@@ -31,11 +38,12 @@ export const Each = Schema.Union([Table, Reference])
 /** The values of a member's placeholders. */
 export type Row = Fields & { readonly key: string }
 
-/** A parsed `each`. It has a factory, a list, a call or rows. */
+/** A parsed `each`. It has a factory, a list, a call, a queue or rows. */
 export interface WatchedMembers {
   readonly factory: WatchedFactory | null
   readonly list: string | null
   readonly call: MemberCall | null
+  readonly queue: WatchedQueue | null
   readonly rows: ReadonlyArray<Row>
 }
 
@@ -64,10 +72,16 @@ export const readEach = (
   problems: Array<Problem>,
   find: FindExtension,
 ): WatchedMembers => {
-  const none = { factory: null, list: null, call: null, rows: [] }
+  const none = { factory: null, list: null, call: null, queue: null, rows: [] }
   if (each === undefined) return { ...none, rows: [{ key: "" }] }
   if ("length" in each) return { ...none, rows: readTable(each, problems) }
-  const { list, factory, ...call } = each
+  if (each.queue !== undefined) {
+    for (const key of Object.keys(each).filter((one) => !["queue", "address", "trusted"].includes(one)))
+      problems.push({ path: `each.${key}`, message: "cannot be combined with queue; leave it out" })
+    return { ...none, queue: readQueue({ ...each, queue: each.queue }, problems) }
+  }
+  const { list, factory, trusted, ...call } = each
+  if (trusted !== undefined) problems.push({ path: "each.trusted", message: "needs queue; leave it out" })
   const isCall = Object.keys(call).length > 0
   const isNamed = (call.function ?? call.plugin) !== undefined
   if ([list !== undefined, factory !== undefined, isCall].filter(Boolean).length !== 1)

@@ -14,6 +14,7 @@ import { columnsOf, Each, readEach, type WatchedMembers } from "./each.ts"
 import { blockFields } from "./fields.ts"
 import { keyFieldOf, keyPlaceholders } from "./keys.ts"
 import type { LogList } from "./other-logs.ts"
+import { describeQueue } from "./queue.ts"
 import { parseReads, type Read, readsType, SampledReads } from "./reads/read.ts"
 import type { StateRequest } from "./reads/request.ts"
 import {
@@ -35,7 +36,8 @@ export const StateSelector = Schema.Struct({
     description: "A time such as 5m, or a number of blocks; 60s by default.",
   }),
   each: Schema.optionalKey(Each).annotateKey({
-    description: "Members that each get their own sample: a table, a list, a factory, or the result of a function.",
+    description:
+      "Members that each get their own sample: a table, a list, a factory, the result of a function, or the calls in a queue.",
   }),
   ago: Schema.optionalKey(Schema.String.annotate({ message: `expected ${AGO}` })).annotateKey({
     description: "A time such as 1h: previous is the newest sample that is at least this old, not the last one.",
@@ -49,9 +51,13 @@ export const StateSelector = Schema.Struct({
   include: Schema.optionalKey(Schema.Array(Schema.Literals(["transaction", "minted"]))).annotateKey({
     description: "Adds the transaction that changed a read since the last sample, or the mints that a token logged.",
   }),
-  reads: SampledReads.annotateKey({ description: "What to read, under names of your choice." }),
+  reads: Schema.optionalKey(SampledReads).annotateKey({
+    description: "What to read, under names of your choice. Only a selector of a queue has none.",
+  }),
 })
 export type StateSelector = typeof StateSelector.Type
+
+type SelectorWithReads = StateSelector & Required<Pick<StateSelector, "reads">>
 
 /** A block is sampled when its number, or its time in seconds, reaches a multiple of `length`. */
 export interface Interval {
@@ -139,14 +145,15 @@ export const requestsOf = (reads: ReadonlyArray<Read>, row: Fields): ReadonlyArr
   return requests
 }
 
-const keyKindOf = ({ list, rows }: WatchedMembers, reads: ReadonlyArray<Read>): "address" | "string" => {
+const keyKindOf = ({ list, queue, rows }: WatchedMembers, reads: ReadonlyArray<Read>): "address" | "string" => {
+  if (queue !== null) return "string"
   if (list === null) return rows.every(({ key }) => evmAddress.parse(key) !== null) ? "address" : "string"
   // A list has no type. Its values are addresses if the reads accept no shorter hex.
   const fits = (key: string) => typeof requestsOf(reads, { key }) !== "string"
   return fits(`0x${"11".repeat(20)}`) && !fits("0x11") ? "address" : "string"
 }
 
-const optionalProblems = (selector: StateSelector, reads: ReadonlyArray<Read>): ReadonlyArray<Problem> => [
+const optionalProblems = (selector: SelectorWithReads, reads: ReadonlyArray<Read>): ReadonlyArray<Problem> => [
   ...(reads.length > 0 && reads.every(({ isOptional }) => isOptional)
     ? [{ path: "reads", message: "are all optional; leave that key out of the read that the monitor is about" }]
     : []),
@@ -159,12 +166,18 @@ const optionalProblems = (selector: StateSelector, reads: ReadonlyArray<Read>): 
 
 /** Parses a selector, or returns all its problems. */
 export const readStateSelector = (
-  selector: StateSelector,
+  written: StateSelector,
 ): WatchedState | { readonly problems: ReadonlyArray<Problem> } => {
+  const selector = { reads: {}, ...written }
   const problems: Array<Problem> = []
   const every = readInterval(selector.every ?? "60s", problems)
-  const find = extensionsOf(selector)
+  const find = extensionsOf(written)
   const members = readEach(selector.each, problems, find)
+  if (members.queue !== null) {
+    for (const key of Object.keys(written).filter((one) => !["kind", "every", "each"].includes(one)))
+      problems.push({ path: key, message: "cannot be combined with each.queue; leave it out" })
+    if (problems.length > 0) return { problems }
+  }
   const columns = selector.each === undefined ? [] : [...columnsOf(members.rows)]
   const type = members.factory?.paramType ?? members.call?.keyType ?? null
   const values = Math.max(1, members.rows.length) * Object.keys(selector.reads).length
@@ -174,7 +187,8 @@ export const readStateSelector = (
   const placeholders = type === null ? columns.map((name) => ({ name, type })) : keyPlaceholders(type)
   const reads = parseReads(selector.reads, new Map(placeholders.map((one) => [one.name, one.type])), ofReads, find)
   if (ofReads.length > 0) return { problems: [...problems, ...ofReads] }
-  if (reads.length === 0) problems.push({ path: "reads", message: "expected at least one read" })
+  if (reads.length === 0 && members.queue === null)
+    problems.push({ path: "reads", message: `${"reads" in written ? "" : "is missing; "}expected at least one read` })
   for (const [i, row] of members.rows.entries()) {
     const requests = requestsOf(reads, row)
     if (typeof requests === "string") problems.push({ path: `each.${i}`, message: `does not fit ${requests}` })
@@ -206,6 +220,7 @@ export const describeState = ({
   reads,
   keyType,
   list,
+  queue,
   window,
   longWindow,
   trusted,
@@ -213,6 +228,7 @@ export const describeState = ({
   includesTransaction,
   includesMinted,
 }: WatchedState): SelectorDescription => {
+  if (queue !== null) return describeQueue(queue)
   const values = readsType(reads)
   const [first, ...others] = reads.filter(({ isOptional }) => !isOptional)
   const check = (key: string) => {

@@ -18,7 +18,8 @@ const withoutNobody = (part: unknown): ReadonlyArray<unknown> => {
 /** The values of a written selector that name what it watches, without what it only reads to describe an event. */
 export const watchedIn = (selector: Readonly<Record<string, unknown>>): ReadonlyArray<unknown> =>
   withoutNobody([
-    Struct.omit(selector, ["reads", "logs", "abi"]),
+    Struct.omit(selector, ["reads", "logs", "abi", "each"]),
+    Predicate.isObject(selector["each"]) ? Struct.omit(selector["each"], ["trusted"]) : (selector["each"] ?? []),
     selector["kind"] === "state" ? Object.values(selector["reads"] ?? {}).map(inRead) : [],
   ])
 
@@ -38,7 +39,7 @@ export const subjectsIn = (selector: Readonly<Record<string, unknown>>, monitor:
   if (named !== undefined) return byIdPart.get(named)!
   const { kind, address, event, args, each } = selector
   // The members are its subjects, whatever token or oracle it asks about them.
-  if (kind === "state" && Predicate.isObject(each)) return []
+  if (kind === "state" && Predicate.isObject(each)) return "queue" in each ? [each["address"]] : []
   const members = withoutNobody([each]).filter(isAddress)
   if (members.length > 0) return members
   const isOfToken = Predicate.isObject(args) && /\b(?:Transfer|Approval)/.test(JSON.stringify(event ?? ""))

@@ -19,6 +19,7 @@ import { mintedOf } from "./causes/minted.ts"
 import type { Unexplained } from "./causes/searches.ts"
 import { comparedWith, keepLastValues } from "./last-value.ts"
 import { peaksOf } from "./peaks.ts"
+import { waitingFields } from "./queues/events.ts"
 import { decodeSample, type MemberAnswers, type Sample, type SampleBlock } from "./sample.ts"
 import { Step } from "./step.ts"
 import { extremesOf, previousForWatch } from "./window.ts"
@@ -213,7 +214,7 @@ export class DueSample {
   }
 
   /**
-   * One event for each member that was read.
+   * One event for each member that was read, or for each call that waits in a queue.
    *
    * @param window the samples of the selector's `window`, oldest first
    */
@@ -221,6 +222,8 @@ export class DueSample {
     const { watched, mayHit } = this.route
     const { block, members } = this.sample
     const shared = this.#position
+    if (watched.queue !== null)
+      return waitingFields(watched.queue, this.sample).map((fields) => ({ ...shared, fields }))
     return this.complete.map((member) => {
       const { key, requests } = member
       const extremes = watched.window === null ? null : extremesOf(watched, member, window)

@@ -105,6 +105,11 @@ export class History {
     return history
   })
 
+  /** The newest sample. */
+  get last(): Sample | null {
+    return this.#last
+  }
+
   get isEmpty(): boolean {
     return this.#last === null
   }

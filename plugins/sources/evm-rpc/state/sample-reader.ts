@@ -166,7 +166,11 @@ export class SampleReader {
     wanted: ReadonlyArray<Wanted>,
     deferred: BatchDeferrals,
   ) {
-    for (const { route } of wanted) deferred.deferIfIndirect(route.id, allReadsOf(route.watched))
+    for (const { route } of wanted) {
+      deferred.deferIfIndirect(route.id, allReadsOf(route.watched))
+      // It can take seconds to judge the calls of a queue.
+      if (route.watched.queue !== null && deferred.mayDefer(route.id)) deferred.defer(route.id)
+    }
     const due = yield* this.#load(wanted.filter(({ route }) => !deferred.isDeferred(route.id)))
     const deferrable = due.filter(({ route }) => deferred.mayDefer(route.id))
     yield* this.#attempt(deferrable, readStateWithTimeout())

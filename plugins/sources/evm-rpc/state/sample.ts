@@ -15,7 +15,7 @@ export interface Sample {
   readonly interest: string
   readonly block: SampleBlock
   readonly members: Map<string, MemberAnswers>
-  /** The answer of the call in `each`. It is undefined if the selector has no such call, or until the call is read. */
+  /** The answer of the call in `each`, or the listing of its queue. It is undefined without either, or until it is read. */
   listing: Listing | undefined
   /** The block up to which the sample stays in the store. */
   keptUntil: number

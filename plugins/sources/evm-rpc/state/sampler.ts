@@ -26,6 +26,7 @@ import { disownSamples } from "./earlier-watch.ts"
 import { Fork } from "./fork.ts"
 import { History, type Linked } from "./history.ts"
 import { type Beginning, lastSampledUpTo, type PastSamples, planPastSamples } from "./past-samples.ts"
+import { QueueLister } from "./queues/lister.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
 import { countSampled, sampledBlocks, testedBlocks } from "./sampled-blocks.ts"
@@ -95,6 +96,7 @@ export class Sampler {
   readonly #chain: Chain
   readonly #scan: Scan | null
   readonly #report: SourceRun<unknown>["report"]
+  readonly #queues: QueueLister
   readonly #headers = new BoundedMap<number, Header>(CACHED_HEADERS)
   readonly #progress = new Map<string, InterestProgress>()
   /** The routes that `track` saw last, or null before its first call. */
@@ -105,6 +107,7 @@ export class Sampler {
     this.#chain = chain
     this.#scan = scan
     this.#report = report
+    this.#queues = new QueueLister(chain, report)
     this.reader = new SampleReader(chain)
   }
 
@@ -233,6 +236,7 @@ export class Sampler {
    */
   readonly readLate = Effect.fnUntraced(function* (
     this: Sampler,
+    routing: Routing,
     route: StateRoute,
     block: Header,
     reach: () => number,
@@ -249,6 +253,7 @@ export class Sampler {
       if (progress.history?.hasReached(block.number)) progress.history = undefined
       const history = yield* this.#historyOf(progress, fork, route, block.number)
       yield* history.prepare(fork, due)
+      yield* this.#queues.list(routing, fork, [{ history, due }])
       yield* findTrusted(this.#chain, fork, [{ history, due }])
       const givenUp = yield* awaitReceivers(this.#chain, { history, due }, progress.givenUp)
       if (givenUp !== null) progress.givenUp = givenUp
@@ -361,6 +366,7 @@ export class Sampler {
     const prepared = yield* this.#prepare(read, fork, from, deferred)
     const byRoute = new Map(prepared.map(({ due }) => [due[0]!.route, due]))
     const due = read.filter(({ route }) => byRoute.has(route))
+    yield* this.#queues.list(routing, fork, prepared)
     yield* findTrusted(this.#chain, fork, prepared)
     yield* followInternalTransfers(this.#chain, fork, routing.states, prepared)
     const unjudged = deferred ? this.#beginWith(pasts, deferred) : []

@@ -10,6 +10,12 @@ import type { Log } from "./event.ts"
 
 const TITLE_LENGTH = 120
 
+/** The sentence that quotes the start of a proposal's description, if it has one. It comes last, because it need not be true. */
+export const ownWords = (description: string): ReadonlyArray<string> => {
+  const title = harmless(description.replace(/^[#\s]+/, ""), TITLE_LENGTH).replaceAll(/["“”]/g, "'")
+  return title === "" ? [] : [`Its own words: "${title}"`]
+}
+
 /** When a scheduled call can run. Its event ends with a delay or a time. */
 const dueText = ({ name, block }: Log, last: bigint): string => {
   const now = typeof block?.timestamp === "number" ? BigInt(block.timestamp) : null
@@ -37,11 +43,8 @@ const sentenceOf = (log: Log, place: string, that: string, context: Context): st
     case "CallScheduled":
     case "QueueTransaction":
       return `${place} scheduled a call ${that}. It can run ${dueText(log, BigInt(args.at(-1)!))}`
-    case "ProposalCreated": {
-      // Its own words come last and in quotes, because they need not be true.
-      const title = harmless(args.at(-1)!.replace(/^[#\s]+/, ""), TITLE_LENGTH).replaceAll(/["“”]/g, "'")
-      return `${short(args[1]!)} made a proposal to ${place} ${that}${title && `. Its own words: "${title}"`}`
-    }
+    case "ProposalCreated":
+      return [`${short(args[1]!)} made a proposal to ${place} ${that}`, ...ownWords(args.at(-1)!)].join(". ")
     default:
       return `${place} ran a call ${that}`
   }

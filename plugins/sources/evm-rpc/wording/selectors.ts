@@ -53,6 +53,9 @@ export const wordSelector = (selector: Selector, context: Context): WordedSelect
     case "block":
       return worded("block", "blocks")
     case "state": {
+      const { each } = selector
+      if (each !== undefined && "queue" in each)
+        return worded("waiting call", "waiting calls", at("in", "Contract", each.address))
       const reads = [...context.selected.reads.values()].filter(({ isOptional }) => !isOptional)
       const of = ` of ${firstFew(
         reads.map((read) => read.name),

@@ -17,6 +17,7 @@ import { readValues, unitOf, wordSample } from "./reads.ts"
 import { wordSelector } from "./selectors.ts"
 import { isSetting, wordSettings } from "./settings.ts"
 import { tokenFields } from "./tokens.ts"
+import { type WaitingEvent, wordWaiting } from "./waiting.ts"
 
 /** So many of an event's own fields come before its transaction and block, which a long list must not push out. */
 const FIRST_FIELDS = 12
@@ -54,7 +55,7 @@ const wordOwn = (event: Event, context: Context): WordedEvent => {
     case "block":
       return wordBlock(event.block, context)
     case "state":
-      return wordSample(event, context)
+      return "waiting" in event ? wordWaiting(event as unknown as WaitingEvent, context) : wordSample(event, context)
   }
 }
 

@@ -65,19 +65,24 @@ const isMultiSend = ({ nodes }: Chain, address: string, { number }: BlockId) =>
       Effect.map((code) => typeof code === "string" && areDigits(code, 2) && isMultiSendCode(address, code)),
     )
 
-const completed = Effect.fnUntraced(function* (chain: Chain, draft: Draft, packed: ReadonlyArray<ContractCall>) {
+/** Unpacks the calls that a contract makes, and adds the token of each. */
+export const completeCalls = Effect.fnUntraced(function* (
+  chain: Chain,
+  caller: string,
+  block: BlockId,
+  packed: ReadonlyArray<ContractCall>,
+) {
   const multiSends = new Set(MULTI_SENDS)
   const asked = new Set(MULTI_SENDS)
-  let calls = unpack(packed, contractOf(draft)!, multiSends)
+  let calls = unpack(packed, caller, multiSends)
   for (let codes = 0; codes < MAX_CODES; codes++) {
     const batch = calls.find((call) => looksLikeBatch(call) && !asked.has(call.to))
     if (batch === undefined) break
     asked.add(batch.to)
-    if (yield* isMultiSend(chain, batch.to, draft.block))
-      calls = unpack(packed, contractOf(draft)!, multiSends.add(batch.to))
+    if (yield* isMultiSend(chain, batch.to, block)) calls = unpack(packed, caller, multiSends.add(batch.to))
   }
   const named = new Set(calls.flatMap((call) => tokenOfCall(call) ?? []))
-  const { tokens } = yield* chain.tokens.read(new Set(named.values().take(MAX_TOKENS)), draft.block)
+  const { tokens } = yield* chain.tokens.read(new Set(named.values().take(MAX_TOKENS)), block)
   return calls.map((call) => ({ ...call, token: tokens.get(tokenOfCall(call) ?? "") ?? NO_TOKEN }))
 })
 
@@ -109,7 +114,7 @@ export const addCalls = (chain: Chain, drafts: ReadonlyArray<Draft>) => {
         own === undefined
           ? announcedCalls(textAt(draft, "signature")!, argumentsOf(draft))
           : yield* executedCalls(chain, draft, own)
-      draft.fields["calls"] = calls && (yield* completed(chain, draft, calls))
+      draft.fields["calls"] = calls && (yield* completeCalls(chain, contractOf(draft)!, draft.block, calls))
     }
     return new Map<Draft, Unread>()
   })

@@ -1,0 +1,94 @@
+import { Effect } from "effect"
+import { plainCall } from "../wire/calls/announced.ts"
+import { hashOfText } from "../wire/calls/arguments.ts"
+import type { Log } from "../wire/logs.ts"
+import { inputOf } from "./governor.ts"
+import {
+  announcedIn,
+  type Found,
+  type Getter,
+  hasExpired,
+  type LoggedQueue,
+  type LoggedRequest,
+  readGetters,
+  readLog,
+  stageAt,
+  timeIn,
+  topicAt,
+  unanswered,
+} from "./logged-queue.ts"
+import type { WaitingCall } from "./waiting-call.ts"
+
+const QUEUED = "QueueTransaction(bytes32,address,uint256,string,bytes,uint256)"
+const EXECUTED = "ExecuteTransaction(bytes32,address,uint256,string,bytes,uint256)"
+const IS_QUEUED = "queuedTransactions(bytes32)"
+
+/** The hashes under which the timelock has the calls, in their order. */
+const hashesOf = ({ details }: WaitingCall) => details["hashes"] as ReadonlyArray<string>
+
+const ofEvent = (logs: ReadonlyArray<Log>, signature: string) =>
+  logs.filter((log) => log.topics.length === 3 && topicAt(log, 0) === hashOfText(signature))
+
+/**
+ * Returns the batches that waited before, and the new ones. The timelock knows only single calls, so a batch is what one
+ * transaction has queued for the same time. Its id is the hash of its first call.
+ */
+const batchesOf = ({ address, previous, logs }: LoggedRequest): ReadonlyArray<Found> => {
+  const batches = new Map(previous?.calls.map((call) => [call.id, { call, block: Infinity }]))
+  const known = new Set(previous?.calls.flatMap(hashesOf))
+  const newest = new Map(ofEvent(logs, QUEUED).map((log) => [topicAt(log, 1)!, log]))
+  const queued = [...newest].flatMap(([hash, log]) => {
+    const to = `0x${topicAt(log, 2)!.slice(-40)}`
+    const one = readLog(log, (args) => ({
+      made: plainCall(to, args.integer(0), inputOf(args.bytes(1), args.bytes(2))),
+      runsFrom: timeIn(args.integer(3)),
+    }))
+    return one === undefined || known.has(hash) ? [] : [{ ...one, hash, log }]
+  })
+  for (const group of Map.groupBy(queued, ({ log, runsFrom }) => `${log.transactionHash} ${runsFrom}`).values()) {
+    const { hash: id, log, runsFrom } = group[0]!
+    // The first call of a batch may have been cancelled, and is now queued again while the others still wait.
+    const rest = batches.get(id)
+    const calls = [...group.map(({ made }) => made), ...(rest?.call.calls ?? [])]
+    const hashes = [...group.map(({ hash }) => hash), ...(rest === undefined ? [] : hashesOf(rest.call))]
+    const call = { ...announcedIn(log), id, executor: address, calls, runsFrom, details: { hashes } }
+    batches.set(id, { call, block: rest?.block ?? log.block })
+  }
+  return [...batches.values()]
+}
+
+/** The calls of Compound's `Timelock`, and of its many copies. They expire after its `GRACE_PERIOD`. */
+export const compoundTimelock: LoggedQueue = {
+  events: [QUEUED, EXECUTED],
+  list: Effect.fnUntraced(function* (request) {
+    const { chain, address, block, logs, since, warn } = request
+    const batches = batchesOf(request)
+    const grace: Getter = [address, "GRACE_PERIOD()"]
+    const isQueued = (hash: string): Getter => [address, IS_QUEUED, hash]
+    const getters = batches.flatMap(({ call }) => hashesOf(call).map(isQueued))
+    const answerTo = yield* readGetters(chain, block, getters.length === 0 ? [] : [grace, ...getters])
+    yield* warn(getters.some((getter) => answerTo(getter) === null) ? unanswered(address, IS_QUEUED) : null)
+    const executed = new Set(ofEvent(logs, EXECUTED).map((log) => topicAt(log, 1)))
+    const period = answerTo(grace)
+
+    const stateOf = (call: WaitingCall): WaitingCall => {
+      const hashes = hashesOf(call)
+      const waits = (_: unknown, i: number) => answerTo(isQueued(hashes[i]!)) !== 0n
+      if (!hashes.some(waits))
+        return { ...call, ended: hashes.some((hash) => executed.has(hash)) ? "run" : "cancelled" }
+      const runsUntil = period === null ? null : timeIn(BigInt(call.runsFrom!) + period)
+      return {
+        ...call,
+        calls: call.calls!.filter(waits),
+        details: { hashes: hashes.filter(waits) },
+        runsUntil,
+        stage: stageAt(block, call.runsFrom!),
+        ended: hasExpired(block, runsUntil) ? "expired" : null,
+      }
+    }
+    return batches.flatMap((found) => {
+      const call = stateOf(found.call)
+      return call.ended !== null && found.block <= since ? [] : [call]
+    })
+  }),
+}

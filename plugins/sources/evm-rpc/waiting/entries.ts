@@ -1,0 +1,152 @@
+/* Compares the calls that wait with those of the last sample, judges them, and decides what is to be told. */
+import { Effect } from "effect"
+import type { Chain } from "../reading/chain.ts"
+import { completeCalls } from "../reading/details/calls.ts"
+import { NO_TOKEN } from "../reading/details/tokens.ts"
+import type { MadeCall, Token } from "../wording/event.ts"
+import { type Guarded, judge } from "./judge.ts"
+import type { Entry, Judgement } from "./listing.ts"
+import { readTransactions } from "./logs.ts"
+import type { QueueBlock, WaitingCall } from "./waiting-call.ts"
+
+/** A call that is harmless today may not be so tomorrow, so one that could page is judged again after this time. */
+const JUDGE_AGAIN_SECONDS = 300
+
+/**
+ * How many calls a sample judges besides the new or changed ones that can page. Strangers can make any number of
+ * proposals, and those must not keep a page waiting.
+ */
+const MAX_OPTIONAL = 8
+
+const AT_ONCE = { concurrency: 16 }
+
+/** How long a message waits for the names of its tokens. */
+const TOKENS_TIME = "3 seconds"
+
+/** A text that is equal for equal calls. */
+export const contentOf = ({ calls }: WaitingCall): string =>
+  calls?.map(({ via, to, value, input }) => `${via} ${to} ${value} ${input}`).join() ?? ""
+
+/** Whether a call has changed in more than that its time has come. */
+const differs = (call: WaitingCall, before: WaitingCall): boolean =>
+  (call.stage !== before.stage && !(call.stage === "ready" && before.stage === "scheduled")) ||
+  call.runsFrom !== before.runsFrom ||
+  call.executor !== before.executor ||
+  contentOf(call) !== contentOf(before)
+
+const shownCalls = (
+  chain: Chain,
+  block: QueueBlock,
+  { calls, executor }: WaitingCall,
+): Effect.Effect<ReadonlyArray<MadeCall> | null> =>
+  calls === null
+    ? Effect.succeed(null)
+    : completeCalls(chain, executor, block, calls).pipe(
+        Effect.timeout(TOKENS_TIME),
+        Effect.orElseSucceed(() => calls.map((call) => ({ ...call, token: NO_TOKEN }))),
+        Effect.map((all) => all.map((call) => ({ ...call, value: `${call.value}`, token: call.token as Token }))),
+      )
+
+/** A call, with its entry in the last listing if that was told and had not ended. */
+interface Pair {
+  readonly call: WaitingCall
+  readonly before: Entry | undefined
+  readonly isDifferent: boolean
+}
+
+/** Chooses the calls that this sample judges. */
+const dueForJudgement = (
+  pairs: ReadonlyArray<Pair>,
+  { timestamp }: QueueBlock,
+  guarded: Guarded,
+): ReadonlySet<Pair> => {
+  const isOutdated = ({ judgement, pages, call }: Entry) =>
+    judgement === null ||
+    (!pages &&
+      call.pages !== "never" &&
+      (judgement.guarded !== guarded.checksum || (timestamp ?? 0) - (judgement.time ?? 0) >= JUDGE_AGAIN_SECONDS))
+  const open = pairs.filter(({ call }) => call.ended === null)
+  const { needed = [], optional = [] } = Object.groupBy(open, ({ call, before, isDifferent }) => {
+    if (call.pages !== "never" && (isDifferent || call.pages !== before!.call.pages)) return "needed"
+    return isDifferent || isOutdated(before!) ? "optional" : "current"
+  })
+  const rank = ({ call }: Pair) => Number(call.pages === "never")
+  const timeOf = ({ before }: Pair) => before?.judgement?.time ?? 0
+  return new Set([
+    ...needed,
+    ...optional.toSorted((a, b) => rank(a) - rank(b) || timeOf(a) - timeOf(b)).slice(0, MAX_OPTIONAL),
+  ])
+}
+
+/** What `entriesOf` compares. */
+interface Listed {
+  readonly calls: ReadonlyArray<WaitingCall>
+  /** The ids of the calls that the monitor of a governor tells. */
+  readonly toldElsewhere: ReadonlySet<string>
+  /** The entries of the last listing. */
+  readonly earlier: ReadonlyArray<Entry>
+}
+
+const SILENT = { shown: null, judgement: null, pages: false, isNew: false, isChanged: false, isToldElsewhere: true }
+
+/**
+ * Returns the entries of a new listing. A call that is new and has already ended is told once, and is listed again by the
+ * next sample, whose event ends its alert.
+ */
+export const entriesOf = Effect.fnUntraced(function* (
+  chain: Chain,
+  block: QueueBlock,
+  guardedNow: () => Guarded,
+  { calls, toldElsewhere, earlier }: Listed,
+) {
+  const listed = new Set(calls.map(({ id }) => id))
+  const closing = earlier
+    .filter(({ call, isNew }) => isNew && call.ended !== null && !listed.has(call.id))
+    .map((entry): Entry => ({ ...entry, isNew: false, isChanged: false }))
+  if (calls.length === 0) return closing
+
+  const told = new Map(
+    earlier.filter((one) => !one.isToldElsewhere && one.call.ended === null).map((one) => [one.call.id, one]),
+  )
+  // The alert of such a call is still open, so its return must be an update.
+  const reopened = new Set(earlier.filter(({ call, isNew }) => isNew && call.ended !== null).map(({ call }) => call.id))
+  const pairs = calls
+    .filter(({ id }) => !toldElsewhere.has(id))
+    .map((call): Pair => {
+      const before = told.get(call.id)
+      return { call, before, isDifferent: before === undefined || differs(call, before.call) }
+    })
+  const guarded = guardedNow()
+  const due = dueForJudgement(pairs, block, guarded)
+  const unsent = pairs.flatMap(({ call, isDifferent }) =>
+    isDifferent && call.sender === null ? (call.transaction ?? []) : [],
+  )
+  const transactions = yield* readTransactions(chain, unsent)
+
+  const entryOf = Effect.fnUntraced(function* (pair: Pair): Effect.fn.Return<Entry> {
+    const { before, isDifferent } = pair
+    const call = {
+      ...pair.call,
+      sender: pair.call.sender ?? transactions.get(pair.call.transaction ?? "")?.from ?? null,
+    }
+    const same = before !== undefined && contentOf(call) === contentOf(before.call) ? before : undefined
+    const [shown, verdict] = yield* Effect.all(
+      [
+        same === undefined ? shownCalls(chain, block, call) : Effect.succeed(same.shown),
+        due.has(pair) ? judge(chain, block, call, guarded) : Effect.succeed(null),
+      ],
+      AT_ONCE,
+    )
+    const old = same?.judgement ?? null
+    // A run that fails now does not undo the harm that an earlier one has shown.
+    const isKept = verdict === null || (old?.verdict.harmful === true && !verdict.harmful && verdict.not_run !== null)
+    const judgement: Judgement | null = isKept ? old : { verdict, time: block.timestamp, guarded: guarded.checksum }
+    const isCritical = call.pages === "always" || (call.pages === "if_harmful" && judgement?.verdict.harmful === true)
+    const pages = before?.pages === true || (call.ended === null && isCritical)
+    const isChanged =
+      before === undefined ? reopened.has(call.id) : call.ended === null && (isDifferent || pages !== before.pages)
+    return { call, shown, judgement, pages, isNew: before === undefined, isChanged, isToldElsewhere: false }
+  })
+  const silent = calls.filter(({ id }) => toldElsewhere.has(id)).map((call): Entry => ({ call, ...SILENT }))
+  return [...closing, ...(yield* Effect.forEach(pairs, entryOf, AT_ONCE)), ...silent]
+})

@@ -1,0 +1,106 @@
+import { Effect } from "effect"
+import type { Hex } from "viem"
+import { keccak256 } from "viem/utils"
+import { plainCall } from "../wire/calls/announced.ts"
+import type { Log } from "../wire/logs.ts"
+import {
+  addressIn,
+  announcedIn,
+  type Found,
+  type Getter,
+  joinCalls,
+  type LoggedQueue,
+  readGetters,
+  readLog,
+  stageAt,
+  timeIn,
+  unanswered,
+} from "./logged-queue.ts"
+import type { Ending, WaitingCall } from "./waiting-call.ts"
+
+const STATE = "state(uint256)"
+
+/** The answers of `state`, which OpenZeppelin's and Compound's governors share. Any other is taken for an open vote. */
+const [SUCCEEDED, QUEUED] = [4n, 5n]
+const ENDINGS = new Map<bigint, Ending>([
+  [2n, "cancelled"],
+  [3n, "defeated"],
+  [6n, "expired"],
+  [7n, "run"],
+  // The governors of Nouns answer this after a veto.
+  [8n, "cancelled"],
+])
+
+/** How many bytes of a description are kept. A message shows only its start. */
+const TITLE_BYTES = 300
+
+/** The input of a call whose function Compound's contracts take as text, or else as a part of the data. Both are hex. */
+export const inputOf = (signature: string, data: string): string =>
+  signature === "0x" ? data : keccak256(signature as Hex).slice(0, 10) + data.slice(2)
+
+const proposalIn = (address: string, log: Log): ReadonlyArray<Found> => {
+  const call = readLog(log, (args): WaitingCall => {
+    const values = args.list(3, (items, i) => items.integer(i))
+    const [signatures, data] = [4, 5].map((at) => args.list(at, (items, i) => items.bytes(i)))
+    const title = Buffer.from(args.bytes(8).slice(2, 2 + 2 * TITLE_BYTES), "hex").toString()
+    return {
+      ...announcedIn(log),
+      id: `${args.integer(0)}`,
+      executor: address,
+      calls: args.list(2, (items, i) =>
+        plainCall(items.address(i), values[i] ?? 0n, inputOf(signatures![i] ?? "0x", data![i] ?? "0x")),
+      ),
+      sender: args.address(1),
+      stage: "proposed",
+      pages: "never",
+      details: { title: title.replaceAll("\0", ""), vote_end: `${args.integer(7)}` },
+    }
+  })
+  return call === undefined ? [] : [{ call, block: log.block }]
+}
+
+/** The proposals of OpenZeppelin's and Compound's governors. Strangers can propose, so one pages only once it has passed. */
+export const governor: LoggedQueue = {
+  events: ["ProposalCreated(uint256,address,address[],uint256[],string[],bytes[],uint256,uint256,string)"],
+  list: Effect.fnUntraced(function* (request) {
+    const { chain, address, block, logs, warn } = request
+    const { calls, withoutPast } = joinCalls(
+      request,
+      logs.flatMap((log) => proposalIn(address, log)),
+    )
+    const stateOf = ({ id }: WaitingCall): Getter => [address, STATE, id]
+    const ofTimelock: Getter = [address, "timelock()"]
+    const answerTo = yield* readGetters(chain, block, calls.length === 0 ? [] : [ofTimelock, ...calls.map(stateOf)])
+    yield* warn(calls.some((call) => answerTo(stateOf(call)) === null) ? unanswered(address, STATE) : null)
+    const timelock = addressIn(answerTo(ofTimelock))
+
+    // OpenZeppelin's governor has a getter for the time. Compound's has it as the third field of a proposal.
+    const timesOf = ({ id }: WaitingCall): readonly [Getter, Getter] => [
+      [address, "proposalEta(uint256)", id],
+      [address, "proposals(uint256)", id],
+    ]
+    const queued = calls.filter((call) => answerTo(stateOf(call)) === QUEUED && call.runsFrom === null)
+    const timeTo = yield* readGetters(chain, block, queued.flatMap(timesOf))
+
+    return withoutPast(
+      calls.map((known): WaitingCall => {
+        const state = answerTo(stateOf(known))
+        if (state === null) return known
+        const call = { ...known, executor: timelock ?? address }
+        const ended = ENDINGS.get(state)
+        if (ended !== undefined) return { ...call, ended }
+        if (state === SUCCEEDED)
+          return { ...call, pages: "if_harmful", stage: timelock === null ? "ready" : "approved" }
+        if (state !== QUEUED) return { ...call, pages: "never", stage: "proposed" }
+        const eta = timeTo(timesOf(call)[0]) ?? timeTo(timesOf(call)[1], 2)
+        const runsFrom = call.runsFrom ?? (eta === null ? null : timeIn(eta))
+        return {
+          ...call,
+          pages: "if_harmful",
+          runsFrom,
+          stage: runsFrom === null ? "scheduled" : stageAt(block, runsFrom),
+        }
+      }),
+    )
+  }),
+}

@@ -1,0 +1,115 @@
+/* What the queues on the chain share: they find their calls in a contract's logs, and keep them by its state. */
+import { Effect } from "effect"
+import type { Chain, Reading } from "../reading/chain.ts"
+import { readState } from "../reading/state/reader.ts"
+import { RpcFailure } from "../rpc/errors.ts"
+import { stateRequest } from "../selectors/reads/request.ts"
+import { type Arguments, readArguments, selectorOf } from "../wire/calls/arguments.ts"
+import { type Log, transactionOf } from "../wire/logs.ts"
+import type { QueueBlock, QueueRequest, WaitingCall } from "./waiting-call.ts"
+
+/** What a queue on the chain is asked at a sampled block. */
+export interface LoggedRequest extends QueueRequest {
+  /** The logs of its `events` that it has not been given before, oldest first. Those of a search of the past come first. */
+  readonly logs: ReadonlyArray<Log>
+  /** The block of the last sample, or before the first that of the monitor's start. Logs up to it are of the past. */
+  readonly since: number
+}
+
+/** A queue whose calls are announced by events. A call of the past that waits no more is left out of its listing. */
+export interface LoggedQueue {
+  /** The signatures of the events that it needs. */
+  readonly events: ReadonlyArray<string>
+  readonly list: (request: LoggedRequest) => Reading<ReadonlyArray<WaitingCall>>
+}
+
+/** A call that was found in logs, with the block of the first of them. */
+export interface Found {
+  readonly call: WaitingCall
+  readonly block: number
+}
+
+/** The parts of a call that a log gives, before its state is read. */
+export const announcedIn = (log: Log) =>
+  ({
+    execution: { by: "itself" },
+    sender: null,
+    transaction: transactionOf(log)?.hash ?? null,
+    stage: "scheduled",
+    ended: null,
+    runsFrom: null,
+    runsUntil: null,
+    pages: "if_harmful",
+    details: {},
+  }) as const satisfies Partial<WaitingCall>
+
+/** Decodes the data of a log. The result is undefined if the data is too short. */
+export const readLog = <A>({ data }: Log, read: (args: Arguments) => A): A | undefined =>
+  readArguments(data.slice(2).toLowerCase(), read)
+
+export const topicAt = ({ topics }: Log, i: number): string | undefined => topics[i]?.toLowerCase()
+
+/** Joins the calls that waited before with those that were found, which replace them unless they are of the past. */
+export const joinCalls = ({ previous, since }: LoggedRequest, found: ReadonlyArray<Found>) => {
+  const known = new Map(previous?.calls.map((call) => [call.id, call]))
+  const calls = new Map(known)
+  const past = new Set<string>()
+  for (const { call, block } of found) {
+    if (block <= since && known.has(call.id)) continue
+    calls.set(call.id, call)
+    if (block <= since) past.add(call.id)
+    else past.delete(call.id)
+  }
+  return {
+    calls: [...calls.values()],
+    /** Leaves out the calls that were found in the past, and have ended. */
+    withoutPast: (listed: ReadonlyArray<WaitingCall>) =>
+      listed.filter(({ id, ended }) => ended === null || !past.has(id)),
+  }
+}
+
+/** A call of a getter with at most one argument, which is a whole word. */
+export type Getter = readonly [address: string, signature: string, argument?: string | bigint]
+
+const requestOf = ([address, signature, argument]: Getter) =>
+  stateRequest(
+    "view",
+    address,
+    selectorOf(signature) + (argument === undefined ? "" : BigInt(argument).toString(16).padStart(64, "0")),
+  )
+
+/** Why a listing failed although the nodes work: they have dropped the state of its block. */
+export class StateGone extends RpcFailure {}
+
+/** Calls getters at a block. The returned function gives a word of an answer, or null if the call gave none. */
+export const readGetters = Effect.fnUntraced(function* (
+  { nodes }: Chain,
+  block: QueueBlock,
+  getters: ReadonlyArray<Getter>,
+) {
+  const { answers, unread } = yield* readState(nodes, block, getters.map(requestOf))
+  const [why] = unread.values()
+  if (why !== undefined)
+    return yield* new (why.isGone ? StateGone : RpcFailure)({ kind: "missing", reason: why.reason })
+  return (getter: Getter, word = 0): bigint | null =>
+    readArguments(answers.get(requestOf(getter).key)?.slice(2) ?? "", (args) => args.integer(word)) ?? null
+})
+
+export const addressIn = (word: bigint | null): string | null =>
+  word === null || word === 0n ? null : `0x${word.toString(16).padStart(40, "0").slice(-40)}`
+
+/** The last second of the year 9999. A contract can name any later time, and that means never. */
+const LAST_TIME = 253_402_300_799n
+
+export const timeIn = (seconds: bigint): number => Number(seconds < LAST_TIME ? seconds : LAST_TIME)
+
+/** The stage of a call that only waits for a time. */
+export const stageAt = ({ timestamp }: QueueBlock, runsFrom: number) =>
+  timestamp !== null && timestamp >= runsFrom ? "ready" : "scheduled"
+
+export const hasExpired = ({ timestamp }: QueueBlock, runsUntil: number | null): boolean =>
+  timestamp !== null && runsUntil !== null && timestamp > runsUntil
+
+/** The warning for a contract that does not answer a getter. Its calls stay as they were, because none may end unseen. */
+export const unanswered = (address: string, signature: string): string =>
+  `${address} does not answer ${signature}, so it is not known whether its calls still wait; check each.queue and each.address`

@@ -1,0 +1,66 @@
+import { Effect } from "effect"
+import { plainCall } from "../wire/calls/announced.ts"
+import type { Log } from "../wire/logs.ts"
+import {
+  announcedIn,
+  type Found,
+  type Getter,
+  joinCalls,
+  type LoggedQueue,
+  readGetters,
+  readLog,
+  stageAt,
+  timeIn,
+  topicAt,
+  unanswered,
+} from "./logged-queue.ts"
+import type { WaitingCall } from "./waiting-call.ts"
+
+const TIMESTAMP = "getTimestamp(bytes32)"
+
+/** What `getTimestamp` answers for an operation that was cancelled, and for one that was run. */
+const [UNSET, DONE] = [0n, 1n]
+
+/** A batch logs each of its calls with its index. An operation that is scheduled again starts with index 0 again. */
+const operationsIn = (address: string, logs: ReadonlyArray<Log>): ReadonlyArray<Found> =>
+  Array.from(
+    Map.groupBy(logs, (log) => topicAt(log, 1)),
+    ([id, all]) => {
+      const own = all.slice(
+        Math.max(
+          0,
+          all.findLastIndex((log) => /^0x0+$/.test(topicAt(log, 2) ?? "")),
+        ),
+      )
+      const calls = own.map((log) => readLog(log, (args) => plainCall(args.address(0), args.integer(1), args.bytes(2))))
+      const isDecoded = calls.every((call) => call !== undefined)
+      const call = { ...announcedIn(own[0]!), id: id!, executor: address, calls: isDecoded ? calls : null }
+      return { call, block: own[0]!.block }
+    },
+  )
+
+/** The operations of OpenZeppelin's `TimelockController`. They never expire. */
+export const timelock: LoggedQueue = {
+  events: ["CallScheduled(bytes32,uint256,address,uint256,bytes,bytes32,uint256)"],
+  list: Effect.fnUntraced(function* (request) {
+    const { chain, address, block, logs, warn } = request
+    const { calls, withoutPast } = joinCalls(
+      request,
+      operationsIn(
+        address,
+        logs.filter(({ topics }) => topics.length === 3),
+      ),
+    )
+    const timeOf = ({ id }: WaitingCall): Getter => [address, TIMESTAMP, id]
+    const answerTo = yield* readGetters(chain, block, calls.map(timeOf))
+    yield* warn(calls.some((call) => answerTo(timeOf(call)) === null) ? unanswered(address, TIMESTAMP) : null)
+    return withoutPast(
+      calls.map((call): WaitingCall => {
+        const time = answerTo(timeOf(call))
+        if (time === null) return call
+        if (time === UNSET || time === DONE) return { ...call, ended: time === DONE ? "run" : "cancelled" }
+        return { ...call, runsFrom: timeIn(time), stage: stageAt(block, timeIn(time)) }
+      }),
+    )
+  }),
+}

@@ -1,0 +1,93 @@
+/* Words the samples of calls that wait in a timelock, a governor or another queue. */
+import { formatCount, formatTime, harmless, type JsonObject, type WordedEvent } from "../../../../core/plugin/index.ts"
+import { addressValue, plainValue } from "../../../shared/worded-values.ts"
+import type { QueueName } from "../selectors/queue.ts"
+import type { Verdict } from "../selectors/verdict.ts"
+import { secondsText, wordCalls } from "./calls.ts"
+import type { Context } from "./context.ts"
+import type { Block, MadeCall } from "./event.ts"
+import { ownWords } from "./governance.ts"
+import { wordVerdict } from "./verdict.ts"
+
+/** The JSON of a waiting call's sample. */
+export type WaitingEvent = {
+  readonly key: string
+  readonly waiting: {
+    readonly queue: QueueName
+    readonly address: string
+    readonly executor: string
+    readonly sender: string | null
+    readonly stage: string
+    readonly ended: string | null
+    readonly runs_from: number | null
+    readonly runs_until: number | null
+    readonly is_new: boolean
+    readonly details: JsonObject
+  }
+  readonly calls: ReadonlyArray<MadeCall> | null
+  readonly verdict: Verdict | null
+  readonly block: Block
+}
+
+const ENDINGS: Readonly<Record<string, string>> = {
+  cancelled: "was cancelled",
+  defeated: "was defeated",
+  expired: "has expired",
+  replaced: "was replaced",
+  run: "was run",
+}
+
+/** A governor counts in blocks or in seconds. No chain has as many blocks as there were seconds in the year 2017. */
+const LEAST_TIME = 1_500_000_000n
+
+const voteEndText = (end: bigint): string =>
+  end >= LEAST_TIME && end < 1e11 ? `at ${formatTime(Number(end) * 1000)}` : `with block ${formatCount(Number(end))}`
+
+/** The sentence that says when a call can run. */
+const dueText = ({ waiting: { stage, runs_from: from, runs_until: until, details }, block }: WaitingEvent): string => {
+  const end = until === null ? "" : `, until ${formatTime(until * 1000)}`
+  if (stage === "proposed")
+    return `It can run only if it passes the vote, which ends ${voteEndText(BigInt(String(details["vote_end"] ?? 0)))}`
+  if (stage === "approved") return "It can run once it has been queued in its timelock, and has waited there"
+  if (stage === "ready") return `It can run now${end}`
+  if (from === null) return "It can run after the delay of its timelock"
+  const delay = block.timestamp === null ? "" : `in ${secondsText(BigInt(from - block.timestamp))}, `
+  return `It can run ${delay}from ${formatTime(from * 1000)}${end}`
+}
+
+/** The first sentence. `that` says what the calls do. */
+const leadText = (
+  { waiting: { queue, stage, ended, is_new: isNew } }: WaitingEvent,
+  place: string,
+  that: string,
+): string => {
+  const isProposal = queue === "governor"
+  const [what, made] = isProposal ? [`proposal to ${place}`, "made"] : [`call in ${place}`, "scheduled"]
+  if (ended !== null && isNew) return `A ${what} was ${made}, and ${ENDINGS[ended]} soon after. It was one ${that}`
+  if (ended !== null) return `The ${what} ${ENDINGS[ended]}. It was one ${that}`
+  if (!isProposal) return `${place} scheduled a call ${that}`
+  return stage === "proposed" ? `A proposal was made to ${place} ${that}` : `A proposal to ${place} has passed ${that}`
+}
+
+export const wordWaiting = (event: WaitingEvent, context: Context): WordedEvent => {
+  const { key, waiting, calls, verdict } = event
+  const contract = addressValue("Contract", waiting.address, context)
+  const sender = waiting.sender === null ? [] : [addressValue("Sent by", waiting.sender, context)]
+  const deeds = calls && wordCalls(calls, waiting.executor, context)
+  const isOpen = waiting.ended === null
+  const judged = isOpen && verdict !== null ? wordVerdict(verdict, context) : { sentences: [], addresses: [] }
+  const { title } = waiting.details
+  const whole = new Map([...(deeds?.addresses ?? []), ...judged.addresses].map((one) => [one.value, one]))
+  for (const { value } of [contract, ...sender]) whole.delete(value)
+  // A message is cut at its end, so the time and the sender come before a verdict of any length.
+  return {
+    text: [
+      leadText(event, contract.short, deeds === null ? "whose content is not known" : `that ${deeds.text}`),
+      ...(isOpen ? [dueText(event)] : []),
+      ...sender.map(({ short }) => `${waiting.queue === "governor" ? "Proposed" : "Sent"} by ${short}`),
+      ...judged.sentences,
+      ...(typeof title === "string" ? ownWords(title) : []),
+    ].join(". "),
+    fields: [contract, plainValue("Id", harmless(key, 100)), ...sender, ...whole.values()],
+  }
+}
