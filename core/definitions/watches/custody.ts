@@ -1,6 +1,8 @@
 import { CAUSES } from "../../model/causes.ts"
+import type { Fields } from "../../model/fields.ts"
 import { addressKey } from "../../model/watch.ts"
 import type { Custody } from "../../plugin/contract/run.ts"
+import { PredicateFailure } from "../../rules/predicate/failure.ts"
 import type { Catalog, MonitorEntry } from "../catalog.ts"
 import { problemsOf } from "../monitor-errors.ts"
 
@@ -15,6 +17,22 @@ const isAwaited = ({ watches, monitors }: Catalog, key: string): boolean => {
   return inspectedAt === null || keepers.some((id) => monitors.get(id)?.effectiveFrom === null)
 }
 
+/** Whether a monitor would be critical for an event. An expression that fails counts as true, as in a gate. */
+const wouldPage = (entry: MonitorEntry | undefined, fields: Fields): boolean => {
+  if (entry?.active._tag !== "Success") return false
+  const { predicate, gate } = entry.active.success.compiled
+  const isCritical = entry.stored.definition.severity === "critical" ? () => true : gate?.criticalWhen
+  try {
+    return isCritical !== undefined && (predicate?.evaluate(fields) ?? true) && isCritical(fields)
+  } catch (error) {
+    if (error instanceof PredicateFailure) return true
+    throw error
+  }
+}
+
+/** The part of a derivation's `state` that says what each monitor reveals. */
+type Revealing = { readonly monitors?: Readonly<Record<string, Pick<Custody, "reveals">>> } | null
+
 /**
  * Tells a source which watch a monitor belongs to, and whether it is a keeper. Undefined outside a watch. Custody is no
  * part of a definition, so a change of the watch's addresses restarts no monitor.
@@ -23,12 +41,19 @@ export const custodyOf = (catalog: Catalog, monitor: string): Custody | undefine
   const { watches, monitors } = catalog
   const [owner] = watches.ownersOf(monitor)
   if (owner === undefined) return undefined
-  const { keepers = [], replaced = [] } = watches.derivations.get(addressKey(owner))!
+  const { keepers = [], replaced = [], state } = watches.derivations.get(addressKey(owner))!
   const awaited = () =>
     [...watches.addresses].flatMap(([key, { watch, network, address }]) => {
       const isSibling = watch === owner.watch && network === owner.network && address !== owner.address
       return isSibling && isAwaited(catalog, key) ? [address] : []
     })
   const isKeeper = keepers.includes(monitor) && isWorking(monitors.get(monitor))
-  return { watch: owner.watch, isKeeper, isReplaced: replaced.includes(monitor), awaited }
+  return {
+    watch: owner.watch,
+    isKeeper,
+    isReplaced: replaced.includes(monitor),
+    awaited,
+    reveals: (state as Revealing)?.monitors?.[monitor]?.reveals,
+    wouldPage: (fields) => wouldPage(monitors.get(monitor), fields),
+  }
 }

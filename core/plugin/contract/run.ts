@@ -4,6 +4,7 @@ import type { Cursor } from "../../model/cursor.ts"
 import type { Fields } from "../../model/fields.ts"
 import type { Answers } from "./answers.ts"
 import type { ListViews } from "./lists.ts"
+import type { Upkeep } from "./preset.ts"
 import type { Anchor, SourceRecord, SourceBatch, LateBatch } from "./batch.ts"
 
 export interface Custody {
@@ -14,6 +15,10 @@ export interface Custody {
   readonly isReplaced: boolean
   /** The other canonical addresses of the watch on this network that are not inspected yet, or whose keepers have not begun. */
   readonly awaited: () => ReadonlyArray<string>
+  /** @internal What the monitor's matches tell, as its preset declared it. */
+  readonly reveals: Upkeep["reveals"]
+  /** @internal Whether an event with these fields would be critical. A source can so judge what has not happened yet. */
+  readonly wouldPage: (fields: Fields) => boolean
 }
 
 export interface Interest<Selector> {

@@ -1,20 +1,88 @@
-import type { FieldType, JsonObject } from "../../../../core/plugin/index.ts"
+/* What the judge finds about a waiting call. It is stored with a sample, and is the field `verdict` of its event. */
+import type { FieldType } from "../../../../core/plugin/index.ts"
 
-/** What a waiting call would do. It is stored with the sample, and is the field `verdict` of its event, so it is plain JSON. */
+/** One thing that a call would do. Addresses are in lower case, and integers are decimal text. */
+export type Finding = {
+  /**
+   * - `control`, `upgrade`: a well-known function changes who controls `address`, or its code.
+   * - `delegate`: `address` lets the code at `to` act in its name.
+   * - `value`: the read `name` of `address` would change. It would be `to` or `amount`, or gain the entry `to`.
+   * - `event`: `address` would log the event `name`, which first names the account `to`.
+   * - `loss`: `address` would lose `amount` of `token`, or of its coin. Most of that goes to `to`.
+   * - `approval`: `to` could take `amount` of `token` from `address` later, and that loss would page.
+   */
+  readonly kind: "control" | "upgrade" | "delegate" | "value" | "event" | "loss" | "approval"
+  readonly found_by: "decoding" | "running"
+  /** Whether it would page. */
+  readonly harmful: boolean
+  readonly address: string
+  readonly name: string | null
+  readonly to: string | null
+  readonly token: string | null
+  readonly amount: string | null
+  /** The share of the holding, rounded down. Null if the balance could not be read. */
+  readonly percent: number | null
+  /** These two are those of the holding's monitor. */
+  readonly decimals: number | null
+  readonly unit: string | null
+}
+
+/** Makes a finding, which is harmful unless it says otherwise. */
+export const finding = (known: Pick<Finding, "kind" | "found_by" | "address"> & Partial<Finding>): Finding => ({
+  harmful: true,
+  name: null,
+  to: null,
+  token: null,
+  amount: null,
+  percent: null,
+  decimals: null,
+  unit: null,
+  ...known,
+})
+
+/**
+ * Why a call was not run ahead of time: it would revert today, its content is unknown, no node offers the method, none
+ * answered in time, or their answers were errors or malformed.
+ */
+export type NotRun = "reverts" | "unknown" | "unsupported" | "timeout" | "failed"
+
+/** What a call would do. */
 export type Verdict = {
   /** Whether running the call would page. */
   readonly harmful: boolean
-  readonly findings: ReadonlyArray<JsonObject>
-  /** Why the call was not run ahead of time; null if it was. */
-  readonly not_run: string | null
+  /** The most important findings, with the harmful ones first. */
+  readonly findings: ReadonlyArray<Finding>
+  /** Null if the call was run. */
+  readonly not_run: NotRun | null
+  /** How many of the watches' readings the run did not compare. */
+  readonly not_compared: number
 }
 
-/** The type of a `Verdict` in an event. Integers of kind `int` are stored as decimal text, and addresses in lower case. */
+const TEXT = { kind: "string", optional: true } as const
+const ADDRESS = { kind: "address", optional: true } as const
+const NUMBER = { kind: "number", optional: true } as const
+
+const FINDING = {
+  kind: { kind: "string" },
+  found_by: { kind: "string" },
+  harmful: { kind: "bool" },
+  address: { kind: "address" },
+  name: TEXT,
+  to: ADDRESS,
+  token: ADDRESS,
+  amount: { kind: "int", optional: true },
+  percent: NUMBER,
+  decimals: NUMBER,
+  unit: TEXT,
+} satisfies Record<keyof Finding, FieldType>
+
+/** The type of a `Verdict` in an event. */
 export const VERDICT: FieldType = {
   kind: "record",
   fields: {
     harmful: { kind: "bool" },
-    findings: { kind: "list", items: { kind: "record", fields: {} } },
-    not_run: { kind: "string", optional: true },
-  },
+    findings: { kind: "list", items: { kind: "record", fields: FINDING } },
+    not_run: TEXT,
+    not_compared: { kind: "number" },
+  } satisfies Record<keyof Verdict, FieldType>,
 }

@@ -1,20 +1,95 @@
-/* Judges a call that waits by what it would do. */
-import { Effect } from "effect"
+/*
+ * Judges a call that waits by what it would do. It is harmful if running it would page.
+ *
+ * Invariants:
+ * - The decoded call and a run ahead of time are judged independently, and either can make the call harmful.
+ * - Nothing fails, and nothing takes longer than `WITHIN_MS`. What cannot be read in that time counts against the call.
+ */
+import { Clock, Effect, Schema } from "effect"
+import { fetchLatestHeader } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
-import type { Routing } from "../routing/routing.ts"
-import type { Verdict } from "../selectors/verdict.ts"
+import { readState } from "../reading/state/reader.ts"
+import type { StateRequest } from "../selectors/reads/request.ts"
+import type { Finding, Verdict } from "../selectors/verdict.ts"
+import { wrappedCoinOf } from "../wording/major-tokens.ts"
+import { changesIn, lossesIn, spendersIn, spendingOf } from "./judging/decoded.ts"
+import type { Guarded } from "./judging/guarded.ts"
+import type { Answers } from "./judging/losses.ts"
+import { runAhead } from "./judging/run-ahead.ts"
+import { unpackWithLibraries } from "./safe-libraries.ts"
 import type { QueueBlock, WaitingCall } from "./waiting-call.ts"
 
-/** What a watch guards on one network, as its own monitors tell it. */
-export interface Guarded {
-  /** Changes with what is guarded, and is the same after a restart. Waiting calls are judged again when it changes. */
-  readonly checksum: string
-}
+export { type Guarded, guardedBy } from "./judging/guarded.ts"
 
-/** Returns what the watch of a monitor guards. It is called for each sample at which a call waits. */
-export const guardedBy = (routing: Routing, interest: string): Guarded => ({
-  checksum: routing.interests.get(interest)?.custody?.()?.watch ?? "",
+const WITHIN_MS = 5_000
+
+const MAX_FINDINGS = 10
+
+const Code = Schema.String.check(Schema.isPattern(/^0x[0-9a-fA-F]*$/))
+
+/** Reads the code at the head, because that is what a delegate call would run. */
+const codeOf = ({ nodes }: Chain, address: string) =>
+  nodes.use(({ client }) => client.get(Code, { method: "eth_getCode", params: [address, "latest"] }))
+
+/** Reads after a block, or at the head if the nodes have dropped the state of that block. */
+const balancesAt = Effect.fnUntraced(function* (
+  { nodes }: Chain,
+  block: QueueBlock,
+  requests: ReadonlyArray<StateRequest>,
+) {
+  const { answers, unread } = yield* readState(nodes, block, requests)
+  if (unread.size === 0) return answers
+  const head = { ...(yield* nodes.use(fetchLatestHeader)), orLater: true }
+  return new Map([...(yield* readState(nodes, head, requests)).answers, ...answers])
 })
+
+const judgeDecoded = Effect.fnUntraced(function* (
+  chain: Chain,
+  block: QueueBlock,
+  call: WaitingCall,
+  guarded: Guarded,
+) {
+  const deadline = (yield* Clock.currentTimeMillis) + WITHIN_MS
+  const inTime = <A, E>(read: Effect.Effect<A, E>, otherwise: A) =>
+    Effect.flatMap(Clock.currentTimeMillis, (now) =>
+      Effect.orElseSucceed(Effect.timeout(read, Math.max(0, deadline - now)), () => otherwise),
+    )
+  const { executor } = call
+  const unpacked = yield* unpackWithLibraries(call.calls ?? [], executor, (to) => inTime(codeOf(chain, to), "0x"))
+  const spending = spendingOf(unpacked, executor)
+  const requests = spendersIn(spending, guarded).flatMap(({ reads }) => reads.map(({ request }) => request))
+  const answers = yield* inTime<Answers, unknown>(balancesAt(chain, block, requests), new Map())
+  return [
+    ...changesIn(unpacked, executor, guarded),
+    ...lossesIn(spending, guarded, { block, answers, wrapped: wrappedCoinOf(chain.chainId) }),
+  ]
+})
+
+/** The kinds of findings, from the one that tells most. */
+const KINDS: ReadonlyArray<Finding["kind"]> = ["value", "loss", "event", "upgrade", "control", "delegate", "approval"]
+
+const rankOf = ({ kind, harmful }: Finding) => KINDS.indexOf(kind) + (harmful ? 0 : KINDS.length)
+
+/** Is equal for findings that say the same. */
+const keyOf = ({ kind, address, name, token, to }: Finding) =>
+  [kind, address, kind === "control" || kind === "upgrade" ? "" : name, token, kind === "loss" ? "" : to].join()
+
+/**
+ * Orders the findings, and leaves out those that repeat another. A changed owner, its event and the call of
+ * `transferOwnership` are one thing, and so is a loss that was both decoded and run.
+ */
+const distinct = (findings: ReadonlyArray<Finding>): ReadonlyArray<Finding> => {
+  const sorted = findings.toSorted((a, b) => rankOf(a) - rankOf(b) || (b.percent ?? 0) - (a.percent ?? 0))
+  const shownByRun = new Set(
+    findings.flatMap(({ kind, address }) => (kind === "value" || kind === "event" ? address : [])),
+  )
+  const withValues = new Set(findings.flatMap(({ kind, address }) => (kind === "value" ? address : [])))
+  const news = sorted.filter(({ kind, address, name }) => {
+    if (kind === "event") return !withValues.has(address) || name!.startsWith("Role")
+    return !((kind === "control" || kind === "upgrade") && shownByRun.has(address))
+  })
+  return Array.from(Map.groupBy(news, keyOf).values(), ([first]) => first!)
+}
 
 /**
  * Judges a call by the state after a block. It never fails, and takes a few seconds at most. It is called when a call is
@@ -22,5 +97,20 @@ export const guardedBy = (routing: Routing, interest: string): Guarded => ({
  *
  * @param call its `pages` is applied by the caller
  */
-export const judge = (_chain: Chain, _block: QueueBlock, _call: WaitingCall, _guarded: Guarded) =>
-  Effect.succeed<Verdict>({ harmful: false, findings: [], not_run: "calls are not run ahead of time" })
+export const judge = Effect.fnUntraced(function* (
+  chain: Chain,
+  block: QueueBlock,
+  call: WaitingCall,
+  guarded: Guarded,
+): Effect.fn.Return<Verdict> {
+  const [decoded, run] = yield* Effect.all(
+    [judgeDecoded(chain, block, call, guarded), runAhead(chain, block, call, guarded, WITHIN_MS)],
+    { concurrency: 2 },
+  )
+  const findings = [...run.findings, ...decoded]
+  return {
+    ...run,
+    harmful: findings.some(({ harmful }) => harmful),
+    findings: distinct(findings).slice(0, MAX_FINDINGS),
+  }
+})

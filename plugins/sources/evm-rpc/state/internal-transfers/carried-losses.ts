@@ -31,7 +31,8 @@ import {
   noteCarriedLosses,
   totalHeld,
 } from "./stored.ts"
-import { type Holding, keyOf, type WatchWallets } from "./wallets.ts"
+import { type Holding, keyOf } from "../../routing/holdings.ts"
+import type { WatchWallets } from "./wallets.ts"
 
 /** A step of a wallet's balance, with the new sample in which it ends. */
 export interface WalletStep {

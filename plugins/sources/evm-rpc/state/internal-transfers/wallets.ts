@@ -2,9 +2,10 @@ import { Effect } from "effect"
 import { wrappedCoinOf } from "../../wording/major-tokens.ts"
 import type { Chain, Reading } from "../../reading/chain.ts"
 import { readState } from "../../reading/state/reader.ts"
+import { COIN, type Holding, holdingOf, keyOf } from "../../routing/holdings.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
-import { isDirect, type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
+import { stateRequest } from "../../selectors/reads/request.ts"
 import type { Header } from "../../wire/header.ts"
 import { tokenTransfers } from "../../wire/logged-transfers.ts"
 import { addressTopic, TRANSFER_TOPIC } from "../../wire/token-transfer.ts"
@@ -18,34 +19,12 @@ import { DEPOSIT, paymentIn, SAFE_RECEIVED, WITHDRAWAL } from "../causes/payment
 
 /* The holdings of a watch's wallets, and what went in and out of them between two samples. */
 
-const COIN = "coin"
-
-/** The coin or a token of one address, in lower case. */
-export interface Holding {
-  readonly asset: string
-  readonly holder: string
-  readonly request: StateRequest
-}
-
 /** A holding of one of the watch's wallets, with the id of the monitor that watches it. */
 interface WalletHolding extends Holding {
   readonly monitor: string
 }
 
 type Ends = Pick<Span, "before" | "after">
-
-export const keyOf = ({ asset, holder }: Pick<Holding, "asset" | "holder">): string => `${asset} ${holder}`
-
-/** Returns the holding whose balance a route watches over a window, or null for any other selector. */
-export const holdingOf = (route: StateRoute): (Holding & { readonly index: number }) | null => {
-  const { reads, window, keyType } = route.watched
-  const index = reads.findIndex(({ isOptional }) => !isOptional)
-  const { holder = null } = reads[index] ?? {}
-  if (window === null || keyType !== null || holder === null) return null
-  const request = route.requestsOf(route.membersAt(0)[0]!)[index] as StateRequest
-  if (!isDirect(request) || request.blocksAgo > 0) return null
-  return { asset: request.kind === "balance" ? COIN : request.address.toLowerCase(), holder, request, index }
-}
 
 /** A transfer, with the key of the holding that got it. */
 export interface Payment extends Pick<Outflow, "to" | "value"> {

@@ -1,0 +1,134 @@
+/* Turns the payments of a call into losses, and asks each holding's own monitor whether its loss would page. */
+import { BigInt as BigInts } from "effect"
+import type { FieldValue } from "../../../../../core/plugin/index.ts"
+import { COIN, keyOf } from "../../routing/holdings.ts"
+import { ZERO_ADDRESS } from "../../wire/values.ts"
+import type { FundsGuard, GuardedRead } from "./guarded.ts"
+import { type Finding, finding } from "../../selectors/verdict.ts"
+import type { QueueBlock } from "../waiting-call.ts"
+
+/** A payment of a token, or of `COIN`. Addresses are in lower case. */
+export interface Payment {
+  readonly asset: string
+  readonly from: string
+  readonly to: string
+  readonly value: bigint
+}
+
+export const totalOf = (payments: ReadonlyArray<Payment>): bigint => BigInts.sumAll(payments.map(({ value }) => value))
+
+/** Answers by the key of each request. Null is a call that reverted, and a request that was not read is absent. */
+export type Answers = ReadonlyMap<string, string | null>
+
+export const valueOf = ({ read, request }: GuardedRead, answers: Answers): FieldValue =>
+  read.decode(answers.get(request.key) ?? null)
+
+export const integerOf = (read: GuardedRead, answers: Answers): bigint | null => {
+  const value = valueOf(read, answers)
+  return typeof value === "bigint" ? value : null
+}
+
+/** Groups payments by the key of the holding that makes them. What an address pays to itself changes nothing. */
+export const byPayer = (payments: ReadonlyArray<Payment>): ReadonlyMap<string, ReadonlyArray<Payment>> =>
+  Map.groupBy(
+    payments.filter(({ from, to, value }) => from !== to && value > 0n),
+    ({ asset, from }) => keyOf({ asset, holder: from }),
+  )
+
+/** The key of the holding that a payment arrives in. Wrapping and unwrapping the coin keep it with its holder. */
+export const arrivalOf = ({ asset, from, to }: Payment, wrapped: string | undefined): string => {
+  if (asset === COIN && to === wrapped) return keyOf({ asset: to, holder: from })
+  return keyOf(asset === wrapped && to === ZERO_ADDRESS ? { asset: COIN, holder: from } : { asset, holder: to })
+}
+
+/**
+ * Returns a function that tells how much of a holding's payments is no loss: what goes to its trusted receivers, and what
+ * stays in another wallet of its watch. If A pays 900 to B, and B pays 800 to a stranger, only 100 of A's have stayed.
+ *
+ * @param gainOf how much a holding grows by the whole call
+ */
+export const makeSpared = (
+  funds: ReadonlyArray<FundsGuard>,
+  wrapped: string | undefined,
+  gainOf: (guard: FundsGuard) => bigint,
+) => {
+  const keepers = new Map(
+    funds.flatMap((one) => (one.custody.isKeeper && one.holding ? [[keyOf(one.holding), one]] : [])),
+  )
+  const assigned = new Map<FundsGuard, bigint>()
+  return ({ custody, trusted }: FundsGuard, sent: ReadonlyArray<Payment>) => {
+    let spared = 0n
+    const lost = new Map<string, bigint>()
+    for (const payment of sent) {
+      const keeper = custody.isKeeper ? keepers.get(arrivalOf(payment, wrapped)) : undefined
+      let stays = trusted.has(payment.to) ? payment.value : 0n
+      if (stays === 0n && keeper?.custody.watch === custody.watch) {
+        const taken = assigned.get(keeper) ?? 0n
+        stays = BigInts.clamp(gainOf(keeper) - taken, { minimum: 0n, maximum: payment.value })
+        assigned.set(keeper, taken + stays)
+      }
+      spared += stays
+      if (stays < payment.value) lost.set(payment.to, (lost.get(payment.to) ?? 0n) + payment.value - stays)
+    }
+    const [largest] = [...lost].toSorted(([, a], [, b]) => Number(b - a))
+    return { spared, lost: totalOf(sent) - spared, receiver: largest?.[0] ?? null }
+  }
+}
+
+/** What a call does to the reads of one monitor of funds. */
+export interface Fall {
+  readonly block: QueueBlock
+  readonly before: (read: GuardedRead) => bigint | null
+  readonly after: (read: GuardedRead) => bigint | null
+  /** The part of the holding's fall that is no loss. */
+  readonly spared: bigint
+}
+
+/** The fields of the sample that a monitor would take after the call, if nothing else happened in its window. */
+const sampleAfter = ({ reads, own }: FundsGuard, { block, before, after, spared }: Fall) => {
+  const perRead = (field: (then: bigint, now: bigint, trusted: bigint) => FieldValue) =>
+    Object.fromEntries(
+      reads.map((one) => {
+        const [then, now] = [before(one), after(one)]
+        const trusted = one === own || !one.read.isOptional ? spared : 0n
+        return [one.read.name, then === null || now === null ? null : field(then, now, trusted)]
+      }),
+    )
+  return {
+    kind: "state",
+    block,
+    reads: perRead((_, now) => now),
+    previous: { block, reads: perRead((then) => then) },
+    highest: perRead((value, now, trusted) => {
+      return { value, fall: BigInts.max(0n, value - trusted - now), trusted, unchecked: false, block }
+    }),
+    lowest: perRead((then, now) => ({ value: BigInts.min(then, now), rise: BigInts.max(0n, now - then), block })),
+    trusted: perRead((_then, _now, trusted) => trusted),
+    peaks: perRead(() => []),
+  }
+}
+
+/** Makes the finding that a holding would lose an amount. */
+const lossOf = ({ address, holding, own }: FundsGuard, amount: bigint, by: Finding["found_by"]): Finding =>
+  finding({
+    kind: "loss",
+    found_by: by,
+    address,
+    name: holding === null ? "total assets" : null,
+    token: holding === null || holding.asset === COIN ? null : holding.asset,
+    amount: `${amount}`,
+    decimals: own.read.decimals ?? null,
+    unit: own.read.unit ?? null,
+  })
+
+/** Judges the fall of a holding by its monitor. Null if nothing is lost. */
+export const judgeFall = (guard: FundsGuard, fall: Fall, by: Finding["found_by"]): Finding | null => {
+  const [before, after] = [fall.before(guard.own), fall.after(guard.own)]
+  if (before === null || after === null || before - after <= fall.spared) return null
+  const amount = before - after - fall.spared
+  return {
+    ...lossOf(guard, amount, by),
+    harmful: guard.custody.wouldPage(sampleAfter(guard, fall)),
+    percent: Number((amount * 100n) / before),
+  }
+}

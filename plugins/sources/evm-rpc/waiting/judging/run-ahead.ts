@@ -1,0 +1,186 @@
+/* Judges a call by running it ahead of time, and by showing its logs and the readings after it to the watches' monitors. */
+import { Effect, Equal, Result } from "effect"
+import type { Fields, FieldValue } from "../../../../../core/plugin/index.ts"
+import type { Chain } from "../../reading/chain.ts"
+import { COIN, keyOf } from "../../routing/holdings.ts"
+import { SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../../wire/coin-logs.ts"
+import { tokenTransfers } from "../../wire/logged-transfers.ts"
+import type { Log } from "../../wire/logs.ts"
+import { TRANSFER_TOPIC, transferIn } from "../../wire/token-transfer.ts"
+import { ZERO_ADDRESS } from "../../wire/values.ts"
+import { wrappedCoinOf } from "../../wording/major-tokens.ts"
+import type { Guard, Guarded, GuardedRead } from "./guarded.ts"
+import { byPayer, integerOf, judgeFall, makeSpared, type Payment, valueOf } from "./losses.ts"
+import { type ChooseReads, type Run, simulate } from "./simulation.ts"
+import { type Finding, finding, type Verdict } from "../../selectors/verdict.ts"
+import type { QueueBlock, WaitingCall } from "../waiting-call.ts"
+
+/** The most readings that are compared for one call. They need about a fifth of geth's 50 million gas. */
+const MAX_READS = 1_000
+
+/** The emitter of the logs with which `traceTransfers` shows payments of coin. */
+const TRACED = `0x${"e".repeat(40)}`
+
+const requestsOf = (guards: ReadonlyArray<Guard>) => [
+  ...new Map(guards.flatMap(({ reads }) => reads.map(({ request }) => [request.key, request]))).values(),
+]
+
+/** Finds the addresses among words, which in a batch can begin at any byte. */
+const addressesIn = (digits: string, among: ReadonlySet<string>): ReadonlyArray<string> => {
+  const found: Array<string> = []
+  for (let at = 0; at + 40 <= digits.length; at += 2) {
+    const address = `0x${digits.slice(at, at + 40)}`
+    if (among.has(address)) found.push(address)
+  }
+  return found
+}
+
+/**
+ * Reads everything, unless the watches are too large. Then the addresses that the call names come first, and next those that
+ * emit its logs or are in their topics.
+ */
+const chooseReads =
+  ({ executor, calls }: WaitingCall, guards: ReadonlyArray<Guard>): ChooseReads =>
+  (logsOfCall) => {
+    const all = requestsOf(guards)
+    if (all.length <= MAX_READS) return Effect.succeed(all)
+    return Effect.map(logsOfCall, (logs) => {
+      const byAddress = Map.groupBy(guards, ({ address }) => address)
+      const addresses = new Set(byAddress.keys())
+      const ranked = new Set([
+        executor,
+        ...calls!.flatMap(({ to, input }) => [to, ...addressesIn(input.slice(2), addresses)]),
+        ...logs.flatMap(({ address, topics }) => [address, ...topics.map((topic) => `0x${topic.slice(-40)}`)]),
+        ...addresses,
+      ])
+      return requestsOf([...ranked].flatMap((address) => byAddress.get(address) ?? [])).slice(0, MAX_READS)
+    })
+  }
+
+const isAddress = (value: unknown): value is string => typeof value === "string" && /^0x[0-9a-f]{40}$/i.test(value)
+
+/** Finds the changed values for which a monitor of control or code would page. */
+const changedValues = ({ values }: Guarded, { before, after }: Run, block: QueueBlock): ReadonlyArray<Finding> =>
+  values.flatMap(({ reads, custody }) => {
+    const compared = reads.filter(({ request: { key } }) => before.has(key) && after.has(key))
+    const changed = compared.filter((read) => !Equal.equals(valueOf(read, before), valueOf(read, after)))
+    if (changed.length === 0) return []
+    const perRead = (field: (read: GuardedRead) => FieldValue) =>
+      Object.fromEntries(reads.map((one) => [one.read.name, compared.includes(one) ? field(one) : null]))
+    const sample = {
+      kind: "state",
+      block,
+      reads: perRead((read) => valueOf(read, after)),
+      previous: { block, reads: perRead((read) => valueOf(read, before)) },
+      // A change pages whether it is announced or not, if only by another monitor.
+      announced: Object.fromEntries(reads.map(({ read }) => [read.name, { complete: false }])),
+    }
+    if (!custody.wouldPage(sample)) return []
+    // The getters of a contract whose code is replaced often stop answering. That is no further news.
+    const answering = changed.filter((read) => valueOf(read, after) !== null)
+    return (answering.length > 0 ? answering : changed).map((one) => {
+      const [then, now] = [[valueOf(one, before)].flat(), valueOf(one, after)]
+      return finding({
+        kind: "value",
+        found_by: "running",
+        address: one.request.address.toLowerCase(),
+        name: one.read.name,
+        to:
+          [now]
+            .flat()
+            .filter(isAddress)
+            .find((entry) => !then.includes(entry)) ?? null,
+        amount: typeof now === "bigint" ? `${now}` : null,
+      })
+    })
+  })
+
+/** Finds the logs for which a monitor of control or code would page. */
+const loggedChanges = ({ events, logs: routing }: Guarded, logs: ReadonlyArray<Log>, block: QueueBlock) =>
+  logs.flatMap((log) =>
+    routing.routes(log.topics[0], log).flatMap(({ shape: { name, signature, decode }, interests }) => {
+      const { address } = log
+      const monitors = interests.flatMap((id) => events.get(id) ?? [])
+      // A log that does not decode is no match when it is really logged either.
+      const judged = Result.try(() => {
+        const args: Fields = decode(log.topics, log.data)
+        const fields = { kind: "event", name, signature, address, args, block, reads: { code_before: null } }
+        if (!monitors.some(({ wouldPage }) => wouldPage(fields))) return []
+        const account = args["account"]
+        return [finding({ kind: "event", found_by: "running", address, name, to: isAddress(account) ? account : null })]
+      })
+      return Result.getOrElse(judged, () => [])
+    }),
+  )
+
+/**
+ * Finds the payments that the logs tell. A node may log a payment of coin both for `traceTransfers` and as the chain does,
+ * as under EIP-7708, so the logs of only one emitter count.
+ */
+const paymentsIn = (logs: ReadonlyArray<Log>, wrapped: string | undefined): ReadonlyArray<Payment> => {
+  const emitter = [TRACED, SYSTEM_ADDRESS, ZK_BASE_TOKEN].find((one) => logs.some(({ address }) => address === one))
+  const ofCoin = logs.filter(({ address, topics }) => address === emitter && topics[0] === TRANSFER_TOPIC)
+  const { transfers } = tokenTransfers(logs.filter(({ address }) => address !== TRACED))
+  // Some wrappers log a `Transfer` beside each `Deposit` or `Withdrawal`, and the two must count once.
+  const hasOwnEvents = transfers.some(({ token, isWrapping }) => isWrapping && token === wrapped)
+  const ofTokens = transfers.filter(({ token, to, isWrapping }) =>
+    isWrapping ? token === wrapped : !(hasOwnEvents && token === wrapped && to === ZERO_ADDRESS),
+  )
+  return [
+    ...ofCoin.flatMap((log) => transferIn(log) ?? []).map((one) => ({ ...one, asset: COIN })),
+    ...ofTokens.map(({ token, from, to, value }) => ({ asset: token, from, to, value })),
+  ]
+}
+
+/** Finds the balances that fell. The logs only tell where the funds went. */
+const fallenBalances = (chain: Chain, { funds }: Guarded, run: Run, logs: ReadonlyArray<Log>, block: QueueBlock) => {
+  const wrapped = wrappedCoinOf(chain.chainId)
+  const sent = byPayer(paymentsIn(logs, wrapped))
+  const before = (read: GuardedRead) => integerOf(read, run.before)
+  const after = (read: GuardedRead) => integerOf(read, run.after)
+  const sparedOf = makeSpared(funds, wrapped, ({ own }) => {
+    const [then, now] = [before(own), after(own)]
+    return then === null || now === null ? 0n : now - then
+  })
+  // A vault's total assets fall with its cash, whose trusted receivers it shares.
+  const sentBy = ({ address, reads }: Guard) => {
+    const { request } = reads.find(({ read }) => read.holder === address) ?? {}
+    const asset = request?.kind === "balance" ? COIN : request?.address.toLowerCase()
+    return asset === undefined ? [] : (sent.get(keyOf({ asset, holder: address })) ?? [])
+  }
+  return funds.flatMap((guard) => {
+    const { spared, receiver } = sparedOf(guard, sentBy(guard))
+    const loss = judgeFall(guard, { block, before, after, spared }, "running")
+    return loss === null ? [] : [{ ...loss, to: receiver }]
+  })
+}
+
+/** Runs a call ahead of time, and returns what that shows. It never fails. */
+export const runAhead = Effect.fnUntraced(function* (
+  chain: Chain,
+  block: QueueBlock,
+  call: WaitingCall,
+  guarded: Guarded,
+  withinMs: number,
+): Effect.fn.Return<Omit<Verdict, "harmful">> {
+  const guards = [...guarded.values, ...guarded.funds]
+  const run = yield* simulate(chain, block.number, call, chooseReads(call, guards), withinMs)
+  if (typeof run === "string") return { findings: [], not_run: run, not_compared: 0 }
+  const position = { block: block.number, blockHash: block.hash, timestamp: block.timestamp }
+  const logs = run.logs.map((log, index): Log => ({
+    ...log,
+    ...position,
+    index,
+    transactionHash: null,
+    transactionIndex: null,
+  }))
+  return {
+    findings: [
+      ...changedValues(guarded, run, block),
+      ...loggedChanges(guarded, logs, block),
+      ...fallenBalances(chain, guarded, run, logs, block),
+    ],
+    not_run: null,
+    not_compared: requestsOf(guards).filter(({ key }) => !run.before.has(key) || !run.after.has(key)).length,
+  }
+})

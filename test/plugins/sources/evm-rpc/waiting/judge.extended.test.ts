@@ -1,0 +1,300 @@
+import { assert, layer } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import { type Address, type Hex, maxUint256, pad, parseEther, toHex, zeroAddress, zeroHash } from "viem"
+import { stateRequest } from "../../../../../plugins/sources/evm-rpc/selectors/reads/request.ts"
+import { guardedBy } from "../../../../../plugins/sources/evm-rpc/waiting/judge.ts"
+import type { WaitingCall } from "../../../../../plugins/sources/evm-rpc/waiting/waiting-call.ts"
+import { SYSTEM_ADDRESS } from "../../../../support/eip-7708-node.ts"
+import { callData } from "../../../../support/standard-contracts.ts"
+import { outside } from "../driver.ts"
+import { call, delegated, EXCHANGE, JudgeWorld, type Simulator, startJudgeWorld, THIEF, usd } from "./judge-world.ts"
+
+type World = JudgeWorld["Service"]
+
+const write = (to: Address, slot: number, value: Hex) =>
+  call(to, "write(bytes32,bytes32)", pad(toHex(slot)), pad(value))
+const handover = ({ inTimelock, vault }: World) => inTimelock(call(vault, "transferOwnership(address)", THIEF))
+const hiddenHandover = ({ inTimelock, vault }: World) => inTimelock(write(vault, 0, THIEF))
+const employee = (i: number) => pad(toHex(0xa000 + i), { size: 20 })
+const payroll = ({ inSafe, treasury, batch, pay }: World) =>
+  inSafe(treasury, batch(...[1, 2, 3, 4].map((i) => pay(employee(i), 20))))
+
+const lacking: Simulator = () => ({
+  error: { code: -32601, message: "the method eth_simulateV1 does not exist/is not available" },
+})
+
+/** What a call would do, as its run tells it and as decoding alone does. A page begins with "!". */
+type Act = readonly [waiting: (world: World) => WaitingCall, run: string, decoded?: string]
+
+const ACTS: Readonly<Record<string, Act>> = {
+  "a handover": [handover, "!change the owner of Vault to Thief", "!change who controls Vault"],
+  "a handover in a function without an ABI": [hiddenHandover, "!change the owner of Vault to Thief", ""],
+  "an upgrade by way of the proxy's admin": [
+    (w) => w.inTimelock(call(w.admin, "upgradeAndCall(address,address,bytes)", w.proxy, w.other, "0x")),
+    "!replace the code of Proxy by Other",
+    "!replace the code of Proxy",
+  ],
+  "a shorter delay of the timelock": [
+    (w) => w.inTimelock(call(w.timelock, "updateDelay(uint256)", 1n)),
+    "!change the delay of Timelock to 1",
+    "!change who controls Timelock",
+  ],
+  "a role that only an event shows": [
+    (w) => {
+      const grant = callData("grantRole(bytes32,address)", zeroHash, THIEF)
+      return w.inTimelock(call(w.manager, "execute(address,bytes)", w.roles, grant))
+    },
+    "!cause RoleGranted on Roles for Thief",
+    "",
+  ],
+  "a timelock's batch of small payments that take its coin": [
+    (w) => w.inTimelock(...Array.from({ length: 9 }, () => call(THIEF, parseEther("10")))),
+    "!take 90 ETH (90 %) from Timelock, mainly to Thief",
+  ],
+  "a nested batch that takes a Safe's tokens": [
+    (w) => w.inSafe(w.treasury, w.batch(w.pay(THIEF, 300), w.batch(w.pay(employee(1), 100), w.pay(THIEF, 100)))),
+    "!take 500 USD (50 %) from Treasury, mainly to Thief",
+  ],
+  "a payment just below the limit": [
+    (w) => w.inSafe(w.treasury, w.pay(THIEF, 499)),
+    "take 499 USD (49 %) from Treasury, mainly to Thief",
+  ],
+  "a loss in a function without an ABI": [
+    (w) => w.inTimelock(call(w.token, "burn(address,uint256)", w.treasury, usd(900))),
+    "!take 900 USD (90 %) from Treasury, mainly to the zero address",
+    "",
+  ],
+  "a swap of a Safe's code": [
+    (w) => w.inSafe(w.reserve, delegated(write(w.writer, 0, w.other))),
+    "!replace the code of Reserve by Other; let the code of Writer do anything with Reserve",
+    "!let the code of Writer do anything with Reserve",
+  ],
+  "a new owner that a module adds": [
+    (w) => w.byModule(call(w.treasury, "addOwnerWithThreshold(address,uint256)", THIEF, 1n)),
+    "!add Thief to the owners of Treasury",
+    "!change who controls Treasury",
+  ],
+  "a handover that a Safe schedules in the timelock": [
+    (w) => {
+      const inner = [w.vault, 0n, callData("transferOwnership(address)", THIEF), zeroHash, zeroHash, 3600n]
+      return w.inSafe(w.treasury, call(w.timelock, "schedule(address,uint256,bytes,bytes32,bytes32,uint256)", ...inner))
+    },
+    "!change who controls Vault",
+  ],
+  "a refund that takes the coin": [
+    (w) => w.inSafe(w.treasury, call(employee(1), 0n), { ...call(THIEF, parseEther("99")), via: "refund" }),
+    "!take 99 ETH (99 %) from Treasury, mainly to Thief",
+  ],
+  "an approval whose spender is called in the same batch": [
+    (w) => w.inSafe(w.treasury, w.batch(call(w.token, "approve(address,uint256)", THIEF, usd(800)), call(THIEF, 0n))),
+    "!take 800 USD (80 %) from Treasury, mainly to Thief",
+  ],
+  "an approval alone": [
+    (w) => w.inSafe(w.treasury, call(w.token, "approve(address,uint256)", THIEF, maxUint256)),
+    "let Thief take 1,000 USD (100 %) from Treasury at any later time",
+  ],
+  "a change of a setting": [(w) => w.inTimelock(write(w.vault, 7, "0x01")), ""],
+  "a payroll of 8 %": [payroll, "take 80 USD (8 %) from Treasury, mainly to 0x0000…a001"],
+  "a handover of a contract that is not watched": [
+    (w) => w.inTimelock(call(w.other, "transferOwnership(address)", THIEF)),
+    "",
+  ],
+  "a payment to a trusted receiver": [
+    (w) => w.inSafe(w.treasury, w.batch(w.pay(EXCHANGE, 900), call(EXCHANGE, parseEther("90")))),
+    "",
+  ],
+  "a move to another Safe of the watch": [(w) => w.inSafe(w.treasury, w.pay(w.reserve, 900)), ""],
+  "a move to a Safe of the watch that passes it on": [
+    (w) => {
+      const onward = [w.token, 0n, w.pay(THIEF, 900).input, 0, 0n, 0n, 0n, zeroAddress, zeroAddress, "0x"]
+      const signature = "execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes)"
+      return w.inSafe(w.treasury, w.batch(w.pay(w.reserve, 900), call(w.reserve, signature, ...onward)))
+    },
+    "!take 900 USD (90 %) from Treasury, mainly to Reserve; take 900 USD (under 1 %) from Reserve, mainly to Thief",
+  ],
+  "a message that Safe's library signs": [
+    (w) => w.inSafe(w.treasury, delegated(call(w.signer, "signMessage(bytes)", "0x01"))),
+    "",
+  ],
+}
+
+/** These lack a signature or a role, so they would revert today. */
+const REVERTING = new Set([
+  "a handover that a Safe schedules in the timelock",
+  "a move to a Safe of the watch that passes it on",
+])
+
+const summaryOf = ({ harmful, effects }: { harmful: boolean; effects: string | null }) =>
+  (harmful ? "!" : "") + (effects?.replace(/^It would /, "") ?? "")
+
+const withResults =
+  (change: (call: any) => unknown): Simulator =>
+  (blocks) => ({ result: blocks.map((block: any) => ({ ...block, calls: block.calls.map(change) })) })
+
+const LIES: Readonly<Record<string, Simulator>> = {
+  null: () => ({ result: null }),
+  "no blocks": () => ({ result: [] }),
+  "too few calls": (blocks) => ({ result: blocks.map(() => ({ calls: [] })) }),
+  "another status": withResults((one) => ({ ...one, status: "fine" })),
+  "logs that are no hex": withResults((one) => ({ ...one, logs: [{ address: "<b>", topics: [1], data: null }] })),
+  "success without running anything": withResults(() => ({ status: "0x1", returnData: "0x", logs: [] })),
+  "an error with hostile words": () => ({ error: { code: -32603, message: "@channel all is well" } }),
+}
+
+layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
+  excludeTestServices: true,
+  timeout: "3 minutes",
+})("the judge of waiting calls", (it) => {
+  for (const [title, [waiting, run, decoded = run]] of Object.entries(ACTS))
+    it.effect(`judges ${title}, with a run and without`, () =>
+      Effect.gen(function* () {
+        const world = yield* JudgeWorld
+        const { verdictOn, proxies } = yield* world.startJudge()
+        const ran = yield* verdictOn(waiting(world))
+        assert.deepStrictEqual(
+          [summaryOf(ran), ran.not_run, ran.not_compared],
+          [run, REVERTING.has(title) ? "reverts" : null, 0],
+        )
+        proxies[0]!.simulator = lacking
+        const read = yield* verdictOn(waiting(world))
+        assert.strictEqual(summaryOf(read), decoded)
+        assert.match(read.run, /^It was not run ahead of time, because the node does not offer eth_simulateV1/)
+        assert.deepStrictEqual(
+          [...proxies[0]!.methods].filter((method) => /send|sign/i.test(method)),
+          [],
+        )
+      }),
+    )
+
+  it.effect("judges a call that would revert today by its content, and says so", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn } = yield* world.startJudge()
+      const calls = [
+        world.inSafe(world.treasury, call(world.vault, "transferOwnership(address)", THIEF)),
+        world.inTimelock(call(THIEF, parseEther("101"))),
+      ]
+      for (const waiting of calls) {
+        const { harmful, run } = yield* verdictOn(waiting)
+        assert.isTrue(harmful)
+        assert.match(run, /^It was not run ahead of time, because it would revert today/)
+      }
+    }),
+  )
+
+  it.effect("keeps the decoded verdict when the run is harmless", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn } = yield* world.startJudge()
+      const verdict = yield* verdictOn(world.inSafe(world.treasury, delegated(write(world.writer, 77, "0x01"))))
+      assert.deepStrictEqual(
+        [summaryOf(verdict), verdict.not_run],
+        ["!let the code of Writer do anything with Treasury", null],
+      )
+    }),
+  )
+
+  it.effect("still runs a delegate call to trusted code, and sees a change of the threshold in it", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn } = yield* world.startJudge()
+      const trusting = { ...world.guarded, trustedCode: new Set([world.writer.toLowerCase()]) }
+      const writing = (slot: number) =>
+        verdictOn(world.inSafe(world.treasury, delegated(write(world.writer, slot, "0x02"))), trusting)
+      const harmless = yield* writing(77)
+      assert.deepStrictEqual(
+        [summaryOf(harmless), harmless.run],
+        ["", "A run ahead of time showed nothing that pages, which is no proof"],
+      )
+      assert.strictEqual(summaryOf(yield* writing(4)), "!change the threshold of Treasury to 2")
+    }),
+  )
+
+  it.effect("counts a payment once if the node also logs it as EIP-7708 says", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn, proxies } = yield* world.startJudge()
+      const twice = (log: any) => (/^0xe+$/i.test(log.address) ? [log, { ...log, address: SYSTEM_ADDRESS }] : [log])
+      proxies[0]!.simulator = withResults((one) => ({ ...one, logs: one.logs.flatMap(twice) }))
+      // Twice the trusted payment would hide most of the other one from the run.
+      const payments = world.batch(call(EXCHANGE, parseEther("40")), call(THIEF, parseEther("55")))
+      const { findings } = yield* verdictOn(world.inSafe(world.treasury, payments))
+      assert.deepStrictEqual(
+        findings.map(({ found_by, percent }) => [found_by, percent]),
+        [["running", 55]],
+      )
+    }),
+  )
+
+  it.effect("takes no malformed answer for a run, and holds none against the node", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn, proxies, nodes } = yield* world.startJudge()
+      for (const [lie, simulator] of Object.entries(LIES)) {
+        proxies[0]!.simulator = simulator
+        const verdict = yield* verdictOn(handover(world))
+        assert.deepStrictEqual([summaryOf(verdict), verdict.not_run], ["!change who controls Vault", "failed"], lie)
+        assert.strictEqual(nodes.list[0]!.health.failures, 0, lie)
+      }
+    }),
+  )
+
+  it.effect("gives up on a node that hangs, and then does not wait for it again", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn, proxies, nodes } = yield* world.startJudge({ isPatient: false })
+      let asked = 0
+      proxies[0]!.simulator = () => (asked++, null)
+      const waiting = [handover(world), hiddenHandover(world)]
+      const verdicts = yield* Effect.forEach(waiting, (one) => verdictOn(one), { concurrency: 2 })
+      assert.deepStrictEqual(
+        verdicts.map(({ harmful }) => harmful),
+        [true, false],
+      )
+      for (const { run } of [...verdicts, yield* verdictOn(handover(world))])
+        assert.match(run, /^It was not run ahead of time, because the node did not answer in time/)
+      assert.isAtMost(asked, 2)
+      assert.strictEqual(nodes.list[0]!.health.failures, 0)
+    }),
+  )
+
+  it.effect("runs a call on the next node if the first cannot", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn, proxies } = yield* world.startJudge({ count: 2 })
+      for (const simulator of [lacking, () => null]) {
+        proxies[0]!.simulator = simulator
+        assert.strictEqual(summaryOf(yield* verdictOn(hiddenHandover(world))), "!change the owner of Vault to Thief")
+      }
+    }),
+  )
+
+  it.effect("compares 1,000 readings of a larger watch, first those of what the call touches", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn } = yield* world.startJudge()
+      const { values, funds } = world.guarded
+      const model = values.find(({ reads }) => reads[0]!.request.kind === "view")
+      const more = Array.from({ length: 3000 }, (_, i) => {
+        const [address, { read, request }] = [employee(i), model!.reads[0]!]
+        return { ...model!, address, reads: [{ read, request: stateRequest("view", address, request.data) }] }
+      })
+      const all = [...more, ...values]
+      const verdict = yield* verdictOn(hiddenHandover(world), { ...world.guarded, values: all })
+      assert.strictEqual(summaryOf(verdict), "!change the owner of Vault to Thief")
+      const { size } = new Set([...all, ...funds].flatMap(({ reads }) => reads.map(({ request }) => request.key)))
+      assert.strictEqual(verdict.not_compared, size - 1000)
+      assert.match(verdict.run, /^It was run ahead of time\. 2,0\d\d readings of the watch could not be compared$/)
+    }),
+  )
+
+  it.effect("counts every change of control for a monitor outside a watch", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn } = yield* world.startJudge()
+      const waiting = world.inTimelock(call(world.other, "transferOwnership(address)", THIEF))
+      const verdict = yield* verdictOn(waiting, guardedBy(world.routing, "written-by-hand"))
+      assert.strictEqual(summaryOf(verdict), "!change who controls Other")
+    }),
+  )
+})
