@@ -8,7 +8,7 @@ export type Finding = {
    * - `delegate`: `address` lets the code at `to` act in its name.
    * - `value`: the read `name` of `address` would change. It would be `to` or `amount`, or gain the entry `to`.
    * - `event`: `address` would log the event `name`, which first names the account `to`.
-   * - `loss`: `address` would lose `amount` of `token`, or of its coin. Most of that goes to `to`.
+   * - `loss`: `address` would lose `amount` of `token`, or of its coin. `to` is set if it gets all of that.
    * - `approval`: `to` could take `amount` of `token` from `address` later, and that loss would page.
    */
   readonly kind: "control" | "upgrade" | "delegate" | "value" | "event" | "loss" | "approval"

@@ -43,12 +43,8 @@ const balancesAt = Effect.fnUntraced(function* (
   return new Map([...(yield* readState(nodes, head, requests)).answers, ...answers])
 })
 
-const judgeDecoded = Effect.fnUntraced(function* (
-  chain: Chain,
-  block: QueueBlock,
-  call: WaitingCall,
-  guarded: Guarded,
-) {
+/** Unpacks a call, and reads the balances from which it spends. */
+const decode = Effect.fnUntraced(function* (chain: Chain, block: QueueBlock, call: WaitingCall, guarded: Guarded) {
   const deadline = (yield* Clock.currentTimeMillis) + WITHIN_MS
   const inTime = <A, E>(read: Effect.Effect<A, E>, otherwise: A) =>
     Effect.flatMap(Clock.currentTimeMillis, (now) =>
@@ -59,10 +55,7 @@ const judgeDecoded = Effect.fnUntraced(function* (
   const spending = spendingOf(unpacked, executor)
   const requests = spendersIn(spending, guarded).flatMap(({ reads }) => reads.map(({ request }) => request))
   const answers = yield* inTime<Answers, unknown>(balancesAt(chain, block, requests), new Map())
-  return [
-    ...changesIn(unpacked, executor, guarded),
-    ...lossesIn(spending, guarded, { block, answers, wrapped: wrappedCoinOf(chain.chainId) }),
-  ]
+  return { unpacked, spending, answers }
 })
 
 /** The kinds of findings, from the one that tells most. */
@@ -103,11 +96,16 @@ export const judge = Effect.fnUntraced(function* (
   call: WaitingCall,
   guarded: Guarded,
 ): Effect.fn.Return<Verdict> {
-  const [decoded, run] = yield* Effect.all(
-    [judgeDecoded(chain, block, call, guarded), runAhead(chain, block, call, guarded, WITHIN_MS)],
+  const [{ unpacked, spending, answers }, { before, ...run }] = yield* Effect.all(
+    [decode(chain, block, call, guarded), runAhead(chain, block, call, guarded, WITHIN_MS)],
     { concurrency: 2 },
   )
-  const findings = [...run.findings, ...decoded]
+  const balances = { block, answers: new Map([...before, ...answers]), wrapped: wrappedCoinOf(chain.chainId) }
+  const findings = [
+    ...run.findings,
+    ...changesIn(unpacked, call.executor, guarded),
+    ...lossesIn(spending, guarded, balances),
+  ]
   return {
     ...run,
     harmful: findings.some(({ harmful }) => harmful),

@@ -52,9 +52,11 @@ const findingText = (one: Finding, nameOf: Name, context: Context): string => {
     case "event":
       return `cause ${harmless(one.name!, 60)} on ${place}${one.to === null ? "" : ` for ${nameOf("Address", one.to)}`}`
     case "loss":
-      return `take ${amountText(one, context)} from ${place}${one.to === null ? "" : `, mainly to ${nameOf("Receiver", one.to)}`}`
+      return one.to === null
+        ? `take ${amountText(one, context)} from ${place}`
+        : `move ${amountText(one, context)} from ${place} to ${nameOf("Receiver", one.to)}`
     case "approval":
-      return `let ${nameOf("Spender", one.to!)} take ${amountText(one, context)} from ${place} at any later time`
+      return `let ${one.to === null ? "its spenders" : nameOf("Spender", one.to)} take ${amountText(one, context)} from ${place} at any later time`
   }
 }
 

@@ -9,7 +9,17 @@ import { type Arguments, byFunction, readArguments } from "../../wire/calls/argu
 import { effectOf } from "../../wire/calls/effects.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import type { FundsGuard, Guarded, GuardedRead } from "./guarded.ts"
-import { type Answers, arrivalOf, byPayer, integerOf, judgeFall, makeSpared, type Payment, totalOf } from "./losses.ts"
+import {
+  type Answers,
+  arrivalOf,
+  byPayer,
+  integerOf,
+  judgeFall,
+  makeSpared,
+  type Payment,
+  totalOf,
+  withReceiver,
+} from "./losses.ts"
 import type { Unpacked } from "../safe-libraries.ts"
 import { type Finding, finding } from "../../selectors/verdict.ts"
 import type { QueueBlock } from "../waiting-call.ts"
@@ -120,15 +130,15 @@ export interface Balances {
  * Judges the sum of each holding's payments. What a holding receives is not deducted, because a decoded call can claim to
  * pay without doing so.
  */
-const lossesBy = (payments: ReadonlyArray<Payment>, { funds }: Guarded, { block, answers, wrapped }: Balances) => {
+const lossesBy = (payments: ReadonlyArray<Payment>, guarded: Guarded, { block, answers, wrapped }: Balances) => {
   const sent = byPayer(payments)
   const received = Map.groupBy([...sent.values()].flat(), (payment) => arrivalOf(payment, wrapped))
   const sumIn = (all: typeof sent, { holding }: FundsGuard) => totalOf(all.get(keyOf(holding!)) ?? [])
-  const sparedOf = makeSpared(funds, wrapped, (guard) => sumIn(received, guard) - sumIn(sent, guard))
-  return funds.flatMap((guard) => {
+  const sparedOf = makeSpared(guarded, wrapped, (guard) => sumIn(received, guard) - sumIn(sent, guard))
+  return guarded.funds.flatMap((guard) => {
     const own = guard.holding && sent.get(keyOf(guard.holding))
     if (!own) return []
-    const { lost, receiver } = sparedOf(guard, own)
+    const { lost, receivers } = sparedOf(guard, own)
     if (lost === 0n) return []
     const balance = integerOf(guard.own, answers)
     // A balance that cannot be read counts against the call: the payment may be all of it.
@@ -136,14 +146,14 @@ const lossesBy = (payments: ReadonlyArray<Payment>, { funds }: Guarded, { block,
     const after = (read: GuardedRead) => (read === guard.own ? BigInts.max(0n, before(read)! - lost) : before(read))
     const loss = judgeFall(guard, { block, before, after, spared: 0n }, "decoding")
     if (loss === null) return []
-    return [{ ...loss, to: receiver, ...(balance === null && { percent: null }) }]
+    return [{ loss: balance === null ? { ...loss, percent: null } : loss, receivers }]
   })
 }
 
 /** Finds the losses of a call, and its approvals that could drain a holding. Running an approval does not page. */
 export const lossesIn = (spending: Spending, guarded: Guarded, balances: Balances): ReadonlyArray<Finding> => [
-  ...lossesBy(spending.payments, guarded, balances),
-  ...lossesBy(spending.approvals, guarded, balances).flatMap((loss): ReadonlyArray<Finding> =>
-    loss.harmful ? [{ ...loss, kind: "approval", harmful: false }] : [],
+  ...lossesBy(spending.payments, guarded, balances).map(({ loss, receivers }) => withReceiver(loss, receivers)),
+  ...lossesBy(spending.approvals, guarded, balances).flatMap(({ loss, receivers }): ReadonlyArray<Finding> =>
+    loss.harmful ? [{ ...withReceiver(loss, receivers), kind: "approval", harmful: false }] : [],
   ),
 ]

@@ -52,6 +52,11 @@ export interface Guarded {
   /** Finds the monitors that select a log. */
   readonly logs: Pick<LogRouting, "routes">
   readonly funds: ReadonlyArray<FundsGuard>
+  /**
+   * The addresses whose monitors have not begun yet, each as its watch, a space and the address. Payments to them are taken
+   * to stay in the watch, and are judged again once they have begun.
+   */
+  readonly arriving: ReadonlySet<string>
   /** The targets of delegate calls that the user trusts, in lower case. */
   readonly trustedCode: ReadonlySet<string>
 }
@@ -113,16 +118,17 @@ export const guardedBy = (routing: Routing, interest: string): Guarded => {
   }
   const { selector, custody } = routing.interests.get(interest) ?? {}
   const own = custody?.()
-  // These addresses of the watch will have monitors soon.
-  for (const address of addressesIn(own?.awaited())) controlled.add(address)
+  const awaited = addressesIn(own?.awaited())
+  for (const address of awaited) controlled.add(address)
   const each: unknown = selector?.kind === "state" ? selector.each : undefined
   return {
-    checksum: hash("sha256", revisions.toSorted().join()).slice(0, 12),
+    checksum: hash("sha256", [...revisions, ...awaited].toSorted().join()).slice(0, 12),
     hasControlOf: (address) => own === undefined || controlled.has(address),
     values,
     events,
     logs: routing.logs,
     funds,
+    arriving: new Set(awaited.map((address) => `${own!.watch} ${address}`)),
     trustedCode: new Set(addressesIn(Predicate.hasProperty(each, "trusted") ? each.trusted : [])),
   }
 }

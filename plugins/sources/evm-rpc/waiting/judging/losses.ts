@@ -3,7 +3,7 @@ import { BigInt as BigInts } from "effect"
 import type { FieldValue } from "../../../../../core/plugin/index.ts"
 import { COIN, keyOf } from "../../routing/holdings.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
-import type { FundsGuard, GuardedRead } from "./guarded.ts"
+import type { FundsGuard, Guarded, GuardedRead } from "./guarded.ts"
 import { type Finding, finding } from "../../selectors/verdict.ts"
 import type { QueueBlock } from "../waiting-call.ts"
 
@@ -48,7 +48,7 @@ export const arrivalOf = ({ asset, from, to }: Payment, wrapped: string | undefi
  * @param gainOf how much a holding grows by the whole call
  */
 export const makeSpared = (
-  funds: ReadonlyArray<FundsGuard>,
+  { funds, arriving }: Pick<Guarded, "funds" | "arriving">,
   wrapped: string | undefined,
   gainOf: (guard: FundsGuard) => bigint,
 ) => {
@@ -61,7 +61,8 @@ export const makeSpared = (
     const lost = new Map<string, bigint>()
     for (const payment of sent) {
       const keeper = custody.isKeeper ? keepers.get(arrivalOf(payment, wrapped)) : undefined
-      let stays = trusted.has(payment.to) ? payment.value : 0n
+      const isArriving = custody.isKeeper && arriving.has(`${custody.watch} ${payment.to}`)
+      let stays = trusted.has(payment.to) || isArriving ? payment.value : 0n
       if (stays === 0n && keeper?.custody.watch === custody.watch) {
         const taken = assigned.get(keeper) ?? 0n
         stays = BigInts.clamp(gainOf(keeper) - taken, { minimum: 0n, maximum: payment.value })
@@ -70,10 +71,13 @@ export const makeSpared = (
       spared += stays
       if (stays < payment.value) lost.set(payment.to, (lost.get(payment.to) ?? 0n) + payment.value - stays)
     }
-    const [largest] = [...lost].toSorted(([, a], [, b]) => Number(b - a))
-    return { spared, lost: totalOf(sent) - spared, receiver: largest?.[0] ?? null }
+    return { spared, lost: totalOf(sent) - spared, receivers: [...lost].toSorted(([, a], [, b]) => Number(b - a)) }
   }
 }
+
+/** Names the receiver of a loss, if one gets all of it. `receivers` has the largest first. */
+export const withReceiver = (loss: Finding, [largest]: ReadonlyArray<readonly [string, bigint]>): Finding =>
+  largest !== undefined && largest[1] >= BigInt(loss.amount!) ? { ...loss, to: largest[0] } : loss
 
 /** What a call does to the reads of one monitor of funds. */
 export interface Fall {

@@ -10,7 +10,7 @@ import { TRANSFER_TOPIC, transferIn } from "../../wire/token-transfer.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import { wrappedCoinOf } from "../../wording/major-tokens.ts"
 import type { Guard, Guarded, GuardedRead } from "./guarded.ts"
-import { byPayer, integerOf, judgeFall, makeSpared, type Payment, valueOf } from "./losses.ts"
+import { byPayer, integerOf, judgeFall, makeSpared, type Payment, valueOf, withReceiver } from "./losses.ts"
 import { type ChooseReads, type Run, simulate } from "./simulation.ts"
 import { type Finding, finding, type Verdict } from "../../selectors/verdict.ts"
 import type { QueueBlock, WaitingCall } from "../waiting-call.ts"
@@ -133,12 +133,18 @@ const paymentsIn = (logs: ReadonlyArray<Log>, wrapped: string | undefined): Read
 }
 
 /** Finds the balances that fell. The logs only tell where the funds went. */
-const fallenBalances = (chain: Chain, { funds }: Guarded, run: Run, logs: ReadonlyArray<Log>, block: QueueBlock) => {
+const fallenBalances = (
+  chain: Chain,
+  { funds, arriving }: Guarded,
+  run: Run,
+  logs: ReadonlyArray<Log>,
+  block: QueueBlock,
+) => {
   const wrapped = wrappedCoinOf(chain.chainId)
   const sent = byPayer(paymentsIn(logs, wrapped))
   const before = (read: GuardedRead) => integerOf(read, run.before)
   const after = (read: GuardedRead) => integerOf(read, run.after)
-  const sparedOf = makeSpared(funds, wrapped, ({ own }) => {
+  const sparedOf = makeSpared({ funds, arriving }, wrapped, ({ own }) => {
     const [then, now] = [before(own), after(own)]
     return then === null || now === null ? 0n : now - then
   })
@@ -149,23 +155,23 @@ const fallenBalances = (chain: Chain, { funds }: Guarded, run: Run, logs: Readon
     return asset === undefined ? [] : (sent.get(keyOf({ asset, holder: address })) ?? [])
   }
   return funds.flatMap((guard) => {
-    const { spared, receiver } = sparedOf(guard, sentBy(guard))
+    const { spared, receivers } = sparedOf(guard, sentBy(guard))
     const loss = judgeFall(guard, { block, before, after, spared }, "running")
-    return loss === null ? [] : [{ ...loss, to: receiver }]
+    return loss === null ? [] : [withReceiver(loss, receivers)]
   })
 }
 
-/** Runs a call ahead of time, and returns what that shows. It never fails. */
+/** Runs a call ahead of time, and returns what that shows, with the readings from before it. It never fails. */
 export const runAhead = Effect.fnUntraced(function* (
   chain: Chain,
   block: QueueBlock,
   call: WaitingCall,
   guarded: Guarded,
   withinMs: number,
-): Effect.fn.Return<Omit<Verdict, "harmful">> {
+): Effect.fn.Return<Omit<Verdict, "harmful"> & Pick<Run, "before">> {
   const guards = [...guarded.values, ...guarded.funds]
   const run = yield* simulate(chain, block.number, call, chooseReads(call, guards), withinMs)
-  if (typeof run === "string") return { findings: [], not_run: run, not_compared: 0 }
+  if (typeof run === "string") return { findings: [], not_run: run, not_compared: 0, before: new Map() }
   const position = { block: block.number, blockHash: block.hash, timestamp: block.timestamp }
   const logs = run.logs.map((log, index): Log => ({
     ...log,
@@ -180,6 +186,7 @@ export const runAhead = Effect.fnUntraced(function* (
       ...loggedChanges(guarded, logs, block),
       ...fallenBalances(chain, guarded, run, logs, block),
     ],
+    before: run.before,
     not_run: null,
     not_compared: requestsOf(guards).filter(({ key }) => !run.before.has(key) || !run.after.has(key)).length,
   }

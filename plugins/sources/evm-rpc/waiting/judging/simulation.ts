@@ -10,6 +10,7 @@ import { encodeAbiParameters, keccak256, parseAbiParameters } from "viem/utils"
 import type { Hex } from "viem"
 import type { Chain } from "../../reading/chain.ts"
 import { SLOT_CODE } from "../../reading/state/calls.ts"
+import { lacksState } from "../../reading/state/refusals.ts"
 import { GOES_ALONE, isSlot, SHARED_CODE, sharedInput, sharedOutput } from "../../reading/state/shared-call.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
@@ -203,7 +204,7 @@ export const simulate = Effect.fnUntraced(function* (
     const result = yield* runOn(node, parent, call, choose).pipe(
       // A node that has dropped the state of an old block still has that of its head.
       Effect.catchIf(
-        (failure) => failure !== "reverts" && failure.kind === "missing" && node.head > parent,
+        (failure) => failure !== "reverts" && lacksState(failure) && node.head > parent,
         () => runOn(node, node.head, call, choose),
       ),
       Effect.tapError((failure) =>
@@ -214,8 +215,9 @@ export const simulate = Effect.fnUntraced(function* (
       Effect.result,
     )
     const outcome = Result.merge(result)
-    if (outcome === "timeout") slowness.set(node, { times: (slowness.get(node)?.times ?? 0) + 1, at: now })
-    else slowness.delete(node)
+    if (outcome !== "timeout") slowness.delete(node)
+    // A stranger's slow proposals must not keep other calls from being run.
+    else if (call.pages !== "never") slowness.set(node, { times: (slowness.get(node)?.times ?? 0) + 1, at: now })
     if (typeof outcome !== "string" || outcome === "reverts") return outcome
     reasons.add(outcome)
     return yield* Effect.fail(outcome)

@@ -14,7 +14,7 @@ import { makeClients } from "../../../../../plugins/sources/evm-rpc/rpc/client.t
 import { makeNodes } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
 import type { Selector } from "../../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { type Guarded, guardedBy, judge } from "../../../../../plugins/sources/evm-rpc/waiting/judge.ts"
-import type { WaitingCall } from "../../../../../plugins/sources/evm-rpc/waiting/waiting-call.ts"
+import type { QueueBlock, WaitingCall } from "../../../../../plugins/sources/evm-rpc/waiting/waiting-call.ts"
 import type { ContractCall } from "../../../../../plugins/sources/evm-rpc/wire/calls/announced.ts"
 import { contextOf } from "../../../../../plugins/sources/evm-rpc/wording/context.ts"
 import { wordVerdict } from "../../../../../plugins/sources/evm-rpc/wording/verdict.ts"
@@ -48,19 +48,25 @@ export const call = (to: Address, what: string | bigint, ...args: ReadonlyArray<
 export const delegated = (made: ContractCall): ContractCall => ({ ...made, via: "delegatecall" })
 
 /** What a node sends in place of anvil's result of `eth_simulateV1`. With null, it never answers. */
-export type Simulator = (result: any) => object | null
+export type Simulator = (result: any, parent: number) => object | null
 
 /** A node that passes everything to anvil, and lets a test change its answers to `eth_simulateV1`. */
 const startNode = Effect.fnUntraced(function* (target: string) {
-  const node = { simulator: ((result) => ({ result })) as Simulator, methods: new Set<string>() }
+  const node = { simulator: ((result) => ({ result })) as Simulator, methods: new Set<string>(), refused: /^$/ }
   const server = createServer(async (request, response) => {
     try {
       const [body, headers] = [await text(request), { "content-type": "application/json" }]
       const asked = JSON.parse(body)
       for (const { method } of [asked].flat()) node.methods.add(method)
+      if (node.refused.test(body)) {
+        const errors = [asked]
+          .flat()
+          .map(({ id }) => ({ jsonrpc: "2.0", id, error: { code: -32601, message: "method not found" } }))
+        return void response.end(JSON.stringify(Array.isArray(asked) ? errors : errors[0]))
+      }
       const answer: any = await (await fetch(target, { method: "POST", headers, body })).json()
       if (asked.method !== "eth_simulateV1" || answer.error) return void response.end(JSON.stringify(answer))
-      const changed = node.simulator(answer.result)
+      const changed = node.simulator(answer.result, Number(asked.params[1]))
       if (changed !== null) response.end(JSON.stringify({ jsonrpc: "2.0", id: asked.id, ...changed }))
     } catch {
       response.destroy()
@@ -176,8 +182,8 @@ export const startJudgeWorld = Effect.gen(function* () {
       const services = Context.make(Egress, egress).pipe(Context.add(Secrets, secrets))
       const reading = makeChain(nodes, yield* UsePeer, { chainId: config.chain_id, services }, config)
       for (const node of nodes.list) yield* nodes.confirmChain(node)
-      const verdictOn = Effect.fnUntraced(function* (waiting: WaitingCall, by: Guarded = guarded) {
-        const judging = judge(reading, yield* nodes.use(fetchLatestHeader), waiting, by)
+      const verdictOn = Effect.fnUntraced(function* (waiting: WaitingCall, by: Guarded = guarded, block?: QueueBlock) {
+        const judging = judge(reading, block ?? (yield* nodes.use(fetchLatestHeader)), waiting, by)
         const verdict = yield* Effect.provideService(judging, Clock.Clock, isPatient ? patient : real)
         assert.deepStrictEqual(JSON.parse(JSON.stringify(verdict)), verdict)
         const { sentences } = wordVerdict(verdict, context)
@@ -216,6 +222,11 @@ export const startJudgeWorld = Effect.gen(function* () {
   }
   return {
     ...deployed,
+    headerAt: (number: number) =>
+      Effect.promise(async (): Promise<QueueBlock> => {
+        const { hash, timestamp } = await chain.client.getBlock({ blockNumber: BigInt(number) })
+        return { number, hash, timestamp: Number(timestamp) }
+      }),
     routing,
     guarded,
     startJudge: (options: JudgeOptions = {}) => startJudge(options),

@@ -1,6 +1,8 @@
 import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { type Address, type Hex, maxUint256, pad, parseEther, toHex, zeroAddress, zeroHash } from "viem"
+import { fetchLatestHeader } from "../../../../../plugins/sources/evm-rpc/reading/block-reads.ts"
+import { Routing } from "../../../../../plugins/sources/evm-rpc/routing/routing.ts"
 import { stateRequest } from "../../../../../plugins/sources/evm-rpc/selectors/reads/request.ts"
 import { guardedBy } from "../../../../../plugins/sources/evm-rpc/waiting/judge.ts"
 import type { WaitingCall } from "../../../../../plugins/sources/evm-rpc/waiting/waiting-call.ts"
@@ -49,19 +51,19 @@ const ACTS: Readonly<Record<string, Act>> = {
   ],
   "a timelock's batch of small payments that take its coin": [
     (w) => w.inTimelock(...Array.from({ length: 9 }, () => call(THIEF, parseEther("10")))),
-    "!take 90 ETH (90 %) from Timelock, mainly to Thief",
+    "!move 90 ETH (90 %) from Timelock to Thief",
   ],
   "a nested batch that takes a Safe's tokens": [
     (w) => w.inSafe(w.treasury, w.batch(w.pay(THIEF, 300), w.batch(w.pay(employee(1), 100), w.pay(THIEF, 100)))),
-    "!take 500 USD (50 %) from Treasury, mainly to Thief",
+    "!take 500 USD (50 %) from Treasury",
   ],
   "a payment just below the limit": [
     (w) => w.inSafe(w.treasury, w.pay(THIEF, 499)),
-    "take 499 USD (49 %) from Treasury, mainly to Thief",
+    "move 499 USD (49 %) from Treasury to Thief",
   ],
   "a loss in a function without an ABI": [
     (w) => w.inTimelock(call(w.token, "burn(address,uint256)", w.treasury, usd(900))),
-    "!take 900 USD (90 %) from Treasury, mainly to the zero address",
+    "!move 900 USD (90 %) from Treasury to the zero address",
     "",
   ],
   "a swap of a Safe's code": [
@@ -83,18 +85,18 @@ const ACTS: Readonly<Record<string, Act>> = {
   ],
   "a refund that takes the coin": [
     (w) => w.inSafe(w.treasury, call(employee(1), 0n), { ...call(THIEF, parseEther("99")), via: "refund" }),
-    "!take 99 ETH (99 %) from Treasury, mainly to Thief",
+    "!move 99 ETH (99 %) from Treasury to Thief",
   ],
   "an approval whose spender is called in the same batch": [
     (w) => w.inSafe(w.treasury, w.batch(call(w.token, "approve(address,uint256)", THIEF, usd(800)), call(THIEF, 0n))),
-    "!take 800 USD (80 %) from Treasury, mainly to Thief",
+    "!move 800 USD (80 %) from Treasury to Thief",
   ],
   "an approval alone": [
     (w) => w.inSafe(w.treasury, call(w.token, "approve(address,uint256)", THIEF, maxUint256)),
     "let Thief take 1,000 USD (100 %) from Treasury at any later time",
   ],
   "a change of a setting": [(w) => w.inTimelock(write(w.vault, 7, "0x01")), ""],
-  "a payroll of 8 %": [payroll, "take 80 USD (8 %) from Treasury, mainly to 0x0000…a001"],
+  "a payroll of 8 %": [payroll, "take 80 USD (8 %) from Treasury"],
   "a handover of a contract that is not watched": [
     (w) => w.inTimelock(call(w.other, "transferOwnership(address)", THIEF)),
     "",
@@ -110,7 +112,7 @@ const ACTS: Readonly<Record<string, Act>> = {
       const signature = "execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes)"
       return w.inSafe(w.treasury, w.batch(w.pay(w.reserve, 900), call(w.reserve, signature, ...onward)))
     },
-    "!take 900 USD (90 %) from Treasury, mainly to Reserve; take 900 USD (under 1 %) from Reserve, mainly to Thief",
+    "!move 900 USD (90 %) from Treasury to Reserve; move 900 USD (under 1 %) from Reserve to Thief",
   ],
   "a message that Safe's library signs": [
     (w) => w.inSafe(w.treasury, delegated(call(w.signer, "signMessage(bytes)", "0x01"))),
@@ -266,6 +268,50 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
         proxies[0]!.simulator = simulator
         assert.strictEqual(summaryOf(yield* verdictOn(hiddenHandover(world))), "!change the owner of Vault to Thief")
       }
+    }),
+  )
+
+  it.effect("runs a call at the head if the node has dropped the state of its block", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn, proxies, nodes } = yield* world.startJudge()
+      const { number: head } = yield* nodes.use(fetchLatestHeader)
+      const header = yield* world.headerAt(head - 1)
+      nodes.list[0]!.head = head
+      proxies[0]!.simulator = (result, parent) =>
+        parent < head
+          ? { error: { code: -32000, message: "missing trie node 4a1f (path ) state is not available" } }
+          : { result }
+      const verdict = yield* verdictOn(hiddenHandover(world), world.guarded, header)
+      assert.strictEqual(summaryOf(verdict), "!change the owner of Vault to Thief")
+    }),
+  )
+
+  it.effect("takes a payment for the whole balance only if that can be read in no way", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn, proxies } = yield* world.startJudge()
+      proxies[0]!.refused = /eth_call|eth_getBalance/
+      const waiting = world.inSafe(world.treasury, world.pay(THIEF, 80))
+      assert.strictEqual(summaryOf(yield* verdictOn(waiting)), "move 80 USD (8 %) from Treasury to Thief")
+      proxies[0]!.simulator = lacking
+      assert.strictEqual(
+        summaryOf(yield* verdictOn(waiting)),
+        "!move 80 USD (its balance could not be read) from Treasury to Thief",
+      )
+    }),
+  )
+
+  it.effect("takes a payment to an address of the watch that is not inspected yet for no loss", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn } = yield* world.startJudge()
+      const interests = Array.from(world.routing.interests.values(), ({ id, selector, revision, custody }) => {
+        return { id, selector, revision: revision!, custody: () => ({ ...custody!()!, awaited: () => [THIEF] }) }
+      })
+      const early = guardedBy(Routing.of({ version: 1, interests }), interests[0]!.id)
+      assert.strictEqual(summaryOf(yield* verdictOn(world.inSafe(world.treasury, world.pay(THIEF, 900)), early)), "")
+      assert.notStrictEqual(early.checksum, world.guarded.checksum)
     }),
   )
 
