@@ -7,7 +7,7 @@ export type Finding = {
    * - `control`, `upgrade`: a well-known function changes who controls `address`, or its code.
    * - `delegate`: `address` lets the code at `to` act in its name.
    * - `value`: the read `name` of `address` would change. It would be `to` or `amount`, or gain the entry `to`.
-   * - `event`: `address` would log the event `name`, which first names the account `to`.
+   * - `event`: `address` would log the event `name`, whose argument `account` is `to`.
    * - `loss`: `address` would lose `amount` of `token`, or of its coin. `to` is set if it gets all of that.
    * - `approval`: `to` could take `amount` of `token` from `address` later, and that loss would page.
    */
