@@ -49,6 +49,8 @@ export interface Message {
   readonly status: "match" | "firing" | "resolved"
   /** Set if the alert ends without a recovery: it has a `reason`, or has only run out. Do not show that as good news. */
   readonly lapsed?: boolean
+  /** Set if the match is an update that only tells how its alert goes on. It belongs to the incident of that alert. */
+  readonly isProgress?: boolean
   readonly retracted: boolean
   /** Whether `testSink` made it up. Its title and text say so too. */
   readonly test: boolean

@@ -175,6 +175,7 @@ export const renderMessage = (matches: ReadonlyArray<Match>, origin: Origin, opt
     time,
     status: alert?.status ?? "match",
     ...(lapsed && { lapsed }),
+    ...(alert?.update && worded.isProgress && { isProgress: true }),
     retracted,
     test,
     monitor: id,

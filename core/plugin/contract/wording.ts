@@ -47,6 +47,11 @@ export const WordedEvent = Schema.Struct({
    * the alert has only run out, and its message does not speak of a recovery. With 0, that holds for any alert.
    */
   lapsesAfterMs: maybe(Schema.Finite),
+  /**
+   * Set if the event only tells how one thing goes on, as the steps of a proposal do. If it updates an alert, a pager adds
+   * it to that alert's incident, and opens no other.
+   */
+  isProgress: maybe(Schema.Boolean),
 })
 export type WordedEvent = typeof WordedEvent.Type
 

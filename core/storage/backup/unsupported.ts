@@ -153,6 +153,7 @@ const inMonitorAt0023: typeof inMonitor = (monitor, module) => {
   const { selector } = monitor
   if (module !== "solana-rpc" && (module !== "evm-rpc" || selector["kind"] !== "state")) return []
   return [
+    ...(Predicate.hasProperty(selector["each"], "queue") ? ["selector.each.queue"] : []),
     ...("long_window" in selector ? ["selector.long_window"] : []),
     ...namesIn(monitor, LATER_SAMPLE_FIELD).map((name) => `the field ${name}`),
     ...entriesOf(selector["reads"]).flatMap(([name, read]) =>

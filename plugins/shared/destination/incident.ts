@@ -30,7 +30,8 @@ const withoutAlert = (item: DeliveryItem, key: string, status: Message["status"]
 
 /**
  * An item once for each incident that it changes, with the key of that. Nobody is told when the text of an open incident
- * changes, so an update and an escalation each get their own. The resolution closes that of the escalation too.
+ * changes, so an update and an escalation each get their own. The resolution closes that of the escalation too. An update
+ * that only tells of progress is treated as a reminder.
  */
 export const forIncidents = (item: DeliveryItem): ReadonlyArray<DeliveryItem> => {
   const [match] = item.matches
@@ -44,7 +45,8 @@ export const forIncidents = (item: DeliveryItem): ReadonlyArray<DeliveryItem> =>
     return isNews ? [{ ...withoutAlert(item, incident, "firing"), hasEnded: false }] : []
   }
   if (match === undefined || alert === undefined) return [item]
-  if (alert.update === true && alert.escalation !== match.id) return [withoutAlert(item, match.id, "match")]
+  if (alert.update === true && alert.escalation !== match.id && item.message.isProgress !== true)
+    return [withoutAlert(item, match.id, "match")]
   if (alert.escalation === undefined) return [item]
   // The runtime stores what is kept for an escalation under this key. The item's receipt is that of the warning.
   const escalation = { ...item, key: `${alert.id}-critical`, receipt: undefined }

@@ -34,18 +34,16 @@ const differs = (call: WaitingCall, before: WaitingCall): boolean =>
   call.executor !== before.executor ||
   contentOf(call) !== contentOf(before)
 
-const shownCalls = (
-  chain: Chain,
-  block: QueueBlock,
-  { calls, executor }: WaitingCall,
-): Effect.Effect<ReadonlyArray<MadeCall> | null> =>
-  calls === null
-    ? Effect.succeed(null)
-    : completeCalls(chain, executor, block, calls).pipe(
-        Effect.timeout(TOKENS_TIME),
-        Effect.orElseSucceed(() => calls.map((call) => ({ ...call, token: NO_TOKEN }))),
-        Effect.map((all) => all.map((call) => ({ ...call, value: `${call.value}`, token: call.token as Token }))),
-      )
+/** The calls as a message shows them. Without a chain, their batches stay packed and their tokens unnamed. */
+const shownCalls = Effect.fnUntraced(function* (chain: Chain | null, block: QueueBlock, { calls, executor }: WaitingCall) {
+  if (calls === null) return null
+  const bare = calls.map((call) => ({ ...call, token: NO_TOKEN }))
+  const shown =
+    chain === null
+      ? bare
+      : yield* Effect.orElseSucceed(Effect.timeout(completeCalls(chain, executor, block, calls), TOKENS_TIME), () => bare)
+  return shown.map((call): MadeCall => ({ ...call, value: `${call.value}`, token: call.token as Token }))
+})
 
 /** A call, with its entry in the last listing if that was told and had not ended. */
 interface Pair {
@@ -130,9 +128,10 @@ export const entriesOf = Effect.fnUntraced(function* (
       sender: pair.call.sender ?? transactions.get(pair.call.transaction ?? "")?.from ?? null,
     }
     const same = before !== undefined && contentOf(call) === contentOf(before.call) ? before : undefined
+    const isCheap = call.pages === "never" && call.ended === null && !due.has(pair)
     const [shown, verdict] = yield* Effect.all(
       [
-        same === undefined ? shownCalls(chain, block, call) : Effect.succeed(same.shown),
+        isDifferent ? shownCalls(isCheap ? null : chain, block, call) : Effect.succeed(before!.shown),
         due.has(pair) ? judge(chain, block, call, guarded) : Effect.succeed(null),
       ],
       AT_ONCE,

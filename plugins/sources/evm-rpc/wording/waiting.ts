@@ -66,7 +66,7 @@ const leadText = (
   if (ended !== null && isNew) return `A ${what} was ${made}, and ${ENDINGS[ended]} soon after. It was one ${that}`
   if (ended !== null) return `The ${what} ${ENDINGS[ended]}. It was one ${that}`
   if (!isProposal) return `${place} scheduled a call ${that}`
-  return stage === "proposed" ? `A proposal was made to ${place} ${that}` : `A proposal to ${place} has passed ${that}`
+  return stage === "proposed" ? `A proposal was made to ${place} ${that}` : `The vote has passed a proposal to ${place} ${that}`
 }
 
 export const wordWaiting = (event: WaitingEvent, context: Context): WordedEvent => {
@@ -89,5 +89,6 @@ export const wordWaiting = (event: WaitingEvent, context: Context): WordedEvent 
       ...(typeof title === "string" ? ownWords(title) : []),
     ].join(". "),
     fields: [contract, plainValue("Id", harmless(key, 100)), ...sender, ...whole.values()],
+    isProgress: true,
   }
 }
