@@ -6,6 +6,7 @@ export const SOURCES = [
   "../plugins/sources/evm-rpc/reading/state/shared-call.yul",
   "../test/support/contracts/Control.sol",
   "../test/support/contracts/Custody.sol",
+  "../test/support/contracts/Governance.sol",
   "../test/support/contracts/Incidents.sol",
   "../test/support/contracts/Lending.sol",
   "../test/support/contracts/Manual.sol",

@@ -22,7 +22,7 @@ export const wait = Effect.promise
 const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
 
 /** A lending market, and a server whose clock moves with that of the chain. Its chat gets everything. */
-export const startRefreshWorld = Effect.fnUntraced(function* (plan?: PlanName) {
+export const startRefreshWorld = Effect.fnUntraced(function* (plan?: PlanName, sinks: ReadonlyArray<SinkPlugin> = []) {
   const chain = yield* anvil()
   const contracts = new StandardContracts(chain)
   const limited = plan && (yield* provider({ ...PLANS[plan], rate: undefined }, chain.url))
@@ -59,7 +59,7 @@ export const startRefreshWorld = Effect.fnUntraced(function* (plan?: PlanName) {
       sinks: [{ id: "chat", module: "chat", config: {} }],
       routes: [{ id: "all", match: {}, sinks: ["chat"] }],
     }
-    const starting = startRuntime({ plugins: [evmRpc, chat], resources, path })
+    const starting = startRuntime({ plugins: [evmRpc, chat, ...sinks], resources, path })
     return { scope, runtime: yield* Effect.provideService(Scope.provide(starting, scope), Clock.Clock, clock) }
   })
   let server = yield* start
