@@ -35,13 +35,20 @@ const differs = (call: WaitingCall, before: WaitingCall): boolean =>
   contentOf(call) !== contentOf(before)
 
 /** The calls as a message shows them. Without a chain, their batches stay packed and their tokens unnamed. */
-const shownCalls = Effect.fnUntraced(function* (chain: Chain | null, block: QueueBlock, { calls, executor }: WaitingCall) {
+const shownCalls = Effect.fnUntraced(function* (
+  chain: Chain | null,
+  block: QueueBlock,
+  { calls, executor }: WaitingCall,
+) {
   if (calls === null) return null
   const bare = calls.map((call) => ({ ...call, token: NO_TOKEN }))
   const shown =
     chain === null
       ? bare
-      : yield* Effect.orElseSucceed(Effect.timeout(completeCalls(chain, executor, block, calls), TOKENS_TIME), () => bare)
+      : yield* Effect.orElseSucceed(
+          Effect.timeout(completeCalls(chain, executor, block, calls), TOKENS_TIME),
+          () => bare,
+        )
   return shown.map((call): MadeCall => ({ ...call, value: `${call.value}`, token: call.token as Token }))
 })
 

@@ -66,7 +66,9 @@ const leadText = (
   if (ended !== null && isNew) return `A ${what} was ${made}, and ${ENDINGS[ended]} soon after. It was one ${that}`
   if (ended !== null) return `The ${what} ${ENDINGS[ended]}. It was one ${that}`
   if (!isProposal) return `${place} scheduled a call ${that}`
-  return stage === "proposed" ? `A proposal was made to ${place} ${that}` : `The vote has passed a proposal to ${place} ${that}`
+  return stage === "proposed"
+    ? `A proposal was made to ${place} ${that}`
+    : `The vote has passed a proposal to ${place} ${that}`
 }
 
 export const wordWaiting = (event: WaitingEvent, context: Context): WordedEvent => {

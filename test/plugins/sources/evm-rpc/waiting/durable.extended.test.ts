@@ -69,7 +69,10 @@ it.live("a fork takes back a call that it lacks, and reopens one whose cancellat
     yield* story(kept, "critical", "resolved", "retracted")
 
     yield* wait(kept.cancel)
-    assert.deepStrictEqual(yield* world.finalStories(queue, [kept, orphaned]), ["critical resolved retracted resolved", "warning retracted"])
+    assert.deepStrictEqual(yield* world.finalStories(queue, [kept, orphaned]), [
+      "critical resolved retracted resolved",
+      "warning retracted",
+    ])
   }),
 )
 
@@ -79,7 +82,9 @@ it.live("while the logs of a queue fail, its monitor says so, and afterwards it 
     yield* world.watch("exchange")
     node.mood.of = (request) => (request.includes(SCHEDULED) ? "fail" : "answer")
     const call = yield* wait(() => queue.schedule(...acts.handover))
-    yield* world.until("the monitor says so", () => Effect.map(problems, (text) => text.includes("could not be listed")))
+    yield* world.until("the monitor says so", () =>
+      Effect.map(problems, (text) => text.includes("could not be listed")),
+    )
     node.mood.of = () => "answer"
     yield* world.story(call, "critical")
     yield* world.until("the monitor is well", () => Effect.map(problems, (text) => text === ""))
@@ -95,7 +100,9 @@ it.live("a call from before the watch is found on a node that serves the logs of
     yield* wait(() => world.chain.mine(600))
     yield* world.watchAddresses([queue.address])
     yield* world.story(call, "critical")
-    const isWell = Effect.map(world.monitorsOf(queue.address), (all) => all.every(({ warning }) => !warning?.includes("search")))
+    const isWell = Effect.map(world.monitorsOf(queue.address), (all) =>
+      all.every(({ warning }) => !warning?.includes("search")),
+    )
     yield* world.until("the search is complete", () => isWell)
   }),
 )
@@ -107,7 +114,9 @@ it.live("a stored watch judges the calls of its timelock from its next inspectio
     // The build db2deb18 gave a watch the monitor that `add` writes.
     const older = vi
       .spyOn(timelockScheduled, "generate")
-      .mockImplementation((subject, ...rest) => generate({ ...subject, facts: { ...subject.facts, isWatched: false } }, ...rest))
+      .mockImplementation((subject, ...rest) =>
+        generate({ ...subject, facts: { ...subject.facts, isWatched: false } }, ...rest),
+      )
     yield* Effect.ensuring(
       world.watchAddresses([queue.address]),
       Effect.sync(() => older.mockRestore()),
@@ -117,7 +126,10 @@ it.live("a stored watch judges the calls of its timelock from its next inspectio
     yield* world.refreshAfter(DAY)
     yield* world.story(call, "critical")
     const monitors = yield* world.monitorsOf(queue.address)
-    assert.lengthOf(monitors.filter(({ id }) => id.includes("timelock-scheduled")), 1)
+    assert.lengthOf(
+      monitors.filter(({ id }) => id.includes("timelock-scheduled")),
+      1,
+    )
   }),
 )
 
@@ -130,7 +142,9 @@ it.live("a harmful proposal pages once, and leaves no incident open when it has 
     const { acts, watch } = yield* world.deployProtocol(governor.executor, false)
     yield* watch("exchange")
     const { id } = (yield* world.monitorsOf(governor.address)).find((one) => one.id.endsWith("proposal-created"))!
-    yield* world.resources().putRoute({ id: "pages", match: { monitors: [id], severity: ["critical"] }, sinks: ["pager"] })
+    yield* world
+      .resources()
+      .putRoute({ id: "pages", match: { monitors: [id], severity: ["critical"] }, sinks: ["pager"] })
 
     const proposal = yield* wait(() => governor.propose(acts.handover))
     yield* world.story(proposal, "warning")

@@ -29,7 +29,10 @@ const startWorld = Effect.fnUntraced(function* (canRun: boolean) {
 })
 
 for (const { node, canRun, levels } of NODES) {
-  for (const [name, deploy] of [["OpenZeppelin's timelock", deployTimelock], ["Zodiac's Delay", deployDelay]] as const)
+  for (const [name, deploy] of [
+    ["OpenZeppelin's timelock", deployTimelock],
+    ["Zodiac's Delay", deployDelay],
+  ] as const)
     it.live(`in ${name}, harm pages while it waits and routine warns, on a node that ${node}`, () =>
       Effect.gen(function* () {
         const world = yield* startWorld(canRun)

@@ -34,8 +34,16 @@ export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [] }
 
   /** Waits until a call has as many messages as there are steps, checks their levels, and returns the text of the last. */
   const story = Effect.fnUntraced(function* (call: { readonly id: string }, ...steps: ReadonlyArray<string>) {
-    yield* world.until(`${call.id} has the story ${steps.join(", ")}`, () => Effect.sync(() => storyOf(call).length >= steps.length))
-    assert.deepStrictEqual(storyOf(call).map(stepOf), steps, storyOf(call).map(({ text }) => text).join("\n"))
+    yield* world.until(`${call.id} has the story ${steps.join(", ")}`, () =>
+      Effect.sync(() => storyOf(call).length >= steps.length),
+    )
+    assert.deepStrictEqual(
+      storyOf(call).map(stepOf),
+      steps,
+      storyOf(call)
+        .map(({ text }) => text)
+        .join("\n"),
+    )
     return storyOf(call).at(-1)!.text
   })
 
@@ -45,14 +53,23 @@ export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [] }
       const exchange = await contracts.deploy(governance.Exchange, "address", executor)
       const [old, next] = [await contracts.deploy(control.Writer), await contracts.deploy(control.Writer)]
       const transparent = openZeppelin("TransparentUpgradeableProxy")
-      const proxy = await contracts.deploy(transparent, "address, address, bytes", token, executor, callData("decimals()"))
+      const proxy = await contracts.deploy(
+        transparent,
+        "address, address, bytes",
+        token,
+        executor,
+        callData("decimals()"),
+      )
       const admin = await contracts.addressIn(proxy, ADMIN_SLOT)
       await contracts.send(token, "mint(address,uint256)", executor, usd(1000))
       const safe = isSafe ? executor : await contracts.safe("1.3.0")
       if (!isSafe) await contracts.execute(safe, safe, callData("enableModule(address)", executor))
       const overwrite = callData("write(bytes32,bytes32)", pad("0x0"), pad(next))
       const fromModule = callData("execTransactionFromModule(address,uint256,bytes,uint8)", old, 0n, overwrite, 1)
-      const pay = (to: Address, amount: number): Call => ({ to: token, data: callData("transfer(address,uint256)", to, usd(amount)) })
+      const pay = (to: Address, amount: number): Call => ({
+        to: token,
+        data: callData("transfer(address,uint256)", to, usd(amount)),
+      })
       const setFee = (fee: number): Call => ({ to: exchange, data: callData("setFee(uint256)", BigInt(fee)) })
       const acts = {
         handover: [{ to: exchange, data: callData("transferOwnership(address)", THIEF) }],
@@ -69,9 +86,20 @@ export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [] }
         const treasury = { address: executor, presets: { "funds-leaving": { tokens: token } } }
         const others = extent === "all" ? [{ address: proxy }, treasury, ...(isSafe ? [] : [{ address: safe }])] : []
         const addresses = [{ address: exchange, name: "Exchange" }, ...others].map((one) => ({ network: "n", ...one }))
-        const presets = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false } as const
-        yield* resources().putWatch({ id: "w", addresses, presets: { ...presets, "large-transfer": false, "large-mint": false } })
-        yield* waitFor("all are inspected", resources().watches, ([one]) => one!.addresses.every(({ summary }) => summary !== null))
+        const presets = {
+          "safe-executed": false,
+          "unlimited-approval": false,
+          "supply-changed": false,
+          paused: false,
+        } as const
+        yield* resources().putWatch({
+          id: "w",
+          addresses,
+          presets: { ...presets, "large-transfer": false, "large-mint": false },
+        })
+        yield* waitFor("all are inspected", resources().watches, ([one]) =>
+          one!.addresses.every(({ summary }) => summary !== null),
+        )
         yield* world.sampled
       })
       return { exchange, acts, setFee, watch }
@@ -82,7 +110,10 @@ export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [] }
    * Returns the stories of some calls once nothing more is due about them. A monitor's messages are in order, so that is
    * when a later call of the same queue has been told.
    */
-  const finalStories = Effect.fnUntraced(function* (queue: Pick<TestQueue, "schedule">, calls: ReadonlyArray<{ readonly id: string }>) {
+  const finalStories = Effect.fnUntraced(function* (
+    queue: Pick<TestQueue, "schedule">,
+    calls: ReadonlyArray<{ readonly id: string }>,
+  ) {
     for (let round = 0; round < 2; round++) {
       const data = callData("balanceOf(address)", pad(`0x${markers++}`, { size: 20 }))
       yield* story(yield* wait(() => queue.schedule({ to: token, data })), "warning")

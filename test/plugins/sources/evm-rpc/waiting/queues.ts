@@ -39,11 +39,23 @@ const BATCH = "address[],uint256[],bytes[]"
 export const deployTimelock = async (chain: Anvil, delay = DELAY): Promise<TestQueue> => {
   const contracts = new StandardContracts(chain)
   const types = "uint256, address[], address[], address"
-  const address = await contracts.deploy(openZeppelin("TimelockController"), types, BigInt(delay), [ACCOUNT], [zeroAddress], ACCOUNT)
+  const address = await contracts.deploy(
+    openZeppelin("TimelockController"),
+    types,
+    BigInt(delay),
+    [ACCOUNT],
+    [zeroAddress],
+    ACCOUNT,
+  )
   let salts = 0
   const schedule: TestQueue["schedule"] = async (...calls) => {
     const operation = [...listsOf(calls), zeroHash, pad(toHex(++salts))]
-    const { logs } = await contracts.send(address, `scheduleBatch(${BATCH},bytes32,bytes32,uint256)`, ...operation, BigInt(delay))
+    const { logs } = await contracts.send(
+      address,
+      `scheduleBatch(${BATCH},bytes32,bytes32,uint256)`,
+      ...operation,
+      BigInt(delay),
+    )
     const id = logs[0]!.topics[1]!
     return {
       id,
@@ -64,13 +76,19 @@ export const deployCompoundTimelock = async (chain: Anvil): Promise<TestQueue> =
     const eta = (await chain.client.getBlock()).timestamp + BigInt(DELAY + 600)
     const forEach = (name: string) => {
       const signature = `${name}(address,uint256,string,bytes,uint256)`
-      const batch = batchOf(calls.map(({ to, data }) => ({ to: address, data: callData(signature, to, 0n, "", data, eta) })))
+      const batch = batchOf(
+        calls.map(({ to, data }) => ({ to: address, data: callData(signature, to, 0n, "", data, eta) })),
+      )
       const signed = [0n, 0n, 0n, zeroAddress, zeroAddress, `${pad(ACCOUNT)}${"00".repeat(32)}01`]
       const execute = "execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes)"
       return contracts.send(safe, execute, batch.to, 0n, batch.data, 1, ...signed)
     }
     const { logs } = await forEach("queueTransaction")
-    return { id: logs[0]!.topics[1]!, run: () => forEach("executeTransaction"), cancel: () => forEach("cancelTransaction") }
+    return {
+      id: logs[0]!.topics[1]!,
+      run: () => forEach("executeTransaction"),
+      cancel: () => forEach("cancelTransaction"),
+    }
   }
   return { address, executor: address, schedule }
 }
@@ -97,7 +115,8 @@ export const deployDelay = async (chain: Anvil, expiration = 0): Promise<TestQue
   const batchOf = await deployMultiSend(contracts)
   const schedule: TestQueue["schedule"] = async (...calls) => {
     const { to, data, isDelegate } = calls.length === 1 ? calls[0]! : batchOf(calls)
-    const send = (name: string) => contracts.send(address, `${name}(address,uint256,bytes,uint8)`, to, 0n, data, isDelegate ? 1 : 0)
+    const send = (name: string) =>
+      contracts.send(address, `${name}(address,uint256,bytes,uint8)`, to, 0n, data, isDelegate ? 1 : 0)
     const nonce = BigInt((await send("execTransactionFromModule")).logs[0]!.topics[1]!)
     return {
       id: `${nonce}`,

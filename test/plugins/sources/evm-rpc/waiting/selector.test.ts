@@ -12,7 +12,9 @@ const problemsOf = (keys: object) => {
 
 it("a selector of a queue needs an address, and takes no key that would do nothing", () => {
   assert.deepStrictEqual(problemsOf({ each, every: "30s" }), [])
-  assert.deepStrictEqual(problemsOf({ each: { queue: "governor" } }), ["each.address: expected an address, but found nothing"])
+  assert.deepStrictEqual(problemsOf({ each: { queue: "governor" } }), [
+    "each.address: expected an address, but found nothing",
+  ])
   assert.deepStrictEqual(problemsOf({ each: { ...each, list: "vaults" }, reads, window: "1h" }), [
     "each.list: cannot be combined with queue; leave it out",
     "reads: cannot be combined with each.queue; leave it out",
@@ -22,5 +24,7 @@ it("a selector of a queue needs an address, and takes no key that would do nothi
 
 it("any other state selector needs reads, and has nothing to trust", () => {
   assert.deepStrictEqual(problemsOf({}), ["reads: is missing; expected at least one read"])
-  assert.deepStrictEqual(problemsOf({ each: { list: "vaults", trusted: [address] }, reads }), ["each.trusted: needs queue; leave it out"])
+  assert.deepStrictEqual(problemsOf({ each: { list: "vaults", trusted: [address] }, reads }), [
+    "each.trusted: needs queue; leave it out",
+  ])
 })

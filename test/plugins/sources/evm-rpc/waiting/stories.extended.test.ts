@@ -3,7 +3,15 @@ import { Effect } from "effect"
 import { DAY, THIEF, wait } from "../../../../core/services/watches/refresh-world.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { startQueueWorld } from "./queue-world.ts"
-import { DELAY, deployCompoundTimelock, deployDelay, deployGovernor, deployTimelock, type TestQueue, VOTE } from "./queues.ts"
+import {
+  DELAY,
+  deployCompoundTimelock,
+  deployDelay,
+  deployGovernor,
+  deployTimelock,
+  type TestQueue,
+  VOTE,
+} from "./queues.ts"
 
 const QUEUES = [
   ["OpenZeppelin's timelock", deployTimelock],
@@ -27,7 +35,10 @@ for (const [name, deploy] of QUEUES)
       yield* wait(over.cancel)
       const early = yield* wait(() => queue.schedule(setFee(2), setFee(3)))
       yield* world.watch("exchange")
-      assert.match(yield* story(early, "warning"), /scheduled a call that calls function 0x69fe0e2d on Exchange, 2 times\. It can run in/)
+      assert.match(
+        yield* story(early, "warning"),
+        /scheduled a call that calls function 0x69fe0e2d on Exchange, 2 times\. It can run in/,
+      )
 
       const handover = yield* wait(() => queue.schedule(...acts.handover))
       assert.include(yield* story(handover, "critical"), "hands the ownership of Exchange to 0x90F7…b906")
@@ -38,15 +49,24 @@ for (const [name, deploy] of QUEUES)
       yield* wait(handover.run)
       assert.match(yield* story(handover, "critical", "resolved"), /The call in .* was run/)
       yield* world.told(/^critical: Owner of Exchange changed/)
-      assert.deepStrictEqual(yield* world.finalStories(queue, [over, early, handover]), ["", "warning resolved", "critical resolved"])
+      assert.deepStrictEqual(yield* world.finalStories(queue, [over, early, handover]), [
+        "",
+        "warning resolved",
+        "critical resolved",
+      ])
       assert.deepStrictEqual(
-        world.messages.filter(({ text, fields }) => text.includes("scheduled a call") && !fields.some((one) => one.name === "Id")),
+        world.messages.filter(
+          ({ text, fields }) => text.includes("scheduled a call") && !fields.some((one) => one.name === "Id"),
+        ),
         [],
       )
     }),
   )
 
-for (const [name, deploy] of [QUEUES[1], ["Zodiac's Delay", (chain) => deployDelay(chain, DAY)] as [string, typeof deployDelay]])
+for (const [name, deploy] of [
+  QUEUES[1],
+  ["Zodiac's Delay", (chain) => deployDelay(chain, DAY)] as [string, typeof deployDelay],
+])
   it.live(`a call in ${name} ends when it expires`, () =>
     Effect.gen(function* () {
       const { queue, setFee, story, ...world } = yield* startWith(deploy)
@@ -128,6 +148,9 @@ it.live("a Delay's new owner for its Safe pages, although only the Safe is watch
     yield* world.watch([queue.executor])
     const data = callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)
     const recovery = yield* wait(() => queue.schedule({ to: queue.executor, data }))
-    assert.match(yield* world.story(recovery, "critical"), /^Delay module .* scheduled a call that adds the owner 0x90F7…b906 to Ours/)
+    assert.match(
+      yield* world.story(recovery, "critical"),
+      /^Delay module .* scheduled a call that adds the owner 0x90F7…b906 to Ours/,
+    )
   }),
 )
