@@ -146,6 +146,7 @@ export const makeGuarded = Effect.fnUntraced(function* <Built>(
     Effect.provideService(Egress, {
       request: (request) => awaitable(egress.request(request), services),
       openSocket: (request) => egress.openSocket(request),
+      base: egress.base ?? egress,
       ...(egress.connect && { connect: (request) => egress.connect!(request) }),
     }),
   )

@@ -36,6 +36,8 @@ export class Egress extends Context.Service<
     readonly openSocket: (request: SocketRequest) => Effect.Effect<OpenSocket, HttpFailure, Scope.Scope>
     /** Opens a TCP connection. A program's own service may lack this method, so call `Egress.connect`. */
     readonly connect?: (request: TcpRequest) => Effect.Effect<Socket, HttpFailure, Scope.Scope>
+    /** @internal The runtime's own service, which a plugin's wraps. What all plugins of a runtime share is kept by it. */
+    readonly base?: object
   }
 >()("blockwatcher/Egress") {
   /** Opens a TCP connection, which ends with the scope. The caller starts TLS on it, if its protocol needs that. */

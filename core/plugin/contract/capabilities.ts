@@ -257,6 +257,8 @@ export interface Guidance<Config, Selector> {
    * hook, the key is refused. Must be pure.
    */
   readonly abiProblems?: (abi: unknown) => ReadonlyArray<Problem>
+  /** @internal The keys of its config on whose presence presets depend. A watch inspects again when one is added or removed. */
+  readonly presetKeys?: ReadonlyArray<string>
   /** Words its events for people. Without it, a message lists the fields of the event. */
   readonly wording?: Wording<Config, Selector>
   /** Loads its presets. It runs only when they are asked for. Its sources then need `inspect`. */

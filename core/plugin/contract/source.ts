@@ -219,6 +219,7 @@ export const SourcePlugin = {
           | "subjectsIn"
           | "readsChain"
           | "abiProblems"
+          | "presetKeys"
           | "wording"
           | "testEvents"
         >

@@ -39,6 +39,8 @@ export type Marks = {
   readonly arrivalsTo?: number
   /** The revision of the `abi` that the watch gave for the address, if it gave one. */
   readonly abi?: string
+  /** Those of its plugin's `presetKeys` that the network had at the inspection. */
+  readonly presetKeys?: string
 }
 
 /** Why a monitor is left out as noise. */

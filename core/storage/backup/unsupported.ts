@@ -122,7 +122,9 @@ const inMonitorAt0018 = (monitor: MonitorDefinition, module: string | undefined)
 }
 
 const inNetworkAt0023: typeof inNetwork = ({ module, config }) =>
-  module === "evm-rpc" ? ["head_first", "trust_logs"].filter((key) => key in config).map((key) => `config.${key}`) : []
+  module === "evm-rpc"
+    ? ["head_first", "trust_logs", "safe_service"].filter((key) => key in config).map((key) => `config.${key}`)
+    : []
 
 const inNetworkAt0018: typeof inNetwork = (network) =>
   network.module === "bitcoin-rpc" && network.config["chain"] === "bitcoin-signet"

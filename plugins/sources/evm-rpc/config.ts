@@ -38,6 +38,16 @@ const AbiServices = Schema.Union([
   }),
 ])
 
+/** Where the transactions that wait for a Safe's signatures are read. */
+const SafeService = Schema.Struct({
+  api_key: Schema.optionalKey(Schema.NonEmptyString).annotateKey({
+    description: "The key of Safe's API, with which the service may be asked ten times as often.",
+  }),
+  url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
+    description: "The chain's base URL, before /api/v2. By default it is that of Safe's own service.",
+  }),
+})
+
 /**
  * The config of an `evm-rpc` network. `start` is the first block to watch. `ws_url` announces new blocks between polls.
  * `audit` compares emitted logs with the receipts of their blocks.
@@ -73,6 +83,10 @@ export const Config = Schema.Struct({
   }),
   abi_services: Schema.optionalKey(AbiServices).annotateKey({
     description: "Where inspections look ABIs up; Sourcify by default, or false for nowhere.",
+  }),
+  safe_service: Schema.optionalKey(SafeService).annotateKey({
+    description:
+      "Safe's Transaction Service, which lists what waits for signatures. Without this key it is never asked.",
   }),
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type

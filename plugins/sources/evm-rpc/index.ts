@@ -46,6 +46,7 @@ import { describeSelector, Selector } from "./selectors/selector.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
 import { resolveStart } from "./start.ts"
 import { withoutRepeatedChanges } from "./state/gap-changes.ts"
+import { makeSafeService, SafeService } from "./waiting/safe/service.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
 
@@ -61,7 +62,7 @@ export default SourcePlugin.make({
   name: "evm-rpc",
   config: Config,
   selector: Selector,
-  sensitive: ["url", "urls.*", "ws_url", "abi_services.*"],
+  sensitive: ["url", "urls.*", "ws_url", "abi_services.*", "safe_service.*"],
   masksSecrets: true,
   fixed: ["chain_id"],
   address: evmAddress,
@@ -78,6 +79,7 @@ export default SourcePlugin.make({
     return named === chain_id ? "yes" : LOCAL_CHAINS.has(chain_id) && !LOCAL_CHAINS.has(named) ? "maybe" : "no"
   },
   abiProblems,
+  presetKeys: ["safe_service"],
   wording: evmWording,
   testEvents: lazyTestEvents<Config, Selector>(() => import("./test-events/events.ts")),
   presets: Effect.promise(async () => (await import("./presets/presets.ts")).PRESETS),
@@ -105,6 +107,7 @@ export default SourcePlugin.make({
     const rereads = new Rereads()
     const code = new CodeCheck(chain, config.chain_id)
     const readCheck = new ReadCheck(nodes, chain.peers)
+    const safeService = yield* makeSafeService(nodes, config)
     const subscription =
       socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
     // It reconnects by itself, so only a defect fails this job, and a minute without one counts as a success.
@@ -122,7 +125,9 @@ export default SourcePlugin.make({
       run: Effect.fnUntraced(function* (run: SourceRun<Selector>) {
         const subscribed = yield* subscribe
         const outcome = yield* Effect.raceFirst(
-          runChain({ ...chainWith(run.answers), readCheck }, config, announcements, rereads, code, run),
+          runChain({ ...chainWith(run.answers), readCheck }, config, announcements, rereads, code, run).pipe(
+            Effect.provideService(SafeService, safeService),
+          ),
           Fiber.join(subscribed),
         )
         yield* warnOfReplacedChain(run, outcome)

@@ -1,4 +1,7 @@
 import { Clock, Effect, FiberHandle, Struct } from "effect"
+import { pluginOfNetwork } from "../../../definitions/network-plugin.ts"
+import type { NetworkDefinition } from "../../../model/resource.ts"
+import { Plugins } from "../../../plugin/registry.ts"
 import type { Derivation } from "../../../model/watch.ts"
 import type { Refresh } from "../../../plugin/contract/preset.ts"
 import { Engine } from "../../../runtime/engine/engine.ts"
@@ -62,6 +65,7 @@ const settle = Effect.fnUntraced(function* (followed: Followed, triggers: Readon
 export const makeRefresher = Effect.fnUntraced(function* (network: string, targets: () => ReadonlyArray<WatchTarget>) {
   const { catalog, activity: activityOf } = yield* Engine
   const storage = yield* Storage
+  const plugins = yield* Plugins
   const all = new Map<string, Followed>()
   const findArrivals = yield* makeArrivalFinder(network)
   const findingArrivals = yield* FiberHandle.make()
@@ -170,11 +174,18 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     yield* FiberHandle.run(findingArrivals, asking, { onlyIfMissing: true })
   })
 
+  /** The `presetKeys` that the config of a network has, as one text; undefined if it has none. */
+  const presetKeysOf = (definition: NetworkDefinition | undefined): string | undefined => {
+    const keys = definition && pluginOfNetwork(plugins, definition)?.presetKeys
+    return keys?.filter((key) => key in definition!.config).join() || undefined
+  }
+
   const dueOf = ({ key, abiRevision }: WatchTarget, last: Derivation | undefined, now: number): Due | null => {
     const followed = all.get(key)
     if (followed === undefined) return null
     if (last?.inspectedAt == null) return "first"
     if (stateOf(last).marks?.abi !== abiRevision) return "event"
+    if (stateOf(last).marks?.presetKeys !== presetKeysOf(catalog.networks.get(network)?.definition)) return "event"
     const { triggers, allowances, retry } = followed
     const causes = triggers.filter((trigger) => allowances.has(trigger, now)).map(({ cause }) => cause)
     if (causes.some(needsInspection) || now >= (retry?.at ?? Infinity)) return "event"
@@ -207,7 +218,13 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     const { primary = arrivalsTo } = found
     if (primary < arrivalsTo) followed.arrivalsTo = primary
     const abi = target.abiRevision === undefined ? {} : { abi: target.abiRevision }
-    const marks = { ...read, ...abi, ...(primary < Infinity && { arrivalsTo: Math.min(primary, arrivalsTo) }) }
+    const presetKeys = presetKeysOf(generator.network)
+    const marks = {
+      ...read,
+      ...abi,
+      ...(presetKeys !== undefined && { presetKeys }),
+      ...(primary < Infinity && { arrivalsTo: Math.min(primary, arrivalsTo) }),
+    }
     const count = followed.retry?.count ?? 0
     const wait = found.hasUnreadClues === true ? CLUE_RETRIES_MS[count] : undefined
     followed.retry = wait === undefined ? undefined : { count: count + 1, at: (yield* Clock.currentTimeMillis) + wait }

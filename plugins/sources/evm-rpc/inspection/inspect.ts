@@ -13,6 +13,7 @@ import type { Config } from "../config.ts"
 import { fetchLatestHeader } from "../reading/block-reads.ts"
 import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
+import { unseenInQueues } from "../waiting/safe/quota.ts"
 import { blindSpotsOf } from "./blind-spots.ts"
 import { type Contract, examine, neededCodeOf, type OwnFacts } from "./contract.ts"
 import { followControl, NO_CONTROL, LATER_CONTROL } from "./control.ts"
@@ -34,6 +35,8 @@ export interface Facts extends OwnFacts {
   readonly trustsLogs: boolean
   /** Whether it is inspected for a watch, whose other monitors tell what a waiting call could harm. */
   readonly isWatched: boolean
+  /** Whether its network has `safe_service`. Inspections of 0.5.0 lack this. */
+  readonly readsSafeQueues?: boolean
   /** Who can change it, directly or through others. */
   readonly controllers: ReadonlyArray<Contract>
   /** The contracts whose code it needs, or needed within the last week. */
@@ -155,11 +158,13 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     chainId: config.chain_id,
     trustsLogs: config.trust_logs === true,
     isWatched: vouched !== undefined,
+    readsSafeQueues: config.safe_service !== undefined,
     controllers: control.controllers.map((one) => (strangers.includes(one) ? nameless(one) : one)),
     neededCode: memory?.code.map((one) => one.address) ?? neededCodeOf(own),
     holdings,
     settings,
   }
+  const hasSafe = [own, ...control.controllers].some((one) => one.facts.kinds.includes("safe"))
   return {
     address,
     summary: `${address} is ${whatItIs(facts)}.`,
@@ -178,6 +183,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     signers: control.signers,
     holdings: holdings.shown,
     blindSpots: [
+      ...(hasSafe ? [unseenInQueues(config)] : []),
       ...control.blindSpots,
       ...blindSpotsOf(own, control.controllers),
       ...trafficBlindSpots(settings),

@@ -10,6 +10,7 @@ import { fundsLeaving } from "./funds-leaving.ts"
 import { priceMoved, supplyChanged } from "./moves.ts"
 import { feedStale, sharePriceFell, sharePriceRose } from "./prices.ts"
 import { settingChanged } from "./settings/setting-changed.ts"
+import { safeQueued } from "./safe-queued.ts"
 import { largeMint, largeTransfer } from "./tokens.ts"
 import { balanceBelow, deposits } from "./wallets.ts"
 
@@ -38,4 +39,5 @@ export const PRESETS = [
   delayChanged,
   controlChanged,
   settingChanged,
+  safeQueued,
 ]

@@ -14,6 +14,18 @@ export const QUEUE_DETAILS = {
   "compound-timelock": { hashes: { kind: "list", items: { kind: "bytes" } } },
   governor: { title: { kind: "string" }, vote_end: { kind: "int" } },
   "zodiac-delay": {},
+  safe: {
+    nonce: { kind: "int" },
+    safe_tx_hash: { kind: "bytes" },
+    domain_hash: { kind: "bytes" },
+    message_hash: { kind: "bytes" },
+    claimed_hash: { kind: "bytes", optional: true },
+    signers: { kind: "list", items: { kind: "address" } },
+    threshold: { kind: "int" },
+    delegates: { kind: "list", items: { kind: "address" } },
+    refund_drains: { kind: "bool" },
+    may_have_run: { kind: "bool", optional: true },
+  },
 } as const satisfies Readonly<Record<string, RecordType["fields"]>>
 
 export type QueueName = keyof typeof QUEUE_DETAILS

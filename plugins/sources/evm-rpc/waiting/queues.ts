@@ -2,6 +2,7 @@ import type { QueueName } from "../selectors/queue.ts"
 import { compoundTimelock } from "./compound-timelock.ts"
 import { governor } from "./governor.ts"
 import type { LoggedQueue } from "./logged-queue.ts"
+import { safeQueue } from "./safe/queue.ts"
 import { timelock } from "./timelock.ts"
 import type { Queue } from "./waiting-call.ts"
 import { zodiacDelay } from "./zodiac-delay.ts"
@@ -12,4 +13,5 @@ export const QUEUES: Readonly<Record<QueueName, Queue | LoggedQueue>> = {
   "compound-timelock": compoundTimelock,
   governor,
   "zodiac-delay": zodiacDelay,
+  safe: safeQueue,
 }

@@ -17,6 +17,7 @@ import { readValues, unitOf, wordSample } from "./reads.ts"
 import { wordSelector } from "./selectors.ts"
 import { isSetting, wordSettings } from "./settings.ts"
 import { tokenFields } from "./tokens.ts"
+import { wordSafeProposal } from "./safe-proposal.ts"
 import { type WaitingEvent, wordWaiting } from "./waiting.ts"
 
 /** So many of an event's own fields come before its transaction and block, which a long list must not push out. */
@@ -42,6 +43,9 @@ const wordBlock = (
   }
 }
 
+const wordQueued = (event: WaitingEvent, context: Context): WordedEvent =>
+  event.waiting.queue === "safe" ? wordSafeProposal(event, context) : wordWaiting(event, context)
+
 const wordOwn = (event: Event, context: Context): WordedEvent => {
   switch (event.kind) {
     case "event":
@@ -55,7 +59,7 @@ const wordOwn = (event: Event, context: Context): WordedEvent => {
     case "block":
       return wordBlock(event.block, context)
     case "state":
-      return "waiting" in event ? wordWaiting(event as unknown as WaitingEvent, context) : wordSample(event, context)
+      return "waiting" in event ? wordQueued(event as unknown as WaitingEvent, context) : wordSample(event, context)
   }
 }
 

@@ -18,18 +18,18 @@ const factory = (id: string, event: unknown, param: string) =>
   monitor(id, { kind: "state", each: { factory: { event, param } } })
 
 it.live.each(["0007-rules", "0018-resource-changes", "0023-acknowledged"])(
-  "a downgrade to %s names the networks with head_first or trust_logs",
+  "a downgrade to %s names the networks with head_first, trust_logs or safe_service",
   (migration) =>
     Effect.gen(function* () {
       const networks = [
-        { id: "a", module: "evm-rpc", config: { url: "", head_first: false, trust_logs: true } },
+        { id: "a", module: "evm-rpc", config: { url: "", head_first: false, trust_logs: true, safe_service: {} } },
         { id: "old", module: "evm-rpc", config: { url: "" } },
         { id: "own", module: "own", config: { trust_logs: true } },
       ]
       const file = yield* newPath
       sql(file, ...table("networks", networks), ...table("monitors", []), ...table("sinks", []))
       assert.deepStrictEqual(yield* unsupportedAt(migration, file), [
-        'network "a": config.head_first, config.trust_logs',
+        'network "a": config.head_first, config.trust_logs, config.safe_service',
       ])
     }),
 )

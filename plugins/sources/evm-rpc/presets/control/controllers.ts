@@ -22,22 +22,32 @@ const draftsOf = (preset: Preset<Facts>, subject: Inspected): ReadonlyArray<Moni
   return "problems" in drafts ? [] : drafts
 }
 
-/** The monitors that a controller would get if it were added itself, with the same ids. So it is watched once. */
-const monitorsOf = (subject: Inspected, { address, facts }: Contract): ReadonlyArray<MonitorDraft> => {
+/**
+ * Generates the monitors that a controller would get if it were added itself, with the same ids. So it is watched once.
+ *
+ * @param generate makes the monitors of an inspected address
+ */
+export const monitorsOfController = (
+  subject: Inspected,
+  { address, facts }: Contract,
+  generate: (controller: Inspected) => ReadonlyArray<MonitorDraft>,
+): ReadonlyArray<MonitorDraft> => {
   const controller = { ...subject, address, facts: { ...subject.facts, ...facts } }
-  // The getters of a contract show it if its code vanishes.
-  const presets = is(controller, "account") ? [...ALONG_THE_CHAIN, codeChanged] : ALONG_THE_CHAIN
   const covers = [`the controller ${address}`]
-  const drafts = presets
-    .flatMap((preset) => draftsOf(preset, controller))
-    .map((draft): MonitorDraft => ({
-      ...draft,
-      upkeep: { reveals: draft.upkeep?.reveals ?? "plan", covers, isOfController: true },
-    }))
+  const drafts = generate(controller).map((draft): MonitorDraft => ({
+    ...draft,
+    upkeep: { reveals: draft.upkeep?.reveals ?? "plan", covers, isOfController: true },
+  }))
   const first = [subject, ...subject.facts.controllers].find((one) => idPart(one) === idPart(controller))!
   return first.address === address
     ? drafts
     : drafts.map((draft) => ({ ...draft, id: `${draft.id}-${address.toLowerCase()}` }))
+}
+
+const monitorsOf = (subject: Inspected, contract: Contract): ReadonlyArray<MonitorDraft> => {
+  // The getters of a contract show it if its code vanishes.
+  const presets = is(contract, "account") ? [...ALONG_THE_CHAIN, codeChanged] : ALONG_THE_CHAIN
+  return monitorsOfController(subject, contract, (controller) => presets.flatMap((one) => draftsOf(one, controller)))
 }
 
 const generate = (subject: Inspected): ReadonlyArray<MonitorDraft> => {

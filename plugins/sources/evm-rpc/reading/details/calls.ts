@@ -4,7 +4,7 @@ import { stateRequest, type Unread } from "../../selectors/reads/request.ts"
 import { announcedCalls, type ContractCall } from "../../wire/calls/announced.ts"
 import { isMultiSendCode, looksLikeBatch, MULTI_SENDS, unpack } from "../../wire/calls/batches.ts"
 import { tokenOfCall } from "../../wire/calls/effects.ts"
-import { BY_MODULE, BY_OWNERS, type Carrier, Executions } from "../../wire/calls/safe.ts"
+import { BY_MODULE, BY_OWNERS, type Carrier, Executions, NONCE_SLOT } from "../../wire/calls/safe.ts"
 import { areDigits, toQuantity } from "../../wire/values.ts"
 import { fetchLatestHeader } from "../block-reads.ts"
 import type { Chain } from "../chain.ts"
@@ -19,9 +19,6 @@ const BLOCKS_AT_ONCE = 4
 /** The contracts that are looked up for one event. */
 const MAX_TOKENS = 100
 const MAX_CODES = 4
-
-/** Unlike `nonce()`, it can still be read when the transaction has replaced the Safe's code. */
-const NONCE_SLOT = `0x${"5".padStart(64, "0")}`
 
 const textAt = (draft: Draft, path: string) => fieldAt(draft, path) as string | null
 

@@ -24,6 +24,9 @@ const MODULE_LOG = "SafeModuleTransaction(address,address,uint256,bytes,uint8)"
 const SAFE_TX =
   "SafeTx(address to,uint256 value,bytes data,uint8 operation,uint256 safeTxGas,uint256 baseGas,uint256 gasPrice,address gasToken,address refundReceiver,uint256 nonce)"
 
+/** The slot of a Safe's nonce. Unlike `nonce()`, it can still be read when a transaction has replaced the Safe's code. */
+export const NONCE_SLOT = `0x${"5".padStart(64, "0")}`
+
 /** For one transaction of the chain: the Safe transactions that are looked at, and the hashes that are tried. */
 const MAX_CANDIDATES = 64
 const MAX_TRIES = 2048
@@ -60,6 +63,33 @@ const wordsOf = (...values: ReadonlyArray<string | bigint | number>): string =>
   values.map((value) => BigInt(value).toString(16).padStart(64, "0")).join("")
 
 const hashOf = (...values: ReadonlyArray<string | bigint | number>) => keccak256(`0x${wordsOf(...values)}`)
+
+/** The EIP-712 domain of a Safe. Before version 1.3.0 it has no chain, for which `chainId` is null. */
+export const domainOf = (safe: string, chainId: number | null): string =>
+  chainId === null
+    ? hashOf(hashOfText("EIP712Domain(address verifyingContract)"), safe)
+    : hashOf(hashOfText("EIP712Domain(uint256 chainId,address verifyingContract)"), chainId, safe)
+
+/** The EIP-712 hash of a transaction's fields, which a hardware wallet shows as the message hash. */
+export const messageHashOf = (
+  { call, gas, gasToken, refundReceiver }: SafeTransaction,
+  nonce: bigint,
+  dataHash: string = keccak256(call.input as Hex),
+): string => {
+  const operation = call.via === "call" ? 0 : 1
+  return hashOf(hashOfText(SAFE_TX), call.to, call.value, dataHash, operation, ...gas, gasToken, refundReceiver, nonce)
+}
+
+/** The bytes that the owners of a Safe sign. Their hash is the `safeTxHash`. */
+export const signedBytesOf = (domain: string, messageHash: string): Hex => `0x1901${wordsOf(domain, messageHash)}`
+
+/** The call with which a Safe pays `payment` for the gas of a transaction. */
+export const refundOf = ({ gasToken }: SafeTransaction, receiver: string, payment: bigint): ContractCall => ({
+  ...(gasToken === ZERO_ADDRESS
+    ? plainCall(receiver, payment, "0x")
+    : plainCall(gasToken, 0n, selectorOf("transfer(address,uint256)") + wordsOf(receiver, payment))),
+  via: "refund",
+})
 
 /** Finds what Safes ran in one transaction of the chain. */
 export class Executions {
@@ -118,31 +148,21 @@ export class Executions {
 
   /** The candidate that has the hash which the Safe logged, with some nonce below `nextNonce`. */
   withHash(safe: string, hash: string, chainId: number, nextNonce: bigint): SafeTransaction | undefined {
-    const type = hashOfText(SAFE_TX)
-    const domains = [
-      hashOf(hashOfText("EIP712Domain(uint256 chainId,address verifyingContract)"), chainId, safe),
-      // Before version 1.3.0.
-      hashOf(hashOfText("EIP712Domain(address verifyingContract)"), safe),
-    ]
+    const domains = [domainOf(safe, chainId), domainOf(safe, null)]
     for (let nonce = nextNonce - 1n; nonce >= 0n && this.candidates.length > 0; nonce--)
       for (const [candidate, dataHash] of this.candidates) {
         if (++this.#tries > MAX_TRIES) return undefined
-        const { call, gas, gasToken, refundReceiver } = candidate
-        const operation = call.via === "call" ? 0 : 1
-        const signed = hashOf(type, call.to, call.value, dataHash, operation, ...gas, gasToken, refundReceiver, nonce)
-        if (domains.some((domain) => keccak256(`0x1901${wordsOf(domain, signed)}`) === hash)) return candidate
+        const message = messageHashOf(candidate, nonce, dataHash)
+        if (domains.some((domain) => keccak256(signedBytesOf(domain, message)) === hash)) return candidate
       }
     return undefined
   }
 
   /** A transaction's call, and its refund of `payment`. */
-  callsOf({ call, gasToken, refundReceiver }: SafeTransaction, payment: bigint): ReadonlyArray<ContractCall> {
+  callsOf(transaction: SafeTransaction, payment: bigint): ReadonlyArray<ContractCall> {
+    const { call, refundReceiver } = transaction
     if (payment === 0n) return [call]
     const receiver = refundReceiver === ZERO_ADDRESS ? (this.#carrier.from ?? ZERO_ADDRESS) : refundReceiver
-    const refund =
-      gasToken === ZERO_ADDRESS
-        ? plainCall(receiver, payment, "0x")
-        : plainCall(gasToken, 0n, selectorOf("transfer(address,uint256)") + wordsOf(receiver, payment))
-    return [call, { ...refund, via: "refund" }]
+    return [call, refundOf(transaction, receiver, payment)]
   }
 }

@@ -1,0 +1,79 @@
+/* The answers of Safe's Transaction Service. Only numbers, addresses and hex data are taken from them, and no text. */
+import { Option, Schema } from "effect"
+import { plainCall } from "../../wire/calls/announced.ts"
+import type { SafeTransaction } from "../../wire/calls/safe.ts"
+import { areDigits, ZERO_ADDRESS } from "../../wire/values.ts"
+
+/** Nodes accept no transaction above 128 KiB. */
+const MAX_DATA_BYTES = 128 * 1024
+/** A contract's signature can hold many others. */
+const MAX_SIGNATURE_BYTES = 16 * 1024
+const MAX_CONFIRMATIONS = 200
+
+const hex = (least: number, most = least) =>
+  Schema.String.check(
+    Schema.makeFilter(
+      (text) =>
+        text.length >= 2 + 2 * least &&
+        text.length <= 2 + 2 * most &&
+        text.length % 2 === 0 &&
+        text.startsWith("0x") &&
+        areDigits(text, 2),
+    ),
+  )
+
+const Address = hex(20)
+const OptionalAddress = Schema.optionalKey(Schema.NullOr(Address))
+const Uint = Schema.String.check(Schema.makeFilter((text) => /^\d{1,78}$/.test(text) && BigInt(text) < 2n ** 256n))
+
+const Confirmation = Schema.Struct({ owner: Address, signature: hex(65, MAX_SIGNATURE_BYTES) })
+
+const Listed = Schema.Struct({
+  safeTxHash: hex(32),
+  to: Address,
+  value: Uint,
+  data: Schema.NullOr(hex(0, MAX_DATA_BYTES)),
+  operation: Schema.Literals([0, 1]),
+  safeTxGas: Uint,
+  baseGas: Uint,
+  gasPrice: Uint,
+  gasToken: OptionalAddress,
+  refundReceiver: OptionalAddress,
+  nonce: Uint,
+  proposer: OptionalAddress,
+  proposedByDelegate: OptionalAddress,
+  confirmations: Schema.NullOr(Schema.Array(Schema.Unknown).check(Schema.isMaxLength(MAX_CONFIRMATIONS))),
+})
+
+/** A page of the list. Its entries are decoded one by one, so that a malformed one hides no other. */
+export const Page = Schema.Struct({ next: Schema.NullOr(Schema.String), results: Schema.Array(Schema.Unknown) })
+
+/** A transaction that the service says is proposed to a Safe. Nothing in it is verified. Hex is in lower case. */
+export interface Proposal extends SafeTransaction {
+  readonly nonce: bigint
+  readonly claimedHash: string
+  /** The owner or delegate who submitted it. */
+  readonly claimedSender: string | null
+  /** The signatures, by the owner who is said to have made each. */
+  readonly claimedSignatures: ReadonlyMap<string, string>
+}
+
+/** Reads an entry of a page; null if it is malformed. */
+export const readProposal = (entry: unknown): Proposal | null => {
+  const listed = Option.getOrNull(Schema.decodeUnknownOption(Listed)(entry))
+  if (listed === null) return null
+  const call = plainCall(listed.to.toLowerCase(), BigInt(listed.value), listed.data?.toLowerCase() ?? "0x")
+  const confirmations = (listed.confirmations ?? []).flatMap((one) =>
+    Option.toArray(Schema.decodeUnknownOption(Confirmation)(one)),
+  )
+  return {
+    call: listed.operation === 0 ? call : { ...call, via: "delegatecall" },
+    gas: [listed.safeTxGas, listed.baseGas, listed.gasPrice].map(BigInt),
+    gasToken: listed.gasToken?.toLowerCase() ?? ZERO_ADDRESS,
+    refundReceiver: listed.refundReceiver?.toLowerCase() ?? ZERO_ADDRESS,
+    nonce: BigInt(listed.nonce),
+    claimedHash: listed.safeTxHash.toLowerCase(),
+    claimedSender: (listed.proposedByDelegate ?? listed.proposer)?.toLowerCase() ?? null,
+    claimedSignatures: new Map(confirmations.map((one) => [one.owner.toLowerCase(), one.signature.toLowerCase()])),
+  }
+}

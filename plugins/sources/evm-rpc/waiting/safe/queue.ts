@@ -1,0 +1,122 @@
+/*
+ * A Safe's queue as calls that wait. The service is trusted with nothing: it can add warnings, within a limit, but only
+ * an owner's signature lets a proposal page. The chain ends a proposal when its nonce is used. The service ends one only by
+ * leaving it out of two complete lists in a row, so a service that fails leaves every proposal as it was.
+ */
+import { Effect } from "effect"
+import { counted, shortHex } from "../../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../../shared/evm-address.ts"
+import { refundOf } from "../../wire/calls/safe.ts"
+import type { Queue, QueueRequest, WaitingCall } from "../waiting-call.ts"
+import { highestRefundOf } from "./refund.ts"
+import { executedSince, nonceAt } from "./executions.ts"
+import type { CheckedProposal, Look } from "./look.ts"
+import { SafeService } from "./service.ts"
+
+/** The limits for the proposals of one Safe that no owner has signed, and which the service could therefore invent. */
+const MAX_UNSIGNED = 10
+const MAX_UNSIGNED_DIGITS = 2 * 64 * 1024
+
+const nonceOf = ({ details }: WaitingCall): bigint => BigInt(details["nonce"] as string)
+
+const callOf = (safe: string, look: Look, proposal: CheckedProposal, trusted: ReadonlySet<string>): WaitingCall => {
+  const { hash, call, gas, gasToken, refundReceiver, signers, claimedHash, refundDrains } = proposal
+  const [safeTxGas, baseGas, gasPrice] = gas.map(String) as [string, string, string]
+  const nonce = `${proposal.nonce}`
+  const refund = highestRefundOf(proposal)
+  const delegates = proposal.foreignTargets.filter((target) => !trusted.has(target))
+  return {
+    id: hash,
+    executor: safe,
+    execution: { by: "owners", terms: { safeTxGas, baseGas, gasPrice, gasToken, refundReceiver, nonce } },
+    calls: refund === 0n ? [call] : [call, refundOf(proposal, refundReceiver, refund)],
+    sender: proposal.claimedSender ?? signers[0] ?? null,
+    transaction: null,
+    stage: signers.length > 0 && signers.length >= look.threshold ? "approved" : "proposed",
+    ended: null,
+    runsFrom: null,
+    runsUntil: null,
+    pages: signers.length === 0 ? "never" : delegates.length > 0 || refundDrains ? "always" : "if_harmful",
+    details: {
+      nonce,
+      safe_tx_hash: hash,
+      domain_hash: look.domain,
+      message_hash: proposal.messageHash,
+      claimed_hash: claimedHash === hash ? null : claimedHash,
+      signers: [...signers],
+      threshold: `${look.threshold}`,
+      delegates,
+      refund_drains: refundDrains,
+    },
+  }
+}
+
+const PAGING: ReadonlyArray<WaitingCall["pages"]> = ["never", "if_harmful", "always"]
+
+/** A proposal never goes back, or a service that hides a signature and shows it again could have it told again. */
+const advanced = (before: WaitingCall, now: WaitingCall): WaitingCall => {
+  if (PAGING.indexOf(now.pages) < PAGING.indexOf(before.pages)) return { ...before, stage: laterOf(before, now) }
+  return { ...now, stage: laterOf(before, now), sender: before.sender }
+}
+
+const laterOf = (before: WaitingCall, now: WaitingCall) => (before.stage === "approved" ? before.stage : now.stage)
+
+/**
+ * Whether the service has deleted a proposal. One list is not enough, because the service also leaves out a proposal
+ * that has just run, perhaps in a block that our node does not have yet.
+ */
+const isDeleted = (call: WaitingCall, looks: ReadonlyArray<Look>): boolean =>
+  looks.length === 2 &&
+  looks.every(({ lack, nonce, proposals }) => lack === null && nonceOf(call) >= nonce && !proposals.has(call.id))
+
+/** Takes each signed proposal, and as many of the unsigned ones as the limits allow beside those that wait already. */
+const admit = (waiting: ReadonlyArray<WaitingCall>, added: ReadonlyArray<WaitingCall>): ReadonlyArray<WaitingCall> => {
+  const room = { calls: MAX_UNSIGNED, digits: MAX_UNSIGNED_DIGITS }
+  const fits = ({ pages, calls }: WaitingCall) => {
+    if (pages !== "never") return true
+    const digits = calls![0]!.input.length
+    if (room.calls === 0 || digits > room.digits) return false
+    room.calls--
+    room.digits -= digits
+    return true
+  }
+  waiting.forEach(fits)
+  return added.filter(fits)
+}
+
+const list = Effect.fnUntraced(function* (request: QueueRequest) {
+  const { chain, address: safe, block, previous, isLive, trusted, warn } = request
+  const { looks, problem } = isLive ? yield* (yield* SafeService)(safe) : { looks: [], problem: null }
+  const [look] = looks
+  const listed = new Map(look?.proposals.values().map((one) => [one.hash, callOf(safe, look, one, trusted)]))
+  const before = previous?.calls ?? []
+  const nonce = before.length + listed.size === 0 ? 0n : yield* nonceAt(chain, safe, block)
+  const hasRun = before.some((call) => nonceOf(call) < nonce)
+    ? yield* executedSince(chain, safe, previous!.block, block)
+    : new Set<string>()
+
+  const kept = before.map((call): WaitingCall => {
+    if (nonceOf(call) < nonce)
+      return hasRun === null
+        ? { ...call, ended: "replaced", details: { ...call.details, may_have_run: true } }
+        : { ...call, ended: hasRun.has(call.id) ? "run" : "replaced" }
+    if (isDeleted(call, looks)) return { ...call, ended: "cancelled" }
+    return listed.has(call.id) ? advanced(call, listed.get(call.id)!) : call
+  })
+  for (const { id } of before) listed.delete(id)
+  const fresh = [...listed.values()].filter((call) => nonceOf(call) >= nonce)
+  const added = admit(
+    kept.filter(({ ended }) => ended === null),
+    fresh,
+  )
+
+  const left = fresh.length - added.length
+  const untold = `${counted(left, "proposal")} that no owner has signed ${left === 1 ? "is" : "are"} not told, because there are too many or they are too large`
+  const reason = problem ?? look?.lack ?? (left > 0 ? untold : null)
+  // After a restart, a warning stays until the service has answered.
+  if (reason !== null || look !== undefined)
+    yield* warn(reason && `proposals to the Safe ${shortHex(evmAddress.format(safe))} may go unseen: ${reason}`)
+  return [...kept, ...added]
+})
+
+export const safeQueue: Queue = { list }

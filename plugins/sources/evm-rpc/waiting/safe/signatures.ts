@@ -1,0 +1,65 @@
+/* Checks the signatures that Safe's service lists, in each of the four ways in which a Safe accepts one. */
+import { Effect } from "effect"
+import type { Hex } from "viem"
+import { hashMessage, recoverAddress } from "viem/utils"
+import { type Question, view } from "../../inspection/reader.ts"
+
+/** What the owners of a Safe sign for one transaction. */
+export interface Signed {
+  readonly safe: string
+  /** Whether the Safe is older than version 1.3.0. */
+  readonly isOld: boolean
+  readonly bytes: string
+  /** The hash of `bytes`: the `safeTxHash`. */
+  readonly hash: string
+}
+
+/** A signature's last byte `v` tells its kind. Any other value is that of a plain signature of the hash. */
+const BY_CONTRACT = 0
+const BY_APPROVAL = 1
+/** Above this, `v` less 4 belongs to a signature of `eth_sign`, which puts a prefix before the hash. */
+const LAST_PLAIN = 30
+
+/** What `isValidSignature(bytes,bytes)` answers for a valid signature. */
+const VALID = "0x20c13b0b"
+
+const kindOf = (signature: string): number => Number.parseInt(signature.slice(130, 132), 16)
+
+/** Whether a signature is made with a key. The validity of such a signature never changes. */
+export const isByKey = (signature: string): boolean => kindOf(signature) > BY_APPROVAL
+
+/** Whether the key of `owner` made a signature. */
+export const isSignedByKey = (hash: string, owner: string, signature: string): Effect.Effect<boolean> => {
+  const kind = kindOf(signature)
+  const [signed, v] = kind > LAST_PLAIN ? [hashMessage({ raw: hash as Hex }), kind - 4] : [hash as Hex, kind]
+  if (v !== 27 && v !== 28) return Effect.succeed(false)
+  const plain = `${signature.slice(0, 130)}${v.toString(16)}` as Hex
+  return Effect.tryPromise(() => recoverAddress({ hash: signed, signature: plain })).pipe(
+    Effect.map((signer) => signer.toLowerCase() === owner),
+    // The numbers are no point of the curve.
+    Effect.orElseSucceed(() => false),
+  )
+}
+
+const answering = (question: Question, isValid: (answer: string | null) => boolean): Question => ({
+  ...question,
+  decode: isValid,
+})
+
+/** The read that answers true if `owner` has approved the hash on the chain, or is a contract that accepts the signature. */
+export const questionAbout = ({ safe, isOld, bytes, hash }: Signed, owner: string, signature: string): Question => {
+  if (kindOf(signature) !== BY_CONTRACT) {
+    const approval = view(safe, "approvedHashes(address,bytes32)", "uint256", [owner, hash])
+    return answering(approval, (answer) => (approval.decode(answer) ?? 0n) !== 0n)
+  }
+  if (isOld) {
+    // The service puts the contract's own signature after the 65 bytes and a word with its length.
+    const asked = view(owner, "isValidSignature(bytes,bytes)", "bytes4", [bytes, `0x${signature.slice(196)}`])
+    return answering(asked, (answer) => asked.decode(answer) === VALID)
+  }
+  // The Safe asks the owner itself, because the answer of a passkey's contract depends on who asks. The signature is
+  // given the owner's address, so that the service cannot pass one owner's signature off as another's.
+  const ofOwner = `0x${owner.slice(2).padStart(64, "0")}${signature.slice(66)}`
+  const check = view(safe, "checkNSignatures(bytes32,bytes,bytes,uint256)", "bool", [hash, bytes, ofOwner, 1n])
+  return answering(check, (answer) => answer === "0x")
+}

@@ -1,0 +1,229 @@
+import { createRequire } from "node:module"
+import { Context, Effect, Exit, Schema, Scope } from "effect"
+import { type Address, concat, encodePacked, type Hex, pad, size, toHex, zeroAddress } from "viem"
+import { mnemonicToAccount } from "viem/accounts"
+import { faults, Feed } from "../../../../../../core/index.ts"
+import { type Message, type SinkEvent, SinkPlugin } from "../../../../../../core/plugin/index.ts"
+import evmRpc from "../../../../../../plugins/sources/evm-rpc/index.ts"
+import { anvil } from "../../../../../support/anvil.ts"
+import { waitForCheckpoint } from "../../../../../support/network.ts"
+import { databaseFile, resourcesOf, startRuntime } from "../../../../../support/runtime.ts"
+import {
+  type Confirmation,
+  type SafeFields,
+  startSafeService,
+  type StoredProposal,
+} from "../../../../../support/safe-service.ts"
+import { type Artifact, callData, StandardContracts } from "../../../../../support/standard-contracts.ts"
+import { waitFor } from "../../../../../support/wait.ts"
+
+export const wait = Effect.promise
+export const KEY = "eyJhbGciOiJIUzI1NiJ9.k3y0fTh3T3st"
+
+/** The accounts that anvil funds. */
+const accountOf = (addressIndex: number) => mnemonicToAccount(`${"test ".repeat(11)}junk`, { addressIndex })
+export const [ALICE, BOB, CAROL, THIEF] = [accountOf(0), accountOf(1), accountOf(2), accountOf(3)]
+type Account = typeof ALICE
+
+const require = createRequire(import.meta.url)
+export const safeArtifact = (path: string, version = "1.4.1"): Artifact =>
+  require(`safe-${version}/build/artifacts/contracts/${path}.sol/${path.split("/").at(-1)}.json`)
+
+const FIELDS = "address,uint256,bytes,uint8,uint256,uint256,uint256,address,address"
+const argumentsOf = (one: SafeFields) =>
+  [
+    one.to,
+    one.value,
+    one.data,
+    one.operation,
+    one.safeTxGas,
+    one.baseGas,
+    one.gasPrice,
+    one.gasToken,
+    one.refundReceiver,
+  ] as const
+
+export type Call = Partial<SafeFields> & Pick<SafeFields, "to">
+
+export const batchOf = (multiSend: Address, ...calls: ReadonlyArray<Call>): Call => {
+  const entries = calls.map(({ to, value = 0n, data = "0x", operation = 0 }) =>
+    encodePacked(["uint8", "address", "uint256", "uint256", "bytes"], [operation, to, value, BigInt(size(data)), data]),
+  )
+  return { to: multiSend, operation: 1, data: callData("multiSend(bytes)", concat(entries)) }
+}
+
+export const byKey = (account: Account, hash: Hex) =>
+  wait(async (): Promise<Confirmation> => ({ owner: account.address, signature: await account.sign({ hash }) }))
+
+export const byEthSign = (account: Account, hash: Hex) =>
+  wait(async (): Promise<Confirmation> => {
+    const plain = await account.signMessage({ message: { raw: hash } })
+    return {
+      owner: account.address,
+      signature: concat([plain.slice(0, 130) as Hex, toHex(Number(`0x${plain.slice(130)}`) + 4)]),
+    }
+  })
+
+export const byApproval = (owner: Address): Confirmation => ({
+  owner,
+  signature: concat([pad(owner), pad("0x0"), "0x01"]),
+})
+
+export const byContract = (owner: Address, inner: Hex): Confirmation => ({
+  owner,
+  signature: concat([pad(owner), pad(toHex(65)), "0x00", pad(toHex(size(inner))), inner]),
+})
+
+/** These presets would only add backtests and messages. */
+const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
+
+/** A chain, Safe's service, and a server whose chat gets everything. Each step of a wait is a sample of the queues. */
+export const startSafeWorld = Effect.fnUntraced(function* ({ hasService = true } = {}) {
+  const chain = yield* anvil()
+  const contracts = new StandardContracts(chain)
+  const service = yield* startSafeService(KEY)
+  const delivered = new Map<string, { readonly event: SinkEvent; readonly message: Message }>()
+  const chat = SinkPlugin.make({
+    name: "chat",
+    config: Schema.Struct({}),
+    destination: true,
+    make: () =>
+      Effect.succeed({
+        timeoutMs: 2_000,
+        deliver: (event, { items }) =>
+          Effect.map(items!, (all) => {
+            // A delivery that a restart repeats has the same matches.
+            for (const { matches, message } of all) delivered.set(`${event.type} ${matches[0]?.id}`, { event, message })
+          }),
+      }),
+  })
+  const path = yield* databaseFile
+  const start = Effect.gen(function* () {
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    return { scope, runtime: yield* Scope.provide(startRuntime({ plugins: [evmRpc, chat], path }), scope) }
+  })
+  let server = yield* start
+  const resources = () => resourcesOf(server.runtime)
+  const configure = (withService: boolean, id = "n") => {
+    const config = { chain_id: 31_337, url: chain.url, confirmations: 0, abi_services: false, poll_interval_ms: 100 }
+    const more = withService && { safe_service: { url: service.url, api_key: KEY } }
+    return resources().putNetwork({ id, module: "evm-rpc", config: { ...config, ...more } })
+  }
+  yield* configure(hasService)
+  yield* resources().putSink({ id: "chat", module: "chat", config: {} })
+  yield* resources().putRoute({ id: "all", match: {}, sinks: ["chat"] })
+
+  const pass = wait(async () => {
+    await chain.client.increaseTime({ seconds: 30 })
+    await chain.mine(1)
+    return Number(await chain.client.getBlockNumber())
+  })
+  const sample = Effect.flatMap(pass, (head) => waitForCheckpoint(server.runtime, "n", head))
+  const until = <A, E>(what: string, find: () => Effect.Effect<A | undefined | false, E>) =>
+    waitFor(what, Effect.delay(Effect.andThen(sample, Effect.suspend(find)), 400), Boolean) as Effect.Effect<A>
+  const read = (to: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
+    wait(async () => (await chain.client.call({ to, data: callData(signature, ...args) })).data!)
+
+  /** What the chat has got about a proposal, as `severity: text`. */
+  const about = ({ safeTxHash }: Pick<StoredProposal, "safeTxHash">) =>
+    [...delivered.values()]
+      .filter(({ message }) => message.fields.some(({ name, value }) => name === "safeTxHash" && value === safeTxHash))
+      .map(
+        ({ event, message }) => `${event.type === "match" ? "" : `${event.type} `}${message.severity}: ${message.text}`,
+      )
+
+  return {
+    chain,
+    contracts,
+    service,
+    resources,
+    configure,
+    until,
+    read,
+    about,
+    messages: () => Array.from(delivered.values(), ({ message }) => message),
+    faults: () => Effect.provideContext(faults, server.runtime),
+    restart: Effect.gen(function* () {
+      yield* Scope.close(server.scope, Exit.void)
+      server = yield* start
+    }),
+    /** The states of the alerts of a proposal, as they are stored, oldest first. */
+    storyOf: ({ safeTxHash }: Pick<StoredProposal, "safeTxHash">) =>
+      Effect.map(Context.get(server.runtime, Feed).matches({ first: 200, after: null }), ({ items }) =>
+        items.filter(({ match }) => match.event["key"] === safeTxHash).map(({ match }) => match.alert?.status),
+      ),
+
+    deploySafe: (owners: ReadonlyArray<Address>, threshold: number, version: "1.3.0" | "1.4.1" = "1.4.1") =>
+      wait(async () => {
+        const proxy = safeArtifact(version === "1.3.0" ? "proxies/GnosisSafeProxy" : "proxies/SafeProxy", version)
+        const safe = await contracts.deploy(proxy, "address", await contracts.safeSingleton(version))
+        const handler = await contracts.deploy(safeArtifact("handler/CompatibilityFallbackHandler", version))
+        const setup = "setup(address[],uint256,address,bytes,address,address,uint256,address)"
+        await contracts.send(
+          safe,
+          setup,
+          owners,
+          BigInt(threshold),
+          zeroAddress,
+          "0x",
+          handler,
+          zeroAddress,
+          0n,
+          zeroAddress,
+        )
+        return safe
+      }),
+
+    /** Watches addresses, and waits until every monitor is in effect. */
+    watch: Effect.fnUntraced(function* (addresses: ReadonlyArray<Address>, presets: object = {}) {
+      const watched = addresses.map((address) => ({ network: "n", address }))
+      yield* resources().putWatch({ id: "w", addresses: watched, presets: { ...QUIET, ...presets } })
+      yield* waitFor("all are inspected", resources().watches, ([one]) =>
+        one!.addresses.every(({ summary }) => summary !== null),
+      )
+      const monitors = Effect.delay(Effect.andThen(pass, resources().monitors), 200)
+      yield* waitFor(
+        "all are in effect",
+        monitors,
+        (all) => all.length > 0 && all.every((one) => one.effectiveFrom !== null),
+      )
+    }),
+
+    /** Stores a proposal that these accounts have signed. Its hash is the one that the Safe itself computes. */
+    propose: Effect.fnUntraced(function* (safe: Address, call: Call, signers: ReadonlyArray<Account> = [ALICE]) {
+      const free = { safeTxGas: 0n, baseGas: 0n, gasPrice: 0n, gasToken: zeroAddress, refundReceiver: zeroAddress }
+      const fields: SafeFields = { value: 0n, data: "0x", operation: 0, nonce: 0n, ...free, ...call }
+      const safeTxHash = yield* read(
+        safe,
+        `getTransactionHash(${FIELDS},uint256)`,
+        ...argumentsOf(fields),
+        fields.nonce,
+      )
+      const confirmations = yield* Effect.forEach(signers, (signer) => byKey(signer, safeTxHash))
+      const proposal: StoredProposal = { ...fields, safe, safeTxHash, proposer: ALICE.address, confirmations }
+      service.proposals.push(proposal)
+      return proposal
+    }),
+
+    execute: (proposal: StoredProposal) =>
+      wait(async () => {
+        const sorted = proposal.confirmations.toSorted((a, b) => (BigInt(a.owner) < BigInt(b.owner) ? -1 : 1))
+        const signatures = concat(sorted.map(({ signature }) => signature))
+        await contracts.send(proposal.safe, `execTransaction(${FIELDS},bytes)`, ...argumentsOf(proposal), signatures)
+        proposal.executed = true
+      }),
+
+    /** Waits for the nth message about a proposal, and returns it. */
+    told: (proposal: Pick<StoredProposal, "safeTxHash">, nth = 1) =>
+      until(`message ${nth} about ${proposal.safeTxHash} comes`, () => Effect.sync(() => about(proposal)[nth - 1])),
+
+    /** Waits until the answers to this many further requests about a Safe have been through a sample. */
+    looks: Effect.fnUntraced(function* (safe: Address, count: number) {
+      const asked = () => service.asked.filter(({ url }) => url.pathname.includes(safe)).length
+      // A Safe's next request is sent only when the answer to the last has been used.
+      const wanted = asked() + count + 1
+      yield* until("the service is asked", () => Effect.sync(() => asked() >= wanted))
+      yield* sample
+    }),
+  }
+})
