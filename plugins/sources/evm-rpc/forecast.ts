@@ -27,6 +27,8 @@ const POLLS_PER_BLOCK = 2
 const MAX_INTERVALS_BETWEEN_POLLS = 30
 /** The headers that find a sampled block in a range. */
 const SEARCH_CALLS = 5
+/** The logs of a queue in which no call waits, and the headers that prove their fork. */
+const QUEUE_CALLS = 5
 const TRIAL_MS = 3000
 
 const requestsOf = (routes: ReadonlyArray<StateRoute>): ReadonlyArray<StateRequest> => {
@@ -38,7 +40,8 @@ const requestsOf = (routes: ReadonlyArray<StateRoute>): ReadonlyArray<StateReque
 /** Reads that share no call go between two calls that prove their block. Members that are not known yet take one. */
 const callsPerSample = (routes: ReadonlyArray<StateRoute>, traits: Traits): number => {
   const { groups, singles } = divide(requestsOf(routes), traits)
-  return Math.max(1, groups.length + (singles.length === 0 ? 0 : singles.length + 2))
+  const queues = routes.filter(({ watched }) => watched.queue !== null).length
+  return Math.max(1, groups.length + (singles.length === 0 ? 0 : singles.length + 2) + queues * QUEUE_CALLS)
 }
 
 /** Reads some logs and a slot, so that the preferred node shows the limits which raise the cost. */

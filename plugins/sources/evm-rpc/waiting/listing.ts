@@ -69,6 +69,9 @@ export const decodeListing = (queue: WatchedQueue, stored: Stored | undefined): 
   }
 }
 
+/** Each sample reads this many blocks again, because a node may have omitted a log of a block that it had just got. */
+const OVERLAP_BLOCKS = 256
+
 /** Asks a queue what waits at a block. Returns its calls, and where the search of its past stands. */
 export const listCalls = Effect.fnUntraced(function* (
   chain: Chain,
@@ -87,7 +90,7 @@ export const listCalls = Effect.fnUntraced(function* (
   const since = last?.block.number ?? block.number
   // The block of the first sample is searched like the past, but needs the proof of its fork.
   const from = previous === null ? since : since + 1
-  const recent = yield* logsBetween(chain, filter, from, block)
+  const recent = yield* logsBetween(chain, filter, from, block, OVERLAP_BLOCKS)
   const begun = previous === null ? searchUpTo(from - 1, block) : last!.search
   const { logs: past, search } =
     begun === null ? { logs: [], search: null } : yield* searchPast(chain, filter, block, begun)

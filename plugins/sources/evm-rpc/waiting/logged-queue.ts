@@ -10,7 +10,7 @@ import type { QueueBlock, QueueRequest, WaitingCall } from "./waiting-call.ts"
 
 /** What a queue on the chain is asked at a sampled block. */
 export interface LoggedRequest extends QueueRequest {
-  /** The logs of its `events` that it has not been given before, oldest first. Those of a search of the past come first. */
+  /** The logs of its `events` since the last sample, oldest first. Before them come some of the past, which it may know. */
   readonly logs: ReadonlyArray<Log>
   /** The block of the last sample, or before the first that of the monitor's start. Logs up to it are of the past. */
   readonly since: number

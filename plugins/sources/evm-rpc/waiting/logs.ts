@@ -14,15 +14,26 @@ import { readTransaction, type Transaction } from "../wire/transactions.ts"
 import { toQuantity } from "../wire/values.ts"
 import type { QueueBlock } from "./waiting-call.ts"
 
-/** Reads the logs from a block up to the sampled one, on its fork. */
+/**
+ * Reads the logs from a block up to the sampled one, on its fork.
+ *
+ * @param overlap how many earlier blocks are read too, as far as that costs no further request
+ */
 export const logsBetween = (
   { nodes }: Chain,
   filter: LogFilter,
   from: number,
   block: QueueBlock,
+  overlap = 0,
 ): Reading<ReadonlyArray<Log>> =>
   nodes
-    .use((node) => logsOfRange(node, from, block.number, [filter], null), { from })
+    .use(
+      (node) => {
+        const first = Math.min(from, Math.max(0, from - overlap, block.number - node.range.usual + 1))
+        return logsOfRange(node, first, block.number, [filter], null)
+      },
+      { from },
+    )
     .pipe(
       Effect.flatMap(({ logs, end }) =>
         end.hash === block.hash ? Effect.succeed(logs) : chainChanged(`there are two blocks ${block.number}`),

@@ -12,7 +12,11 @@ import { waitFor } from "../../../support/wait.ts"
 /** A node that records what it is asked, and can fail or hang for some requests. */
 export const startFickleNode = Effect.fnUntraced(function* (target: string) {
   const asked: Array<string> = []
-  const mood: { of: (request: string) => "answer" | "fail" | "hang" } = { of: () => "answer" }
+  const mood: {
+    of: (request: string) => "answer" | "fail" | "hang"
+    /** Changes a request before the node gets it. */
+    rewrite?: (request: string) => string
+  } = { of: () => "answer" }
   const server = createServer(async (request, response) => {
     try {
       const body = await text(request)
@@ -21,7 +25,7 @@ export const startFickleNode = Effect.fnUntraced(function* (target: string) {
       if (fate === "fail") response.writeHead(503).end()
       if (fate !== "answer") return
       const headers = { "content-type": "application/json" }
-      const answer = await (await fetch(target, { method: "POST", headers, body })).text()
+      const answer = await (await fetch(target, { method: "POST", headers, body: mood.rewrite?.(body) ?? body })).text()
       response.writeHead(200, headers).end(answer)
     } catch {
       response.destroy()

@@ -63,7 +63,11 @@ describe("reads on a real node", { concurrent: false }, () => {
   })
 
   /** The reads of each sample from block `from` to 4, through a proxy that behaves like this. */
-  const sampled = Effect.fnUntraced(function* (how: typeof intercept, reads: StateSelector["reads"], from: number) {
+  const sampled = Effect.fnUntraced(function* (
+    how: typeof intercept,
+    reads: NonNullable<StateSelector["reads"]>,
+    from: number,
+  ) {
     intercept = how
     const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
     const source = yield* makeSource({ ...quick, chain_id: 31_337, url })

@@ -91,6 +91,26 @@ it.live("while the logs of a queue fail, its monitor says so, and afterwards it 
   }),
 )
 
+it.live("a call whose log a node has omitted at first is told by a later sample", () =>
+  Effect.gen(function* () {
+    const { queue, acts, node, ...world } = yield* startWorld
+    yield* world.watch("exchange")
+    let omitted = 0
+    // The node finds no log with another topic.
+    node.mood.rewrite = (request) => request.replaceAll(SCHEDULED, "0x00000000")
+    const call = yield* wait(() => queue.schedule(...acts.handover))
+    const block = yield* wait(() => world.chain.client.getBlockNumber({ cacheTime: 0 }))
+    node.mood.rewrite = (request) => {
+      const to = /"toBlock":"(\w+)"/.exec(request)?.[1]
+      if (request.includes(SCHEDULED) && to !== undefined && BigInt(to) >= block) omitted++
+      return omitted > 1 ? request : request.replaceAll(SCHEDULED, "0x00000000")
+    }
+    yield* world.pass(30)
+    yield* world.story(call, "critical")
+    assert.isAbove(omitted, 1)
+  }),
+)
+
 it.live("a call from before the watch is found on a node that serves the logs of ten blocks at once", () =>
   Effect.gen(function* () {
     const world = yield* startQueueWorld({ plan: "alchemy" })
