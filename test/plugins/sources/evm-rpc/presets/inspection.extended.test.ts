@@ -98,7 +98,7 @@ it.live("values are exact or refused, and a token's symbol stays text", () =>
     assert.include((yield* Effect.flip(generate({}, "whale"))).message, '"large-transfer"')
 
     const presets = yield* resources.presets
-    assert.lengthOf(presets, 24)
+    assert.lengthOf(presets, 25)
     for (const { name, parameters } of presets) {
       const values = Object.fromEntries(parameters.flatMap((one) => (one.required ? [[one.name, "1"]] : [])))
       for (const { definition, comments } of yield* generate(values, name)) {
