@@ -217,14 +217,13 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     // The search for arrivals begins at the first inspection, and goes back if the chain has become shorter.
     const { primary = arrivalsTo } = found
     if (primary < arrivalsTo) followed.arrivalsTo = primary
-    const abi = target.abiRevision === undefined ? {} : { abi: target.abiRevision }
     const presetKeys = presetKeysOf(generator.network)
-    const marks = {
-      ...read,
-      ...abi,
+    // The inspection has used these even if it leaves clues unread, so they must not call for another one.
+    const used = {
+      ...(target.abiRevision !== undefined && { abi: target.abiRevision }),
       ...(presetKeys !== undefined && { presetKeys }),
-      ...(primary < Infinity && { arrivalsTo: Math.min(primary, arrivalsTo) }),
     }
+    const marks = { ...read, ...used, ...(primary < Infinity && { arrivalsTo: Math.min(primary, arrivalsTo) }) }
     const count = followed.retry?.count ?? 0
     const wait = found.hasUnreadClues === true ? CLUE_RETRIES_MS[count] : undefined
     followed.retry = wait === undefined ? undefined : { count: count + 1, at: (yield* Clock.currentTimeMillis) + wait }
@@ -240,7 +239,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
       followed,
       triggers.flatMap((trigger) => (trigger.clue === undefined ? [] : [{ ...trigger, cause: "clue" as const }])),
     )
-    return { found, marks: { ...Struct.omit(stateOf(last).marks ?? marks, ["abi"]), ...abi } }
+    return { found, marks: { ...Struct.omit(stateOf(last).marks ?? marks, ["abi", "presetKeys"]), ...used } }
   })
 
   /** Follows the clues alone, and asks for an inspection only if they show something new. */
