@@ -6,12 +6,14 @@ import type { Values } from "../../../../shared/preset-values.ts"
 import type { Inspected } from "../../inspection/inspect.ts"
 import { isSetterOf, type Likeness, likenessOf, likenessOfGetter } from "../../inspection/settings/rule.ts"
 import { type Getter, gettersOf } from "../../inspection/settings/settings.ts"
+import type { QueueName } from "../../selectors/queue.ts"
 import { MAX_SIGNATURE } from "../../selectors/signatures.ts"
 import { proxyUpgraded } from "../control/code.ts"
 import { delayChanged, ownerChanged, roleChanged } from "../control/owners.ts"
 import { paused } from "../control/paused.ts"
 import { declaredEvents, formOf, signatureOf } from "../events.ts"
 import { proposalCreated, timelockScheduled } from "../governance.ts"
+import { STEPS_OF_CALLS } from "../waiting.ts"
 
 interface Setting {
   readonly name: string
@@ -59,10 +61,15 @@ const watchedByOthers = (subject: Inspected) => {
   const isOwn = ({ address }: JsonObject) => [address].flat().includes(subject.address)
   const forms = selectors.filter(isOwn).flatMap(({ event }) => [event].flat().filter(Predicate.isString))
   const getters = selectors
-    .flatMap(({ kind, reads }) => (kind === "state" ? Object.values(reads as Record<string, JsonObject>) : []))
+    .flatMap(({ kind, reads }) => (kind === "state" ? Object.values((reads ?? {}) as Record<string, JsonObject>) : []))
     .filter(isOwn)
     .flatMap((read) => /^function (\w+)\(\)/.exec(String(read["function"]))?.[1] ?? [])
-  return { signatures: new Set(forms.map(signatureOf)), getters }
+  const queues = selectors.flatMap(({ each }) => (each as { readonly queue?: QueueName } | undefined)?.queue ?? [])
+  const steps = new Set(queues.flatMap((queue) => STEPS_OF_CALLS[queue]))
+  const ofQueues = declaredEvents(subject.facts).flatMap(({ item, signature }) =>
+    steps.has(item.name) ? signature : [],
+  )
+  return { signatures: new Set([...forms.map(signatureOf), ...ofQueues]), getters }
 }
 
 /** Reads a parameter that lists names. A signature or a getter with its brackets counts as its name. */
