@@ -201,6 +201,7 @@ export class Follower {
     const prove = this.#prove(by, latest)
     this.agreement.polled(by, latest)
     yield* this.#reportHead(latest)
+    this.#sampler.queues.noteTarget({ number: target, headTime: latest.timestamp })
     yield* this.#run.polled?.(this.#poller.factsOf(poll, this.#watch.rhythmOf(by, latest))) ?? Effect.void
     if (yield* this.#watch.polled(by, latest, this.#announcements.isOverdue)) return advanced // poll another node
     if (this.#isSuspect(latest)) {

@@ -5,15 +5,18 @@ import { CALLS } from "./details.ts"
 import { blockFields } from "./fields.ts"
 import { VERDICT } from "./verdict.ts"
 
+/** True for a call that has ended in blocks whose logs could not be read. */
+const MAY_HAVE_RUN = { kind: "bool", optional: true } as const
+
 /**
  * The kinds of queues that `each.queue` can name, each with the fields of `waiting.details` that its calls have. Integers
  * of kind `int` are stored as decimal text, and addresses in lower case.
  */
 export const QUEUE_DETAILS = {
   timelock: {},
-  "compound-timelock": { hashes: { kind: "list", items: { kind: "bytes" } } },
+  "compound-timelock": { hashes: { kind: "list", items: { kind: "bytes" } }, may_have_run: MAY_HAVE_RUN },
   governor: { title: { kind: "string" }, vote_end: { kind: "int" } },
-  "zodiac-delay": {},
+  "zodiac-delay": { may_have_run: MAY_HAVE_RUN },
   safe: {
     nonce: { kind: "int" },
     safe_tx_hash: { kind: "bytes" },
@@ -24,7 +27,7 @@ export const QUEUE_DETAILS = {
     threshold: { kind: "int" },
     delegates: { kind: "list", items: { kind: "address" } },
     refund_drains: { kind: "bool" },
-    may_have_run: { kind: "bool", optional: true },
+    may_have_run: MAY_HAVE_RUN,
   },
 } as const satisfies Readonly<Record<string, RecordType["fields"]>>
 

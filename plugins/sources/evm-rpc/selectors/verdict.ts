@@ -56,6 +56,8 @@ export type Verdict = {
   readonly not_run: NotRun | null
   /** How many of the watches' readings the run did not compare. */
   readonly not_compared: number
+  /** How many balances and codes the decoding needed and could not read. Each has counted against the call. */
+  readonly not_read: number
 }
 
 const TEXT = { kind: "string", optional: true } as const
@@ -84,5 +86,6 @@ export const VERDICT: FieldType = {
     findings: { kind: "list", items: { kind: "record", fields: FINDING } },
     not_run: TEXT,
     not_compared: { kind: "number" },
+    not_read: { kind: "number" },
   } satisfies Record<keyof Verdict, FieldType>,
 }

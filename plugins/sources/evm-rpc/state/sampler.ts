@@ -93,10 +93,10 @@ export interface Scan {
 /** Adds the samples of `state` selectors to the consecutive batches of a run, scan or recheck. */
 export class Sampler {
   readonly reader: SampleReader
+  readonly queues: QueueLister
   readonly #chain: Chain
   readonly #scan: Scan | null
   readonly #report: SourceRun<unknown>["report"]
-  readonly #queues: QueueLister
   readonly #headers = new BoundedMap<number, Header>(CACHED_HEADERS)
   readonly #progress = new Map<string, InterestProgress>()
   /** The routes that `track` saw last, or null before its first call. */
@@ -107,7 +107,7 @@ export class Sampler {
     this.#chain = chain
     this.#scan = scan
     this.#report = report
-    this.#queues = new QueueLister(chain, report)
+    this.queues = new QueueLister(chain, report)
     this.reader = new SampleReader(chain)
   }
 
@@ -253,7 +253,7 @@ export class Sampler {
       if (progress.history?.hasReached(block.number)) progress.history = undefined
       const history = yield* this.#historyOf(progress, fork, route, block.number)
       yield* history.prepare(fork, due)
-      yield* this.#queues.list(routing, fork, [{ history, due }])
+      yield* this.queues.list(routing, fork, [{ history, due }])
       yield* findTrusted(this.#chain, fork, [{ history, due }])
       const givenUp = yield* awaitReceivers(this.#chain, { history, due }, progress.givenUp)
       if (givenUp !== null) progress.givenUp = givenUp
@@ -366,7 +366,7 @@ export class Sampler {
     const prepared = yield* this.#prepare(read, fork, from, deferred)
     const byRoute = new Map(prepared.map(({ due }) => [due[0]!.route, due]))
     const due = read.filter(({ route }) => byRoute.has(route))
-    yield* this.#queues.list(routing, fork, prepared)
+    yield* this.queues.list(routing, fork, prepared)
     yield* findTrusted(this.#chain, fork, prepared)
     yield* followInternalTransfers(this.#chain, fork, routing.states, prepared)
     const unjudged = deferred ? this.#beginWith(pasts, deferred) : []

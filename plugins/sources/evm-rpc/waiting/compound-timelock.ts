@@ -12,10 +12,12 @@ import {
   type LoggedRequest,
   readGetters,
   readLog,
+  runOrCancelled,
   stageAt,
   timeIn,
   topicAt,
   unanswered,
+  waitBy,
 } from "./logged-queue.ts"
 import type { WaitingCall } from "./waiting-call.ts"
 
@@ -60,8 +62,9 @@ const batchesOf = ({ address, previous, logs }: LoggedRequest): ReadonlyArray<Fo
 /** The calls of Compound's `Timelock`, and of its many copies. They expire after its `GRACE_PERIOD`. */
 export const compoundTimelock: LoggedQueue = {
   events: [QUEUED, EXECUTED],
+  usualWait: waitBy("delay()"),
   list: Effect.fnUntraced(function* (request) {
-    const { chain, address, block, logs, since, warn } = request
+    const { chain, address, block, logs, since, wasMissed, hasAllLogs, warn } = request
     const batches = batchesOf(request)
     const grace: Getter = [address, "GRACE_PERIOD()"]
     const isQueued = (hash: string): Getter => [address, IS_QUEUED, hash]
@@ -71,11 +74,13 @@ export const compoundTimelock: LoggedQueue = {
     const executed = new Set(ofEvent(logs, EXECUTED).map((log) => topicAt(log, 1)))
     const period = answerTo(grace)
 
-    const stateOf = (call: WaitingCall): WaitingCall => {
+    const stateOf = ({ call, block: queuedIn }: Found): WaitingCall => {
       const hashes = hashesOf(call)
       const waits = (_: unknown, i: number) => answerTo(isQueued(hashes[i]!)) !== 0n
-      if (!hashes.some(waits))
-        return { ...call, ended: hashes.some((hash) => executed.has(hash)) ? "run" : "cancelled" }
+      if (!hashes.some(waits)) {
+        if (hashes.some((hash) => executed.has(hash))) return { ...call, ended: "run" }
+        return hasAllLogs && queuedIn > since ? { ...call, ended: "cancelled" } : runOrCancelled(call)
+      }
       const runsUntil = period === null ? null : timeIn(BigInt(call.runsFrom!) + period)
       return {
         ...call,
@@ -87,8 +92,8 @@ export const compoundTimelock: LoggedQueue = {
       }
     }
     return batches.flatMap((found) => {
-      const call = stateOf(found.call)
-      return call.ended !== null && found.block <= since ? [] : [call]
+      const call = stateOf(found)
+      return call.ended !== null && found.block <= since && !wasMissed(found.block) ? [] : [call]
     })
   }),
 }

@@ -4,9 +4,10 @@ import type { Chain } from "../reading/chain.ts"
 import { completeCalls } from "../reading/details/calls.ts"
 import { NO_TOKEN } from "../reading/details/tokens.ts"
 import type { MadeCall, Token } from "../wording/event.ts"
-import { type Guarded, judge } from "./judge.ts"
+import { type Guarded, judge, replaces } from "./judge.ts"
 import type { Entry, Judgement } from "./listing.ts"
 import { readTransactions } from "./logs.ts"
+import { TimeLimits } from "./time-limits.ts"
 import type { QueueBlock, WaitingCall } from "./waiting-call.ts"
 
 /** A call that is harmless today may not be so tomorrow, so one that could page is judged again after this time. */
@@ -19,9 +20,6 @@ const JUDGE_AGAIN_SECONDS = 300
 const MAX_OPTIONAL = 8
 
 const AT_ONCE = { concurrency: 16 }
-
-/** How long a message waits for the names of its tokens. */
-const TOKENS_TIME = "3 seconds"
 
 /** A text that is equal for equal calls. */
 export const contentOf = ({ calls }: WaitingCall): string =>
@@ -46,7 +44,7 @@ const shownCalls = Effect.fnUntraced(function* (
     chain === null
       ? bare
       : yield* Effect.orElseSucceed(
-          Effect.timeout(completeCalls(chain, executor, block, calls), TOKENS_TIME),
+          Effect.timeout(completeCalls(chain, executor, block, calls), (yield* TimeLimits).detailsMs),
           () => bare,
         )
   return shown.map((call): MadeCall => ({ ...call, value: `${call.value}`, token: call.token as Token }))
@@ -86,13 +84,13 @@ const dueForJudgement = (
 /** What `entriesOf` compares. */
 interface Listed {
   readonly calls: ReadonlyArray<WaitingCall>
-  /** The ids of the calls that the monitor of a governor tells. */
-  readonly toldElsewhere: ReadonlySet<string>
+  /** The ids of the calls that get no events. */
+  readonly untold: ReadonlySet<string>
   /** The entries of the last listing. */
   readonly earlier: ReadonlyArray<Entry>
 }
 
-const SILENT = { shown: null, judgement: null, pages: false, isNew: false, isChanged: false, isToldElsewhere: true }
+const SILENT = { shown: null, judgement: null, pages: false, isNew: false, isChanged: false, isSilent: true }
 
 /**
  * Returns the entries of a new listing. A call that is new and has already ended is told once, and is listed again by the
@@ -102,7 +100,7 @@ export const entriesOf = Effect.fnUntraced(function* (
   chain: Chain,
   block: QueueBlock,
   guardedNow: () => Guarded,
-  { calls, toldElsewhere, earlier }: Listed,
+  { calls, untold, earlier }: Listed,
 ) {
   const listed = new Set(calls.map(({ id }) => id))
   const closing = earlier
@@ -111,12 +109,12 @@ export const entriesOf = Effect.fnUntraced(function* (
   if (calls.length === 0) return closing
 
   const told = new Map(
-    earlier.filter((one) => !one.isToldElsewhere && one.call.ended === null).map((one) => [one.call.id, one]),
+    earlier.filter((one) => !one.isSilent && one.call.ended === null).map((one) => [one.call.id, one]),
   )
   // The alert of such a call is still open, so its return must be an update.
   const reopened = new Set(earlier.filter(({ call, isNew }) => isNew && call.ended !== null).map(({ call }) => call.id))
   const pairs = calls
-    .filter(({ id }) => !toldElsewhere.has(id))
+    .filter(({ id }) => !untold.has(id))
     .map((call): Pair => {
       const before = told.get(call.id)
       return { call, before, isDifferent: before === undefined || differs(call, before.call) }
@@ -144,15 +142,14 @@ export const entriesOf = Effect.fnUntraced(function* (
       AT_ONCE,
     )
     const old = same?.judgement ?? null
-    // A run that fails now does not undo the harm that an earlier one has shown.
-    const isKept = verdict === null || (old?.verdict.harmful === true && !verdict.harmful && verdict.not_run !== null)
+    const isKept = verdict === null || (old !== null && !replaces(verdict, old.verdict))
     const judgement: Judgement | null = isKept ? old : { verdict, time: block.timestamp, guarded: guarded.checksum }
     const isCritical = call.pages === "always" || (call.pages === "if_harmful" && judgement?.verdict.harmful === true)
     const pages = before?.pages === true || (call.ended === null && isCritical)
     const isChanged =
       before === undefined ? reopened.has(call.id) : call.ended === null && (isDifferent || pages !== before.pages)
-    return { call, shown, judgement, pages, isNew: before === undefined, isChanged, isToldElsewhere: false }
+    return { call, shown, judgement, pages, isNew: before === undefined, isChanged, isSilent: false }
   })
-  const silent = calls.filter(({ id }) => toldElsewhere.has(id)).map((call): Entry => ({ call, ...SILENT }))
+  const silent = calls.filter(({ id }) => untold.has(id)).map((call): Entry => ({ call, ...SILENT }))
   return [...closing, ...(yield* Effect.forEach(pairs, entryOf, AT_ONCE)), ...silent]
 })

@@ -59,9 +59,24 @@ const proposalIn = (address: string, log: Log): ReadonlyArray<Found> => {
   return call === undefined ? [] : [{ call, block: log.block }]
 }
 
+/** Reads how long a vote and the delay of the timelock take together. A governor counts in blocks, unless its clock shows a time. */
+const usualWait: LoggedQueue["usualWait"] = Effect.fnUntraced(function* ({ chain, address, block }, secondsPerBlock) {
+  const own = ["votingDelay()", "votingPeriod()", "clock()", "timelock()"].map((name): Getter => [address, name])
+  const answerTo = yield* readGetters(chain, block, own)
+  const [votingDelay, votingPeriod, clock, ofTimelock = null] = own.map((getter) => answerTo(getter))
+  if (votingDelay == null || votingPeriod == null) return null
+  const timelock = addressIn(ofTimelock)
+  const delays = timelock === null ? [] : ["getMinDelay()", "delay()"].map((name): Getter => [timelock, name])
+  const delayBy = yield* readGetters(chain, block, delays)
+  const delay = delays.map((getter) => delayBy(getter)).find((seconds) => seconds !== null) ?? 0n
+  const unit = clock != null && Number(clock) === block.timestamp ? 1 : secondsPerBlock
+  return unit === 0 ? null : timeIn(votingDelay + votingPeriod) * unit + timeIn(delay)
+})
+
 /** The proposals of OpenZeppelin's and Compound's governors. Strangers can propose, so one pages only once it has passed. */
 export const governor: LoggedQueue = {
   events: ["ProposalCreated(uint256,address,address[],uint256[],string[],bytes[],uint256,uint256,string)"],
+  usualWait,
   list: Effect.fnUntraced(function* (request) {
     const { chain, address, block, logs, warn } = request
     const { calls, withoutPast } = joinCalls(

@@ -3,9 +3,9 @@
  *
  * Invariants:
  * - The decoded call and a run ahead of time are judged independently, and either can make the call harmful.
- * - Nothing fails, and nothing takes longer than `WITHIN_MS`. What cannot be read in that time counts against the call.
+ * - Nothing fails, and nothing takes longer than `judgeMs`. What cannot be read in that time counts against the call.
  */
-import { Clock, Effect, Schema } from "effect"
+import { Effect, Fiber, Schema } from "effect"
 import { fetchLatestHeader } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import { readState } from "../reading/state/reader.ts"
@@ -17,11 +17,10 @@ import type { Guarded } from "./judging/guarded.ts"
 import type { Answers } from "./judging/losses.ts"
 import { runAhead } from "./judging/run-ahead.ts"
 import { unpackWithLibraries } from "./safe-libraries.ts"
+import { TimeLimits } from "./time-limits.ts"
 import type { QueueBlock, WaitingCall } from "./waiting-call.ts"
 
 export { type Guarded, guardedBy } from "./judging/guarded.ts"
-
-const WITHIN_MS = 5_000
 
 const MAX_FINDINGS = 10
 
@@ -45,18 +44,26 @@ const balancesAt = Effect.fnUntraced(function* (
 
 /** Unpacks a call, and reads the balances from which it spends. */
 const decode = Effect.fnUntraced(function* (chain: Chain, block: QueueBlock, call: WaitingCall, guarded: Guarded) {
-  const deadline = (yield* Clock.currentTimeMillis) + WITHIN_MS
-  const inTime = <A, E>(read: Effect.Effect<A, E>, otherwise: A) =>
-    Effect.flatMap(Clock.currentTimeMillis, (now) =>
-      Effect.orElseSucceed(Effect.timeout(read, Math.max(0, deadline - now)), () => otherwise),
+  // A timer is not moved by a change of the system's time, as a deadline on the clock would be.
+  const timer = yield* Effect.forkScoped(Effect.sleep((yield* TimeLimits).judgeMs))
+  const inTime = <A, E>(read: Effect.Effect<A, E>) =>
+    Effect.raceFirst(
+      Effect.orElseSucceed(read, () => null),
+      Effect.as(Fiber.await(timer), null),
     )
   const { executor } = call
-  const unpacked = yield* unpackWithLibraries(call.calls ?? [], executor, (to) => inTime(codeOf(chain, to), "0x"))
+  let unreadCodes = 0
+  const unpacked = yield* unpackWithLibraries(call.calls ?? [], executor, (to) =>
+    Effect.map(inTime(codeOf(chain, to)), (code) => {
+      if (code === null) unreadCodes++
+      return code ?? "0x"
+    }),
+  )
   const spending = spendingOf(unpacked, executor)
   const requests = spendersIn(spending, guarded).flatMap(({ reads }) => reads.map(({ request }) => request))
-  const answers = yield* inTime<Answers, unknown>(balancesAt(chain, block, requests), new Map())
-  return { unpacked, spending, answers }
-})
+  const answers: Answers = (yield* inTime(balancesAt(chain, block, requests))) ?? new Map()
+  return { unpacked, spending, requests, answers, unreadCodes }
+}, Effect.scoped)
 
 /** The kinds of findings, from the one that tells most. */
 const KINDS: ReadonlyArray<Finding["kind"]> = ["value", "loss", "event", "upgrade", "control", "delegate", "approval"]
@@ -96,8 +103,8 @@ export const judge = Effect.fnUntraced(function* (
   call: WaitingCall,
   guarded: Guarded,
 ): Effect.fn.Return<Verdict> {
-  const [{ unpacked, spending, answers }, { before, ...run }] = yield* Effect.all(
-    [decode(chain, block, call, guarded), runAhead(chain, block, call, guarded, WITHIN_MS)],
+  const [{ unpacked, spending, requests, answers, unreadCodes }, { before, ...run }] = yield* Effect.all(
+    [decode(chain, block, call, guarded), runAhead(chain, block, call, guarded, (yield* TimeLimits).judgeMs)],
     { concurrency: 2 },
   )
   const balances = { block, answers: new Map([...before, ...answers]), wrapped: wrappedCoinOf(chain.chainId) }
@@ -110,5 +117,20 @@ export const judge = Effect.fnUntraced(function* (
     ...run,
     harmful: findings.some(({ harmful }) => harmful),
     findings: distinct(findings).slice(0, MAX_FINDINGS),
+    not_read: unreadCodes + requests.filter(({ key }) => !balances.answers.has(key)).length,
   }
 })
+
+/** Whether a verdict shows harm that does not rest on a balance or a code that could not be read. */
+const showsHarm = ({ findings, not_read: unread }: Verdict): boolean =>
+  findings.some(({ harmful, kind, percent }) => {
+    const mayBeAssumed = kind === "delegate" || (kind === "loss" && percent === null)
+    return harmful && (unread === 0 || !mayBeAssumed)
+  })
+
+/**
+ * Whether a new verdict on the same call replaces the old one. A read that fails now does not make a harmless call harmful,
+ * and a run that fails now does not undo the harm that an earlier one has shown.
+ */
+export const replaces = (verdict: Verdict, old: Verdict): boolean =>
+  showsHarm(verdict) || (verdict.not_read === 0 && (verdict.not_run === null || !showsHarm(old)))

@@ -5,8 +5,9 @@ import type { WatchedQueue } from "../selectors/queue.ts"
 import type { Verdict } from "../selectors/verdict.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import type { MadeCall } from "../wording/event.ts"
-import { logsBetween, type Search, searchPast, searchUpTo } from "./logs.ts"
+import { recentLogs } from "./logs.ts"
 import { QUEUES } from "./queues.ts"
+import { addSearch, continueSearches, type Search } from "./search.ts"
 import type { QueueBlock, QueueRequest, WaitingCall } from "./waiting-call.ts"
 
 /** A verdict, and what it was based on. */
@@ -31,8 +32,8 @@ export interface Entry {
   readonly isNew: boolean
   /** Whether something about it is worth telling again. */
   readonly isChanged: boolean
-  /** Whether it has no events, because the monitor of a governor tells it as a proposal. */
-  readonly isToldElsewhere: boolean
+  /** Whether it has no events, because the monitor of a governor tells it as a proposal, or it is one proposal too many. */
+  readonly isSilent: boolean
 }
 
 export interface Listing {
@@ -41,8 +42,8 @@ export interface Listing {
   readonly after: string | null
   /** Null if the first sample could not be read. The listing then only marks where the monitor began. */
   readonly entries: ReadonlyArray<Entry> | null
-  /** Null once the past has been searched. */
-  readonly search: Search | null
+  /** The searches of the blocks whose logs have not been read. */
+  readonly searches: ReadonlyArray<Search>
 }
 
 /** The key under which a sample stores a listing. After an edit of `each`, the old listings are not those of the monitor. */
@@ -69,10 +70,22 @@ export const decodeListing = (queue: WatchedQueue, stored: Stored | undefined): 
   }
 }
 
-/** Each sample reads this many blocks again, because a node may have omitted a log of a block that it had just got. */
-const OVERLAP_BLOCKS = 256
+/** A call that has been ready for this long when it is first seen is taken to be abandoned. */
+const ABANDONED_SECONDS = 30 * 86_400
 
-/** Asks a queue what waits at a block. Returns its calls, and where the search of its past stands. */
+/**
+ * Lets abandoned calls only warn. Many queues keep a call for ever, so a new monitor would page for the plans of past years.
+ * A call that is scheduled again has a new time, and can page again.
+ */
+const spareAbandoned = (calls: ReadonlyArray<WaitingCall>, { block, previous }: QueueRequest) => {
+  const followed = new Set(previous?.calls.flatMap(({ id, pages }) => (pages === "never" ? [] : [id])))
+  return calls.map((call): WaitingCall => {
+    const isOld = call.runsFrom !== null && (block.timestamp ?? 0) - call.runsFrom > ABANDONED_SECONDS
+    return isOld && !followed.has(call.id) ? { ...call, pages: "never" } : call
+  })
+}
+
+/** Asks a queue what waits at a block. Returns its calls, and where the searches of its unread blocks stand. */
 export const listCalls = Effect.fnUntraced(function* (
   chain: Chain,
   { name, address, trusted }: WatchedQueue,
@@ -81,18 +94,26 @@ export const listCalls = Effect.fnUntraced(function* (
   { isLive, warn }: Pick<QueueRequest, "isLive" | "warn">,
 ) {
   const queue = QUEUES[name]
-  const open = last?.entries?.map(({ call }) => call).filter(({ ended }) => ended === null)
-  const previous = open === undefined ? null : { block: last!.block, calls: open }
+  const open = last?.entries?.filter(({ call }) => call.ended === null)
+  const paging = new Set(open?.flatMap(({ call, pages }) => (pages ? [call.id] : [])))
+  const previous = open === undefined ? null : { block: last!.block, calls: open.map(({ call }) => call), paging }
   const request: QueueRequest = { chain, address, block, previous, isLive, trusted, warn }
-  if (!("events" in queue)) return { calls: yield* queue.list(request), search: null }
+  if (!("events" in queue)) return { calls: yield* queue.list(request), searches: [] }
 
   const filter = { address: [address], topics: [queue.events.map(hashOfText)] }
   const since = last?.block.number ?? block.number
   // The block of the first sample is searched like the past, but needs the proof of its fork.
   const from = previous === null ? since : since + 1
-  const recent = yield* logsBetween(chain, filter, from, block, OVERLAP_BLOCKS)
-  const begun = previous === null ? searchUpTo(from - 1, block) : last!.search
-  const { logs: past, search } =
-    begun === null ? { logs: [], search: null } : yield* searchPast(chain, filter, block, begun)
-  return { calls: yield* queue.list({ ...request, logs: [...past, ...recent], since }), search }
+  const recent = yield* recentLogs(chain, filter, from, block)
+  const earlier = previous === null ? addSearch([], { of: "past", from: 0, to: from - 1 }, block) : last!.searches
+  const begun = addSearch(earlier, { of: "missed", from, to: recent.first - 1 }, block)
+  const { logs: found, searches } = yield* continueSearches(chain, filter, block, begun, (secondsPerBlock) =>
+    queue.usualWait(request, secondsPerBlock),
+  )
+  const logs = [...found, ...recent.logs].toSorted((a, b) => a.block - b.block)
+  const hasAllLogs = searches.every(({ to }) => to <= since)
+  const wasMissed = (number: number) =>
+    earlier.some((one) => one.of === "missed" && one.from <= number && number <= one.to)
+  const calls = yield* queue.list({ ...request, logs, since, wasMissed, hasAllLogs })
+  return { calls: spareAbandoned(calls, request), searches }
 })

@@ -3,17 +3,22 @@ import { Effect } from "effect"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { readState } from "../reading/state/reader.ts"
 import { RpcFailure } from "../rpc/errors.ts"
-import { stateRequest } from "../selectors/reads/request.ts"
+import { type StateRequest, stateRequest } from "../selectors/reads/request.ts"
 import { type Arguments, readArguments, selectorOf } from "../wire/calls/arguments.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
+import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { QueueBlock, QueueRequest, WaitingCall } from "./waiting-call.ts"
 
 /** What a queue on the chain is asked at a sampled block. */
 export interface LoggedRequest extends QueueRequest {
   /** The logs of its `events` since the last sample, oldest first. Before them come some of the past, which it may know. */
   readonly logs: ReadonlyArray<Log>
-  /** The block of the last sample, or before the first that of the monitor's start. Logs up to it are of the past. */
+  /** The block of the last sample, or before the first that of the monitor's start. */
   readonly since: number
+  /** Whether an earlier sample has left a block unread. All other blocks up to `since` are of the past. */
+  readonly wasMissed: (block: number) => boolean
+  /** False if some blocks since the last sample are still unread. A later request may bring their logs. */
+  readonly hasAllLogs: boolean
 }
 
 /** A queue whose calls are announced by events. A call of the past that waits no more is left out of its listing. */
@@ -21,6 +26,12 @@ export interface LoggedQueue {
   /** The signatures of the events that it needs. */
   readonly events: ReadonlyArray<string>
   readonly list: (request: LoggedRequest) => Reading<ReadonlyArray<WaitingCall>>
+  /**
+   * Reads how many seconds a new call usually waits until it can run. The result is null if the contract does not tell.
+   *
+   * @param secondsPerBlock is 0 if it is not known
+   */
+  readonly usualWait: (request: QueueRequest, secondsPerBlock: number) => Reading<number | null>
 }
 
 /** A call that was found in logs, with the block of the first of them. */
@@ -50,18 +61,21 @@ export const readLog = <A>({ data }: Log, read: (args: Arguments) => A): A | und
 export const topicAt = ({ topics }: Log, i: number): string | undefined => topics[i]?.toLowerCase()
 
 /** Joins the calls that waited before with those that were found, which replace them unless they are of the past. */
-export const joinCalls = ({ previous, since }: LoggedRequest, found: ReadonlyArray<Found>) => {
+export const joinCalls = ({ previous, since, wasMissed }: LoggedRequest, found: ReadonlyArray<Found>) => {
   const known = new Map(previous?.calls.map((call) => [call.id, call]))
   const calls = new Map(known)
-  const past = new Set<string>()
+  const [past, late] = [new Set<string>(), new Set<string>()]
   for (const { call, block } of found) {
     if (block <= since && known.has(call.id)) continue
     calls.set(call.id, call)
-    if (block <= since) past.add(call.id)
-    else past.delete(call.id)
+    past.delete(call.id)
+    late.delete(call.id)
+    if (block <= since) (wasMissed(block) ? late : past).add(call.id)
   }
   return {
     calls: [...calls.values()],
+    /** The ids of the calls that were found only after the sample that should have told them. */
+    late,
     /** Leaves out the calls that were found in the past, and have ended. */
     withoutPast: (listed: ReadonlyArray<WaitingCall>) =>
       listed.filter(({ id, ended }) => ended === null || !past.has(id)),
@@ -81,18 +95,48 @@ const requestOf = ([address, signature, argument]: Getter) =>
 /** Why a listing failed although the nodes work: they have dropped the state of its block. */
 export class StateGone extends RpcFailure {}
 
-/** Calls getters at a block. The returned function gives a word of an answer, or null if the call gave none. */
-export const readGetters = Effect.fnUntraced(function* (
+/** Reads requests at a block, and fails unless all are answered. */
+export const readAll = Effect.fnUntraced(function* (
   { nodes }: Chain,
   block: QueueBlock,
-  getters: ReadonlyArray<Getter>,
+  requests: ReadonlyArray<StateRequest>,
 ) {
-  const { answers, unread } = yield* readState(nodes, block, getters.map(requestOf))
+  const { answers, unread } = yield* readState(nodes, block, requests)
   const [why] = unread.values()
   if (why !== undefined)
     return yield* new (why.isGone ? StateGone : RpcFailure)({ kind: "missing", reason: why.reason })
+  return answers
+})
+
+/** Fails unless a node has the state of a block. */
+export const requireState = (chain: Chain, block: QueueBlock) =>
+  Effect.asVoid(readAll(chain, block, [stateRequest("balance", ZERO_ADDRESS, "")]))
+
+/** Calls getters at a block. The returned function gives a word of an answer, or null if the call gave none. */
+export const readGetters = Effect.fnUntraced(function* (
+  chain: Chain,
+  block: QueueBlock,
+  getters: ReadonlyArray<Getter>,
+) {
+  const answers = yield* readAll(chain, block, getters.map(requestOf))
   return (getter: Getter, word = 0): bigint | null =>
     readArguments(answers.get(requestOf(getter).key)?.slice(2) ?? "", (args) => args.integer(word)) ?? null
+})
+
+/** The `usualWait` of a queue whose delay has one getter. */
+export const waitBy =
+  (signature: string): LoggedQueue["usualWait"] =>
+  ({ chain, address, block }) =>
+    Effect.map(readGetters(chain, block, [[address, signature]]), (answerTo) => {
+      const seconds = answerTo([address, signature])
+      return seconds === null ? null : timeIn(seconds)
+    })
+
+/** Ends a call that has left its queue in blocks whose logs are unread. */
+export const runOrCancelled = (call: WaitingCall): WaitingCall => ({
+  ...call,
+  ended: "cancelled",
+  details: { ...call.details, may_have_run: true },
 })
 
 export const addressIn = (word: bigint | null): string | null =>

@@ -1,131 +1,70 @@
-/* Reads the logs in which a queue announces its calls: those since its last sample, and bit by bit those of its past. */
+/* Reads the logs and transactions with which a queue has announced calls since its last sample. */
 import { Effect, Result } from "effect"
+import { NEAR_BLOCKS } from "../config.ts"
 import { chainChanged } from "../reading/block-reads.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
-import { headersOrNull } from "../reading/gaps.ts"
-import { getLogs, readAnswers } from "../reading/logs/get-logs.ts"
-import { logsOfRange } from "../reading/logs/log-reads.ts"
+import { logsOfRange, type RangeOfLogs } from "../reading/logs/log-reads.ts"
 import type { LogFilter } from "../routing/log-filter.ts"
 import { isTransient } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
-import { shrinkRange } from "../rpc/range-size.ts"
 import type { Log } from "../wire/logs.ts"
 import { readTransaction, type Transaction } from "../wire/transactions.ts"
-import { toQuantity } from "../wire/values.ts"
+import { TimeLimits } from "./time-limits.ts"
 import type { QueueBlock } from "./waiting-call.ts"
 
+/** How many requests for older logs one sample may cost. */
+export const REQUESTS_PER_SAMPLE = 50
+
+const onForkOf =
+  (block: QueueBlock) =>
+  ({ logs, begin, end }: RangeOfLogs): Reading<{ readonly logs: ReadonlyArray<Log>; readonly first: number }> =>
+    end.hash === block.hash
+      ? Effect.succeed({ logs, first: begin.number })
+      : chainChanged(`there are two blocks ${block.number}`)
+
 /**
- * Reads the logs from a block up to the sampled one, on its fork.
+ * Reads the newest logs up to the sampled block, on its fork, and returns them with the first block that was read.
  *
- * @param overlap how many earlier blocks are read too, as far as that costs no further request
+ * Only the last `NEAR_BLOCKS` must be read, so no pruned or long range can keep a monitor from its new calls. Older blocks
+ * are read as far as one request serves them. That includes some before `from`, because a node may have omitted a log of a
+ * block that it had just got.
  */
-export const logsBetween = (
-  { nodes }: Chain,
-  filter: LogFilter,
-  from: number,
-  block: QueueBlock,
-  overlap = 0,
-): Reading<ReadonlyArray<Log>> =>
-  nodes
-    .use(
-      (node) => {
-        const first = Math.min(from, Math.max(0, from - overlap, block.number - node.range.usual + 1))
-        return logsOfRange(node, first, block.number, [filter], null)
-      },
-      { from },
+export const recentLogs = ({ nodes }: Chain, filter: LogFilter, from: number, block: QueueBlock) => {
+  const needed = Math.max(from, block.number - NEAR_BLOCKS + 1)
+  const read = (node: RpcNode) => {
+    const readFrom = (first: number) => logsOfRange(node, first, block.number, [filter], null)
+    const wanted = Math.max(from - NEAR_BLOCKS, block.number - node.range.usual + 1, node.lowest)
+    if (wanted >= needed) return readFrom(needed)
+    return readFrom(wanted).pipe(
+      Effect.catch((failure) => (isTransient(failure) ? Effect.fail(failure) : readFrom(needed))),
     )
-    .pipe(
-      Effect.flatMap(({ logs, end }) =>
-        end.hash === block.hash ? Effect.succeed(logs) : chainChanged(`there are two blocks ${block.number}`),
-      ),
-    )
-
-/** How far back the past is searched if a node does not answer for all of it at once. Few calls wait for longer. */
-const SEARCHED_DAYS = 60
-
-/** How many requests the search may cost in all, and for one sample. The next sample continues it. */
-const MAX_REQUESTS = 2000
-const REQUESTS_PER_SAMPLE = 50
-
-/** How long the search may keep a sample waiting, and with it the message about a new call. */
-const TIME_PER_SAMPLE = "3 seconds"
-
-/** Where the search for the calls that waited before a monitor began stands. It goes backwards. */
-export interface Search {
-  /** The newest block that is still to be searched. */
-  readonly to: number
-  /** How many blocks the next request asks for. */
-  readonly blocks: number
-  readonly requests: number
-  /** The time of the sample that began it, in seconds since 1970. */
-  readonly beganAt: number
-}
-
-export const searchUpTo = (to: number, { timestamp }: QueueBlock): Search | null =>
-  to < 0 ? null : { to, blocks: to + 1, requests: 0, beganAt: timestamp ?? 0 }
-
-/** Whether a search has cost all that it may, before it has gone back far enough. */
-export const isGivenUp = ({ requests }: Search): boolean => requests >= MAX_REQUESTS
-
-/** The sizes of a live range must not be learnt from this one, and a refusal of so old a range must not bench the node. */
-const askForPast = Effect.fnUntraced(function* (node: RpcNode, filter: LogFilter, from: number, to: number) {
-  const answers = yield* node.client.batch([getLogs(filter, { fromBlock: toQuantity(from), toBlock: toQuantity(to) })])
-  return yield* readAnswers(node, answers, from, to)
-})
-
-/** What a search has found during one sample. */
-interface Progress {
-  /** Oldest first. */
-  logs: ReadonlyArray<Log>
-  /** Null once the search is complete. */
-  search: Search | null
-}
-
-/** Asks a node for one range after the other. It notes each step in `progress`, because it may be cut short. */
-const searchOn = Effect.fnUntraced(function* (node: RpcNode, filter: LogFilter, progress: Progress) {
-  for (let asked = 0; asked < REQUESTS_PER_SAMPLE; asked++) {
-    if (progress.search === null || isGivenUp(progress.search)) return
-    const search = { ...progress.search, requests: progress.search.requests + 1 }
-    const { to, blocks } = search
-    const from = Math.max(0, to - blocks + 1)
-    // A request that takes all the time of a sample is too large.
-    progress.search = { ...search, blocks: asked === 0 ? Math.ceil(blocks / 4) : blocks }
-    const result = yield* Effect.result(askForPast(node, filter, from, to))
-    if (Result.isSuccess(result)) {
-      progress.logs = [...result.success, ...progress.logs]
-      progress.search = from === 0 ? null : { ...search, to: from - 1 }
-    } else if (isTransient(result.failure)) return
-    else {
-      const smaller = shrinkRange({ blocks, cap: blocks }, from, to - from + 1, result.failure)
-      progress.search = { ...search, blocks: Math.max(1, smaller.blocks) }
-    }
   }
-})
+  return Effect.flatMap(nodes.use(read, { from: needed }), onForkOf(block))
+}
 
-/** Continues a search for as long as one sample allows. */
-export const searchPast = Effect.fnUntraced(function* (
+/**
+ * Reads all logs after one block, up to the sampled one. The result is null for a long range that would take many requests,
+ * or that the nodes do not give, because they may never do so again.
+ */
+export const logsSince = (
   { nodes }: Chain,
   filter: LogFilter,
+  last: number,
   block: QueueBlock,
-  begun: Search,
-) {
-  const progress: Progress = { logs: [], search: begun }
-  const candidates = nodes.ready({})
-  // The nodes take turns, because one may have dropped old logs that another has.
-  const node = candidates[begun.requests % candidates.length]
-  if (node === undefined) return progress
-  yield* Effect.timeoutOption(searchOn(node, filter, progress), TIME_PER_SAMPLE)
-  const { logs, search } = progress
-  if (search === null || search.to === begun.to) return progress
-  const [header] = yield* Effect.orElseSucceed(
-    Effect.timeout(headersOrNull(node, [search.to]), TIME_PER_SAMPLE),
-    () => [],
+): Reading<ReadonlyArray<Log> | null> => {
+  const [from, blocks] = [last + 1, block.number - last]
+  const isLong = blocks > NEAR_BLOCKS
+  const read = (node: RpcNode) =>
+    isLong && blocks > REQUESTS_PER_SAMPLE * node.range.usual
+      ? Effect.succeed(null)
+      : logsOfRange(node, from, block.number, [filter], null)
+  return nodes.use(read, { from }).pipe(
+    Effect.catchTag("RpcFailure", (failure) => (isLong ? Effect.succeed(null) : Effect.fail(failure))),
+    Effect.flatMap((range) =>
+      range === null ? Effect.succeed(null) : Effect.map(onForkOf(block)(range), ({ logs }) => logs),
+    ),
   )
-  const age = (block.timestamp ?? 0) - (header?.timestamp ?? Infinity)
-  return { logs, search: age > SEARCHED_DAYS * 86_400 ? null : search }
-})
-
-const TRANSACTIONS_TIME = "3 seconds"
+}
 
 /** Reads transactions by their hashes. Those that the preferred node does not give in time are left out. */
 export const readTransactions = (
@@ -146,6 +85,6 @@ export const readTransactions = (
     }
     return found
   }).pipe(
-    Effect.timeout(TRANSACTIONS_TIME),
+    (read) => TimeLimits.use(({ detailsMs }) => Effect.timeout(read, detailsMs)),
     Effect.orElseSucceed(() => new Map()),
   )

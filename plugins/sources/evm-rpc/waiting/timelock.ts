@@ -13,6 +13,7 @@ import {
   timeIn,
   topicAt,
   unanswered,
+  waitBy,
 } from "./logged-queue.ts"
 import type { WaitingCall } from "./waiting-call.ts"
 
@@ -42,6 +43,7 @@ const operationsIn = (address: string, logs: ReadonlyArray<Log>): ReadonlyArray<
 /** The operations of OpenZeppelin's `TimelockController`. They never expire. */
 export const timelock: LoggedQueue = {
   events: ["CallScheduled(bytes32,uint256,address,uint256,bytes,bytes32,uint256)"],
+  usualWait: waitBy("getMinDelay()"),
   list: Effect.fnUntraced(function* (request) {
     const { chain, address, block, logs, warn } = request
     const { calls, withoutPast } = joinCalls(
@@ -59,7 +61,7 @@ export const timelock: LoggedQueue = {
         const time = answerTo(timeOf(call))
         if (time === null) return call
         if (time === UNSET || time === DONE) return { ...call, ended: time === DONE ? "run" : "cancelled" }
-        return { ...call, runsFrom: timeIn(time), stage: stageAt(block, timeIn(time)) }
+        return { ...call, pages: "if_harmful", runsFrom: timeIn(time), stage: stageAt(block, timeIn(time)) }
       }),
     )
   }),

@@ -68,8 +68,8 @@ export interface WaitingCall {
   /** Until when it can run. Null if it never expires. */
   readonly runsUntil: number | null
   /**
-   * `never` while a stranger could have made the call wait, whatever it would do. `always` if the queue has a reason of its
-   * own. Otherwise the judge decides.
+   * `never` while a stranger could have made the call wait, or if it was abandoned, whatever it would do. `always` if the
+   * queue has a reason of its own. Otherwise the judge decides.
    */
   readonly pages: "never" | "if_harmful" | "always"
   /** What only this kind of queue knows. It becomes the event's `waiting.details`, as typed in `QUEUE_DETAILS`. */
@@ -82,8 +82,14 @@ export interface QueueRequest {
   /** The contract at which the calls wait, in lower case. */
   readonly address: string
   readonly block: QueueBlock
-  /** The block of the monitor's last sample on this fork, and the calls that had not ended there. Null at the first sample. */
-  readonly previous: { readonly block: QueueBlock; readonly calls: ReadonlyArray<WaitingCall> } | null
+  /** The monitor's last sample on this fork. Null at the first sample. */
+  readonly previous: {
+    readonly block: QueueBlock
+    /** The calls that had not ended there. */
+    readonly calls: ReadonlyArray<WaitingCall>
+    /** The ids of those that page. */
+    readonly paging: ReadonlySet<string>
+  } | null
   /** Whether a running network asks. A recheck, backtest or monitor test reads the past, of which a service knows nothing. */
   readonly isLive: boolean
   /** The `trusted` addresses of the selector's `each`, in lower case. */

@@ -12,12 +12,14 @@ import {
   type LoggedRequest,
   readGetters,
   readLog,
+  runOrCancelled,
   stageAt,
   timeIn,
   topicAt,
   unanswered,
+  waitBy,
 } from "./logged-queue.ts"
-import { logsBetween, readTransactions } from "./logs.ts"
+import { logsSince, readTransactions } from "./logs.ts"
 import type { WaitingCall } from "./waiting-call.ts"
 
 const NEXT = "txNonce()"
@@ -48,7 +50,7 @@ const executorOf = Effect.fnUntraced(function* ({ chain, address, block }: Logge
 
 /**
  * Tells which of the calls that a Delay has left behind since the last sample were run. It logs nothing for a call that it
- * runs or skips, but its Safe logs each one that it makes for the Delay.
+ * runs or skips, but its Safe logs each one that it makes for the Delay. The result is null if those logs cannot be read.
  */
 const runAmong = Effect.fnUntraced(function* (
   { chain, block, since }: LoggedRequest,
@@ -60,7 +62,8 @@ const runAmong = Effect.fnUntraced(function* (
     [hashOfText("ExecutionFromModuleSuccess(address)")],
     [`0x${first.execution.module.slice(2).padStart(64, "0")}`],
   ]
-  const runs = yield* logsBetween(chain, { address: [first.executor], topics }, since + 1, block)
+  const runs = yield* logsSince(chain, { address: [first.executor], topics }, since, block)
+  if (runs === null) return null
   if (runs.length === 0 || runs.length >= passed.length) return passed.slice(0, runs.length)
   // Some were run and others skipped. Whoever runs a call must give its target and its data again.
   const sent = yield* readTransactions(
@@ -81,9 +84,10 @@ const runAmong = Effect.fnUntraced(function* (
 /** The transactions of Zodiac's Delay modifier, which is also the account recovery of Safe{Wallet}. They run in order. */
 export const zodiacDelay: LoggedQueue = {
   events: ["TransactionAdded(uint256,bytes32,address,uint256,bytes,uint8)"],
+  usualWait: waitBy("txCooldown()"),
   list: Effect.fnUntraced(function* (request) {
     const { chain, address, block, logs, warn } = request
-    const { calls, withoutPast } = joinCalls(
+    const { calls, late, withoutPast } = joinCalls(
       request,
       logs.flatMap((log) => transactionIn(address, log)),
     )
@@ -104,10 +108,14 @@ export const zodiacDelay: LoggedQueue = {
         return { ...call, ...acting, runsFrom: timeIn(from), runsUntil, stage: stageAt(block, timeIn(from)), ended }
       }),
     )
+    const passed = listed.filter(({ id }) => BigInt(id) < next)
     const run = yield* runAmong(
       request,
-      listed.filter(({ id }) => BigInt(id) < next),
+      passed.filter(({ id }) => !late.has(id)),
     )
-    return listed.map((call): WaitingCall => (run.includes(call) ? { ...call, ended: "run" } : call))
+    return listed.map((call): WaitingCall => {
+      if (passed.includes(call) && (run === null || late.has(call.id))) return runOrCancelled(call)
+      return run?.includes(call) ? { ...call, ended: "run" } : call
+    })
   }),
 }

@@ -49,7 +49,9 @@ const dueText = ({ waiting: { stage, runs_from: from, runs_until: until, details
   if (stage === "proposed")
     return `It can run only if it passes the vote, which ends ${voteEndText(BigInt(String(details["vote_end"] ?? 0)))}`
   if (stage === "approved") return "It can run once it has been queued in its timelock, and has waited there"
-  if (stage === "ready") return `It can run now${end}`
+  const isOverdue = from !== null && (block.timestamp ?? 0) - from > 86_400
+  if (stage === "ready")
+    return `It can run now${isOverdue ? `, as it could since ${formatTime(from * 1000)}` : ""}${end}`
   if (from === null) return "It can run after the delay of its timelock"
   const delay = block.timestamp === null ? "" : `in ${secondsText(BigInt(from - block.timestamp))}, `
   return `It can run ${delay}from ${formatTime(from * 1000)}${end}`
@@ -57,14 +59,15 @@ const dueText = ({ waiting: { stage, runs_from: from, runs_until: until, details
 
 /** The first sentence. `that` says what the calls do. */
 const leadText = (
-  { waiting: { queue, stage, ended, is_new: isNew } }: WaitingEvent,
+  { waiting: { queue, stage, ended, is_new: isNew, details } }: WaitingEvent,
   place: string,
   that: string,
 ): string => {
   const isProposal = queue === "governor"
   const [what, made] = isProposal ? [`proposal to ${place}`, "made"] : [`call in ${place}`, "scheduled"]
-  if (ended !== null && isNew) return `A ${what} was ${made}, and ${ENDINGS[ended]} soon after. It was one ${that}`
-  if (ended !== null) return `The ${what} ${ENDINGS[ended]}. It was one ${that}`
+  const ending = details["may_have_run"] === true ? "was run or cancelled" : ENDINGS[ended ?? ""]
+  if (ended !== null && isNew) return `A ${what} was ${made}, and ${ending} soon after. It was one ${that}`
+  if (ended !== null) return `The ${what} ${ending}. It was one ${that}`
   if (!isProposal) return `${place} scheduled a call ${that}`
   return stage === "proposed"
     ? `A proposal was made to ${place} ${that}`

@@ -5,7 +5,7 @@ import { type Message, SinkPlugin } from "../../../../core/plugin/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { anvil } from "../../../support/anvil.ts"
 import market from "../../../support/contracts/Market.json" with { type: "json" }
-import { type PlanName, PLANS, provider } from "../../../support/plans.ts"
+import { type Plan, type PlanName, PLANS, provider } from "../../../support/plans.ts"
 import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { callData, StandardContracts } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
@@ -22,10 +22,15 @@ export const wait = Effect.promise
 const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
 
 /** A lending market, and a server whose clock moves with that of the chain. Its chat gets everything. */
-export const startRefreshWorld = Effect.fnUntraced(function* (plan?: PlanName, sinks: ReadonlyArray<SinkPlugin> = []) {
+export const startRefreshWorld = Effect.fnUntraced(function* (
+  plan?: PlanName | Plan,
+  sinks: ReadonlyArray<SinkPlugin> = [],
+  networkConfig: object = {},
+) {
   const chain = yield* anvil()
   const contracts = new StandardContracts(chain)
-  const limited = plan && (yield* provider({ ...PLANS[plan], rate: undefined }, chain.url))
+  const limits = typeof plan === "string" ? PLANS[plan] : plan
+  const limited = limits && (yield* provider({ ...limits, rate: undefined }, chain.url))
   const node = yield* startFickleNode(limited?.url ?? chain.url)
   const token = yield* wait(() => contracts.token())
   const lender = yield* wait(() => contracts.deploy(market.Market, "address", token))
@@ -54,8 +59,9 @@ export const startRefreshWorld = Effect.fnUntraced(function* (plan?: PlanName, s
   const path = yield* databaseFile
   const start = Effect.gen(function* () {
     const scope = yield* Scope.fork(yield* Effect.scope)
+    const network = networkOf(node.url)
     const resources = {
-      networks: [networkOf(node.url)],
+      networks: [{ ...network, config: { ...network.config, ...networkConfig } }],
       sinks: [{ id: "chat", module: "chat", config: {} }],
       routes: [{ id: "all", match: {}, sinks: ["chat"] }],
     }

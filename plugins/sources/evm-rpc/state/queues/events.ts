@@ -46,5 +46,5 @@ const fieldsOf = (
 /** The fields of the events of a queue's sample: one for each call that its monitor tells. */
 export const waitingFields = (queue: WatchedQueue, sample: Sample): ReadonlyArray<() => Fields> =>
   (decodeListing(queue, sample.listing)?.entries ?? [])
-    .filter(({ isToldElsewhere }) => !isToldElsewhere)
+    .filter(({ isSilent }) => !isSilent)
     .map((entry) => () => fieldsOf(queue, sample, entry))

@@ -1,22 +1,25 @@
 /*
- * Gives the samples of queues their listings. Each listing continues the last one, and reads all logs since. So a sample
- * that is left without a listing loses nothing: it has no events, and the next one tells what has happened.
+ * Gives the samples of queues their listings. Each listing continues the last one, and reads or searches all logs since. So a
+ * sample that is left without a listing loses nothing: it has no events, and later ones tell what has happened.
  */
-import { Effect, Result } from "effect"
-import { backoffSchedule, type Finding, formatCount, type SourceRun } from "../../../../../core/plugin/index.ts"
+import { Clock, Effect, Result } from "effect"
+import { backoffSchedule, type Finding, type SourceRun } from "../../../../../core/plugin/index.ts"
+import { NEAR_BLOCKS } from "../../config.ts"
 import type { Chain } from "../../reading/chain.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import { entriesOf } from "../../waiting/entries.ts"
 import { guardedBy } from "../../waiting/judge.ts"
 import { decodeListing, encodeListing, listCalls, type Listing } from "../../waiting/listing.ts"
-import { StateGone } from "../../waiting/logged-queue.ts"
-import { isGivenUp, type Search } from "../../waiting/logs.ts"
+import { requireState, StateGone } from "../../waiting/logged-queue.ts"
+import { searchText } from "../../waiting/search.ts"
 import type { QueueBlock } from "../../waiting/waiting-call.ts"
 import type { Series } from "../causes/trusted.ts"
 import type { Fork } from "../fork.ts"
+import type { History } from "../history.ts"
 import { encodeSample } from "../sample.ts"
 import { toldAsProposals } from "./proposals.ts"
+import { surplusProposals, surplusTexts } from "./strangers.ts"
 
 /** Of the samples of a batch that catches up, only about this many are listed, and the last. */
 const LISTINGS_PER_BATCH = 4
@@ -26,24 +29,39 @@ const BLIND_AFTER_SECONDS = 300
 
 const RETRIES = { times: 2, schedule: backoffSchedule(200, Infinity) }
 
-const searchText = (search: Search): string =>
-  `calls that were scheduled up to block ${formatCount(search.to)} and still wait are not known` +
-  (isGivenUp(search)
-    ? ", because the nodes serve too few old logs at once; look at those yourself"
-    : " yet, because the search of these blocks goes on")
+/** A sample is outdated if it is this much older than the head, and more than `NEAR_BLOCKS` are still to be read after it. */
+const OUTDATED_SECONDS = 120
 
-/** How long a search that was given up stays a warning. Most of the calls that it has missed have ended by then. */
-const GIVEN_UP_SECONDS = 14 * 86_400
+/** While a network catches up, a queue is listed only this often. So one that never catches up is not blind. */
+const CATCHING_UP_MS = 60_000
+
+/** How far a running network is to read. */
+export interface Target {
+  /** The newest block that has enough confirmations. */
+  readonly number: number
+  /** The time of the head, in seconds since 1970. */
+  readonly headTime: number | null
+}
 
 /** Lists the queues of a run, scan or recheck. */
 export class QueueLister {
   readonly #chain: Chain
   readonly #report: SourceRun<unknown>["report"]
+  #target: Target | null = null
+  /** For each queue whose samples are outdated, when the next one is listed. */
+  readonly #restsUntil = new WeakMap<History, number>()
+  /** For each queue whose last listing found the state gone, since when that has been so. */
+  readonly #goneSince = new WeakMap<History, number>()
 
   /** @param report shows a problem on a monitor; only a live run has it */
   constructor(chain: Chain, report: SourceRun<unknown>["report"]) {
     this.#chain = chain
     this.#report = report
+  }
+
+  /** Notes how far the network is to read. The judging of outdated samples would only hold it up. */
+  noteTarget(target: Target): void {
+    this.#target = target
   }
 
   /** Lists and stores the samples of those series that are of queues. It must run before they are linked. */
@@ -61,37 +79,44 @@ export class QueueLister {
     fork: Fork,
     { history, due }: Series,
   ) {
-    const { route } = due[0]!
-    const queue = route.watched.queue!
+    const queue = due[0]!.route.watched.queue!
     const stride = Math.ceil(due.length / LISTINGS_PER_BATCH)
     let last = decodeListing(queue, history.last?.listing)
     for (const [i, one] of due.entries()) {
-      const { sample } = one
+      const { route, sample } = one
+      const { block } = sample
       const after = last?.block.hash ?? null
       const stored = decodeListing(queue, sample.listing)
       // A listing that continues another one was stored by a run that did not live to emit it.
       let listing = stored?.after === after ? stored : null
       if (listing === null && (i % stride === 0 || i === due.length - 1)) {
-        const result = yield* Effect.result(this.#next(routing, route, sample.block, last))
-        if (Result.isSuccess(result)) listing = result.success
-        else {
-          const { failure } = result
-          if (failure._tag !== "RpcFailure") return yield* failure
-          // The blocks are read again after an outage or a reorganisation.
-          yield* fork.verify
-          const problem = `the calls that wait could not be listed (${failure.reason})`
-          const isBrief = (sample.block.timestamp ?? 0) - (last?.block.timestamp ?? Infinity) < BLIND_AFTER_SECONDS
-          if (this.#report === undefined && i === due.length - 1) one.problem = problem
-          if (!(failure instanceof StateGone))
-            yield* this.#show(
-              routing,
-              route,
-              "each",
-              `${problem}; they are told as soon as a node answers`,
-              isBrief ? "warning" : "error",
-            )
-          if (last === null) listing = { block: sample.block, after, entries: null, search: null }
+        if (yield* this.#isWorthListing(history, block)) {
+          const result = yield* Effect.result(this.#next(routing, route, block, last, this.#goneSince.has(history)))
+          this.#restsUntil.delete(history)
+          if (Result.isSuccess(result)) {
+            listing = result.success
+            this.#goneSince.delete(history)
+          } else {
+            const { failure } = result
+            if (failure._tag !== "RpcFailure") return yield* failure
+            // The blocks are read again after an outage or a reorganisation.
+            yield* fork.verify
+            const problem = `the calls that wait could not be listed (${failure.reason})`
+            if (this.#report === undefined && i === due.length - 1) one.problem = problem
+            const isGone = failure instanceof StateGone
+            const seconds = isGone
+              ? yield* this.#secondsGone(history)
+              : (block.timestamp ?? 0) - (last?.block.timestamp ?? Infinity)
+            const remedy = isGone
+              ? "if this lasts, add an archive node to urls"
+              : "they are told as soon as a node answers"
+            const level = seconds < BLIND_AFTER_SECONDS ? "warning" : "error"
+            // A network that catches up may still come to blocks whose state the nodes have.
+            if (!isGone || !this.#isOutdated(block))
+              yield* this.#show(routing, route, "each", `${problem}; ${remedy}`, level)
+          }
         }
+        if (last === null) listing ??= { block, after, entries: null, searches: [] }
         if (listing !== null) {
           sample.listing = encodeListing(queue, listing)
           yield* this.#chain.answers.put([encodeSample(sample)])
@@ -102,18 +127,43 @@ export class QueueLister {
     }
   })
 
+  #isOutdated({ number, timestamp }: QueueBlock): boolean {
+    if (this.#target === null || this.#target.number - number <= NEAR_BLOCKS) return false
+    return (this.#target.headTime ?? Infinity) - (timestamp ?? 0) > OUTDATED_SECONDS
+  }
+
+  #isWorthListing(history: History, block: QueueBlock): Effect.Effect<boolean> {
+    return Effect.map(Clock.currentTimeMillis, (now) => {
+      if (!this.#isOutdated(block)) return true
+      if (!this.#restsUntil.has(history)) this.#restsUntil.set(history, now + CATCHING_UP_MS)
+      return now >= this.#restsUntil.get(history)!
+    })
+  }
+
+  /** Notes that the state of a queue's sample is gone, and returns for how long that has been so. */
+  #secondsGone(history: History): Effect.Effect<number> {
+    return Effect.map(Clock.currentTimeMillis, (now) => {
+      if (!this.#goneSince.has(history)) this.#goneSince.set(history, now)
+      return (now - this.#goneSince.get(history)!) / 1000
+    })
+  }
+
+  /** @param mayLackState whether to make sure that the nodes have the state of the block before any logs are read */
   readonly #next = Effect.fnUntraced(function* (
     this: QueueLister,
     routing: Routing,
     route: StateRoute,
     block: QueueBlock,
     last: Listing | null,
+    mayLackState: boolean,
   ) {
     const chain = this.#chain
+    const queue = route.watched.queue!
+    if (mayLackState) yield* requireState(chain, block)
     const earlier = last?.entries ?? []
     const warn = (problem: string | null) => this.#show(routing, route, "each.queue", problem)
     const read = Effect.gen({ self: this }, function* () {
-      const listed = yield* listCalls(chain, route.watched.queue!, block, last, {
+      const listed = yield* listCalls(chain, queue, block, last, {
         isLive: this.#report !== undefined,
         warn,
       })
@@ -122,19 +172,17 @@ export class QueueLister {
         toldElsewhere: yield* toldAsProposals(chain, route, routing.states, block, listed.calls, earlier),
       }
     })
-    const { calls, search, toldElsewhere } = yield* Effect.retry(read, {
+    const { calls, searches, toldElsewhere } = yield* Effect.retry(read, {
       ...RETRIES,
       while: (failure) => failure._tag === "RpcFailure" && !(failure instanceof StateGone),
     })
-    const entries = yield* entriesOf(chain, block, () => guardedBy(routing, route.id), {
-      calls,
-      toldElsewhere,
-      earlier,
-    })
-    const open = search !== null && (block.timestamp ?? 0) - search.beganAt < GIVEN_UP_SECONDS ? search : null
+    const surplus = queue.name === "governor" ? surplusProposals(calls, earlier) : []
+    const untold = new Set([...toldElsewhere, ...surplus.map(({ id }) => id)])
+    const entries = yield* entriesOf(chain, block, () => guardedBy(routing, route.id), { calls, untold, earlier })
+    const unknown = [...searches.map(searchText), ...surplusTexts(surplus)]
     yield* this.#show(routing, route, "each", null)
-    yield* this.#show(routing, route, "each.address", open && searchText(open))
-    return { block, after: last?.block.hash ?? null, entries, search: open } satisfies Listing
+    yield* this.#show(routing, route, "each.address", unknown.length === 0 ? null : unknown.join("; "))
+    return { block, after: last?.block.hash ?? null, entries, searches } satisfies Listing
   })
 
   #show(

@@ -40,7 +40,7 @@ export const toldAsProposals = Effect.fnUntraced(function* (
   const before = new Map(earlier.filter(({ call }) => call.ended === null).map((entry) => [entry.call.id, entry]))
   const { ended = [], untold = [] } = Object.groupBy(calls, ({ id, ended }) => {
     const entry = before.get(id)
-    if (entry?.isToldElsewhere === false) return "told"
+    if (entry?.isSilent === false) return "told"
     return entry !== undefined && ended !== null ? "ended" : "untold"
   })
   const found = new Set(ended.map(({ id }) => id))

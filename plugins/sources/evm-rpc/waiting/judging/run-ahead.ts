@@ -168,7 +168,7 @@ export const runAhead = Effect.fnUntraced(function* (
   call: WaitingCall,
   guarded: Guarded,
   withinMs: number,
-): Effect.fn.Return<Omit<Verdict, "harmful"> & Pick<Run, "before">> {
+): Effect.fn.Return<Omit<Verdict, "harmful" | "not_read"> & Pick<Run, "before">> {
   const guards = [...guarded.values, ...guarded.funds]
   const run = yield* simulate(chain, block.number, call, chooseReads(call, guards), withinMs)
   if (typeof run === "string") return { findings: [], not_run: run, not_compared: 0, before: new Map() }

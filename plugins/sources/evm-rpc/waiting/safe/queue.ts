@@ -1,7 +1,8 @@
 /*
  * A Safe's queue as calls that wait. The service is trusted with nothing: it can add warnings, within a limit, but only
  * an owner's signature lets a proposal page. The chain ends a proposal when its nonce is used. The service ends one only by
- * leaving it out of two complete lists in a row, so a service that fails leaves every proposal as it was.
+ * leaving it out of two complete lists in a row, so a service that fails leaves every proposal as it was. It cannot end one
+ * that pages, because it could then page again and again by hiding that proposal and showing it.
  */
 import { Effect } from "effect"
 import { counted, shortHex } from "../../../../../core/plugin/index.ts"
@@ -100,7 +101,7 @@ const list = Effect.fnUntraced(function* (request: QueueRequest) {
       return hasRun === null
         ? { ...call, ended: "replaced", details: { ...call.details, may_have_run: true } }
         : { ...call, ended: hasRun.has(call.id) ? "run" : "replaced" }
-    if (isDeleted(call, looks)) return { ...call, ended: "cancelled" }
+    if (!previous!.paging.has(call.id) && isDeleted(call, looks)) return { ...call, ended: "cancelled" }
     return listed.has(call.id) ? advanced(call, listed.get(call.id)!) : call
   })
   for (const { id } of before) listed.delete(id)

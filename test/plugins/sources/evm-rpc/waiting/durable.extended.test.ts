@@ -12,10 +12,7 @@ import { DELAY, deployGovernor, deployTimelock, VOTE } from "./queues.ts"
 const startWorld = Effect.gen(function* () {
   const world = yield* startQueueWorld()
   const queue = yield* wait(() => deployTimelock(world.chain))
-  const problems = Effect.map(world.monitorsOf(queue.address), (all) => {
-    const { error, warning } = all.find(({ id }) => id.endsWith("timelock-scheduled"))!
-    return `${error ?? ""}${warning ?? ""}`
-  })
+  const problems = world.problemsOf(queue)
   return { ...world, queue, problems, ...(yield* world.deployProtocol(queue.executor, false)) }
 })
 

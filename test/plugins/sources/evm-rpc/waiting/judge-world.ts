@@ -164,7 +164,6 @@ export const startJudgeWorld = Effect.gen(function* () {
   const real = yield* Clock.Clock
   /** With it, the judge waits ten times as long, so that a busy machine is not taken for a node that hangs. */
   const patient: Clock.Clock = Object.assign(Object.create(real), {
-    currentTimeMillis: Effect.map(real.currentTimeMillis, (now) => now / 10),
     sleep: (time: Duration.Duration) => real.sleep(Duration.toMillis(time) > 1000 ? Duration.times(time, 10) : time),
   })
 

@@ -5,10 +5,11 @@ import type { Message, SinkPlugin } from "../../../../../core/plugin/index.ts"
 import { startRefreshWorld, THIEF, usd, wait, WALLET } from "../../../../core/services/watches/refresh-world.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
 import governance from "../../../../support/contracts/Governance.json" with { type: "json" }
-import type { PlanName } from "../../../../support/plans.ts"
+import type { Plan, PlanName } from "../../../../support/plans.ts"
 import { resourcesOf } from "../../../../support/runtime.ts"
 import { callData, openZeppelin } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
+import { patiently } from "./patience.ts"
 import type { Call, TestQueue } from "./queues.ts"
 
 const ADMIN_SLOT = "0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103"
@@ -20,13 +21,14 @@ const stepOf = ({ status, severity, retracted }: Message) =>
 
 interface Options {
   /** The plan of a provider whose limits the node has. */
-  readonly plan?: PlanName
+  readonly plan?: PlanName | Plan
+  readonly networkConfig?: object
   readonly sinks?: ReadonlyArray<SinkPlugin>
 }
 
 /** A chain and a server whose chat gets everything, with ways to follow the story of a waiting call. */
-export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [] }: Options = {}) {
-  const world = yield* startRefreshWorld(plan, sinks)
+export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [], networkConfig }: Options = {}) {
+  const world = yield* patiently(startRefreshWorld(plan, sinks, networkConfig))
   const { contracts, messages, token } = world
   const resources = () => resourcesOf(world.runtime())
 
@@ -121,5 +123,22 @@ export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [] }
     return calls.map((call) => storyOf(call).map(stepOf).join(" "))
   })
 
-  return { ...world, watchAddresses: world.watch, resources, storyOf, story, finalStories, deployProtocol }
+  /** The error and the warning of the monitor of a queue, as one text. */
+  const problemsOf = ({ address }: Pick<TestQueue, "address">) =>
+    Effect.map(world.monitorsOf(address), (all) => {
+      const monitor = all.find(({ id }) => /(timelock-scheduled|proposal-created)$/.test(id))
+      return monitor === undefined ? "there is no monitor yet" : `${monitor.error ?? ""}${monitor.warning ?? ""}`
+    })
+
+  return {
+    ...world,
+    restart: patiently(world.restart),
+    watchAddresses: world.watch,
+    resources,
+    storyOf,
+    story,
+    finalStories,
+    deployProtocol,
+    problemsOf,
+  }
 })

@@ -194,6 +194,27 @@ it.live("a proposal is told once, again with enough signatures, and ends when it
   }),
 )
 
+it.live("a service that hides a paging proposal and shows it again neither ends nor repeats its page", () =>
+  Effect.gen(function* () {
+    const world = yield* startSafeWorld()
+    const { service, propose, told, storyOf } = world
+    const safe = yield* world.deploySafe(OWNERS, 2)
+    const handover = yield* propose(safe, { to: safe, data: addThief })
+    const payment = yield* propose(safe, { to: BOB.address })
+    yield* world.watch([safe])
+    assert.match(yield* told(handover), /^critical: /)
+    yield* told(payment)
+
+    service.proposals.splice(0)
+    assert.include(yield* told(payment, 2), "was deleted")
+    service.proposals.push(handover)
+    yield* told(yield* propose(safe, { to: BOB.address, nonce: 1n }))
+    assert.deepStrictEqual(yield* storyOf(handover), ["firing"])
+    yield* world.execute(yield* propose(safe, { to: CAROL.address }, [ALICE, BOB]))
+    assert.include(yield* told(handover, 2), "was replaced")
+  }),
+)
+
 it.live("a service that fails or lies is a warning, and neither ends nor repeats an alert, also across a restart", () =>
   Effect.gen(function* () {
     const world = yield* startSafeWorld()

@@ -16,6 +16,7 @@ import {
 } from "../../../../../support/safe-service.ts"
 import { type Artifact, callData, StandardContracts } from "../../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../../support/wait.ts"
+import { patiently } from "../patience.ts"
 
 export const wait = Effect.promise
 export const KEY = "eyJhbGciOiJIUzI1NiJ9.k3y0fTh3T3st"
@@ -100,7 +101,7 @@ export const startSafeWorld = Effect.fnUntraced(function* ({ hasService = true }
   const path = yield* databaseFile
   const start = Effect.gen(function* () {
     const scope = yield* Scope.fork(yield* Effect.scope)
-    return { scope, runtime: yield* Scope.provide(startRuntime({ plugins: [evmRpc, chat], path }), scope) }
+    return { scope, runtime: yield* Scope.provide(patiently(startRuntime({ plugins: [evmRpc, chat], path })), scope) }
   })
   let server = yield* start
   const resources = () => resourcesOf(server.runtime)
