@@ -37,7 +37,7 @@ const MOST_REHEARSED_BLOCKS = 50
 const RATE_WAIT_MS = 500
 const RATE_RETRIES = 10
 
-const patiently = (asked: Effect.Effect<unknown, RpcFailure>) =>
+const retryTransient = (asked: Effect.Effect<unknown, RpcFailure>) =>
   asked.pipe(
     Effect.retry({ while: mayBeOutage, times: 1 }),
     Effect.retry({ while: isStatedQuota, schedule: Schedule.spaced(RATE_WAIT_MS), times: RATE_RETRIES }),
@@ -47,7 +47,7 @@ const isUnclear = (failure: RpcFailure): boolean => isStatedQuota(failure) || ma
 
 /** Null if the node gave no clear answer. */
 const serves = (asked: Effect.Effect<unknown, RpcFailure>, isRight: (result: unknown) => boolean = Array.isArray) =>
-  Effect.match(patiently(asked), { onSuccess: isRight, onFailure: (failure) => (isUnclear(failure) ? null : false) })
+  Effect.match(retryTransient(asked), { onSuccess: isRight, onFailure: (failure) => (isUnclear(failure) ? null : false) })
 
 const logsOf = (ask: Ask, to: number, blocks = 1, filter: object = { address: NOBODY }) =>
   ask("eth_getLogs", { ...filter, fromBlock: toQuantity(to - blocks + 1), toBlock: toQuantity(to) })
@@ -56,7 +56,7 @@ const logsOf = (ask: Ask, to: number, blocks = 1, filter: object = { address: NO
 const findRange = Effect.fnUntraced(function* (ask: Ask, to: number, hasOldLogs: boolean) {
   let isLimited = false
   for (const blocks of RANGES.slice(hasOldLogs ? 0 : 1).map((size) => Math.min(size, to))) {
-    const answer = yield* Effect.result(patiently(logsOf(ask, to, blocks)))
+    const answer = yield* Effect.result(retryTransient(logsOf(ask, to, blocks)))
     if (Result.isSuccess(answer) || isUnclear(answer.failure)) return isLimited ? blocks : null
     if (answer.failure.hint?.blocks !== undefined) return answer.failure.hint.blocks
     isLimited = true

@@ -29,7 +29,7 @@ import { fingerprint } from "../wire/log-identity.ts"
 import type { Log } from "../wire/logs.ts"
 import { AuditQueue, type Due, emittedByEarlierRun, emittedRange, type EmittedRange, unseen } from "./queue.ts"
 
-/** Blocks per request. The receipts of one block can take a megabyte. */
+/** How many blocks are audited at a time. The receipts of one block can take a megabyte. */
 const AT_ONCE = 8
 
 /** Concurrent requests for receipts. */
@@ -41,7 +41,10 @@ const LAG = 3
 /** Attempts before a block is skipped because no node serves its emitted version. */
 const TRIES = 5
 
-/** The waits while no node has block receipts. They double, because the method is usually missing permanently. */
+/**
+ * The first and the longest wait before the nodes are asked for block receipts again, while none has them. The wait
+ * doubles, because the method is usually missing permanently.
+ */
 const ASK_AGAIN_MS = { first: 200, longest: 600_000 }
 
 const omitted = Metric.counter("blockwatcher_rpc_omitted_logs_total", {
@@ -105,7 +108,7 @@ export class ReceiptAudit {
     return this.#room.await
   }
 
-  /** Sets the head of the chain. */
+  /** Tells the audit which block is the head of the chain. */
   head(number: number): void {
     this.#highest = number - LAG
     this.#arrived.openUnsafe()
@@ -232,7 +235,10 @@ export class ReceiptAudit {
     return routing === null ? this.#routing : Effect.succeed(routing)
   }
 
-  /** Prefers a healthy node other than the one whose answer is audited. */
+  /**
+   * Compares the due blocks with their receipts, preferably on a healthy node other than the one whose answer is
+   * audited.
+   */
   #compareOn({ piece, from, to }: Due, routing: Routing): Effect.Effect<Comparison, RpcFailure | SourceRefused> {
     const blocks = { from, to, end: piece.to, hashes: piece.hashes }
     const { by } = piece

@@ -7,11 +7,14 @@ import { identityOf, type LogIdentity, newLogs } from "../wire/log-identity.ts"
 import { cursorOfLog, FIRST_LOG, type Log } from "../wire/logs.ts"
 
 export interface EmittedRange extends Range {
-  /** Null for blocks that an earlier run emitted. They are audited with the current interests. */
+  /**
+   * The routing with which the blocks were read. It is null for blocks that an earlier run emitted, which are audited
+   * with the current interests.
+   */
   readonly routing: Routing | null
   /** The known hashes, always including that of the last block. */
   readonly hashes: ReadonlyMap<number, string>
-  /** Logs at or before it belong to an earlier batch. */
+  /** The cursor after which the batch began. Logs at or before it belong to an earlier batch. */
   readonly after: Cursor
   /** The emitted logs by block; null if an earlier run emitted them. */
   readonly seen: ReadonlyMap<number, ReadonlyArray<LogIdentity>> | null
@@ -90,7 +93,7 @@ export const emittedByEarlierRun = (anchors: ReadonlyArray<Anchor>): EmittedRang
 /** The emitted blocks that are still to be audited, in order. */
 export class AuditQueue {
   readonly #pieces: Array<EmittedRange> = []
-  /** Blocks of the first piece that are done. */
+  /** How many blocks of the oldest range in the queue have been audited. */
   #done = 0
   #blocks = 0
 

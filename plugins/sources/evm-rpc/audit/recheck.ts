@@ -24,7 +24,7 @@ const BLOCKS = 32
 /** Concurrent requests for receipts. */
 const REQUESTS = 4
 
-/** A user waits for the result, so retries are limited. */
+/** How often a recheck tries a read. The number is small, because a user waits for the result. */
 const ATTEMPTS = 4
 
 const NO_PREVIOUS = "read in part: no sample is old enough for ago; start the recheck earlier by that time"
@@ -66,7 +66,10 @@ export const withAudit = (chain: Chain, problems: Map<number, string>): Chain =>
   }),
 })
 
-/** An event whose state cannot be read again was probably evaluated before. As a dead letter, it would look missed. */
+/**
+ * Drops the events whose details cannot be read again, and adds their blocks to `problems`. Such an event was probably
+ * evaluated before, and as a dead letter it would look missed.
+ */
 const withoutUnread = (events: ReadonlyArray<SourceEvent>, { details }: Routing, problems: Map<number, string>) =>
   events.filter((event) => {
     if (!event.interests.some((id) => details.has(id))) return true
@@ -75,7 +78,10 @@ const withoutUnread = (events: ReadonlyArray<SourceEvent>, { details }: Routing,
     return unread === undefined
   })
 
-/** Headers of the fork that the network read. Ranges have few recorded hashes, so the next one after them counts too. */
+/**
+ * Reads the headers `from` to `to`, and fails unless they are on the fork that the network read. Few hashes of a range
+ * are recorded, so the next recorded block after it is compared too.
+ */
 const verifiedHeaders = Effect.fnUntraced(function* (
   chain: Chain,
   anchors: ReadonlyArray<Anchor>,

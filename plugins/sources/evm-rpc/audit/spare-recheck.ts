@@ -17,7 +17,10 @@ import type { Header } from "../wire/header.ts"
 import { fingerprint } from "../wire/log-identity.ts"
 import { withAudit, withRetries } from "./recheck.ts"
 
-/** A plan's rate is unknown until the node refuses, and a refusal also pauses the network's own requests. */
+/**
+ * How many calls a second the recheck sends. The rate that a provider's plan allows is unknown until the node refuses,
+ * and a refusal also pauses the network's own requests.
+ */
 const CALLS_PER_SECOND = 10
 
 /** Blocks that are read together if each needs a call. */
@@ -35,7 +38,7 @@ class Pace implements Meter {
     this.#nextAt = Math.max(now, this.#nextAt) + (1000 * calls) / CALLS_PER_SECOND
   }
 
-  /** The calls since the last time. */
+  /** Returns how many calls were sent since the last `take`. */
   take(): number {
     const calls = this.#calls
     this.#calls = 0
@@ -43,7 +46,7 @@ class Pace implements Meter {
   }
 }
 
-/** Gives a refusal as a value. Fails if no node answers. */
+/** Runs a read with retries, and returns a node's refusal as a value. Fails if no node answers. */
 const orRefusal = <A>(read: Reading<A>): Effect.Effect<A | RpcFailure, SourceError> =>
   Effect.catchTag(withRetries(read), "RpcFailure", (failure) =>
     isTransient(failure) ? unavailable(failure) : Effect.succeed(failure),
@@ -74,7 +77,10 @@ export const spareRecheck = (
     return Stream.make({ to: request.to, batch: null, problem: null, pending })
   const isAudited = config.audit !== undefined
   const pace = new Pace()
-  /** The last blocks of a gap are read with their headers, because a node may not have their logs yet. */
+  /**
+   * The first block that is read with its header. The last blocks of a gap are, because a node may not have their logs
+   * yet.
+   */
   const nearFrom = request.to - NEAR_BLOCKS + 1
 
   /** Fails unless the next block that the network has recorded descends from `end`. */
@@ -112,7 +118,10 @@ export const spareRecheck = (
     return { to, batch: late, problem: problems.values().next().value ?? null, pending, skipped }
   })
 
-  /** Shortens a piece that is refused, so that one unserved block does not hide the others. */
+  /**
+   * Reads the piece that begins at `from`. A refused piece is shortened, so that one unserved block does not hide the
+   * others.
+   */
   const readPiece = Effect.fnUntraced(function* (from: number): Effect.fn.Return<RecheckedPiece, SourceError> {
     const { range } = yield* chain.nodes.preferred
     const needsEachBlock = isAudited || routing.need !== "nothing" || from >= nearFrom

@@ -7,8 +7,9 @@ import { type Deferral, DEFERRED, recordOf } from "./stored.ts"
 const PAGE_LENGTH = 500
 
 /**
- * A page is recorded like its first deferral, with the size of all, and with its last block and checksum in place of the
- * revision. A downgrade unpacks the pages: see migration 0019.
+ * Recognises the record of a page, which is a group of deferrals that is stored as one. A page is recorded like its
+ * first deferral, with the size of all, and with its last block and checksum in place of the revision. Migration 0019
+ * unpacks the pages in a downgrade.
  */
 const PAGE = /^page (\d+) /
 

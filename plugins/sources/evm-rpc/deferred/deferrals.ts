@@ -52,7 +52,7 @@ import { AUDITED, blockOf, type Deferral, deferralOf, DEFERRED, encodeEvents, re
  */
 const AT_ONCE = { monitor: 500, network: 10_000, withPast: 3000 }
 
-/** A new deferral, with its events if it is no sample. */
+/** A new deferral. `answer` holds its encoded events, and is absent for a sample of state. */
 interface Added {
   readonly deferral: Deferral
   readonly answer?: StoredAnswer
@@ -66,7 +66,10 @@ const deferralIn = (routing: Routing, interest: string, { hash }: BlockId, curso
   size,
 })
 
-/** @param position in their block; by default that of the first event */
+/**
+ * Makes one deferral for the events of each monitor in each block. `position` is the deferrals' position in their
+ * block, by default that of their first event.
+ */
 const deferEvents = (all: ReadonlyArray<Draft>, routing: Routing, position?: number): ReadonlyArray<Added> =>
   Array.from(Map.groupBy(all, ({ interest, block }) => `${interest.id} ${block.number}`).values(), (drafts) => {
     const { interest, block, event } = drafts[0]!
@@ -78,10 +81,16 @@ const deferEvents = (all: ReadonlyArray<Draft>, routing: Routing, position?: num
 const untilDone = (entries: ReadonlyArray<Entry>) =>
   Effect.forEach(entries, ({ done }) => done.await, { discard: true })
 
-/** Retries silently, because the follower reports an outage, and ends the run if the block is orphaned. */
+/**
+ * Repeats a read until it succeeds, and ends the run if its block is orphaned. It reports no failure, because the
+ * follower reports an outage.
+ */
 const untilRead = <A>(read: Reading<A>) => retryRpc(read, () => Effect.void)
 
-/** The deferrals of one run. */
+/**
+ * Manages the deferrals of one run: the events and samples whose reads are finished in the background and emitted late,
+ * so that one monitor's slow reads do not hold up the others.
+ */
 export class Deferrals {
   readonly #chain: Chain
   readonly #run: SourceRun<Selector>
@@ -90,24 +99,27 @@ export class Deferrals {
   readonly #readShared: ReturnType<DeferralReader["sharing"]>
   readonly #background: BackgroundReads
   readonly #peerWaits: PeerWaits
-  /** By interest. */
+  /** The queue of each interest that has deferrals, by its id. */
   readonly #queues = new Map<string, DeferralQueue>()
-  /** Held while a queue changes. So a deferral is neither read nor paged before the batch with its record is emitted. */
+  /**
+   * A lock that is held while a queue changes, so that a deferral is neither read nor paged before the batch with its
+   * record is emitted.
+   */
   readonly #changing = Semaphore.makeUnsafe(1)
-  /** Is released when deferrals have ended. */
+  /** Wakes those who wait for deferrals, whenever some have ended. */
   readonly #progress = Latch.makeUnsafe(false)
   readonly #changes = new RecordChanges()
   /** By interest: the block of the first deferral that has ended since the last batch. */
   readonly #finished = new Map<string, number>()
-  /** The same for the deferrals that were dropped. */
+  /** By interest: the block of the first deferral that was dropped since the last batch. */
   readonly #abandoned = new Map<string, number>()
   readonly #skipped: Array<Skipped> = []
   /** The interests that finished a deferral since the last batch near the head. */
   readonly #advanced = new Set<string>()
   #nextCatchUp = 0
-  /** The size of all entries. */
+  /** How many events and samples the started deferrals of all queues have. */
   #started = 0
-  /** The end of the batches so far. */
+  /** The cursor up to which batches have been emitted. */
   #emitted: Cursor
 
   constructor(
@@ -320,7 +332,10 @@ export class Deferrals {
     yield* backlog.storePages
   })
 
-  /** `isServed` says that the nodes were seen to have the block after the read. */
+  /**
+   * Reads a deferral, and returns the step that completes it. `isServed` says that the nodes were seen to have the
+   * block after the read.
+   */
   readonly #read = Effect.fnUntraced(function* (this: Deferrals, deferral: Deferral) {
     const reach = () => this.#emitted.primary + this.#run.resume.depth
     const before = yield* this.#routing
@@ -330,7 +345,10 @@ export class Deferrals {
     return { complete: yield* this.#background.read(deferral.interest, read), isServed: false }
   })
 
-  /** Reads at once, and returns after the monitor's earlier blocks. If the monitor is edited meanwhile, it starts again. */
+  /**
+   * Reads a deferral at once, but returns only when the monitor's earlier deferrals are done. If the monitor is edited
+   * meanwhile, the read starts again.
+   */
   readonly #readInOrder = Effect.fnUntraced(function* (
     this: Deferrals,
     queue: DeferralQueue,
@@ -435,7 +453,7 @@ export class Deferrals {
   }
 }
 
-/** A user may be waiting for the read. */
+/** How long a second read waits for deferrals. It is short, because a user may be waiting for the read. */
 const LONGEST_WAIT = "1 minute"
 
 interface Reread {
@@ -450,7 +468,7 @@ interface Reread {
  * that it has seen.
  */
 export class Rereads {
-  /** A second read may begin before the run does. */
+  /** The deferrals of the current run. They have to be awaited, because a second read may begin before the run does. */
   #ofRun = Deferred.makeUnsafe<Deferrals>()
 
   /** Sets the deferrals of a run, until its scope closes. */
@@ -463,8 +481,9 @@ export class Rereads {
   }
 
   /**
-   * If the wait is too long, it reads up to the oldest deferral and then fails. The newest blocks of a monitor that reads
-   * another network may always be deferred.
+   * Runs a second read once the deferrals of its monitors in those blocks are emitted. If the wait is too long, it
+   * reads up to the oldest deferral and then fails. The newest blocks of a monitor that reads another network may
+   * always be deferred.
    */
   afterDeferrals<R extends Reread, A>(request: R, read: (request: R) => Stream.Stream<A, SourceError>) {
     const { from, to, interests, records = [] } = request

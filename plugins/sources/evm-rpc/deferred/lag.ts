@@ -3,10 +3,16 @@ import { type Finding, formatCount } from "../../../../core/plugin/index.ts"
 /** With this many deferred events and samples, a monitor has fallen behind. */
 const BEHIND = 10_000
 
-/** A warning begins with the first number and ends below the second, so that it does not flicker. */
+/**
+ * How many waiting events and samples begin a warning, and below how many it ends. They differ so that the warning does
+ * not flicker.
+ */
 const [WARN_FROM, WARN_UNTIL] = [BEHIND / 2, BEHIND * 0.4]
 
-/** Every event of a function waits for a moment, which is worth no warning. */
+/**
+ * How long a deferred block may wait before it counts as overdue. Every event of a plugin's function waits for a
+ * moment, which is worth no warning.
+ */
 const OVERDUE_MS = 5000
 
 /** The block that the network had reached between one and two `OVERDUE_MS` ago; −1 at first. */
@@ -23,7 +29,7 @@ export class OverdueBlock {
   }
 }
 
-/** After these waits, a monitor has a warning, and has fallen behind. */
+/** How long a monitor's oldest deferral may wait before the monitor has a warning, and before it has an error. */
 const [LONG_WAIT_MS, TOO_LONG_MS] = [60_000, 15 * 60_000]
 
 /** Notes about once a second how far the network is, to tell how long a block has waited. */
@@ -45,11 +51,11 @@ interface Lag {
   /** The number of events and samples that wait. */
   readonly size: number
   readonly oldestBlock: number
-  /** How long that block has waited in this run. */
+  /** How long the oldest deferred block has waited in this run. */
   readonly waitedMs: number
-  /** Whether that block is more than `journal_depth` blocks old. */
+  /** Whether the oldest deferred block is more than `journal_depth` blocks old. */
   readonly isOld: boolean
-  /** Whether that block is overdue, and holds the clock of an `absence` gate. */
+  /** Whether the oldest deferred block is overdue, and holds the clock of an `absence` gate. */
   readonly delaysAbsence: boolean
   readonly readsPeers: boolean
   readonly readsFunctions: boolean
@@ -59,7 +65,10 @@ export type LagFinding = Pick<Finding, "level" | "problem">
 
 export const NO_LAG: LagFinding = { level: "warning", problem: null }
 
-/** What a monitor says about its deferrals. A long wait for another network can be normal, and `PeerWaits` judges it. */
+/**
+ * Returns the warning or error that a monitor shows for its waiting deferrals. A long wait for another network can be
+ * normal, so `PeerWaits` judges that.
+ */
 export const lagFinding = (
   { size, oldestBlock, waitedMs, isOld, delaysAbsence, readsPeers, readsFunctions }: Lag,
   shown: LagFinding,

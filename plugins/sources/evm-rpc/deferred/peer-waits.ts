@@ -3,7 +3,10 @@ import { type Finding, formatDuration, type SourceRun } from "../../../../core/p
 import type { Reading } from "../reading/chain.ts"
 import { type Peers, PeerWait } from "../reading/state/peers.ts"
 
-/** How long a wait is normal, in ms. Finality takes some chains half an hour. */
+/**
+ * How long a read may wait for another network before the monitor shows it, in ms. Finality takes some chains half an
+ * hour.
+ */
 const NORMAL_MS: Readonly<Record<PeerWait["state"], number>> = {
   failing: 5000,
   unmined: 60_000,

@@ -16,7 +16,7 @@ export interface Entry extends Deferral {
 
 /** The deferrals of one monitor. */
 export class DeferralQueue {
-  /** In the order in which they are emitted. The backlog follows them. */
+  /** The started deferrals, in the order in which they are emitted. The backlog follows them. */
   readonly entries: Array<Entry> = []
   readonly backlog: Backlog
   /** The last block that was emitted before the queue began. Older deferrals are the past of a new monitor, and no lag. */
@@ -25,14 +25,14 @@ export class DeferralQueue {
   hasPast = false
   /** The last entry that was started. */
   last: Entry | undefined
-  /** The monitor as the follower last saw it, and what that one says about its lag. */
+  /** The monitor's interest as the follower last saw it. */
   interest: Interest<Selector> | undefined
   shown = NO_LAG
   readonly overdue = new OverdueBlock()
   readonly times = new WaitingTimes()
-  /** Is released when the monitor is edited. */
+  /** Wakes the reads of this queue when the monitor is edited. */
   readonly edited = Latch.makeUnsafe(false)
-  /** Opening a latch ends that read. Oldest first. */
+  /** The deferrals of the backlog that are being read ahead, oldest first, each with a latch that ends its read. */
   readonly #ahead = new Map<Deferral, Latch.Latch>()
 
   constructor(backlog: Backlog, pastUpTo: number) {

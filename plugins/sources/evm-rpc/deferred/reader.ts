@@ -35,7 +35,7 @@ export const isSample = (deferral: Deferral): boolean =>
 
 const ready = (found: Found): Reading<Found> => Effect.succeed(found)
 
-/** Unlike the index of a log, this is the same at every node. */
+/** The hash of an event's transaction. Unlike the index of a log, it is the same at every node. */
 const transactionOf = (event: SourceEvent) =>
   Result.getOrNull(Result.try(() => (event.fields()["transaction"] as Fields | null)?.["hash"]))
 

@@ -16,11 +16,11 @@ import type { Selector } from "../selectors/selector.ts"
 /** The key of the records of deferrals. */
 export const DEFERRED = "deferred"
 
-/** The events, or the sample, of one monitor in one block. */
+/** The events, or the sample, of one monitor in one block, whose reads are put off and which are emitted late. */
 export interface Deferral {
   readonly interest: string
   readonly revision: string | null
-  /** Of the first event, so that the record commits with the part of the batch that passes it. */
+  /** The cursor of the first event, so that the record commits with the part of the batch that passes it. */
   readonly cursor: Cursor
   readonly hash: string
   /** The number of events. */
@@ -49,7 +49,10 @@ export const deferralOf = ({ value, cursor }: SourceRecord): Deferral => {
   return { interest, revision, cursor, hash, size }
 }
 
-/** A run that resumes inside a block defers its remaining events again, which must not replace the first ones. */
+/**
+ * The key under which a deferral's events are stored. It includes their position, because a run that resumes inside a
+ * block defers the remaining events again, which must not replace the first ones.
+ */
 export const eventsKey = ({ interest, cursor }: Deferral): string => `${DEFERRED}:${interest}:${cursor.secondary}`
 
 type Encoded =
@@ -82,10 +85,16 @@ const decode = (value: Encoded): FieldValue => {
   return record
 }
 
-/** `fields` is null if they do not decode. The first event has the checksum of its selector. */
+/**
+ * A deferred event as it is stored. `fields` is null if they do not decode. The first event has the checksum of its
+ * selector.
+ */
 type StoredEvent = readonly [secondary: number, index: number, time: number | null, fields: Encoded, checksum?: string]
 
-/** The events themselves are stored, because a second read could miss one or give it another id. */
+/**
+ * Encodes a deferral's events for the database. They are stored whole, because a second read could miss one or give it
+ * another id.
+ */
 export const encodeEvents = (
   deferral: Deferral,
   selector: Selector,

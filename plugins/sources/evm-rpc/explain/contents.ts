@@ -16,7 +16,7 @@ import { logMiss, nameOfLog } from "./logs.ts"
 import { actionOf, callMiss, paymentMiss } from "./transactions.ts"
 import { address, counted, few, type Members, type Miss } from "./words.ts"
 
-/** One transaction, or all of a block. */
+/** The transactions and logs that `explain` looks at: those of one transaction, or of a whole block. */
 export interface Contents {
   readonly header: Header
   /** The hash of the one transaction; null for a block. */
@@ -26,7 +26,7 @@ export interface Contents {
   readonly logs: ReadonlyArray<Log>
 }
 
-/** How the source reads. */
+/** The functions of the source with which `explain` reads blocks. */
 export interface Reader extends Pick<Source<Selector>, "scan"> {
   readonly timestampOf: (block: number) => Effect.Effect<number | null, SourceError>
 }
@@ -118,7 +118,7 @@ const overview = ({ only, transactions, logs }: Contents): string => {
     : `The transaction ${few(transactions.map(actionOf), "and")}, and has ${emitted}.`
 }
 
-/** The nearest misses, then an overview. */
+/** Describes for `explain` what came nearest to matching the selector, and then gives an overview of the contents. */
 export const describeContents = Effect.fnUntraced(function* (
   reader: Reader,
   interest: Interest<Selector>,

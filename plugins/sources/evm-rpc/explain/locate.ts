@@ -21,7 +21,7 @@ export const NO_HASH = { _tag: "Malformed", expected: "a hash: 0x and 64 hex dig
 /** A transaction on the canonical chain. */
 export interface Mined extends Contents {
   readonly receipt: PlacedReceipt
-  /** As the node sent them. */
+  /** The transaction and its receipt as the node sent them. */
   readonly answers: Readonly<Record<"sent" | "receipt", Readonly<Record<string, unknown>>>>
 }
 
@@ -51,7 +51,10 @@ const askAbout = Effect.fnUntraced(function* ({ client }: RpcNode, hash: string)
   })
 })
 
-/** Asks every node, because one may lag, be on another fork, or have no index of old transactions. */
+/**
+ * Looks a transaction up by its hash. It asks every node, because one may lag, be on another fork, or have no index of
+ * old transactions.
+ */
 export const findTransaction: (chain: Chain, hash: string) => Reading<Mined | Absence> = Effect.fnUntraced(function* (
   chain: Chain,
   hash: string,

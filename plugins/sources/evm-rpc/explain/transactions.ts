@@ -75,7 +75,7 @@ export const paymentMisses = (
   ].filter((miss) => typeof miss === "string")
 }
 
-/** Null if the transaction fails no key of the selector. */
+/** Says how a transaction differs from a selector of transactions or native transfers; null if it fails no key. */
 export const paymentMiss = (
   watched: WatchedTransactions | WatchedTransfers,
   transaction: Transaction,

@@ -17,7 +17,7 @@ export interface Members {
 
 export const NO_LISTS: Members = { lists: [], views: undefined, block: 0 }
 
-/** In full, because a look-alike address may be the very mistake. */
+/** Formats an address for an explanation. It is shown in full, because a look-alike address may be the very mistake. */
 export const address = (canonical: string | null): string =>
   canonical === null ? "no address" : evmAddress.format(canonical)
 
@@ -52,7 +52,10 @@ export const contractMiss = ({ addresses, factory }: WatchedContracts, actual: s
     ? addressMiss("address", addresses, actual, members)
     : "which is not among the factory's known contracts; one from before `factory.start` needs an earlier start"
 
-/** The advice for a contract that has what another one was expected to have. */
+/**
+ * The advice to watch `actual` instead, in case it is a proxy of the watched contract; empty if the selector names
+ * none.
+ */
 export const proxyAdvice = ({ addresses }: WatchedContracts, actual: string): string =>
   addresses === null || addresses.length === 0
     ? ""

@@ -38,7 +38,10 @@ const compareOn = Effect.fnUntraced(function* (
   return compareHistory(compared)
 })
 
-/** Invalidates from the lowest height that a comparison found, so that nothing of the orphaned fork stays. */
+/**
+ * The outcome of a run that has found a reorganisation. It invalidates from the lowest height that a comparison found,
+ * so that nothing of the orphaned fork stays.
+ */
 const invalidation = (found: ReadonlyArray<Divergence>, known: HashWindow): Invalidated => {
   const oldest = known.newestFirst.at(-1)!
   const from = Math.min(...found.map(({ common }) => common ?? oldest.primary - 1))
@@ -50,7 +53,10 @@ const invalidation = (found: ReadonlyArray<Divergence>, known: HashWindow): Inva
   return { _tag: "Invalidated", from: endOf(from), cause: `reorganisation: ${proof}; ${reach}` }
 }
 
-/** Null if the emitted blocks are canonical, or no reorganisation is confirmed yet. */
+/**
+ * A check for a reorganisation. It gives null if the emitted blocks are canonical, or no reorganisation is confirmed
+ * yet.
+ */
 type Check = Effect.Effect<Invalidated | null, RpcFailure | SourceRefused>
 
 interface ForkDetectorParts {
@@ -152,8 +158,9 @@ export class ForkDetector {
   })
 
   /**
-   * A range leaves few hashes, so the fork may begin anywhere between two of them. The runtime may have stored matches in
-   * between, with their anchors. Those that are still canonical must not be retracted.
+   * Narrows down where a fork begins, between the blocks `kept` and `orphaned`. A range leaves few hashes, so the fork
+   * may begin anywhere between two of them. The runtime may have stored matches in between, with their anchors. Those
+   * that are still canonical must not be retracted.
    */
   readonly #narrowed = Effect.fnUntraced(function* (this: ForkDetector, by: RpcNode, kept: number, orphaned: number) {
     if (orphaned - kept <= 1) return null

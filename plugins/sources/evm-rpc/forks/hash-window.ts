@@ -52,7 +52,10 @@ export interface Divergence {
   readonly common: number | undefined
 }
 
-/** Compares down to the newest common height; a block that the node does not have proves nothing. */
+/**
+ * Compares emitted hashes with a node's, down to the newest common height. A block that the node does not have proves
+ * nothing.
+ */
 export const compareHistory = (newestFirst: ReadonlyArray<Comparison>): Divergence => {
   let lowestOther: Comparison | undefined
   for (const comparison of newestFirst) {

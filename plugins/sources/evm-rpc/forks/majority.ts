@@ -110,7 +110,10 @@ export class Majority {
     return isGrowing || rival.reach + USUAL_LAG >= Math.min(ours.reach, this.#known.newest!.primary)
   }
 
-  /** Followed nodes keep their vote while they are down, so that an outage does not let the minority win. */
+  /**
+   * The earlier votes of the followed nodes that did not answer this time. They still count, so that an outage does not
+   * let the minority win.
+   */
   #absent(ballots: ReadonlyArray<Ballot>): ReadonlyArray<Voter> {
     const votes = this.#disputes.flatMap(({ height, followed: { nodes, hash } }) =>
       nodes.map((node) => ({ node, height, hash })),
@@ -120,7 +123,10 @@ export class Majority {
       .map(([node, own]) => ({ node, hashes: new Map(own.map(({ height, hash }) => [height, hash])), reach: -1 }))
   }
 
-  /** The largest side first, then the longest, then in the order of `urls`. */
+  /**
+   * Groups the voters by their block at a height: the largest side first, then the longest, then in the order of
+   * `urls`.
+   */
   #sidesAt(height: number, voters: ReadonlyArray<Voter>): ReadonlyArray<Side> {
     // A pruned node that has a later emitted block vouches for the earlier ones.
     const vouches = ({ hashes }: Voter) =>
@@ -137,5 +143,8 @@ export class Majority {
   }
 }
 
-/** The head that a node claims does not count: only blocks that it serves by number. */
+/**
+ * Turns a ballot into a voter, whose reach is the highest block that the node served by number. The head that a node
+ * claims does not count.
+ */
 const voterOf = ({ node, hashes }: Ballot): Voter => ({ node, hashes, reach: Math.max(-1, ...hashes.keys()) })

@@ -33,7 +33,7 @@ const replaces = (head: AnnouncedHead, last: HeadId): boolean =>
  * False ones cost a few polls; after that all are ignored until a regular poll confirms one.
  */
 export class HeadAnnouncements {
-  /** Nodes announce a block more than once. */
+  /** The blocks that were announced lately. They are remembered because nodes announce a block more than once. */
   readonly #announced = new BoundedMap<string, true>(REMEMBERED)
   readonly #arrived = Latch.makeUnsafe(false)
   readonly #silent = Latch.makeUnsafe(false)
@@ -47,12 +47,12 @@ export class HeadAnnouncements {
   #hasMissed = false
   #lastAnnounced: HeadId | null = null
   #polled: HeadId | null = null
-  /** Announced, and not found yet. */
+  /** The block that was announced, and that no poll has found yet. */
   #awaited: HeadId | null = null
   #tries = 0
   #trust = TRUST
   #unannounced = 0
-  /** The last block that was announced and found. */
+  /** The hash of the last block that was announced and found. */
   #proof = ""
   #isEarly = false
   #isOverdue = false
@@ -166,7 +166,7 @@ export class HeadAnnouncements {
     })
   }
 
-  /** Each block proves an announcement once, however often it is repeated. */
+  /** Notes that a poll has confirmed an announcement. Each block counts once, however often it is announced. */
   #prove(hash: string): void {
     if (this.#proof === hash) return
     this.#proof = hash
@@ -182,10 +182,13 @@ export class HeadAnnouncements {
   }
 }
 
-/** A header is a few kilobytes; some chains put much into `extraData`. */
+/**
+ * The largest message that the WebSocket accepts. A header is a few kilobytes, but some chains put much into
+ * `extraData`.
+ */
 const MAX_BYTES = 256 * 1024
 
-/** Each announcement is handled at once, so few are ever queued. */
+/** The most messages that may be queued. Each announcement is handled at once, so few ever are. */
 const MAX_WAITING = 256
 
 const readHead = (result: unknown): AnnouncedHead => {

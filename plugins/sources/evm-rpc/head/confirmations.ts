@@ -13,10 +13,10 @@ import { proveHead } from "./proven-head.ts"
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
 const DEPTH_OF = { safe: 32, finalized: 64 } as const
 
-/** One answer without the tag proves nothing: it takes this many in a row. */
+/** How many answers in a row must lack a tag before it counts as missing. One such answer proves nothing. */
 const OMISSIONS = 10
 
-/** A node that has just restarted accepts the tag and has no block for it. It gets this many polls, about two minutes. */
+/** For how many polls, about two minutes, a node may accept a tag and have no block for it, as after a restart. */
 const EMPTY_ANSWERS = 240
 
 /** The key of the records that say which tags the chain is known to have. */

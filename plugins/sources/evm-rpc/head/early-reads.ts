@@ -29,13 +29,13 @@ export const earlyReads = (
     interests: set.interests.filter(({ selector }) => wantsReads(selector)),
   }))
   const routing = routingOf(withReads, factories)
-  /** The block of the newest child that was copied. */
+  /** For each factory, the block of the newest child that was copied from the run. */
   const copiedTo = new WeakMap<Children, number>()
 
   /** The events that were left unread, by how many reads ago that was. */
   const unread: Array<Set<SourceEvent>> = []
 
-  /** Makes single attempts. */
+  /** A chain that tries each read of details once, and adds the events whose read may still succeed to `events`. */
   const collectingUnread = (events: Set<SourceEvent>): Chain => ({
     ...chain,
     retrying: (_field, drafts, attempt) =>
@@ -47,7 +47,10 @@ export const earlyReads = (
       ),
   })
 
-  /** Confirmed blocks must not wait: what fails or hangs is read in the background, and added to `events` if it fails there. */
+  /**
+   * Runs a read of details without making confirmed blocks wait. What fails or hangs is read in the background, and
+   * added to `events` if it fails there too.
+   */
   const readOrDefer = Effect.fnUntraced(function* (events: Set<SourceEvent>, read: (chain: Chain) => Reading<unknown>) {
     const once = collectingUnread(events)
     const deferred = new BatchDeferrals(

@@ -15,7 +15,10 @@ export const RETRY_AGES = [1, 2, 4, 8, 16, 32]
 /** Reads and stores what nodes may have dropped by the time that a block is emitted. */
 export interface EarlyReader {
   readonly wants: (routing: Routing) => boolean
-  /** Gets linked headers, oldest first. After a failure or a change of the interests, it gets them again. */
+  /**
+   * Reads these blocks, whose headers are linked and oldest first. After a failure or a change of the interests, it
+   * gets them again.
+   */
   readonly read: (headers: ReadonlyArray<Header>, routing: Routing) => Reading<void>
 }
 
@@ -30,7 +33,9 @@ interface StepBlocks {
   readonly isPrompt: boolean
 }
 
-/** The emitting read repeats what failed here, and reports it. */
+/**
+ * Ignores a node's failure in an early read. The read that emits the block repeats what failed here, and reports it.
+ */
 export const orLater = (read: Reading<void>): Effect.Effect<void, SourceRefused> =>
   Effect.catchTag(read, "RpcFailure", ({ reason }) => Effect.logDebug(`new blocks are read later: ${reason}`))
 

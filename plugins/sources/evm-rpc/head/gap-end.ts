@@ -6,7 +6,7 @@ import type { Routing } from "../routing/routing.ts"
 import type { Header } from "../wire/header.ts"
 import { toQuantity, ZERO_ADDRESS } from "../wire/values.ts"
 
-/** The least time before a poll in which a sleeping process may have woken up. */
+/** How far back from the first poll after a sleep the process may have been awake already, at least. */
 const AWAKE_MS = 10_000
 
 /** A node that keeps only recent blocks must serve this many before a gap's end, so that it still has the end when it is read. */

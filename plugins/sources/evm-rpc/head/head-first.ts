@@ -25,18 +25,27 @@ import type { Header } from "../wire/header.ts"
 
 const PATIENCE_MS = 30_000
 
-/** A long gap is given up sooner, if so small a part of it is read by then. That leaves time to compare the state. */
+/**
+ * When an attempt to catch up is hopeless: if less than a fifth of the gap is read after 12 s. Giving up then leaves
+ * time to compare the state.
+ */
 const HOPELESS = { afterMs: 12_000, part: 1 / 5 }
 
 /** An attempt is given up at once when the nodes have refused its old blocks this often in a row. */
 const REFUSALS = 2
 
-/** Retries come sooner. After such a pause the nodes were down or the process was asleep, so the attempt begins anew. */
+/**
+ * A pause between reads after which the attempt to catch up begins anew. Retries come sooner, so the nodes were down or
+ * the process was asleep.
+ */
 const PAUSE_MS = 20_000
 
 interface Attempt extends Range {
   readonly since: number
-  /** A node that keeps asking for long pauses must not keep the network from the head. */
+  /**
+   * Whether the attempt has begun anew after a pause. It does so only once, so that a node that keeps asking for long
+   * pauses cannot keep the network from the head.
+   */
   readonly isRepeated: boolean
   /** How many reads in a row have failed because no node serves their blocks. */
   refusals: number
@@ -61,7 +70,7 @@ export class HeadFirst {
   /** Whether blocks were skipped since the network last reached the head. */
   #hasSkipped = false
 
-  /** @param next gives the first block that is not emitted */
+  /** `next` gives the first block that is not emitted. */
   constructor({ head_first = false }: Config, next: () => number) {
     this.#isOn = head_first
     this.#next = next
@@ -95,7 +104,10 @@ export class HeadFirst {
     this.#hasSkipped = false
   }
 
-  /** Runs a read of the attempt, or interrupts it and runs `orElse`. */
+  /**
+   * Runs a read that belongs to the attempt to catch up. If the attempt becomes overdue, it interrupts the read and
+   * runs `orElse`.
+   */
   limit<A extends object>(read: Reading<A>, orElse: Effect.Effect<A>): Reading<A> {
     const attempt = this.#attempt
     if (attempt === null) return read
@@ -124,7 +136,7 @@ export class HeadFirst {
     )
   }
 
-  /** Keeps `limit` from interrupting this. */
+  /** Runs `emit` so that `limit` cannot interrupt it. */
   emitting<A, E>(emit: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
     return this.#attempt === null ? emit() : this.#emitting.withPermit(Effect.suspend(emit))
   }
@@ -145,7 +157,10 @@ export const gapBatch = (routing: Routing, from: number, end: Header): ReadBatch
   return { batch, selected: [], logs: [], by: null, routing, span: null }
 }
 
-/** @param keepers what may keep a ledger of a monitor's matches */
+/**
+ * Warns that `head_first` or `trust_logs` may leave gaps in a ledger of a monitor's matches. `keepers` names what may
+ * keep such a ledger; without any, there is no warning.
+ */
 export const ledgerWarnings = (
   config: Config,
   keepers: string | null = null,

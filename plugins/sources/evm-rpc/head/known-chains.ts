@@ -26,13 +26,19 @@ export const NEVER_IDLE: ReadonlySet<number> = new Set([1, 10, 56, 100, 137, 845
 const answerOf = ({ client }: RpcNode, method: string): Effect.Effect<unknown> =>
   Effect.orElseSucceed(client.call({ method, params: [] }), () => null)
 
-/** Many providers hide their client. */
+/**
+ * Whether a node runs a chain for development, by the chain's id or else by the client's name, which many providers
+ * hide.
+ */
 export const isLocalNode = (chainId: number, node: RpcNode): Effect.Effect<boolean> =>
   LOCAL_CHAINS.has(chainId)
     ? Effect.succeed(true)
     : Effect.map(answerOf(node, "web3_clientVersion"), (client) => isLocalChain(chainId, client))
 
-/** Not asked under a public chain's id, where that would cost a call for each block. anvil answers Hardhat's method too. */
+/**
+ * Whether a local node mines a block only when it gets a transaction. Under a public chain's id the node is not asked,
+ * because that would cost a call for each block. anvil answers Hardhat's method too.
+ */
 export const minesOnDemand = (chainId: number, node: RpcNode): Effect.Effect<boolean> =>
   LOCAL_CHAINS.has(chainId)
     ? Effect.map(answerOf(node, "hardhat_getAutomine"), (answer) => answer === true)

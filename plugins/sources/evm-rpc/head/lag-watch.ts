@@ -9,7 +9,7 @@ import { readPastBlocks } from "./regular-blocks.ts"
 
 /** Poll intervals between checks of the other nodes while the head moves. The polled node may be lagging. */
 const CHECK_POLLS = 60
-/** The same while the polled node lacks an announced block. */
+/** Poll intervals between checks of the other nodes while the polled node lacks an announced block. */
 const CHECK_POLLS_OVERDUE = 5
 
 /** Finds out whether the polled node lags the others. */
@@ -48,7 +48,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
     return true
   })
 
-  /** Fetches the block itself, because the head that a node claims proves little. */
+  /** Fetches a block's header from another node, because the head that a node claims proves little. */
   const blockOf = (other: RpcNode, block: number): Effect.Effect<Header | null> =>
     nodes
       .on(other, () => chain.headersOn(other, [block]))

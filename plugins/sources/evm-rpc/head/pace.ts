@@ -1,6 +1,6 @@
 /** Polls without a new block before other nodes are asked, while the block time is unknown. */
 const STILL_POLLS = 15
-/** The minimum of such polls once the block time is known. */
+/** The fewest polls without a new block before other nodes are asked, once the block time is known. */
 const FEWEST_POLLS = 3
 /** Block times without a new block before other nodes are asked. */
 const STILL_BLOCKS = 2.5

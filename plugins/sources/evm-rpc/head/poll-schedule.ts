@@ -62,7 +62,7 @@ export class PollSchedule {
     this.#announcedMs = isThrifty ? pollMs : this.#spacingMs
   }
 
-  /** A poll that began at `at` found this head. */
+  /** Notes the head that a poll found, and the time `at` which that poll began. */
   polled(head: number, at: number): void {
     const blocks = head - (this.#head ?? head)
     this.#head = head

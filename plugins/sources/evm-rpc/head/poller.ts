@@ -55,7 +55,7 @@ export class HeadPoller {
     this.#schedule = new PollSchedule(config.poll_interval_ms, config.trust_logs)
   }
 
-  /** @param next the first block that was not emitted */
+  /** Polls the head once, and works out the newest confirmed block. `next` is the first block that was not emitted. */
   readonly poll = Effect.fnUntraced(function* (
     this: HeadPoller,
     next: number,

@@ -23,7 +23,10 @@ export class RecentHeaders {
       if (Math.abs(latest.number - number) > RECENT_BLOCKS) this.#byNumber.delete(number)
   }
 
-  /** A block stays the same object, by which the early readers recognise it. */
+  /**
+   * Keeps a header, unless its block is known. A block must stay the same object, by which the early readers recognise
+   * it.
+   */
   #put(header: Header): void {
     if (this.at(header.number)?.hash !== header.hash) this.#byNumber.set(header.number, header)
   }

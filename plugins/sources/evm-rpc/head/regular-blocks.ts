@@ -19,16 +19,22 @@ export const regularIntervals = <A>(intervals: ReadonlyArray<A>, msOf: (interval
  */
 export const HALT_MS = 105_000
 
-/** On slower chains, a few missed slots take that long. */
+/**
+ * The longest block time at which `HALT_MS` without a block means a halt. On slower chains, a few missed slots take
+ * that long.
+ */
 const SLOWEST_MS = 21_000
 
 const INTERVALS = 16
 
-/** Fast chains are measured over several blocks at a time: timestamps are whole seconds, and a burst shows no pace. */
+/**
+ * The span over which one interval of a fast chain is measured. It covers several blocks, because timestamps are whole
+ * seconds, and a burst shows no pace.
+ */
 const INTERVAL_MS = 10_000
 const MAX_STRIDE = 100
 
-/** The least history that can show a pace. */
+/** The fewest intervals between blocks that can show a pace. */
 const FEWEST_INTERVALS = 4
 const SHORTEST_SPAN_MS = 60_000
 
@@ -63,7 +69,10 @@ const regularBlockMs = Effect.fnUntraced(function* (read: ReadHeaders, head: Hea
 /** How many times its longest recent interval a chain with irregular blocks may pause. */
 const LONGEST_INTERVALS = 5
 
-/** What the blocks before a head show. */
+/**
+ * Reads the blocks before a head. Returns the block time if they came regularly, and the longest pause that is normal
+ * for the chain.
+ */
 export const readPastBlocks = Effect.fnUntraced(function* (read: ReadHeaders, head: Header) {
   const headers = yield* headersBefore(read, head, 1)
   const intervals = intervalsBetween(headers)

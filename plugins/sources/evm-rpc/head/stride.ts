@@ -25,7 +25,7 @@ export interface Poll extends Head {
 export interface Stride {
   /** The blocks up to this one are read as in catching up; null if there are none. */
   readonly deepEnd: number | null
-  /** Otherwise, the last block of the batch. */
+  /** The last block of the batch, if `deepEnd` is null. */
   readonly to: number
   /** Whether the newest blocks are reached so soon that they need no early read. */
   readonly isPrompt: boolean

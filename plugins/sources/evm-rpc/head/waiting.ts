@@ -85,7 +85,10 @@ export class Waiting {
   }
 }
 
-/** A new chain that has already reached the network's start looks like a reorganisation, which reads nothing before the start. */
+/**
+ * Logs a warning if a reorganisation has replaced every block since the network's start. A node that was restarted with
+ * a new chain looks like that, and the blocks before the start would not be read.
+ */
 export const warnOfReplacedChain = Effect.fnUntraced(function* ({ resume }: Run, outcome: SourceOutcome) {
   if (outcome._tag !== "Invalidated" || resume.start === null) return
   const first = nextOf(resume.start)

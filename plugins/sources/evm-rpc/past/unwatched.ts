@@ -3,8 +3,8 @@ import type { Factories } from "../routing/factories.ts"
 import type { Routing } from "../routing/routing.ts"
 
 /**
- * By interest: a warning if a scan has found a contract that the network does not watch. Without `start`, the network knows
- * only the contracts that a factory has made since the network's first block.
+ * Returns a warning for each interest for which a scan has found a contract that the network does not watch. Without
+ * `start`, the network knows only the contracts that a factory has made since the network's first block.
  */
 export const unwatchedContracts = (
   routing: Routing,

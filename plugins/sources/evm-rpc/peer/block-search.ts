@@ -21,7 +21,7 @@ export type ReadPair<E> = (number: number) => Effect.Effect<readonly [TimedHeade
 
 const KEPT_POINTS = 256
 
-/** Until a block before the time is found, the search goes back in growing steps. */
+/** The first step, in blocks, by which the search goes back. The steps grow until a block before the time is found. */
 const FIRST_STEP = 16
 
 /** The last block before the end of that second, on the line through two points. */

@@ -20,7 +20,10 @@ import {
 import type { Header } from "../wire/header.ts"
 import { BlockSearch, type Bracket, type TimedHeader } from "./block-search.ts"
 
-/** Longer than a node's timeout, so that a hanging node is deprioritised first. */
+/**
+ * How long a request to the other network may take. It exceeds a node's timeout, so that a hanging node is
+ * deprioritised first.
+ */
 const TIMEOUT_S = 40
 
 /** The reads of several monitors share a search for this long. */
@@ -53,7 +56,7 @@ export class ChainPeer implements Peer {
   readonly #pollMs: number
   readonly #confirmations: Confirmations
   readonly #search = new BlockSearch()
-  /** Each poll and search saves requests for those that wait behind it. */
+  /** Runs polls and searches one at a time, because each saves requests for those that wait behind it. */
   readonly #mutex = Semaphore.makeUnsafe(1)
   /** The last poll, with the newest block. */
   #polled: { readonly at: number; readonly result: Result.Result<TimedHeader, PeerFailure> } | null = null
@@ -147,7 +150,10 @@ export class ChainPeer implements Peer {
     return found
   })
 
-  /** A block is too old only if every node says so. Any other failure is one of the network. */
+  /**
+   * Reads a block and its child from one node. A block counts as too old only if every node says so; any other failure
+   * is one of the network.
+   */
   readonly #pair = Effect.fnUntraced(function* (this: ChainPeer, number: number, later: Header) {
     const { nodes, headersOn } = this.#chain
     const lacking = new Map<RpcNode, TimedHeader | null>()

@@ -5,9 +5,12 @@ import { addTo } from "./multimap.ts"
 
 /** A contract that a factory created, with the position of its creation log. */
 export interface Child extends LogPosition {
-  /** Or the `recordedKey` of a member that is no contract. */
+  /** The child's address, or the `recordedKey` of a member that is no contract. */
   readonly address: string
-  /** Empty, unless its factory has lists: then the address that announced it, and the arguments that they test. */
+  /**
+   * The address that announced the child, and the arguments that its factory's lists test. Empty if the factory has no
+   * lists.
+   */
   readonly announcement: ReadonlyArray<string>
   /**
    * The index of the log's transaction. Null if it has none, or if an earlier run read the log. That run also emitted
@@ -40,9 +43,9 @@ export type Origins = ReadonlyMap<string, ReadonlyArray<Origin>>
 /** The known children of one factory. */
 export class Children {
   readonly key: string
-  /** Shared by all factories. */
+  /** The origins of the children of all factories, which share this map. */
   readonly origins: Origins
-  /** In order of creation. */
+  /** The children, in order of creation. */
   readonly list: Array<Child> = []
   /** Incremented whenever `list` changes. */
   changes = 0
@@ -78,7 +81,7 @@ export class Factories {
   #records: Array<SourceRecord> = []
   #forget: Array<RecordId> = []
 
-  /** @param records what earlier runs recorded */
+  /** Restores the factories and their children from what earlier runs recorded. */
   constructor(records: ReadonlyArray<SourceRecord> = []) {
     for (const { key, value, cursor } of records) {
       const children = this.#of(key)

@@ -30,7 +30,7 @@ const partyLists = ({ lists = [], views }: WithLists) =>
     return parties === undefined ? [] : [{ parties, view: views!(use) }]
   })
 
-/** Null if no interest has a list. */
+/** Builds the test of whether an interest's lists hold a transaction's addresses; null if no interest has a list. */
 export const transactionLists = (interests: ReadonlyArray<InterestWithLists>): HoldsTransaction | null => {
   const byId = new Map(
     interests.map(({ id, watched }) => [id, partyLists(watched)] as const).filter(([, { length }]) => length > 0),
@@ -59,7 +59,7 @@ const entriesOf = (view: ListView, encode: (value: string) => string | null) =>
 export class LogLists {
   readonly #lists = new Map<LogShape, Map<string, EventLists>>()
 
-  /** Null if no interest has a list. */
+  /** Collects the lists of these interests; null if none has a list. */
   static of(interests: ReadonlyArray<InterestWithLists>, events: ReadonlyArray<ListedEvent>): LogLists | null {
     const byId = new Map(interests.flatMap(({ id, watched }) => (watched.lists?.length ? [[id, watched]] : [])))
     if (byId.size === 0) return null

@@ -67,7 +67,7 @@ export class ListedFactory {
   }
 }
 
-/** By interest. */
+/** The factories that have lists, by the id of their interest. */
 export type ListedFactories = ReadonlyMap<string, ListedFactory>
 
 const split = (listed: ListedFactories, event: SourceEvent): ReadonlyArray<SourceEvent> => {

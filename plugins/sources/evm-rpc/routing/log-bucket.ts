@@ -35,7 +35,10 @@ export const NO_ROUTES: Routes = []
 
 const NO_ORIGINS: Origins = new Map()
 
-/** A contract counts from the transaction that creates it: its constructor logs before its factory does. */
+/**
+ * Whether a log was emitted since a child's creation. A contract counts from the transaction that creates it, because
+ * its constructor logs before its factory does.
+ */
 const isSince = (log: Log, origin: Origin): boolean =>
   !isBefore(log, origin) || (log.block === origin.block && transactionOf(log)?.index === origin.transaction)
 
@@ -54,7 +57,7 @@ const joinRoutes = (lists: ReadonlyArray<Routes>): Routes => {
 interface ByTopic {
   readonly position: number
   readonly listed: ReadonlyMap<string, ReadonlyArray<ListedEvent>>
-  /** Built lazily, for the first log with each value. */
+  /** The bucket of each value. It is built for the first log with that value. */
   readonly buckets: Map<string, Bucket>
 }
 
@@ -72,7 +75,9 @@ export class Bucket {
   readonly #anywhere: ReadonlyArray<ListedEvent>
   readonly #any: Routes
   readonly #listedAt: ReadonlyMap<string, ReadonlyArray<ListedEvent>>
-  /** Built lazily per address, so that memory does not grow with addresses times monitors. */
+  /**
+   * The routes of each address. They are built on demand, so that memory does not grow with addresses times monitors.
+   */
   readonly #at = new Map<string, Routes>()
   readonly #byTopic: ReadonlyArray<ByTopic>
   readonly #ofFactory: ReadonlyMap<Children, Routes>

@@ -12,7 +12,7 @@ type Entries = ReadonlyArray<string> | null
 /** Nodes refuse long lists. A longer list is omitted from the request, and the logs are filtered locally. */
 export const MAX_FILTER_ENTRIES = 500
 
-/** Each filter costs one call per range. */
+/** The most filters into which the wanted events are grouped. Each filter costs one call per range. */
 const MAX_FILTERS = 4
 
 /** The allowed values of each topic, without trailing wildcards. */
@@ -69,7 +69,10 @@ export const filtersOf = (listed: ReadonlyArray<ListedEvent>): ReadonlyArray<Log
   )
 }
 
-/** Nodes refuse a filter for the lengths of its lists, not for their values. Empty if it has none. */
+/**
+ * The lengths of a filter's lists, as a key; empty if it has none. Nodes refuse a filter for those lengths, not for the
+ * values.
+ */
 export const shapeOf = ({ address, topics }: LogFilter): string =>
   [address, ...topics].map((list) => list?.length).join()
 

@@ -11,7 +11,7 @@ export type Selection = ReadonlyMap<Log, Fields> | { readonly problem: string }
 export class LogListMatcher {
   readonly list: LogList
   readonly #matcher: LogMatcher
-  /** By first topic. */
+  /** The ways to decode the list's events, by first topic. */
   readonly #forms: ReadonlyMap<string | null | undefined, ReadonlyArray<Form>>
 
   constructor(list: LogList) {
@@ -31,7 +31,7 @@ export class LogListMatcher {
     )
   }
 
-  /** @param logs those of the list's addresses */
+  /** Selects and decodes the list's logs. `logs` must be those of the list's addresses. */
   select(logs: ReadonlyArray<Log>): Selection {
     const selected = new Map<Log, Fields>()
     for (const log of logs) {

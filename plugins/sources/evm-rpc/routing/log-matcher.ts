@@ -8,7 +8,10 @@ import { Bucket, type ListedEvent, type LogShape, NO_ROUTES, type Route } from "
 /** Makes a cache of shapes, so that events that decode alike share one. */
 export const makeShapes = (): ((event: WatchedEvent) => LogShape) => {
   const shapes = new Map<string, LogShape>()
-  /** Selectors that write an event alike share its parameters, which spares them the key. */
+  /**
+   * The shapes by their event's parameters. Selectors that write an event alike share those, so no key has to be
+   * computed.
+   */
   const byParameters = new Map<WatchedEvent["parameters"], LogShape>()
   return ({ name, signature, parameters, topic0 }) => {
     const known = byParameters.get(parameters)
@@ -52,7 +55,7 @@ export class LogMatcher {
       if (event.topic0 !== null) this.#alsoNamed.get(id)?.add(`${event.topic0} ${event.topics}`)
   }
 
-  /** @param topic0 the log's first topic in lower case */
+  /** The interests that want a log, grouped by how they decode it. `topic0` is the log's first topic in lower case. */
   routes(topic0: string | undefined, log: Log): ReadonlyArray<Route<LogShape>> {
     const count = log.topics.length
     const named = topic0 === undefined ? undefined : this.#named.get(topic0)?.[count]
@@ -61,7 +64,10 @@ export class LogMatcher {
     return anonymous === undefined ? routes : [...routes, ...this.#anonymousRoutes(anonymous, topic0, log)]
   }
 
-  /** A log that matches a named event of an interest does not also match its anonymous events. */
+  /**
+   * The routes of the anonymous events that fit a log. A log that matches a named event of an interest does not also
+   * match its anonymous events.
+   */
   #anonymousRoutes(bucket: Bucket, topic0: string | undefined, log: Log): ReadonlyArray<Route<LogShape>> {
     const name = `${topic0} ${log.topics.length}`
     return bucket.routes(log).flatMap(({ shape, interests }) => {

@@ -18,7 +18,7 @@ interface Compiled {
   readonly lists: LogLists | null
 }
 
-/** What tells whether an answer may lack logs. */
+/** The part of a routing that is needed to tell whether an answer may lack logs. */
 export type WantedLogs = Pick<LogRouting, "filters" | "expectedValues" | "misses">
 
 /** Compiles log interests. `followed` are the factories whose children are known. */
@@ -72,7 +72,7 @@ const askedOf = (
 
 /** The log interests of one version, with filters for the children that were known when it was built. */
 export class LogRouting {
-  /** Empty if no logs are wanted. */
+  /** The filters for `eth_getLogs`; empty if no logs are wanted. */
   readonly filters: ReadonlyArray<LogFilter>
   readonly #compiled: Compiled
   readonly #asked: ReadonlyArray<ListedEvent>
@@ -93,7 +93,7 @@ export class LogRouting {
     )
   }
 
-  /** @param topic0 the log's first topic in lower case */
+  /** The interests that want a log and whose lists hold it. `topic0` is the log's first topic in lower case. */
   routes(topic0: string | undefined, log: Log): ReadonlyArray<Route<LogShape>> {
     const { matcher, lists } = this.#compiled
     return lists === null ? matcher.routes(topic0, log) : lists.select(matcher.routes(topic0, log), log)

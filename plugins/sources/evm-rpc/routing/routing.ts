@@ -76,7 +76,7 @@ export class Routing {
   readonly transactions: TransactionRouting
   /** The interests in calls, transactions or native transfers. */
   readonly transactionInterests: ReadonlySet<string>
-  /** These two are null while no interest needs them. */
+  /** The routing of native transfers. It and `traces` are null while no interest needs them. */
   readonly transfers: TransferRouting | null
   readonly traces: TraceRouting | null
   readonly details: Details
@@ -84,7 +84,7 @@ export class Routing {
   readonly readingPeers: ReadonlySet<string>
   /** The names of the plugins' functions, for each interest that reads any. */
   readonly functions: ReadonlyMap<string, ReadonlyArray<string>>
-  /** The interests of both kinds. They are deferred without an attempt. */
+  /** The interests that read another network or a plugin's function. They are deferred without an attempt. */
   readonly indirect: ReadonlySet<string>
   readonly states: ReadonlyArray<StateRoute>
   /** The interests in blocks. */

@@ -12,7 +12,7 @@ import { listOfField } from "./list-membership.ts"
 import { Bucket, type ListedEvent, type LogShape } from "./log-bucket.ts"
 import { makeShapes } from "./log-matcher.ts"
 
-/** All placements of three `indexed` among 15 parameters. */
+/** The most signatures that are tried for a log: all placements of three `indexed` among 15 parameters. */
 const MAX_TRIED = 455
 
 const MAX_SHOWN = 10
@@ -54,19 +54,25 @@ const fittingSignatures = ({ name, signature, parameters: given }: WatchedEvent,
 
 type Wanted = Omit<ListedEvent, "shape"> & { readonly list?: ListView | null }
 
-/** A bucket that begins after the last topic selects by address alone. */
+/** A position after the last topic. A bucket that begins there selects by address alone. */
 const AFTER_ALL_TOPICS = 4
 
 const TOKEN_EVENTS = new Set(["Transfer(address,address,uint256)", "Approval(address,address,uint256)"])
 
 const namesContracts = ({ addresses, list }: Wanted): boolean => addresses !== null || list != null
 
-/** ERC-20 and ERC-721 share first topics, so a correct monitor of all contracts of one standard also sees the other. */
+/**
+ * Whether an event is one that ERC-20 and ERC-721 share. Their first topics are equal, so a correct monitor of all
+ * contracts of one standard also sees the other.
+ */
 export const isTokenStandard = ({ signature, parameters }: WatchedEvent): boolean =>
   TOKEN_EVENTS.has(signature) &&
   parameters.every(({ indexed, name }, i) => (i < 2 ? indexed : !indexed || /id$/i.test(name)))
 
-/** One selector tells its forms apart by their count of topics. */
+/**
+ * The advice on how to watch both an event and the other form that this log has. One selector can tell its forms apart
+ * only by their count of topics.
+ */
 const wayToWatchBoth = (event: WatchedEvent, log: Log): string =>
   event.topics === log.topics.length ? "use a monitor for each form" : "list both forms"
 
@@ -80,7 +86,7 @@ const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>)
     ? "No placement of 'indexed' fits it; check the address and the contract's ABI"
     : `Put 'indexed' where the contract has it, or ${wayToWatchBoth(event, log)}. Signatures that would fit: ${fitting.join(" or ")}`)
 
-/** What the logs of one batch show. */
+/** Collects, for one batch, which interests can decode their logs and how many logs did not decode. */
 class Results {
   readonly decoding: Array<Decoding> = []
   undecodable = 0
@@ -108,7 +114,7 @@ export class Form {
     this.#fits = compileFit(event.parameters)
   }
 
-  /** Null if the log decodes. */
+  /** Says why a log does not decode in this form; null if it does. */
   problem(log: Log): string | null {
     const isRead = log.topics.length === this.event.topics && decodes(this.#shape.decode, log)
     // With a misplaced `indexed`, a log may be read as values that their types cannot have.
@@ -120,10 +126,16 @@ export class Form {
   }
 }
 
-/** Lists and factories can name millions of addresses. A forgotten one is only checked again. */
+/**
+ * How many addresses are remembered as decoding well. Lists and factories can name millions, and a forgotten one is
+ * only checked again.
+ */
 const KEPT_PROOFS = 20_000
 
-/** The interests in one first topic that name their contracts, or those that watch all. The former are judged per address. */
+/**
+ * Checks that the logs with one first topic decode, either for the interests that name their contracts or for those
+ * that watch all. The former are judged per address.
+ */
 class TopicCheck {
   readonly #isPerAddress: boolean
   readonly #lists: ReadonlyMap<string, Wanted["list"]>
@@ -171,7 +183,10 @@ class TopicCheck {
     return missed.length > 0
   }
 
-  /** By interest. One that lists several forms is judged by the form with the log's count of topics. */
+  /**
+   * Judges for each interest whether the log decodes. One that lists several forms is judged by the form with the log's
+   * count of topics.
+   */
   #judge(log: Log) {
     const verdicts = new Map<string, { readonly form: Form; readonly problem: string | null }>()
     for (const { shape, interests } of this.#bucket.routes(log)) {
@@ -190,9 +205,9 @@ class TopicCheck {
 
 /** Finds logs that have the first topic of a watched event but do not decode, since `indexed` is not part of that topic. */
 export class SignatureCheck {
-  /** By first topic. */
+  /** The watched events, by first topic. */
   readonly #wanted: ReadonlyMap<string | null, ReadonlyArray<Wanted>>
-  /** Made at the first log of a topic. */
+  /** The checks of each first topic. They are made at its first log. */
   readonly #checks = new Map<string, ReadonlyArray<TopicCheck>>()
   #version = -1
 
@@ -216,7 +231,10 @@ export class SignatureCheck {
     this.#wanted = Map.groupBy(checked, ({ event }) => event.topic0)
   }
 
-  /** @param version that of the interests, which rises when a list changes */
+  /**
+   * Reports which interests can decode these logs, and how many logs do not decode. `version` is that of the interests,
+   * which rises when a list changes.
+   */
   check(logs: ReadonlyArray<Log>, version: number): Pick<SourceBatch, "decoding" | "undecodable"> {
     if (this.#wanted.size === 0 || logs.length === 0) return {}
     for (const checks of this.#checks.values()) for (const check of checks) check.beginBatch(version !== this.#version)

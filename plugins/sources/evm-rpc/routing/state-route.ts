@@ -25,7 +25,7 @@ export class StateRoute {
   readonly #lists: StateInterest["lists"]
   readonly #children: ReadonlyArray<Children>
   readonly #listed: ListedFactory | null
-  /** Encoding the requests again would cost more than the rest of a sample. */
+  /** The encoded requests of each member. Encoding them again would cost more than the rest of a sample. */
   readonly #requests = new Map<string, ReadonlyArray<StateRequest> | string>()
 
   constructor(
@@ -48,9 +48,8 @@ export class StateRoute {
   }
 
   /**
-   * Oldest first, factory by factory. Empty if a call lists them, because it must be read first.
-   *
-   * @param announced further children of its factories
+   * The members at a block: oldest first, factory by factory. Empty if a call lists them, because it must be read
+   * first. `announced` has further children of the factories.
    */
   membersAt(block: number, announced?: Factories): ReadonlyArray<Row> {
     const { list, factory, rows } = this.watched

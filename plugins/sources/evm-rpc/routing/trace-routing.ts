@@ -39,7 +39,7 @@ export class TransferRouting {
       : this.interests(transaction, block).length > 0
 }
 
-/** In place of a function's selector: every call and creation. */
+/** Stands for every call and creation where a function's selector is expected. */
 export const ALL_CALLS = "*"
 
 const isTraced = ({ watched }: InterestInCalls | InterestInTransactions | InterestInTransfers): boolean =>
@@ -50,7 +50,7 @@ export class TraceRouting {
   /** For each interest, the selectors of the functions whose inner calls it needs. */
   readonly needs: ReadonlyMap<string, ReadonlyArray<string>>
   readonly transfers: TransferRouting
-  /** Null if no interest wants inner calls as transactions. */
+  /** The routing of the interests that want inner calls as transactions; null if there are none. */
   readonly transactions: TransactionRouting | null
   readonly #calls: TransactionRouting
   readonly #delegateCalls: TransactionRouting
@@ -74,7 +74,7 @@ export class TraceRouting {
     )
   }
 
-  /** Null if none of these interests needs traces. */
+  /** Builds the routing of those interests that need traces; null if none does. */
   static of(
     calls: ReadonlyArray<InterestInCalls>,
     transactions: ReadonlyArray<InterestInTransactions>,

@@ -89,7 +89,7 @@ const compare = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0)
  */
 class ByReceiver {
   readonly #anyone: Array<ListedTransactions> = []
-  /** Null for the creation of a contract, which has no receiver. */
+  /** The interests by receiver. The key is null for the creation of a contract, which has none. */
   readonly #to = new Map<string | null, Array<ListedTransactions>>()
 
   add(listed: ListedTransactions): void {

@@ -21,7 +21,10 @@ const LONG_VALUE = /"value":\s*(\d{16,})(?=\s*[,}])/g
 export const parseBody = (body: Buffer): unknown =>
   (body.length > 2 * PIECE ? parseInPieces(body) : undefined) ?? parseExactly(body.toString("utf8"))
 
-/** Searching every text for long values would slow down catching up, so only one that has some is parsed again. */
+/**
+ * Parses JSON without rounding the values of transactions. Searching every text for long values would slow down
+ * catching up, so only one that has some is parsed again.
+ */
 const parseExactly = (text: string): unknown => {
   const parsed = parseJson(text)
   return hasRoundedValue(parsed) ? parseJson(text.replace(LONG_VALUE, '"value":"$1"')) : parsed

@@ -6,7 +6,7 @@ import { saysOneOf } from "../../../shared/json-rpc/index.ts"
  */
 export const ERROR_PATTERNS = {
   // What the node lacks.
-  /** Enough to ask another node, whatever the call was. */
+  /** The node may lack the block or its data. This is enough to ask another node, whatever the call was. */
   missing:
     /unknown block|header not found|block not found|missing trie node|height is not available|(?:history|state|block|data) (?:has been |is )?pruned|pruned (?:history|data|block)|(?:beyond|ahead of|after|greater than) (?:the )?(?:current )?(?:head|last(?: accepted)? block|latest block)|block is out of range|latest block number is|block with such an id doesn't exist|archive requests/i,
   /** The state of an old block is gone. */
@@ -16,7 +16,10 @@ export const ERROR_PATTERNS = {
   noVersion: /prun|archiv|historical|version does not exist|blockoutofrange/i,
   noHeight: /height is not available/i,
   noBlock: /(?:block|header|resource|hash).*not (?:be )?found|not (?:currently )?canonical/i,
-  /** java-tron refuses a block number in these words, and answers for a block hash from its head. */
+  /**
+   * The node reads state only at its head. java-tron refuses a block number in these words, and answers for a block
+   * hash from its head.
+   */
   onlyHead: /(?:only|just) support.*latest|only.*latest.*support/i,
 
   // Its limits.

@@ -65,7 +65,7 @@ const SOME_CALLS = /(?<![\w.,-])([1-9]\d?)(?!\w|[.,]\d| ?[kmg]i?b)/gi
 
 const toNumber = (text: string): number => Number(text.replaceAll(/[,_]/g, ""))
 
-/** Messages may name both what was asked for and the limit. */
+/** The smallest number that a pattern finds in a message, which may name both what was asked for and the limit. */
 const smallest = (message: string, pattern: RegExp): number | null => {
   const numbers = Array.from(message.matchAll(pattern), (found) => toNumber(found[1]!))
   return numbers.length === 0 ? null : Math.min(...numbers)

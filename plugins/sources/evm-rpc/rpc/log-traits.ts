@@ -15,7 +15,10 @@ export interface FilterTest {
   readonly at: number
 }
 
-/** If more than about one read in ten may lack logs, blocks are read whole from the start, which saves requests. */
+/**
+ * The steps and bounds of `unprovenScore`. If more than about one read in ten may lack logs, blocks are read whole from
+ * the start, which saves requests.
+ */
 const UNPROVEN = { decay: 0.1, readWhole: 1, max: 8 } as const
 
 /** The traits that say what a node's empty answer is worth. */
@@ -23,13 +26,13 @@ type Trust = Pick<LogTraits, "needsFilter" | "wasLate" | "unprovenScore" | "hasB
 
 /** Every change of those traits, by its cause. */
 const TRANSITIONS = {
-  /** It refused a query without a filter, and then answered one with filters. */
+  /** The node refused a query without a filter, and then answered one with filters. */
   refusedUnfiltered: () => ({ needsFilter: true }),
-  /** It answered without logs that another answer had, or had a block's header and bloom but not its receipts. */
+  /** The node answered without logs that another answer had, or had a block's header and bloom but not its receipts. */
   lateLogs: () => ({ wasLate: true }),
   /** A filtered answer near the head left open whether logs are missing, or would have. */
   unprovenRead: ({ unprovenScore }) => ({ unprovenScore: Math.min(UNPROVEN.max, unprovenScore + 1) }),
-  /** The headers ruled that out. */
+  /** The headers ruled out that a filtered answer near the head lacks logs. */
   provenRead: ({ unprovenScore }) => ({ unprovenScore: Math.max(0, unprovenScore - UNPROVEN.decay) }),
   /** A header had a bloom that is not all zeros. */
   bloom: () => ({ hasBlooms: true }),
@@ -51,12 +54,12 @@ export class LogTraits {
 
   /** By the shape of a filter. */
   readonly filterTests = new Map<string, FilterTest>()
-  /** Requests that fail at the same time share one test. */
+  /** Lets the requests that fail at the same time share one test of their filter. */
   readonly testingFilter = Semaphore.makeUnsafe(1)
 
-  /** Whether it refuses a query without a filter. */
+  /** Whether the node refuses a query without a filter. */
   readonly needsFilter: boolean = false
-  /** Whether logs turned up after it had answered that there were none. */
+  /** Whether logs turned up after the node had answered that there were none. */
   readonly wasLate: boolean = false
   /** Rises with each read near the head whose filtered answer may lack logs, and falls with the others. */
   readonly unprovenScore: number = 0
@@ -65,20 +68,23 @@ export class LogTraits {
   /** Whether a bloom announced logs in a block that has none. */
   readonly hasFalseBlooms: boolean = false
 
-  /** The oldest log that it is known to have. Nodes prune oldest first, so while it has this one it has all later ones. */
+  /**
+   * The oldest log that the node is known to have. Nodes prune oldest first, so while it has this one it has all later
+   * ones.
+   */
   probeLog: Log | null = null
   /** Whether the last range needed the probe log, so that the next one asks for it in the same request. */
   needsProbeLog = false
-  /** It was found to have no logs before this block. */
+  /** The block before which the node was found to have no logs. */
   prunedBefore = 0
-  /** Ranges that fail at the same time share one search for `prunedBefore`. */
+  /** Lets the ranges that fail at the same time share one search for `prunedBefore`. */
   readonly boundarySearch = Semaphore.makeUnsafe(1)
   /** Headers that were read in search of a probe log since the last one was found. */
   searchedHeaders = 0
-  /** Blocks that were read whole in that search. */
+  /** Blocks that were read whole in search of a probe log. */
   searchedBlocks = 0
 
-  /** Whether its new blocks are read without a filter from the start. */
+  /** Whether the node's new blocks are read without a filter from the start. */
   get readsWhole(): boolean {
     return this.unprovenScore > UNPROVEN.readWhole && !this.needsFilter
   }

@@ -9,7 +9,7 @@ export { isUsable, noteHead, OnSlowFailover } from "../../../shared/json-rpc/ind
 /** An EVM node with what was learned about it. */
 export interface RpcNode extends JsonRpc.RpcNode<number> {
   readonly range: RangeLimit
-  /** The same for requests without a filter near the head. */
+  /** How many blocks the node serves in one `eth_getLogs` without a filter, near the head. */
   readonly unfilteredRange: RangeLimit
   /** Whether it supports `eth_getLogs` by block hash. */
   logsByHash: boolean

@@ -9,7 +9,7 @@ export interface RangeSize {
   readonly cap: number
 }
 
-/** The first range is small, because the number of logs per block is still unknown. */
+/** The size of the first range. It is small, because the number of logs per block is still unknown. */
 const FIRST_BLOCKS = 100
 
 export const initialRange = (max: number): RangeSize => ({ blocks: Math.min(max, FIRST_BLOCKS), cap: max })
@@ -64,7 +64,7 @@ export class RangeLimit {
     return Math.min(this.#size.blocks, this.#limit.next)
   }
 
-  /** The same without the occasional trial of a larger size. */
+  /** The largest size of the next request, without the occasional trial of a larger size. */
   get usual(): number {
     return Math.min(this.#size.blocks, this.#limit.known)
   }
@@ -79,7 +79,10 @@ export class RangeLimit {
     return this.#limit.take(Math.min(wanted, this.#size.blocks))
   }
 
-  /** @param retry the retry that led to this request. Its size is kept only on success, so an outage shrinks nothing. */
+  /**
+   * Learns from a range that the node has served. `retry` is the retry that led to the request. Its size is kept only
+   * on success, so an outage shrinks nothing.
+   */
   answered(from: number, blocks: number, logs: number, retry: Retry | null): void {
     this.#size = adaptRange(this.#size, blocks, logs)
     this.#served = Math.max(this.#served, blocks)

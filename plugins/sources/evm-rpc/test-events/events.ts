@@ -47,7 +47,10 @@ const defaultsOfKind = (watched: Watched, event: Event, problems: Array<Problem>
   }
 }
 
-/** Also serves `evm-mempool`, whose events have a part of these fields. */
+/**
+ * Builds and checks the events of a monitor's tests. It also serves `evm-mempool`, whose events have a part of these
+ * fields.
+ */
 export const testEvents: TestEvents<unknown, Selector> = {
   defaults: (event) => {
     const watched = watchedIn(event)

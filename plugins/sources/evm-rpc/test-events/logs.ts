@@ -41,7 +41,10 @@ export const otherLogDefaults = (lists: OtherLogs, written: unknown, own: Fields
     }),
   )
 
-/** Encodes the event as a log, and routes that. Any address counts as a child of a factory. */
+/**
+ * Says why the selector would not select a test's event; null if it would. It encodes the event as a log, and routes
+ * that. Any address counts as a child of a factory.
+ */
 export const logMiss = (watched: WatchedEvents, written: unknown, fields: Fields): string | null => {
   const event = { ...chooseItem(watched.events, written, "", []), lists: [] }
   const addresses = watched.factory === null ? watched.addresses : null

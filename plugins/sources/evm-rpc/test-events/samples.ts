@@ -69,7 +69,10 @@ export const comparisonsOf = (watched: WatchedState, fields: Fields, { earlier, 
   }
 }
 
-/** Only a table names its members. Those of a factory or a function are on the chain. */
+/**
+ * Says why a test's sample is of no member in the selector's `each`; null if it is. Only a table is checked, because
+ * the members of a factory or a function are on the chain.
+ */
 export const sampleMiss = ({ rows }: WatchedState, { key = "" }: Fields): string | null =>
   rows.length === 0 || rows.some((row) => row.key === (evmAddress.parse(String(key)) ?? key))
     ? null

@@ -61,11 +61,13 @@ const callOf = (fields: Fields, input: string): RoutedCall => ({
   call: 0,
 })
 
-/** Null unless a contract made it. */
+/** A test's event as an inner call; null unless a contract made it. */
 const frameOf = (fields: Fields): Frame | null =>
   [undefined, "transaction", "withdrawal"].includes(fields["via"] as string) ? null : (fields as Frame)
 
-/** Any address counts as a child of a factory. */
+/**
+ * Says why the selector would not select a test's call; null if it would. Any address counts as a child of a factory.
+ */
 export const callMiss = (watched: WatchedCalls, written: unknown, fields: Fields): string | null => {
   const addresses = watched.factory === null ? watched.addresses : null
   const called = chooseItem(watched.functions, written, "", [])

@@ -2,7 +2,7 @@ import { Schema } from "effect"
 import { ALL_CALLS, type TraceRouting } from "../routing/trace-routing.ts"
 import { DEPLOYER, hasOpenReceiver, type RoutedCall, SELECTOR_LENGTH, type Transaction } from "../wire/transactions.ts"
 import { BOOTLOADER, standardFrames } from "./dialects.ts"
-import { isDoubtfulPayment, Sums, sumsOf, withoutCopies } from "./doubts.ts"
+import { isDoubtfulPayment, Sums, sumsOf, withoutCopies } from "./ambiguous-payments.ts"
 import { type Calls, Frame, isDelegate, movesValue } from "./frames.ts"
 
 const TracedTransaction = Schema.Struct({
@@ -14,7 +14,7 @@ const TracedTransaction = Schema.Struct({
   frames: Schema.Array(Frame),
   /** Who got the transaction's own value; null if nobody did. Present if its `to` does not tell. */
   receiver: Schema.optionalKey(Schema.NullOr(Schema.String)),
-  /** Present while some of its payments are doubtful. */
+  /** The sums of the other payments of those who make or get a doubtful payment. Present only while there is one. */
   sums: Schema.optionalKey(Sums),
 })
 export type TracedTransaction = typeof TracedTransaction.Type
@@ -68,7 +68,10 @@ const isOwnRoot = (own: ReadonlyArray<Transaction>, root: Calls): boolean => {
   return own.length === 1 && (to === null ? from === null || (root.from ?? from) === from : to === root.to)
 }
 
-/** Some chains run a transaction's own calls inside a system call. They must not count a second time. */
+/**
+ * The frames of a transaction without its own calls. Some chains run a transaction's own calls inside a system call.
+ * They must not count a second time.
+ */
 const innerFrames = (
   own: ReadonlyArray<Transaction>,
   root: Calls,
@@ -101,14 +104,17 @@ const innerFrames = (
   return { frames: inner, ...(isOpen && { receiver }) }
 }
 
-/** The transaction's own calls. Only the trace names the receiver of a creation. */
+/** The transaction's own calls as transfers. Only the trace names the receiver of a creation. */
 const ownTransfers = (own: ReadonlyArray<Transaction>, root: Calls) =>
   own.map(({ from, to, value }) => ({ from, to: to ?? (own.length === 1 ? root.to : null), value }))
 
 const withSums = (own: ReadonlyArray<Transaction>, root: Calls, frames: ReadonlyArray<Frame>) =>
   frames.some(isDoubtfulPayment) ? { sums: sumsOf(ownTransfers(own, root), frames) } : {}
 
-/** @param own the transaction's entries in its block */
+/**
+ * Reduces a transaction's trace to what is stored: the frames that move value, and the calls of `functions`. `own` has
+ * the transaction's entries in its block.
+ */
 export const keptOf = (
   own: ReadonlyArray<Transaction>,
   calls: Calls,

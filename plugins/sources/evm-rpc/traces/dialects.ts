@@ -13,7 +13,10 @@ export const BOOTLOADER = addressOf(0x8001)
 /** Passes on every call with a value on ZKsync, in the name of its sender. */
 const VALUE_SIMULATOR = addressOf(0x8009)
 
-/** On other chains, these addresses have no code: contracts can pay them, but they make no calls. */
+/**
+ * Whether a trace is one of ZKsync, by the chain's id or by the calls of its system addresses. On other chains, those
+ * have no code: contracts can pay them, but they make no calls.
+ */
 const isZkSync = ({ from, to, frames }: Calls, chainId: number | null): boolean =>
   ZKSYNC_CHAINS.has(chainId) ||
   (from === ZERO_ADDRESS && to === BOOTLOADER) ||
@@ -50,7 +53,10 @@ const ARB_WASM_FEES = /^0x(?:58c780c2|c689bad5)/i
 
 const isMint = ({ from, value }: Frame): boolean => from === ZERO_ADDRESS && value > 0n
 
-/** Nitro shows its own mints, burns, fees and escrows as calls. Before version 3.3 they had a type that is no call. */
+/**
+ * Drops the mints, burns, fees and escrows that Arbitrum's Nitro shows as calls. Before version 3.3 they had a type
+ * that is no call.
+ */
 const withoutNitroSystem = (root: Calls, frames: ReadonlyArray<Frame>): ReadonlyArray<Frame> => {
   const frameAt = byPath(frames)
   const isTicket = frames.some((frame) => isMint(frame) && frame.path.length === 1 && frame.to === root.from)
@@ -80,7 +86,10 @@ export const ARC_CHAINS: ReadonlySet<number> = new Set([5042, 5_042_002])
 
 const CELO_TRANSFER = addressOf(0xfd)
 
-/** The token contract moves the coin with a precompile, whose input is the sender, the receiver and the value. */
+/**
+ * Turns a call of Celo's transfer precompile into the payment that it makes. The token contract calls it with the
+ * sender, the receiver and the value.
+ */
 const withCeloTransfer = (frame: Frame, token: string): Frame => {
   const { via, from, to, input } = frame
   if (via !== "call" || from !== token || to !== CELO_TRANSFER) return frame

@@ -33,7 +33,7 @@ export interface Calls {
   readonly input: string
   /** Whether the root call failed. The frames are those that would have taken effect otherwise. */
   readonly isReverted: boolean
-  /** In the order of execution, without the root call. */
+  /** The inner frames, in the order of execution. */
   readonly frames: ReadonlyArray<Frame>
 }
 
@@ -45,7 +45,10 @@ const VIAS = new Map<string, Frame["via"]>([
   ["suicide", "selfdestruct"],
 ])
 
-/** ZKsync marks a revert only by its reason, which may be empty. Nodes that write "" for nothing do so in both fields. */
+/**
+ * Whether a traced call failed. ZKsync marks a revert only by its reason, which may be empty. Nodes that write "" for
+ * nothing do so in both fields.
+ */
 export const hasFailed = ({ error, revertReason }: Raw): boolean =>
   (error ?? "") !== "" || (typeof revertReason === "string" && (revertReason !== "" || error === null))
 
@@ -77,7 +80,7 @@ export const readList = (value: unknown, what: string): ReadonlyArray<unknown> =
   throw new UnexpectedResult(`${what} should be a list, but is`, show(value))
 }
 
-/** Frames of these types run other code for their caller, and repeat a value that does not move. */
+/** Whether a frame runs other code for its caller. Such a frame repeats a value that does not move. */
 export const isDelegate = ({ via }: Frame): boolean => via === "delegatecall" || via === "callcode"
 
 export const movesValue = (frame: Frame): boolean =>

@@ -13,10 +13,13 @@ import { type Calls, type Frame, hasFailed, optionalHash, type Raw, readFrame, r
 
 /** The part of an answer that is about one transaction. */
 export interface TransactionTrace {
-  /** Null if the node names none. */
+  /** The transaction's hash; null if the node names none. */
   readonly hash: string | null
   readonly blockHash: string | null
-  /** Null if some calls are missing. Throws `MalformedAnswer`, which concerns only this transaction. */
+  /**
+   * Reads the transaction's calls; null if some are missing. Throws `MalformedAnswer`, which concerns only this
+   * transaction.
+   */
   readonly read: () => Calls | null
 }
 
@@ -29,7 +32,7 @@ export interface TraceMethod {
   readonly ofBlock: (header: Header) => TraceCall
   readonly readBlock: (answer: unknown, header: Header) => ReadonlyArray<TransactionTrace>
   readonly ofTransaction: (hash: string) => TraceCall
-  /** Null if the trace or some of its calls are missing. */
+  /** Reads the answer about one transaction; null if the trace or some of its calls are missing. */
   readonly readTransaction: (answer: unknown, hash: string) => Calls | null
 }
 
@@ -62,7 +65,7 @@ const readTree = (answer: unknown): Calls | null => {
   return callsOf(root, hasFailed(root), frames)
 }
 
-/** For each transaction. geth allows 5 s by default; the request itself ends after 30 s. */
+/** How long a node may trace each transaction. geth allows 5 s by default; the request itself ends after 30 s. */
 const TIMEOUT = "25s"
 
 /** The call of a `debug` method for the block or transaction with this hash. */
@@ -168,5 +171,8 @@ const traceBlock: TraceMethod = {
       ?.read() ?? null,
 }
 
-/** `trace_filter` is not among them: its results do not show whether a caller reverted. */
+/**
+ * The ways to ask a node for traces. `trace_filter` is not among them, because its results do not show whether a caller
+ * reverted.
+ */
 export const TRACE_METHODS: ReadonlyArray<TraceMethod> = [callTracer, traceBlock]

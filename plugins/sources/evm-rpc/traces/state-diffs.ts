@@ -1,6 +1,6 @@
 import { Predicate } from "effect"
 import { MalformedAnswer, optionalInteger, readObject, show, toQuantity } from "../wire/values.ts"
-import type { BalanceChange } from "./doubts.ts"
+import type { BalanceChange } from "./ambiguous-payments.ts"
 import { optionalHash, type Raw, readList } from "./frames.ts"
 import { debugCall, type TraceCall } from "./methods.ts"
 
@@ -24,14 +24,20 @@ const readAccounts = (value: unknown): ReadonlyMap<string, Raw> =>
     ]),
   )
 
-/** Every transaction changes its sender, so a diff without accounts is not its diff. */
+/**
+ * Makes the look-up of the balance changes in a state diff. It throws for a diff without accounts, because every
+ * transaction changes its sender.
+ */
 const lookUp = (changes: ReadonlyArray<readonly [string, bigint | "deleted"]>): BalanceChange => {
   if (changes.length === 0) throw new MalformedAnswer("the state diff is empty")
   const byAddress = new Map(changes)
   return (address) => byAddress.get(address) ?? 0n
 }
 
-/** `post` has only the fields that changed, and lacks the accounts that were deleted. */
+/**
+ * Reads the balance changes from a diff of `prestateTracer`. Its `post` has only the fields that changed, and lacks the
+ * accounts that were deleted.
+ */
 const readPrestateDiff = (answer: unknown): BalanceChange => {
   const { pre, post } = readObject(answer, "a state diff")
   const [before, after] = [readAccounts(pre), readAccounts(post)]

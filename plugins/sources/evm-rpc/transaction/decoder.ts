@@ -54,7 +54,7 @@ const itemsOfSelector = (selector: Selector): ReadonlyArray<Item> => [
   ...("abi" in selector ? itemsIn(selector.abi) : []),
 ]
 
-/** Text is quoted, so that it cannot pass for a named address. */
+/** Turns a decoded argument into JSON. Text is quoted, so that it cannot pass for a named address. */
 const jsonOf = (value: FieldValue, type: string, components: ReadonlyArray<NamedParameter>): Json => {
   const items = itemType(type)
   if (items !== undefined) return (value as ReadonlyArray<FieldValue>).map((item) => jsonOf(item, items, components))
@@ -85,7 +85,10 @@ const decodeWith = (
   return undefined
 }
 
-/** Tries the monitors of the contract, its watch's ABI, the standards and the other monitors. Only then does it ask a service for the ABI. */
+/**
+ * Makes the decoder of a transaction's calls, logs and errors. It tries the monitors of the contract, its watch's ABI,
+ * the standards and the other monitors. Only then does it ask a service for the ABI.
+ */
 export const makeDecoder = Effect.fnUntraced(function* (
   nodes: Nodes,
   config: Config,

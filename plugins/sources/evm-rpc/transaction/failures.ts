@@ -7,7 +7,7 @@ import type { Log } from "../wire/logs.ts"
 import type { Decoder } from "./decoder.ts"
 import { reasonOf } from "./revert.ts"
 
-/** Core shows no more, and each reason may need a contract's ABI. */
+/** The most inner failures that are described. Core shows no more, and each reason may need a contract's ABI. */
 const MAX_FAILURES = 10
 
 const USER_OPERATION = "UserOperationEvent(bytes32,address,address,uint256,bool,uint256,uint256)"
@@ -45,7 +45,10 @@ const revertOfOperation = ({ address, topics }: Log, logs: ReadonlyArray<Log>) =
   return data === undefined ? undefined : { data, contract: `0x${topics[2]?.slice(-40)}` }
 }
 
-/** Any contract can log such an event, so each sentence says who reports it. */
+/**
+ * Describes the inner failures that a transaction's logs report, such as that of a user operation. Any contract can log
+ * such an event, so each sentence says who reports it.
+ */
 export const failuresIn = (logs: ReadonlyArray<Log>, book: AddressBook, decoder: Decoder) => {
   const nameOf = (address: string) => addressValue("", evmAddress.format(address), book).short
   const isNamed = ({ address }: Log) => Number(book.nameOf(address) !== undefined)

@@ -21,7 +21,10 @@ const originOf = (call: Raw): Raw => {
   return hasFailed(last) && last["output"] === call["output"] ? originOf(last) : call
 }
 
-/** Null if the trace does not tell, as with many nodes' flat traces. */
+/**
+ * The data that a transaction reverted with, and the contract that returned it. Null if the trace does not tell, as
+ * with many nodes' flat traces.
+ */
 const inTrace = ({ answer, calls }: Trace) => {
   if (!Array.isArray(answer)) {
     const { output, to } = originOf(objectOf(answer))

@@ -1,4 +1,7 @@
-/** Of tokens, vaults, proxies, roles and Safes. Parameters have no names where contracts differ in what they mean. */
+/**
+ * The standard signatures of tokens, vaults, proxies, roles and Safes. Parameters have no names where contracts differ
+ * in what they mean.
+ */
 export const STANDARDS: ReadonlyArray<string> = [
   "function transfer(address to, uint256 value)",
   "function transferFrom(address from, address to, uint256 value)",
@@ -40,7 +43,7 @@ export const STANDARDS: ReadonlyArray<string> = [
   "error ReentrancyGuardReentrantCall()",
 ]
 
-/** By the codes of Solidity. */
+/** What each of Solidity's panic codes means. */
 export const PANICS: ReadonlyMap<bigint, string> = new Map([
   [0x01n, "an assertion failed"],
   [0x11n, "a number overflowed or underflowed"],

@@ -7,7 +7,7 @@ import { TRACE_METHODS } from "../traces/methods.ts"
 
 export interface Trace {
   readonly calls: Calls
-  /** As the node sent it. */
+  /** The trace as the node sent it. */
   readonly answer: unknown
 }
 

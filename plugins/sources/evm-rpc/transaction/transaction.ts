@@ -45,7 +45,7 @@ interface Reading {
   readonly wellKnown: ReadonlySet<string>
 }
 
-/** The amounts of further tokens stay in their smallest unit. */
+/** The most tokens whose units are read. The amounts of further tokens stay in their smallest unit. */
 const MAX_TOKENS = 60
 
 const readTokens = Effect.fnUntraced(function* ({ chain, context }: Reading, all: ReadonlyArray<string>) {
@@ -85,7 +85,10 @@ const callsOf = Effect.fnUntraced(function* (reading: Reading, { from, to, value
   return [{ signature: decoded.signature, summary, arguments: decoded.values }]
 })
 
-/** A token's zero address stands for minting and burning, and holds nothing. */
+/**
+ * A payment as the movements of its sender and its receiver. A token's zero address gets none, because it stands for
+ * minting and burning.
+ */
 const bothSides = ({ from, to, value }: LoggedPayment, asset: Asset): ReadonlyArray<Movement> =>
   [
     { account: evmAddress.format(from), asset, value: -value },
@@ -115,7 +118,7 @@ const movementsOf = Effect.fnUntraced(function* (reading: Reading, mined: Mined,
   return { movements, gaps }
 })
 
-/** With what blobs and a rollup's data cost. Null if it is unknown, or was paid in a token. */
+/** A transaction's fee, with what blobs and a rollup's data cost. Null if it is unknown, or was paid in a token. */
 const feeOf = ({ answers: { sent, receipt } }: Mined): bigint | null => {
   const part = (name: string) => optionalInteger(receipt[name])
   const [gas, price] = [part("gasUsed"), part("effectiveGasPrice") ?? optionalInteger(sent["gasPrice"])]
@@ -159,7 +162,10 @@ const outcomeOf = Effect.fnUntraced(function* (
   return { ...place, status: "SUCCEEDED", failures, ...(yield* movementsOf(reading, mined, trusted)) }
 })
 
-/** Fails only if no node says whether it knows the transaction. What else cannot be read becomes a gap or a note. */
+/**
+ * Reads a transaction, and describes what it did. Fails only if no node says whether it knows the transaction. What
+ * else cannot be read becomes a gap or a note.
+ */
 export const describeTransaction = Effect.fnUntraced(function* (
   chain: Chain,
   config: Config,

@@ -34,13 +34,19 @@ type Bare<Text> = Text extends ` ${infer Rest}` | `${infer Rest} `
     ? Bare<Head>
     : Text
 
-/** Solidity and ethers write more than abitype reads. */
+/**
+ * A signature in the form that abitype reads. Solidity and ethers also write line breaks, `tuple(` and `address
+ * payable`.
+ */
 type Normal<Text> = Bare<
   Replace<Replace<Replace<Replace<Text, "\n", " ">, "\t", " ">, "tuple(", "(">, "address payable", "address">
 > &
   string
 
-/** abitype misreads some nested arrays of tuples. It then gives `never`, or a piece of the text as a type or a name. */
+/**
+ * Is `true` if abitype has misread one of these parameters, as it does some nested arrays of tuples. It then gives
+ * `never`, or a piece of the text as a type or a name.
+ */
 type Misread<All> = {
   [I in Positions<All>]: [All[I]] extends [never]
     ? true
@@ -111,7 +117,10 @@ export type ByName<All extends Parameters> = number extends All["length"]
   ? { readonly [name: string]: unknown }
   : { readonly [I in Positions<All> as NameAt<All, I>]: All[I] }
 
-/** abitype knows the lengths of arrays, so it makes one of booleans, whose items are replaced. */
+/**
+ * An array of the given shape with `Value` as its items. abitype knows the lengths of arrays, so it makes one of
+ * booleans, whose items are replaced.
+ */
 type Filled<Shape, Value> = [Shape] extends [boolean] ? Value : { readonly [I in keyof Shape]: Filled<Shape[I], Value> }
 
 type Hashed = "string" | "bytes" | "tuple" | `${string}]`

@@ -23,7 +23,7 @@ type Primitives<All> = {
 
 export type ArgumentsOf<One> = string extends At<One, "name"> ? ReadonlyArray<any> : Primitives<At<One, "inputs">>
 
-/** Several results are a list, or an object by their names. */
+/** What `run` returns for a signature. Several results are a list, or an object by their names. */
 export type ResultOf<One, All = At<One, "outputs">> =
   string extends At<One, "name">
     ? unknown
@@ -33,8 +33,8 @@ export type ResultOf<One, All = At<One, "outputs">> =
 
 export interface EvmFunctionDefinition<Signature extends string, SecretName extends string, Result> {
   /**
-   * Such as `function worth(address token) returns (uint256)`. It names the plugin, and types `run`. After a change of
-   * its types or of the names of its results, stored values are no longer used.
+   * The function's signature, such as `function worth(address token) returns (uint256)`. It names the plugin, and types
+   * `run`. After a change of its types or of the names of its results, stored values are no longer used.
    */
   readonly signature: Signature
   /**
@@ -43,8 +43,9 @@ export interface EvmFunctionDefinition<Signature extends string, SecretName exte
    */
   readonly secrets?: Readonly<Record<SecretName, string>>
   /**
-   * Gets the arguments as viem decodes them. It does not run, and the read is null, if an argument names a field that
-   * the event lacks. An integer in its result must be a `bigint` or a safe whole number that fits its type.
+   * Computes the result. It gets the arguments as viem decodes them. It does not run, and the read is null, if an
+   * argument names a field that the event lacks. An integer in its result must be a `bigint` or a safe whole number
+   * that fits its type.
    */
   readonly run: (
     args: ArgumentsOf<ItemOf<Signature>>,

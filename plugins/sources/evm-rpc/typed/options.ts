@@ -6,7 +6,7 @@ import type { ItemKind } from "../selectors/signatures.ts"
 import type { At, ByName, Each, Item, ItemsIn, Selected } from "./abi.ts"
 import type { EvmFunction } from "./function.ts"
 
-/** In place of its name, `plugin` takes the function itself, which has the types. */
+/** A read whose `plugin` may also be the function itself, which has the types, in place of its name. */
 type OrFunction<Read> =
   Read extends ReadonlyArray<unknown>
     ? Read
@@ -22,7 +22,7 @@ export type OptionsOf<Kind> = MonitorOptions<WithFunctions<Extract<typeof Select
 
 type OneOrMore<A> = A | ReadonlyArray<A>
 
-/** Any text, if the compiler does not know the one that is given. */
+/** The `Expected` text, or any text if the compiler does not know the one that is given. */
 type Text<Given, Expected> = string extends Each<Given> ? string : Expected
 
 /** Signatures, or an ABI with optional names. viem calls the key of the name `eventName` or `functionName`. */
@@ -49,7 +49,7 @@ type Indexed<One> = One extends Item
     : never
   : never
 
-/** Only the arguments that all the events index. */
+/** The type of a monitor's `args`. It has only the arguments that all the events index. */
 type Filter<Events, Types = Indexed<Events>, Names extends keyof Types = keyof Types> =
   string extends At<Events, "name">
     ? Input<ArgumentFilter>

@@ -62,7 +62,7 @@ type ReadValue<Read> =
           ? bigint
           : unknown
 
-/** A read is null if it reverts, or if its answer does not decode. */
+/** The values of a monitor's reads, by name. A read is null if it reverts, or if its answer does not decode. */
 type Reads<Written> = Flat<{ [Name in keyof Written]: ReadValue<Written[Name]> | null }>
 
 type Logs<Written> = Flat<{
@@ -87,7 +87,7 @@ export type EvmEvent<Options> = Flat<
     kind: "event"
     address: Address
     log: { readonly index: number }
-    /** Some chains have logs that belong to no transaction. */
+    /** The log's transaction. It can be null, because some chains have logs that belong to none. */
     transaction: Transaction<Options> | null
   } & Details<Options> &
     Including<Options, "calls", { calls: ReadonlyArray<AnnouncedCall> | null }>
@@ -121,7 +121,7 @@ export type EvmNativeTransfer<Options = {}> = Flat<
   {
     kind: "native_transfer"
     via: "transaction" | "withdrawal" | "call" | "create" | "selfdestruct"
-    /** Null for a validator's withdrawal, as is `transaction`. */
+    /** The sender. It is null for a validator's withdrawal, as is `transaction`. */
     from: Address | null
     to: Address
     value: bigint
@@ -212,7 +212,7 @@ type Cause = {
   > | null
 }
 
-/** An array or a tuple is text as a key. */
+/** The type of a value as a member's key: an array or a tuple becomes text. */
 type AsKey<Value> = Value extends object ? string : Value
 
 type MemberOf<Result> = unknown extends Result

@@ -39,7 +39,10 @@ const variantOf = ({
   args: recordOf(parameters),
 })
 
-/** The signature decides how `args` is read: "12" is a number in one event, and text in another. */
+/**
+ * The events or functions that a selector and each of its `logs` can match. The signature decides how `args` is read:
+ * "12" is a number in one event, and text in another.
+ */
 export const variantsOf = (selector: Selector): Variants => {
   const watched = readSelector(selector)
   const listed = "events" in watched ? watched.events : "functions" in watched ? watched.functions : null

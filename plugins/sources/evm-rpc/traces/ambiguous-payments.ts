@@ -10,18 +10,19 @@ export type Sums = typeof Sums.Type
 /** How a transaction changed the balance of an address; null if that is unknown. */
 export type BalanceChange = (address: string) => bigint | "deleted" | null
 
-/** The receiver of a creation may be unknown. */
+/**
+ * Whether two payments have the same sender, receiver and value. The receiver of `b` may be unknown, as in a creation.
+ */
 const isSame = (a: Transfer, b: Transfer): boolean =>
   a.from === b.from && a.to === (b.to ?? a.to) && a.value === b.value
 
 export const isDoubtfulPayment = (frame: Frame): boolean => frame.isDoubtful === true && movesValue(frame)
 
 /**
- * Since Cancun, a contract from an earlier transaction that self-destructs to itself changes nothing. For that, revm's
- * tracers show the transaction's latest payment again, whoever made it. Such a copy is dropped if it names another
- * sender than the contract. Otherwise it looks exactly like a real self-destruct, and is doubtful.
- *
- * @param root the transaction's own call
+ * Drops the payments that revm's tracers show twice. Since Cancun, a contract from an earlier transaction that
+ * self-destructs to itself changes nothing. For that, those tracers show the transaction's latest payment again,
+ * whoever made it. Such a copy is dropped if it names another sender than the contract. Otherwise it looks exactly like
+ * a real self-destruct, and is doubtful. `root` is the transaction's own call.
  */
 export const withoutCopies = (root: Transfer, frames: ReadonlyArray<Frame>): ReadonlyArray<Frame> => {
   const frameAt = byPath(frames)
@@ -46,11 +47,10 @@ export const withoutCopies = (root: Transfer, frames: ReadonlyArray<Frame>): Rea
 }
 
 /**
- * Leaves out the addresses whose balances also change without a payment: the transaction's sender pays its fee, and a
- * contract that is created and destroyed burns what it holds.
- *
- * @param own the transaction's own calls
- * @param frames its inner frames, also those without a value
+ * Adds up the certain payments of each address that makes or gets a doubtful one. It leaves out the addresses whose
+ * balances also change without a payment: the transaction's sender pays its fee, and a contract that is created and
+ * destroyed burns what it holds. `own` has the transaction's own calls, and `frames` its inner frames, also those
+ * without a value.
  */
 export const sumsOf = (own: ReadonlyArray<Transfer>, frames: ReadonlyArray<Frame>): Sums => {
   const sums = new Map<string | null, bigint>()
