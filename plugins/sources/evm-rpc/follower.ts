@@ -318,8 +318,8 @@ export class Follower {
   })
 
   /**
-   * A different hash at an emitted height, or in place of the last head, may be a reorganisation. A lower head alone is
-   * not.
+   * Whether a head suggests a reorganisation: it has a different hash at an emitted height, or in place of the last
+   * head. A lower head alone does not.
    */
   #isSuspect(latest: Header): boolean {
     const ours = this.#known.hashOf(latest.number)
@@ -389,8 +389,8 @@ export class Follower {
   }
 
   /**
-   * A separate method, so that no loop variable keeps a range alive for the garbage collector to copy during the next
-   * read.
+   * Reads and emits the next range while catching up. It is a separate method, so that no loop variable keeps a range
+   * alive for the garbage collector to copy during the next read.
    */
   #emitNextRange(deepEnd: number): Effect.Effect<SourceOutcome | null, RpcFailure | SourceRefused> {
     return this.#ahead.next({ from: this.#next, to: deepEnd }, this.#routing).pipe(
@@ -475,7 +475,7 @@ export class Follower {
     return this.#next > range.to || (yield* this.#emitChecked(poll, { from: this.#next, to: range.to }))
   })
 
-  /** The same with the header of each block, against which its logs are checked. */
+  /** Like `#emitTrusted`, but reads the header of each block, against which its logs are checked. */
   readonly #emitChecked = Effect.fnUntraced(function* (this: Follower, poll: Poll, { from, to }: Range) {
     const confirmed = yield* this.#poller.headers(poll, from, to)
     if (!this.#continuesEmitted(confirmed[0]!)) return false
@@ -524,7 +524,10 @@ export class Follower {
     return this.#sampler.limit(this.#next, Math.min(to, this.deferrals.limitFor(this.#next, routing)))
   }
 
-  /** False if the block's parent was emitted with another hash, or the part of the block that an earlier run stored. */
+  /**
+   * Whether a block continues what was emitted. It does not if its parent was emitted with another hash, or the part of
+   * the block that an earlier run stored.
+   */
   #continuesEmitted({ number, hash, parentHash }: Header): boolean {
     return (
       (this.#known.hashOf(number - 1) ?? parentHash) === parentHash && (this.#known.hashOf(number) ?? hash) === hash

@@ -18,16 +18,16 @@ import { isDirect, type StateRequest } from "./selectors/reads/request.ts"
 import type { Selector } from "./selectors/selector.ts"
 
 const DAY = 86_400_000
-/** For a chain that is too young to measure. */
+/** The block time that is assumed for a chain that is too young to measure. */
 const USUAL_BLOCK_MS = 12_000
-/** Faster blocks are read in groups. */
+/** The time between two reads of a fast chain. Blocks that come faster are read in groups. */
 const GROUP_MS = 600
-/** Without announcements, a poll often comes before its block. */
+/** The polls per block that are assumed to come too early without announcements. */
 const POLLS_PER_BLOCK = 2
 const MAX_INTERVALS_BETWEEN_POLLS = 30
-/** The headers that find a sampled block in a range. */
+/** The calls for the headers that find a sampled block in a range. */
 const SEARCH_CALLS = 5
-/** The logs of a queue in which no call waits, and the headers that prove their fork. */
+/** The calls for one sample of a queue in which nothing waits: its logs, and the headers that prove their fork. */
 const QUEUE_CALLS = 5
 const TRIAL_MS = 3000
 
@@ -37,7 +37,10 @@ const requestsOf = (routes: ReadonlyArray<StateRoute>): ReadonlyArray<StateReque
   return [...new Map(direct.map((one) => [one.key, one])).values()]
 }
 
-/** Reads that share no call go between two calls that prove their block. Members that are not known yet take one. */
+/**
+ * Estimates the calls that one sample of these monitors costs. Reads that share no call go between two calls that prove
+ * their block. Members that are not known yet take one.
+ */
 const callsPerSample = (routes: ReadonlyArray<StateRoute>, traits: Traits): number => {
   const { groups, singles } = divide(requestsOf(routes), traits)
   const queues = routes.filter(({ watched }) => watched.queue !== null).length
@@ -64,7 +67,10 @@ const tryNode = Effect.fnUntraced(function* ({ nodes }: Chain, { logs, states }:
   return node
 })
 
-/** Leaves out what depends on the matches, such as their receipts. */
+/**
+ * Estimates the calls per day that a network will make for these interests. It leaves out what depends on the matches,
+ * such as their receipts.
+ */
 export const forecast = Effect.fnUntraced(function* (
   chain: Chain,
   config: Config,

@@ -7,7 +7,10 @@ const AVALANCHE_CHAINS: ReadonlySet<number> = new Set([43_114, 43_113])
 const HYPEREVM_CHAINS: ReadonlySet<number> = new Set([999, 998])
 const LINEA_CHAINS: ReadonlySet<number> = new Set([59_144, 59_141])
 
-/** Both kinds of node give a block the same hash and bloom, so no answer shows that these transactions were left out. */
+/**
+ * The warning about payments on HyperEVM. Nodes with and without these transactions give a block the same hash and
+ * bloom, so no answer shows that they were left out.
+ */
 const FROM_HYPERCORE =
   "a transfer from HyperCore is a system transaction, which most nodes leave out of blocks, receipts and logs; to be sure of it, use only nodes that show these, such as nanoreth without --hl-node-compliant"
 

@@ -14,24 +14,24 @@ export interface Intent {
     /** The hash of its first transaction, if it has any. */
     readonly transaction: string | undefined
   }
-  /** 0 if it is not known. */
+  /** The block time in ms; 0 if it is not known. */
   readonly blockMs: number
   readonly headFirst: boolean
   readonly trustsLogs: boolean
   readonly audits: boolean
 }
 
-/** It has no logs and no code, so that answers are small. */
+/** An address for trial requests. It has no logs and no code, so that answers are small. */
 const NOBODY = `0x${"b1".repeat(20)}`
-/** No event and no transaction has it. */
+/** A hash for trial requests, which no event and no transaction has. */
 const NO_HASH = `0x${"b1".repeat(32)}`
 
-/** What is old was made before a night's stop. */
+/** How old a block is when the node is asked for its old data: as old as after a night's stop. */
 const OLD_MS = 8 * 3_600_000
 const LEAST_OLD_BLOCKS = 200
 /** The sizes to try while a node refuses a range without naming its limit. */
 const RANGES = [1000, 50, 10, 5]
-/** The time of the chain that the node must serve in less time. */
+/** How much of the chain's time the trial of speed reads. The node must serve those blocks in less time. */
 const REHEARSED_MS = 5000
 const MOST_REHEARSED_BLOCKS = 50
 const RATE_WAIT_MS = 500
@@ -45,9 +45,12 @@ const retryTransient = (asked: Effect.Effect<unknown, RpcFailure>) =>
 
 const isUnclear = (failure: RpcFailure): boolean => isStatedQuota(failure) || mayBeOutage(failure)
 
-/** Null if the node gave no clear answer. */
+/** Whether the node answers a request as it should; null if it gave no clear answer. */
 const serves = (asked: Effect.Effect<unknown, RpcFailure>, isRight: (result: unknown) => boolean = Array.isArray) =>
-  Effect.match(retryTransient(asked), { onSuccess: isRight, onFailure: (failure) => (isUnclear(failure) ? null : false) })
+  Effect.match(retryTransient(asked), {
+    onSuccess: isRight,
+    onFailure: (failure) => (isUnclear(failure) ? null : false),
+  })
 
 const logsOf = (ask: Ask, to: number, blocks = 1, filter: object = { address: NOBODY }) =>
   ask("eth_getLogs", { ...filter, fromBlock: toQuantity(to - blocks + 1), toBlock: toQuantity(to) })
@@ -111,7 +114,10 @@ const tryNode = Effect.fnUntraced(function* (ask: Ask, { head, blockMs }: Intent
 
 type Tried = Effect.Success<ReturnType<typeof tryNode>>
 
-/** Asks for the newest seconds of a fast chain as the network will. A plan's rate shows only in this way. */
+/**
+ * Whether the node serves the newest seconds of a fast chain in time, when it is asked as the network will ask. A
+ * plan's rate shows only in this way.
+ */
 const keepsUp = (ask: Ask, { blockMs, trustsLogs, audits }: Intent, { recent, range, served }: Tried) => {
   const blocks = blockMs > 0 ? Math.min(MOST_REHEARSED_BLOCKS, recent, Math.floor(REHEARSED_MS / blockMs)) : 0
   if (blocks < 2) return Effect.succeed(true)

@@ -17,13 +17,18 @@ import { evmDialect } from "./rpc/client.ts"
 const POLYGON = 137
 const LEAST_CONFIRMATIONS = 12
 const CONFIRMATION_MS = 30_000
-/** Block times are whole seconds, so a fast chain needs many blocks to measure. */
+/** Over how many blocks the block time is measured. Timestamps are whole seconds, so a fast chain needs many. */
 const MEASURED_BLOCKS = 100
 /** Up to this block time, a poll for each block would cost too much. */
 const FAST_BLOCK_MS = 3000
-/** With the 30 s between two readings of state, an alarm still comes within a minute. */
+/**
+ * The longest poll interval of a network for alerts. With the 30 s between two readings of state, an alarm still comes
+ * within a minute.
+ */
 const LONGEST_POLL_MS = 15_000
-/** Some nodes serve little more than these newest blocks. */
+/**
+ * The most blocks that one poll of a fast chain should bring. Some nodes serve little more than these newest blocks.
+ */
 const MOST_BLOCKS_PER_POLL = 60
 
 const Quantity = Schema.String.check(Schema.isPattern(/^0x[\da-f]{1,13}$/i))
@@ -114,7 +119,7 @@ const usualWait = (blockMs: number): Wait => {
   }
 }
 
-/** One poll for each block of a slow chain, or for many of a fast one. */
+/** The poll interval of a network for alerts: one poll for each block of a slow chain, or for many of a fast one. */
 const alertsPollMs = (blockMs: number): number => {
   const wanted = blockMs > FAST_BLOCK_MS ? blockMs : MOST_BLOCKS_PER_POLL * blockMs
   return Math.min(LONGEST_POLL_MS, Math.max(1000, Math.round(wanted / 1000) * 1000))

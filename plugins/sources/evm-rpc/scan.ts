@@ -18,7 +18,7 @@ import { type RpcFailure, unavailable } from "./rpc/errors.ts"
 import type { Selector } from "./selectors/selector.ts"
 import { Sampler } from "./state/sampler.ts"
 
-/** A user waits for the result, so retries are limited. */
+/** How often a scan tries a read. The number is small, because a user waits for the result. */
 const ATTEMPTS = 4
 
 /** The blocks `from` to `to`, both included. */
@@ -58,10 +58,16 @@ const scanOnce = (
   let at = range.from
   /** The last block that was yielded. */
   let last: Anchor | undefined
-  /** A caveat replaces the last one of its interest, so that about the web must repeat the others. */
+  /**
+   * Each interest's caveats about the chain and about the web. A caveat replaces the last one of its interest, so that
+   * about the web must repeat the others.
+   */
   const [ofChain, ofWeb] = [new Map<string, string>(), new Map<string, string>()]
 
-  /** As in a run, a monitor takes effect with its first sample, wherever the batches are cut. */
+  /**
+   * Adds the samples and caveats to a batch. As in a run, a monitor takes effect with its first sample, wherever the
+   * batches are cut.
+   */
   const withSamples: Sampler["addTo"] = Effect.fnUntraced(function* (read, after, headers) {
     const batch = yield* sampler.addTo(read, after, headers)
     const unwatched = range.networkStart ? unwatchedContracts(read.routing, factories, range.networkStart) : []

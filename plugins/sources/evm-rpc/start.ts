@@ -10,15 +10,21 @@ import type { RpcFailure } from "./rpc/errors.ts"
 import type { RpcNode } from "./rpc/nodes.ts"
 import { type Header, namesNoParent } from "./wire/header.ts"
 
-/** The start is stored permanently, so a block counts as absent only after this many retries. */
+/**
+ * How often a block is asked for before it counts as absent. One answer is not enough, because the start is stored
+ * permanently.
+ */
 const RETRIES = 3
 const RETRY_AFTER = "100 millis"
 
-/** Nodes use any message and HTTP status for a block that they lack. */
+/** Whether a failure may mean that the node lacks a block. Nodes use any message and HTTP status for that. */
 const mayMeanAbsent = ({ kind }: RpcFailure): boolean =>
   kind !== "unreachable" && kind !== "quota" && kind !== "malformed"
 
-/** A block whose predecessor by number the node did not return. */
+/**
+ * Bisects for the lowest block that the node serves, from one that it has. The node did not return the result's
+ * predecessor by number.
+ */
 const lowestFrom = Effect.fnUntraced(function* (node: RpcNode, present: Header) {
   let lowest = present
   const isServed = Effect.fnUntraced(function* (number: number) {
@@ -30,7 +36,10 @@ const lowestFrom = Effect.fnUntraced(function* (node: RpcNode, present: Header) 
   return lowest
 })
 
-/** Bisection also stops at a transient error or a gap in the block numbers. This finds the block before either. */
+/**
+ * Finds a served block before this one; null if there is none. The bisection may have stopped at a transient error or
+ * at a gap in the block numbers.
+ */
 const earlierThan = Effect.fnUntraced(function* (node: RpcNode, block: Header) {
   for (let i = 0; i < RETRIES && block.number > 0; i++) {
     if (i > 0) yield* Effect.sleep(RETRY_AFTER)

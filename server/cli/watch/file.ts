@@ -59,13 +59,13 @@ const asJson: Format = (value) => JSON.stringify(value, null, 1).replaceAll(/\n 
 
 const startOf = (node: unknown): number => (isNode(node) ? node.range![0] : 0)
 
-/** Where the line ends in which the text before an offset does. */
+/** The offset of the end of the line in which the text before `offset` ends. */
 const lineEnd = (text: string, offset: number): number => {
   const last = text.slice(0, offset).trimEnd().length
   return last + text.slice(last).search(/[\r\n]|$/)
 }
 
-/** In brackets. They get lines of their own if the item has them. */
+/** Inserts entries after an item of a list or map in brackets. They get lines of their own if the item has them. */
 const afterItem = (text: string, item: unknown, entries: Lines): string => {
   const [indent, end] = [before(text, startOf(item)), endOf(item)]
   const rest = /^ *(,?) *(?:(?:#|\/\/).*)?(?=[\r\n])/.exec(text.slice(end))
@@ -87,7 +87,7 @@ const append = (text: string, watch: YAMLMap, list: YAMLSeq, entries: Lines): st
   return spliced(filled, text.slice(0, startOf(list)).replace(/ +$/, "").length, "", endOf(list))
 }
 
-/** Where further keys go. */
+/** The offset at which further keys are added to a map. */
 const placeOf = (map: unknown) => (isMap(map) && map.flow ? startOf(map) : endOf(map))
 
 /** Replaces the ABIs that entries have. It begins at the end, so that the offsets stay true. */
@@ -125,7 +125,7 @@ const complete = (text: string, list: YAMLSeq, completed: ReadonlyMap<number, Co
     }, text)
 }
 
-/** With its lines, if it has them to itself. */
+/** Cuts a span out of the text, with its lines if it has them to itself. */
 const without = (text: string, from: number, to: number): string => {
   const head = before(text, from)
   const tail = /^ *(?:(?:#|\/\/).*)?(?:\r\n?|\n|$)/.exec(text.slice(to))?.[0]
@@ -150,7 +150,7 @@ const remove = (text: string, list: YAMLSeq, index: number): string => {
   return key === undefined ? cut : spliced(cut, key.index + key[0].length, " []")
 }
 
-/** Without its comments and tabs, JSON is YAML with the same offsets. */
+/** Blanks the comments and tabs of JSON, which makes it YAML with the same offsets. */
 const yamlOfJson = (json: string): string => {
   const characters = json.replaceAll("\t", " ").split("")
   visit(json, { onComment: (offset, length) => void characters.fill(" ", offset, offset + length) })

@@ -26,7 +26,10 @@ export type Placement =
   | { readonly chain: string }
   | { readonly problem: string }
 
-/** @param flag the value of `--network` */
+/**
+ * Reads the networks of the seeds, and returns functions that find the network of an address. `flag` is the value of
+ * `--network`.
+ */
 export const networksIn = Effect.fnUntraced(function* (seeds: ReadSeeds, flag: string | undefined) {
   if (seeds.unread("network").length > 0) return yield* refused(seeds.unread("network"))
   if (flag !== undefined) yield* seeds.find("network", flag)
@@ -51,7 +54,10 @@ export const networksIn = Effect.fnUntraced(function* (seeds: ReadSeeds, flag: s
   const reading = (networks: ReadonlyArray<Network>, name: string, verdict = "yes") =>
     networks.filter((network) => readsChain(plugins, network, name) === verdict)
 
-  /** Of several networks of one chain, alarms belong on the one that waits for no confirmations. */
+  /**
+   * Chooses among networks, or returns undefined if the choice is open. Of several networks of one chain, alarms belong
+   * on the one that waits for no confirmations.
+   */
   const oneOf = (networks: ReadonlyArray<Network>, name: string | undefined): Network | undefined => {
     const prompt = networks.filter(({ config }) => Predicate.isObject(config) && config["confirmations"] === 0)
     const named = networks.find(({ id }) => id === flag) ?? networks.find(({ id }) => id === name)
@@ -103,7 +109,7 @@ export const networksIn = Effect.fnUntraced(function* (seeds: ReadSeeds, flag: s
     /** Gives the canonical form of an address of a network, or null for another text. */
     canonical: (network: string, text: string): string | null =>
       all.find(({ id }) => id === network)?.format.parse(pastedId(text)) ?? null,
-    /** The same for each spelling of an address. */
+    /** The key of a watched address, which is the same for each of its spellings. */
     keyOf: ({ network, address }: Pick<WatchedAddress, "network" | "address">): string =>
       addressKey({
         network,

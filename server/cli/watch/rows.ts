@@ -11,18 +11,21 @@ import { makeSizeCheck } from "./table-size.ts"
 
 /** An address as the user gave it. */
 export interface Row {
-  /** With its prefix, or in its link. */
+  /** The address with its prefix, or in its link. */
   readonly written: string
   readonly name?: string
   readonly chain?: string
-  /** In a table. */
+  /** Its line, if it comes from a table. */
   readonly line?: number
 }
 
 type IsChain = (name: string) => boolean
 type Cells = ReadonlyArray<string>
 
-/** The table reader finds its column by bare addresses, so links and prefixes are set aside, by line. Empty rows go. */
+/**
+ * Replaces the links and prefixed addresses of a table by bare addresses, by which the table reader finds its column.
+ * It keeps what was written, by line, and blanks empty rows.
+ */
 const withBareAddresses = (text: string) => {
   const written = new Map<number, string>()
   const lines = text.split(/\r*\n|\r/).map((line, i) => {
@@ -40,13 +43,13 @@ const withBareAddresses = (text: string) => {
   return { text: lines.join("\n"), written }
 }
 
-/** Spreadsheets give the id of a chain decimals, or separate its thousands. */
+/** Reads the chain in a cell. Spreadsheets give the id of a chain decimals, or separate its thousands. */
 const chainIn = (cell: string): string => {
   const text = bare(cell).replace(/^(\d+)[.,]0{1,2}$/, "$1")
   return /^\d{1,3}(?:[\s,.'’]\d{3})+$/.test(text) ? text.replaceAll(/\D/g, "") : text.replaceAll(/\s+/g, "-")
 }
 
-/** By their headings, or else by their order. Null if that says too little. */
+/** Finds the columns beside the addresses by their headings, or else by their order. Null if that says too little. */
 const findColumns = (heading: Cells | undefined, rows: ReadonlyArray<Cells>, address: number, isChain: IsChain) => {
   const used = new Set(rows.flatMap((cells) => cells.flatMap((cell, i) => (cell === "" || i === address ? [] : [i]))))
   const others = [...used].toSorted((a, b) => a - b)

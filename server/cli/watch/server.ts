@@ -20,9 +20,9 @@ export interface StoredWatch extends WatchDefinition {
 }
 
 interface OnServer {
-  /** Null if they are not known. */
+  /** The watches that the server has stored; null if they are not known. */
   readonly stored: ReadonlyArray<StoredWatch> | null
-  /** Null unless a server runs, and did not tell. */
+  /** The warning that a server runs, but its watches could not be read; otherwise null. */
   readonly warning: string | null
 }
 
@@ -30,7 +30,10 @@ const NO_SERVER: OnServer = { stored: null, warning: null }
 
 const WAIT = "10 seconds"
 
-/** A server of other seeds, such as the demo, counts as none. */
+/**
+ * Asks the running server for its watches, which may have been edited in the console. A server of other seeds, such as
+ * the demo, counts as none.
+ */
 export const storedWatches = Effect.fnUntraced(
   function* (seeds: ReadSeeds) {
     if (!isSameDirectory(seeds.directory, yield* configuredSeeds) || !(yield* isServerUp)) return NO_SERVER

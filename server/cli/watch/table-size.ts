@@ -3,13 +3,16 @@ import { formatCount } from "../../../core/base/format.ts"
 import { tooLarge } from "../../../core/model/resource.ts"
 import { MAX_WATCHED_ADDRESSES } from "../../../core/model/watch.ts"
 
-/** A title or a note can look like an address too. A table that is just over the limit is refused once it is parsed. */
+/**
+ * The most lines of a table that may look like an address. It has room for titles and notes that do. A table that is
+ * just over the limit is refused once it is parsed.
+ */
 const MAX_ADDRESS_LINES = MAX_WATCHED_ADDRESSES + 100
 
-/** A cell with notes can have several lines, and so has an object in JSON. */
+/** The most lines of a table. A cell with notes can have several, and so has an object in JSON. */
 const MAX_LINES = 10 * MAX_WATCHED_ADDRESSES
 
-/** It holds all addresses of a watch as one array of JSON. */
+/** The longest line of a table. It has room for all addresses of a watch as one array of JSON. */
 const MAX_LINE_BYTES = 2 * 2 ** 20
 
 /** Returns a function that takes the chunks of one table in turn, and returns why the table is refused, or null. */

@@ -43,7 +43,10 @@ export const wordsInTests = Effect.fnUntraced(
 const warnsIn = (monitors: ReadonlyArray<{ readonly definition: { readonly severity?: unknown } }>): boolean =>
   monitors.some(({ definition }) => definition.severity === "warning")
 
-/** With its limit written out, if it pages at a default that has since become two levels. */
+/**
+ * Writes a generated monitor's former default limit into its values, if it pages at a default that has since become two
+ * levels.
+ */
 const withLimit = ({ inspection, existing }: Subject, file: Generated): Generated => {
   const { id, origin, definition } = file
   const { preset, monitors = [] } = inspection.suggestions.find((one) => one.preset.name === origin.preset) ?? {}
@@ -59,14 +62,16 @@ const withLimit = ({ inspection, existing }: Subject, file: Generated): Generate
   return { ...file, origin: { ...origin, values: { [limit.name]: limit.formerDefault!, ...origin.values } } }
 }
 
-/** Such a value only adds monitors, as further tokens do. */
+/** Whether a preset's parameter only adds monitors, as further tokens do. */
 const isAdditive = ({ parameters }: PresetView, name: string): boolean =>
   parameters.some((one) => one.name === name && one.many && one.inSelector === undefined)
 
 const limitsOf = (values: PresetValues, preset: PresetView): string =>
   meaningOf(Record.filter(values, (_, name) => !isAdditive(preset, name)))
 
-/** A watch has one set of values for each preset, so it gets those that most files have. */
+/**
+ * The values that most of these generated files have for a preset. A watch has only one set of values for each preset.
+ */
 const commonValues = (files: ReadonlyArray<Generated>, preset: PresetView): PresetValues => {
   const all = files.map(({ origin }) => origin.values)
   const [most] = [...Map.groupBy(all, (values) => limitsOf(values, preset)).values()].toSorted(
@@ -85,7 +90,10 @@ const asChoice = (values: PresetValues, preset: PresetView): PresetChoices[strin
         return String(Number(value)) === value ? Number(value) : value
       })
 
-/** @param tested the result of `wordsInTests` */
+/**
+ * Plans which files of generated monitors a watch takes over, and which choices its entry needs for that. `tested` is
+ * the result of `wordsInTests`.
+ */
 export const planTakeOver = Effect.fnUntraced(function* (
   subject: Subject,
   watch: Pick<WatchDefinition, "presets">,

@@ -15,16 +15,22 @@ const IS_UNLIMITED = `args.value >= 0x${UNLIMITED.least.toString(16)} || args.va
 const LIMIT_COMMENT =
   "From 2^104 - 1 on, an amount is no limit in practice. Some tokens log 2^96 - 1 for their maximum."
 
-/** Many tokens log what is left of an allowance each time it is used. Unlike a maximum, that is no round number. */
+/**
+ * The condition that an approval is a new one. Many tokens log what is left of an allowance each time it is used.
+ * Unlike a maximum, that is no round number.
+ */
 const IS_NEW =
   "(args.value + 1) % 0x100000000 <= 1 || !has(logs._transfers) || !logs._transfers.exists(l, l.args.from == args.owner)"
 
-/** This keeps the predicate within its limit. */
+/** The most known tokens that the predicate lists, which keeps it within its limit. */
 const MAX_KNOWN = 72
 
 const events = (...forms: ReadonlyArray<string>) => forms.map((form) => `event ${form}`)
 
-/** Holders approve exchanges all day, so this is no warning. */
+/**
+ * The monitor of all unlimited approvals of one token. Holders approve exchanges all day, so its severity is only
+ * `info`.
+ */
 const ofToken = (token: Inspected): Draft => ({
   title: `Unlimited approval of ${labelOf(token)}`,
   severity: "info",

@@ -64,7 +64,10 @@ const written = (
     })
     .join(", ")
 
-/** A JSON ABI can have names that a signature cannot. */
+/**
+ * Writes an ABI's event as a signature. It leaves out the parameters' names if they do not parse, as those of a JSON
+ * ABI may not.
+ */
 export const formOf = ({ name, inputs }: AbiEvent): string => {
   const form = `${name}(${written(inputs, true)})`
   return Result.isSuccess(Result.try(() => parse(form))) ? form : `${name}(${written(inputs, false)})`
@@ -90,7 +93,10 @@ const fitted = (event: AbiEvent, { inputs: usual }: AbiEvent): ReadonlyArray<str
   return [formOf({ ...event, inputs: event.inputs.map((one, i) => ({ ...one, name: usual[i]?.name ?? `arg${i}` })) })]
 }
 
-/** Events that the contract lacks would cause a warning, so they are left out, unless an upgrade can add them or none is left. */
+/**
+ * Chooses which of these events a selector lists. Those that the contract lacks would cause a warning, so they are left
+ * out, unless an upgrade can add them or none is left.
+ */
 const choose = (
   subject: Contract,
   forms: ReadonlyArray<string>,
@@ -115,7 +121,7 @@ export const eventsOf = (subject: Contract, forms: ReadonlyArray<string>): strin
   return events.length === 1 ? events[0]! : events
 }
 
-/** The same for events that matter whatever their arguments are. */
+/** Like `eventsOf`, for events that matter whatever their arguments are. */
 export const alarmsOf = (subject: Contract, forms: ReadonlyArray<string>): ReadonlyArray<string> =>
   choose(
     subject,

@@ -3,7 +3,7 @@ import { upToDays } from "../../../shared/preset-values.ts"
 import type { Inspected } from "../inspection/inspect.ts"
 import { DEFAULT_SENTENCE, is, labelOf, preset } from "./preset.ts"
 
-/** These keep the template within its limit. */
+/** The most functions that the template names. With `MAX_NAME_LENGTH`, this keeps it within its limit. */
 const MAX_FUNCTIONS = 120
 const MAX_NAME_LENGTH = 50
 

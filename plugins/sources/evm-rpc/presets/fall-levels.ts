@@ -19,7 +19,7 @@ export interface Levels {
   /** Whether a slow drain has reached a limit within the window; null without a long window. */
   readonly isDrained: string | null
   readonly criticalWhen: string
-  /** For the seed file. */
+  /** The comment that explains the levels in the seed file. */
   readonly comment: string
 }
 

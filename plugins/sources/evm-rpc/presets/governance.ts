@@ -32,7 +32,7 @@ export const safeExecuted = preset({
   ],
 })
 
-/** OpenZeppelin's and Compound's. */
+/** The events with which the timelocks of OpenZeppelin and Compound schedule a call. */
 const SCHEDULED = [
   "CallScheduled(bytes32 indexed id, uint256 indexed index, address target, uint256 value, bytes data, bytes32 predecessor, uint256 delay)",
   "QueueTransaction(bytes32 indexed txHash, address indexed target, uint256 value, string signature, bytes data, uint256 eta)",

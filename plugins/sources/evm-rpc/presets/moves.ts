@@ -12,7 +12,10 @@ export const moveParameters = (...given: Parameters<typeof windowParameters>): R
   OFTEN,
 ]
 
-/** What the monitors of such presets share. Call it once, because it reads the values. */
+/**
+ * Reads `every` and `window`, and returns what the monitors that watch a value over a window share. Call it once for
+ * each set of values.
+ */
 export const watchingWindow = (values: Values) => {
   const [every, window] = [values.duration("every"), values.duration("window", 7)]
   return {
@@ -34,8 +37,8 @@ export const GATE_COMMENT =
 const PERCENT = "10"
 
 /**
- * @param path of an integer in `reads`
- * @param hasLevels whether only a rise of 25 % or a fall of 50 % is critical
+ * Drafts a monitor that alerts when the integer at `path` in `reads` rises or falls by `percent` within the window.
+ * With `hasLevels`, only a rise of 25 % or a fall of 50 % is critical.
  */
 const movesOf = (
   values: Values,

@@ -55,15 +55,18 @@ export const is = ({ facts }: Contract, ...kinds: ReadonlyArray<Kind>): boolean 
 export const unless = (fits: boolean, { address }: Inspected, what: string): string | null =>
   fits ? null : `${address} was not recognised as ${what}`
 
-/** For a title, which is plain text. */
+/** Names a contract for a title, which is plain text. */
 export const labelOf = ({ facts, address, labels }: Contract & Pick<Inspected, "labels">): string =>
   labels?.[address.toLowerCase()] ?? facts.name ?? namesOf({ address, facts }, [])[address] ?? shortHex(address)
 
-/** For a template. A symbol that is more than a word could be taken for code, or for a part of the sentence. */
+/**
+ * A token's symbol for a template, or "tokens". A symbol that is more than a word could be taken for code, or for a
+ * part of the sentence.
+ */
 export const unitOf = ({ symbol }: Unit): string =>
   symbol !== null && /^\$?[A-Za-z0-9][\w.+₮-]*$/.test(symbol) ? symbol : "tokens"
 
-/** Refuses the parameter that names a token, unless the token tells its decimals. */
+/** A token's decimals. If it does not tell them, the parameter at `path` that names it is refused. */
 export const decimalsOf = ({ facts, address }: Inspected, values: Values, path: string): number => {
   if (facts.decimals === null) {
     const message = `${address} does not answer decimals(), so whole tokens cannot be converted; check the address and the network`
@@ -72,7 +75,7 @@ export const decimalsOf = ({ facts, address }: Inspected, values: Values, path: 
   return facts.decimals ?? COIN_DECIMALS
 }
 
-/** Nodes count every chain's coin in wei. */
+/** The decimals of a chain's coin. Nodes count every chain's coin in wei. */
 export const COIN_DECIMALS = 18
 
 export const DEFAULT_SENTENCE = "{{ message.text }}"

@@ -90,7 +90,10 @@ const priceRead = (vault: Inspected, values: Values): JsonObject => {
   }
 }
 
-/** @param inStep the same as `inWindow`, for the last two readings */
+/**
+ * Drafts a monitor of a vault's share price. `inWindow` is the condition for a move within the window, and `inStep`
+ * that for the last two readings.
+ */
 const sharePrice = (vault: Inspected, values: Values, what: string, inWindow: string, inStep: string) => {
   const { within, draftOf } = watchingWindow(values)
   const shares = { address: vault.address, function: "function totalSupply() view returns (uint256)" }
@@ -112,7 +115,10 @@ const sharePrice = (vault: Inspected, values: Values, what: string, inWindow: st
   } as const
 }
 
-/** A vault that was empty starts again at another price. */
+/**
+ * The condition that the vault has not been empty since its price had this extreme. A vault that was empty starts again
+ * at another price.
+ */
 const sinceEmpty = (extreme: string) =>
   `(lowest.shares.value > 0 || ${extreme}.price.block.number > lowest.shares.block.number)`
 

@@ -70,7 +70,9 @@ const DEPOSIT = { severity: "info", message: `Deposit: ${DEFAULT_SENTENCE}` } as
 
 const SAFE_RECEIVED = "SafeReceived(address indexed sender, uint256 value)"
 
-/** The payment is its transaction's own value, which the monitor of native transfers reports. */
+/**
+ * The condition that a Safe's payment is its transaction's own value, which the monitor of native transfers reports.
+ */
 const IS_DIRECT =
   "has(transaction.to) && transaction.to == address && transaction.from == args.sender && byteLength(transaction.input) == 0"
 

@@ -10,19 +10,25 @@ export const SLOW_PERIOD_MS = 60_000
 /** Reads that run at once. Hanging ones must leave the network enough of the 64 connections to a node. */
 const MAX_RUNNING = 32
 
-/** With this many running, a monitor gets only one, so that those that hang do not take the permits of the others. */
+/**
+ * With this many reads running, a monitor gets only one permit, so that those whose reads hang do not take the permits
+ * of the others.
+ */
 const MAX_SHARED = 16
 
 /** Early reads of one monitor that may wait for a permit. Nodes have dropped the state of older blocks. */
 const MAX_EARLY = 256
 
-/** If more monitors are reading, a slow read may only have waited for theirs, as under a rate limit. */
+/**
+ * The most monitors that may be reading for a slow read to count as slow. With more, it may only have waited for
+ * theirs, as under a rate limit.
+ */
 const CROWD = 4
 
 interface MonitorQueue {
   readonly waiting: Set<Latch.Latch>
   running: number
-  /** When its last slow read ended; null once a read is quick again. */
+  /** When the monitor's last slow read ended; null once a read is quick again. */
   slowAt: number | null
 }
 

@@ -13,7 +13,7 @@ type OfInterest = (interest: string) => boolean
  * its events, which keeps them in order. They are collected here, to be read in the background.
  */
 export class BatchDeferrals {
-  /** In order for each monitor. */
+  /** The deferred events, in order for each monitor. */
   readonly drafts: Array<Draft> = []
   readonly samples: Array<{ readonly interest: string; readonly block: BlockId }> = []
   /** Whether a monitor gets one short attempt. Otherwise the batch waits for its retries. */
@@ -21,7 +21,7 @@ export class BatchDeferrals {
   readonly #defersAtOnce: OfInterest
   readonly #deferred = new Set<string>()
 
-  /** @param defersAtOnce whether a monitor is deferred without an attempt */
+  /** `defersAtOnce` says whether a monitor is deferred without an attempt. */
   constructor(defersAtOnce: OfInterest, mayDefer: OfInterest) {
     this.#defersAtOnce = defersAtOnce
     this.mayDefer = mayDefer
@@ -36,7 +36,7 @@ export class BatchDeferrals {
     if (reads?.every(isDirect) === false && this.mayDefer(interest)) this.defer(interest)
   }
 
-  /** Stays true for the rest of the batch. */
+  /** Whether a monitor is deferred. Once it is, it stays so for the rest of the batch. */
   isDeferred(interest: string): boolean {
     if (this.#defersAtOnce(interest)) this.defer(interest)
     return this.#deferred.has(interest)

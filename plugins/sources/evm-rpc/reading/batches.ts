@@ -24,7 +24,7 @@ import { withoutUnserved } from "./unserved.ts"
 /** A batch with its logs. `by` is the node that returned them, or null if no single node did. */
 export interface ReadBatch {
   readonly batch: SourceBatch
-  /** Also has the events that were dropped because they cannot match. */
+  /** The events that the selectors chose, including those that were dropped because they cannot match. */
   readonly selected: SourceBatch["events"]
   readonly logs: ReadonlyArray<Log>
   readonly by: RpcNode | null

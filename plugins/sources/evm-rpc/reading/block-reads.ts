@@ -23,7 +23,7 @@ export const fullBlockByHash = (hash: string): Call => ({ method: "eth_getBlockB
 
 export const codeAt = (address: string): Call => ({ method: "eth_getCode", params: [address, "latest"] })
 
-/** The node's answers belong to different forks. Reading again resolves that. */
+/** The failure for answers of a node that belong to different forks. Reading again resolves that. */
 export const changed = (node: RpcNode, what: string): RpcFailure =>
   node.client.failure("missing", `${what}; the chain changed while it was read`)
 
@@ -110,7 +110,7 @@ export const transactionHashes = Effect.fnUntraced(function* (
   return Array.isArray(transactions) ? transactions.filter(isWordHex).map((one) => one.toLowerCase()) : []
 })
 
-/** Reads by number, which also proves that the node is on the block's fork. */
+/** Fetches a block with its transactions. It asks by number, which also proves that the node is on the block's fork. */
 export const fullBlockOf = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
   const block = yield* node.client.call(fullBlockByNumber(number))
   const header = yield* node.client.read(() => readHeader(block))

@@ -11,7 +11,7 @@ export const blockTimeOf = ({ number, hash, timestamp }: Header): BlockTime => (
   time: timestamp === null ? null : timestamp * 1000,
 })
 
-/** Both blocks come in one request, from one node. */
+/** Reads the header of a block on the fork that ends in `end`. Both blocks come in one request, from one node. */
 const headerBefore = (chain: Chain, number: number, end: Anchor) =>
   chain.nodes.use(
     Effect.fnUntraced(function* (node) {

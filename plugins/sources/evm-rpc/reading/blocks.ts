@@ -27,9 +27,9 @@ export interface Block {
   readonly candidates: ReadonlyArray<Transaction>
   /** The hashes of the transactions whose calls, or the outcome of whose wanted calls, cannot be read. */
   readonly unreadable?: ReadonlyArray<string>
-  /** Read only for interests in native transfers. */
+  /** The validators' withdrawals, read only for interests in native transfers. */
   readonly withdrawals?: ReadonlyArray<Withdrawal>
-  /** Kept only for interests that need traces. */
+  /** All transactions of the block, kept only for interests that need traces. */
   readonly listing?: Listing | undefined
 }
 
@@ -74,7 +74,7 @@ const readBlock = Effect.fnUntraced(function* (
   return { ...block, withdrawals: yield* node.client.read(() => readWithdrawals(raw, node.chainId)) }
 })
 
-/** Fetches a few blocks at a time, to limit how many full blocks are in memory. */
+/** Fetches blocks with their wanted transactions, a few at a time, to limit how many full blocks are in memory. */
 const readBlocks = Effect.fnUntraced(function* (
   node: RpcNode,
   calls: ReadonlyArray<{ readonly number: number; readonly call: Call; readonly known?: unknown }>,

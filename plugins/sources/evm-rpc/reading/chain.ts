@@ -38,19 +38,19 @@ export interface Chain {
   readonly functions: FunctionRunner
   /** The values of functions that are being computed, by block hash and key. Each ends with the failures of its read. */
   readonly computing: Map<string, Deferred.Deferred<StateAnswers["unread"]>>
-  /** Is told the answers of reads. Only that of a run reports anything. */
+  /** Reports the reads that have no value. It is told all answers, but reports only in a run. */
   readonly readCheck: ReadCheck
   readonly retrying: Retrying
   /** Takes an event out of its batch, if its details are to be fetched later. */
   readonly defers: (draft: Draft) => boolean
-  /** Held while answers are added to a stored row. */
+  /** A lock that is held while answers are added to a stored row. */
   readonly storing: Semaphore.Semaphore
   readonly tokens: Tokens
   readonly tracer: Tracer
   readonly unserved: Unserved
   /** What work beside the network's own requests may use: `most`, or a quarter of `requests_per_second` if that is less. */
   readonly spareRate: (most: number) => number
-  /** The same as a number of calls, which is at least one. */
+  /** `spareRate` as a number of calls, which is at least one. */
   readonly spareCalls: (most: number) => number
   /** The newest block and those of `tags`, and in the same request what is `expected` to be read next. */
   readonly tagged: (tags: ReadonlyArray<string>, expected?: Expected) => Reading<Head>

@@ -12,10 +12,13 @@ import type { Log } from "../wire/logs.ts"
 import { codeAt } from "./block-reads.ts"
 import type { Chain } from "./chain.ts"
 
-/** Checked of each monitor. A long array is generated, so its first addresses show a wrong chain as well as all would. */
+/**
+ * How many addresses of each monitor are checked. A long array is generated, so its first addresses show a wrong chain
+ * as well as all would.
+ */
 const MAX_ADDRESSES = 100
 
-/** Addresses per second, at most. */
+/** The most addresses that are checked in a second. */
 const PER_SECOND = 10
 
 /** The shortest wait after a request that got no code. */
@@ -43,9 +46,9 @@ interface Contract {
   /** The hashes that were looked for, and those of them that the code lacks. */
   readonly checked: Set<string>
   lacking: Set<string>
-  /** Null before the first request. */
+  /** When its code was first asked for; null before that. */
   firstAskedAt: number | null
-  /** Infinity while nothing is left to find out. */
+  /** When its code is asked for next; Infinity while nothing is left to find out. */
   dueAt: number
 }
 
@@ -115,12 +118,15 @@ export class CodeCheck {
     this.#perSecond = chain.spareRate(PER_SECOND)
   }
 
-  /** Call it after each poll. */
+  /** Wakes the check. Call it after each poll. */
   wake(): void {
     this.#due.openUnsafe()
   }
 
-  /** A log outweighs the code: a chain's own contracts emit logs that no code of theirs makes. */
+  /**
+   * Clears the doubts about contracts that have emitted these logs. A log outweighs the code, because a chain's own
+   * contracts emit logs that no code of theirs makes.
+   */
   noteLogs(logs: ReadonlyArray<Log>): void {
     if (this.#inQuestion.size === 0) return
     for (const { address, topics } of logs) {

@@ -80,7 +80,7 @@ export const followRange = Effect.fnUntraced(function* (
   }
 })
 
-/** The same for blocks near the head. */
+/** Like `followRange`, for blocks near the head. */
 export const followBlocks = Effect.fnUntraced(function* (
   chain: Chain,
   routing: LogRouting,

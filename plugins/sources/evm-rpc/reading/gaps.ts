@@ -39,7 +39,10 @@ export const blockOfHeight = Effect.fnUntraced(function* (node: RpcNode, height:
   return (yield* headerOrNull(node, blockByHash(height.hash), () => false)) ?? (yield* lacks(node, height.number))
 })
 
-/** Nodes answer a skipped height with null or with an error of their own wording. */
+/**
+ * Whether a failure may mean that the chain skipped a height. Nodes answer one with null or with an error of their own
+ * wording.
+ */
 const mayMeanSkipped = ({ kind }: RpcFailure): boolean => kind === "missing" || kind === "refused"
 
 const mayBeSkipped = (answer: Answer): boolean =>

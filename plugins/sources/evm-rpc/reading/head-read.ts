@@ -38,7 +38,7 @@ interface PrefetchedLogs extends AnsweredLogs {
 
 /** The expected blocks that came with a poll. Missing or unusable ones are fetched in the usual way. */
 export interface Prefetched {
-  /** Consecutive and linked. */
+  /** The headers, consecutive and linked. */
   readonly headers: ReadonlyArray<Header>
   readonly logs: PrefetchedLogs | null
 }
@@ -110,7 +110,7 @@ const readExpected = Effect.fnUntraced(function* (
   return { headers, logs: logs !== null && areOfHeaders ? { by, logs, routing, hashes } : null }
 })
 
-/** Some nodes return an error for a tag that they do not know. */
+/** Reads the block of a tag; null if the node has none. Some nodes return an error for a tag that they do not know. */
 const readTag = (node: RpcNode, answer: Answer) =>
   headerOfTag(node, answer).pipe(
     Effect.catchIf(

@@ -55,8 +55,8 @@ export interface RangeContents extends RangeOfLogs {
 }
 
 /**
- * The read of logs also fetches the range's last header. It can be skipped only if no logs are wanted and blocks are
- * read.
+ * Whether a range needs the read of logs. That also fetches the range's last header, so it can be skipped only if no
+ * logs are wanted and blocks are read.
  */
 const needsLogs = ({ logs, need }: Routing): boolean => logs.filters.length > 0 || need === "nothing"
 
@@ -128,7 +128,7 @@ export const readRangeAhead = Effect.fnUntraced(function* (
   return Effect.flatMap(logs, (read) => contentsOf(node, blocks, read))
 })
 
-/** Blocks and logs may come from different machines at one URL, so their hashes must be compared. */
+/** Fails unless a range's blocks and logs are on the same fork. They may come from different machines at one URL. */
 export const checkSameFork = Effect.fnUntraced(function* (
   blocks: ReadonlyArray<Block>,
   logs: ReadonlyArray<Log>,

@@ -33,7 +33,7 @@ const MAX_IN_FLIGHT = 16
 
 const PAUSE_MS = 1000
 
-/** A node that lacks blocks is lagging, and will have them later. */
+/** How long a node that lacks blocks gets no ranges. It is lagging, and will have them later. */
 const LAGGING_PAUSE_MS = 10_000
 
 const initialShare = (greatest: number): Share => ({
@@ -122,7 +122,7 @@ export class RangesAhead {
   readonly #chain: Chain
   readonly #nodes: Nodes
   readonly #scope: Scope.Scope
-  /** The part of it in which ranges are requested. */
+  /** The part of the scope in which ranges are requested. */
   #asking: Scope.Closeable
   readonly #greatest: number
   readonly #shares = new Map<RpcNode, Share>()
@@ -140,7 +140,6 @@ export class RangesAhead {
   #hasCheckedChainIds = false
   #defect: Cause.Cause<never> | null = null
 
-  /** @param scope the scope in which requests run */
   constructor(chain: Chain, scope: Scope.Scope) {
     this.#chain = chain
     this.#nodes = chain.nodes

@@ -30,7 +30,7 @@ import { logsToVerify, verifyBlocks } from "./logs/same-fork.ts"
 import { headersInRange, type Range } from "./range-reads.ts"
 import type { ReadRange } from "./ranges-ahead.ts"
 
-/** Fewer blocks need no more headers with all checks than without. */
+/** The fewest blocks that are read as a trusted range. Fewer need no more headers with all checks than without. */
 const TRUSTED_FROM = 3
 
 /** Whether so many blocks are read without the headers between their ends. */

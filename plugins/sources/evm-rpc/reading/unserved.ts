@@ -33,10 +33,9 @@ const DOWN_FAILURES = 5
 
 const isOut = ({ health, isForked }: RpcNode) => isForked || (health.benched && health.failures >= DOWN_FAILURES)
 
-/** Times are in ms since 1970. */
+/** When a node's refusal began and was last confirmed, in ms since 1970. */
 interface Refusal {
   readonly since: number
-  /** When it was last confirmed. */
   readonly at: number
 }
 

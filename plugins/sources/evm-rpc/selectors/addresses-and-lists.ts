@@ -58,17 +58,20 @@ export const anyAddressList = (path: string, written: unknown, fields: ReadonlyA
 interface TopicFormat extends Pick<ListUse, "check" | "encode"> {
   /** Null if the value does not fit the type. */
   readonly topicOf: (value: string) => string | null
-  /** @param topic in lower case */
+  /** The text of the field that a topic, given in lower case, decodes to. */
   readonly textOf: (topic: string) => string
 }
 
 /** A list in place of the values of an indexed argument. */
 export interface TopicList extends ListUse, TopicFormat {
-  /** Among the topics of a log. */
+  /** The position of the argument among the topics of a log. */
   readonly position: number
 }
 
-/** The digits of a topic are not validated before its log is decoded. */
+/**
+ * Makes a reader that turns a topic into the text of a number or boolean. A topic that is not hex stays as it is, since
+ * digits are not validated before their log is decoded.
+ */
 const numeric = (read: (word: bigint) => bigint | boolean) => (topic: string) =>
   areDigits(topic, 2) ? String(read(BigInt(topic))) : topic
 
@@ -105,7 +108,7 @@ const makeFormat = (parameter: NamedParameter): TopicFormat => {
   return { check, topicOf: topic, textOf, ...(/^(u?int\d*|string|bytes)$/.test(type) ? { encode } : {}) }
 }
 
-/** By type. The runtime checks and encodes a list once per function. */
+/** The format of each type. It is shared, because the runtime checks and encodes a list once per function. */
 const formats = new Map<string, TopicFormat>()
 
 /** The lists that `args` names for these indexed parameters, the first of which is topic `first`. */

@@ -34,7 +34,7 @@ export type CallSelector = typeof CallSelector.Type
 /** One of the functions that a selector looks for. */
 export interface WatchedFunction {
   readonly name: string
-  /** `transfer(address,uint256)`. */
+  /** The canonical signature, such as `transfer(address,uint256)`. */
   readonly signature: string
   readonly parameters: ReadonlyArray<NamedParameter>
   /** The first four bytes of the input of a call. */

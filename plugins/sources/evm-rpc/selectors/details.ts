@@ -55,7 +55,10 @@ const TRANSACTION: RecordType["fields"] = {
   status: { kind: "string", optional: true },
 }
 
-/** Apart from `TRANSACTION`, so that the matches of monitors which include only that keep their bytes. */
+/**
+ * The fields that `include: ["gas"]` adds to `transaction`. They are apart from `TRANSACTION`, so that the matches of
+ * monitors which include only that keep their bytes.
+ */
 const GAS: RecordType["fields"] = {
   gas_limit: { kind: "int", optional: true },
   gas_price: { kind: "int", optional: true },
@@ -100,7 +103,7 @@ const HINTS: FieldHints = {
   ...Object.fromEntries(Object.keys(GAS).map((name) => [`transaction.${name}`, hintOf("gas")])),
 }
 
-/** Every field is a placeholder: `$address`, `$args.order.maker`. */
+/** Lists the paths of all fields with their types. Each is a placeholder, such as `$address` or `$args.order.maker`. */
 const pathsOf = (fields: RecordType["fields"], prefix = ""): ReadonlyArray<readonly [string, FieldType]> =>
   Object.entries(fields).flatMap(([name, type]) => [
     [prefix + name, type] as const,
@@ -116,7 +119,7 @@ export const readsOf = (
   problems: Array<Problem>,
 ): ReadonlyArray<Read> => parseReads(selector.reads ?? {}, placeholdersOf(fields), problems, extensionsOf(selector))
 
-/** The same for its lists of other logs. */
+/** Like `readsOf`, for the selector's lists of other logs. */
 export const logsOf = (
   { logs = {} }: DetailedSelector,
   fields: RecordType["fields"],

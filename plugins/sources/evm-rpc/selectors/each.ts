@@ -10,7 +10,10 @@ export const MAX_MEMBERS = 10_000
 
 const Table = Schema.Array(Schema.Record(Schema.String, Schema.Json))
 
-/** One struct instead of a union of three, so that an error inside the factory is reported as such. */
+/**
+ * An `each` that names where its members come from: a list, a factory, a queue or a function. It is one struct instead
+ * of a union, so that an error inside the factory is reported as such.
+ */
 const Reference = Schema.Struct({
   list: Schema.optionalKey(ListReference.fields.list).annotateKey({
     description: "The id of the list whose values are the members.",

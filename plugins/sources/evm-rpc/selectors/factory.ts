@@ -38,9 +38,9 @@ export type Contracts = typeof Contracts.Type
 
 /** A parsed factory. */
 export interface WatchedFactory {
-  /** The same for all selectors that name the same contracts. */
+  /** A key that is the same for all selectors that name the same contracts. */
   readonly key: string
-  /** Empty if `list` names them. */
+  /** The addresses of the factory; empty if `list` names them. */
   readonly addresses: ReadonlyArray<string>
   readonly list: string | null
   /** All its lists, each for a part of the field `factory` of events. */

@@ -24,7 +24,7 @@ export interface Item<Kind extends ItemKind> {
   /** Where the selector names it. */
   readonly path: string
   readonly abi: AbiItem<Kind>
-  /** `Transfer(address,address,uint256)`. */
+  /** The canonical signature, such as `Transfer(address,address,uint256)`. */
   readonly signature: string
   /** The Keccak hash of `signature`. */
   readonly hash: string

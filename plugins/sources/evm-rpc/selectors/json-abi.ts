@@ -10,7 +10,7 @@ const WRAPPERS = ["abi", "output", "result"]
 
 const MAX_WRAPPERS = 8
 
-/** An artifact also holds bytecode, and often a syntax tree. */
+/** The largest ABI or artifact that is accepted. An artifact also holds bytecode, and often a syntax tree. */
 export const MAX_ABI_BYTES = 16 * 2 ** 20
 
 /** The types of the items of an ABI in JSON. */

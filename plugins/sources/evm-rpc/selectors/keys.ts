@@ -2,7 +2,7 @@ import type { Fields, FieldType, FieldValue } from "../../../../core/plugin/inde
 
 /* The keys of members that come from the chain. They are held as text, whatever their type. */
 
-/** In bytes of text. A factory's record must hold twice as many characters. */
+/** The longest key of a member, in bytes of text. A factory's record must hold twice as many characters. */
 export const MAX_KEY = 256
 
 const isComposite = ({ kind }: FieldType): boolean => kind === "list" || kind === "record"
@@ -10,7 +10,7 @@ const isComposite = ({ kind }: FieldType): boolean => kind === "list" || kind ==
 /** The type of the field `key`. An array or tuple stays text there, so that gates can group by it. */
 export const keyFieldOf = (type: FieldType): FieldType => (isComposite(type) ? { kind: "string" } : type)
 
-/** Tuples become arrays, so that renaming a component keeps the keys. */
+/** Turns the value of a key into JSON. Tuples become arrays, so that renaming a component keeps the keys. */
 const jsonOf = (type: FieldType, value: FieldValue): unknown => {
   if (type.kind === "list") return (value as ReadonlyArray<FieldValue>).map((item) => jsonOf(type.items, item))
   if (type.kind === "record")

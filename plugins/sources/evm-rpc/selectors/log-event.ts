@@ -7,10 +7,10 @@ import { type TopicList, topicLists } from "./addresses-and-lists.ts"
 /** One of the events that a selector looks for. */
 export interface WatchedEvent {
   readonly name: string
-  /** `Transfer(address,address,uint256)`. */
+  /** The canonical signature, such as `Transfer(address,address,uint256)`. */
   readonly signature: string
   readonly parameters: ReadonlyArray<NamedParameter>
-  /** Null for an anonymous event. */
+  /** The hash of the signature; null for an anonymous event. */
   readonly topic0: string | null
   /** How many topics a log of it has. */
   readonly topics: number
@@ -19,7 +19,7 @@ export interface WatchedEvent {
   readonly lists: ReadonlyArray<TopicList>
 }
 
-/** The first topic is the signature's hash, unless the event is anonymous. */
+/** The most topics of a log. The first is the signature's hash, unless the event is anonymous. */
 const MAX_TOPICS = 4
 
 /** In place of a signature: every log, whatever its topics and data. */

@@ -20,11 +20,13 @@ export const elementary = (type: string): string | null => {
   return OTHER.test(type) ? type : null
 }
 
-/** Protects the stack. A much lower limit is checked after parsing. */
+/**
+ * The deepest nesting of tuples that is parsed, which protects the stack. A much lower limit is checked after parsing.
+ */
 export const MAX_DEPTH = 64
 export const TOO_DEEP = `its tuples are nested too deep (the limit is ${MAX_LEVELS} levels)`
 
-/** Nested structs can expand a short text exponentially. */
+/** The most parameters of one declaration. Nested structs can expand a short text exponentially. */
 const MAX_PARAMETERS = 10_000
 const MAX_PARAMETERS_OF_ABI = 200_000
 

@@ -16,7 +16,7 @@ const EXAMPLES = {
 /** Says what a signature looks like. */
 export const expectedSignature = (kind: ItemKind): string => `expected a signature such as ${EXAMPLES[kind]}`
 
-/** Far longer than any real signature, and short enough to parse any input quickly. */
+/** The most characters of a signature: far more than any real one has, and few enough to parse any input quickly. */
 export const MAX_SIGNATURE = 4096
 
 /** Builds an event or function. Outputs are omitted, because calls do not contain them. */

@@ -32,7 +32,7 @@ const perInteger = (type: FieldType, fields: RecordType["fields"]): RecordType =
   }
 }
 
-/** @param trusting the names of the reads that have `trusted` */
+/** The types of the fields that `window` adds to a sample. `trusting` names the reads that have `trusted`. */
 export const windowFields = (reads: ReadonlyArray<Read>, trusting: ReadonlyArray<string>): RecordType["fields"] => ({
   highest: perInteger(readsType(reads), {
     value: INT,
@@ -63,7 +63,7 @@ export const peakFields = (reads: ReadonlyArray<Read>): RecordType["fields"] => 
   },
 })
 
-/** In seconds, as `window` is. */
+/** Parses a selector's `long_window` into seconds; null if it has none. Adds errors to `problems`. */
 export const readLongWindow = (selector: Written, window: number | null, problems: Array<Problem>): number | null => {
   if (selector.long_window === undefined) return null
   const seconds = durationMs(selector.long_window) / 1000

@@ -65,7 +65,7 @@ export interface Interval {
   readonly length: number
 }
 
-/** Only for estimates. */
+/** The block time with which estimates convert between blocks and seconds. */
 const USUAL_BLOCK_SECONDS = 12
 
 /** About how many blocks an interval has. */
@@ -79,9 +79,9 @@ export const MAX_KEPT_VALUES = 100_000
 export interface WatchedState extends WatchedMembers {
   readonly kind: "state"
   readonly every: Interval
-  /** In seconds. */
+  /** How old the sample is that each one is compared with, in seconds; null without `ago`. */
   readonly ago: number | null
-  /** The same. A selector has only one of the two. */
+  /** The length of the window in seconds; null without `window`. A selector cannot also have `ago`. */
   readonly window: number | null
   readonly longWindow: number | null
   /** By the name of a read: the receivers whose transfers are no fall, in lower case. */
@@ -91,7 +91,7 @@ export interface WatchedState extends WatchedMembers {
   readonly includesTransaction: boolean
   readonly includesMinted: boolean
   readonly reads: ReadonlyArray<Read>
-  /** Null without `each`. */
+  /** The type of a member's key; null without `each`. */
   readonly keyType: FieldType | null
 }
 
@@ -114,7 +114,10 @@ const readInterval = (every: string | number, problems: Array<Problem>): Interva
   return interval
 }
 
-/** @param values of one sample, as far as the selector tells */
+/**
+ * Parses `ago` or `window` into seconds, and refuses one that would keep too many values. `values` counts those of one
+ * sample, as far as the selector tells.
+ */
 const readReach = (
   path: "ago" | "window",
   written: string,

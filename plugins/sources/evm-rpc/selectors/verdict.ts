@@ -22,7 +22,7 @@ export type Finding = {
   readonly amount: string | null
   /** The share of the holding, rounded down. Null if the balance could not be read. */
   readonly percent: number | null
-  /** These two are those of the holding's monitor. */
+  /** The decimals of the holding's monitor, from which `unit` comes too. */
   readonly decimals: number | null
   readonly unit: string | null
 }

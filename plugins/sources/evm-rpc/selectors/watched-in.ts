@@ -1,6 +1,6 @@
 import { Predicate, Struct } from "effect"
 
-/** It stands for mints and burns. */
+/** Matches the zero address, which stands for mints and burns and is not watched. */
 const NOBODY = /^0x0{40}$/
 
 const inRead = (read: unknown): unknown => {

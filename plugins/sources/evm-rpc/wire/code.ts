@@ -10,7 +10,10 @@ const CALLCODE = 0xf2
 const DELEGATECALL = 0xf4
 const SELFDESTRUCT = 0xff
 
-/** Compilers append metadata in CBOR, followed by its length. Its bytes would be taken for instructions. */
+/**
+ * Cuts off the metadata that compilers append to code, in CBOR and followed by its length. Its bytes would be taken for
+ * instructions.
+ */
 const withoutMetadata = (code: Buffer): Buffer => {
   const start = code.length < 2 ? -1 : code.length - 2 - code.readUInt16BE(code.length - 2)
   return start > 0 && code[start]! >= 0xa1 && code[start]! <= 0xa7 ? code.subarray(0, start) : code

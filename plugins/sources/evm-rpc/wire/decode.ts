@@ -133,7 +133,10 @@ const lazyRecord = <From>(
   return Arguments
 }
 
-/** Other types are decoded eagerly by viem, which limits the cost of malicious offsets. */
+/**
+ * Compiles the decoder of arguments that are not all words. viem decodes them eagerly, which limits the cost of
+ * malicious offsets.
+ */
 const compileDynamic = ({ signature, parameters, firstTopic }: Encoded): DecodeArguments => {
   const inData = parameters.filter(({ indexed }) => !indexed)
   const abi = inData.map(abiParameter)
@@ -164,7 +167,9 @@ interface Values {
   readonly values: ReadonlyArray<FieldValue>
 }
 
-/** Without names, so that viem yields tuples as arrays: a component may have any name. */
+/**
+ * A parameter as viem takes it. It has no names, so that viem yields tuples as arrays: a component may have any name.
+ */
 export const abiParameter = ({ type, components }: NamedParameter): AbiParameter =>
   components.length === 0 ? { type } : { type, components: components.map(abiParameter) }
 

@@ -22,7 +22,10 @@ export interface Found<Transfer> {
   readonly gaps: ReadonlyArray<string>
 }
 
-/** `words` are the topics and then the data, because early tokens index fewer arguments. Undefined if the log has another form. */
+/**
+ * Reads the transfers of a log; undefined if it has another form. `words` are the topics and then the data, because
+ * early tokens index fewer arguments.
+ */
 type Read = (words: Arguments, log: Log) => ReadonlyArray<Logged> | undefined
 
 const between = (words: Arguments, first: number) => ({ from: words.address(first), to: words.address(first + 1) })
@@ -70,7 +73,9 @@ const transfersIn = (log: Log): ReadonlyArray<TokenTransfer> | undefined => {
   return readArguments(digits, (words) => read(words, log))?.map((one) => Object.assign(one, { token }))
 }
 
-/** Each costs a checksum or two. Only batches of ERC-1155 reach this. */
+/**
+ * The most transfers of one token that are read. Each costs a checksum or two, and only batches of ERC-1155 reach this.
+ */
 const MAX_PER_TOKEN = 20_000
 
 export const tokenTransfers = (logs: ReadonlyArray<Log>): Found<TokenTransfer> => {

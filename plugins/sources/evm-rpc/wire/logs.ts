@@ -45,14 +45,15 @@ export interface Log {
   readonly address: string
   readonly topics: ReadonlyArray<string>
   readonly data: string
-  /** Not validated; see `transactionOf`. */
+  /** The hash as the node sent it. `transactionOf` validates it. */
   readonly transactionHash: unknown
   readonly transactionIndex: unknown
 }
 
 /**
- * A class, because V8 may decide to allocate all objects of a literal in the old generation after one answer outlived a
- * collection. For logs, that costs a fifth of the CPU time of catching up, and 150 MB.
+ * A log that was read from an answer. It is a class, because V8 may decide to allocate all objects of a literal in the
+ * old generation after one answer outlived a collection. For logs, that costs a fifth of the CPU time of catching up,
+ * and 150 MB.
  */
 class ParsedLog implements Log {
   declare readonly block: Log["block"]
@@ -194,7 +195,7 @@ class LogReader {
   }
 }
 
-/** Some nodes omit the timestamp or send 0. It is then read from the block. */
+/** Reads a log's timestamp; null if the node omits it or sends 0. It is then read from the block. */
 const readTimestamp = (raw: unknown): number | null => {
   const timestamp = optionalTimestamp(raw)
   return timestamp === 0 ? null : timestamp
@@ -222,7 +223,10 @@ export const transactionIndexOf = (log: Log): number | null => optionalQuantity(
 
 const byTransaction = (a: Log, b: Log): number => (transactionIndexOf(a) ?? 0) - (transactionIndexOf(b) ?? 0)
 
-/** Logs of different transactions share an index if their node numbers per transaction; see `renumber`. */
+/**
+ * Orders logs by block, index and transaction. Logs of different transactions share an index if their node numbers per
+ * transaction; see `renumber`.
+ */
 export const compareLogs = (a: Log, b: Log): number => a.block - b.block || a.index - b.index || byTransaction(a, b)
 
 /** Numbers all logs of one block consecutively. Returns the same list if no index repeats. */

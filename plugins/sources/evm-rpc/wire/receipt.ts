@@ -24,12 +24,12 @@ export interface TransactionReceipt {
   readonly phases?: ReadonlyArray<TransactionReceipt["status"]>
   /** Its `contractAddress`, which some chains also set for calls. */
   readonly creates: string | null
-  /** On ZKsync, whose base token logs every payment and fee. Absent if there are none. */
+  /** The payments and fees that ZKsync's base token has logged. Absent if there are none. */
   readonly payments?: ReadonlyArray<LoggedPayment>
-  /** As the node sent them, since few monitors read them. */
+  /** The gas and its price stay as the node sent them, since few monitors read them. */
   readonly gasUsed?: unknown
   readonly effectiveGasPrice?: unknown
-  /** The same, and kept only on request, because they are large. */
+  /** The logs as the node sent them. They are kept only on request, because they are large. */
   readonly logs?: unknown
   readonly logsBloom?: unknown
 }
@@ -59,7 +59,7 @@ const readPayments = (logs: unknown): ReadonlyArray<LoggedPayment> =>
     return from === null || to === null || value === null ? [] : [{ from, to, value }]
   })
 
-/** Throws `MalformedAnswer`. */
+/** Reads a receipt, and keeps its logs only with `keepsLogs`. Throws `MalformedAnswer`. */
 export const readReceipt = (answer: unknown, keepsLogs = false): PlacedReceipt => {
   const raw = readObject(answer, "a receipt")
   const status = readStatus(raw["status"])

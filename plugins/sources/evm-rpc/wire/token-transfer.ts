@@ -8,7 +8,7 @@ export const addressTopic = (address: string): string => `0x${address.slice(2).t
 export interface TokenTransfer {
   readonly from: string
   readonly to: string
-  /** One for an ERC-721 token, as `balanceOf` counts it. */
+  /** The amount. It is one for an ERC-721 token, as `balanceOf` counts it. */
   readonly value: bigint
 }
 

@@ -38,7 +38,7 @@ export interface Transaction {
   readonly phase?: { readonly number: number; readonly count: number }
   /** Set if the transaction has an unknown type and its calls cannot be read. `to`, `value` and `input` then say nothing. */
   readonly isUnreadable?: true
-  /** As the node sent them. They are parsed only for `include`. */
+  /** The nonce and the fields of gas stay as the node sent them. They are parsed only for `include`. */
   readonly nonce?: unknown
   readonly gasPrice?: unknown
   readonly gas?: unknown
@@ -51,7 +51,7 @@ export interface RoutedCall extends Transaction {
   readonly creates?: string | null
 }
 
-/** Higher indexes would run into the cursors of logs. */
+/** The bound on an index that serves as a transaction's position. Higher ones would run into the cursors of logs. */
 const MAX_INDEX = FIRST_LOG / 2
 
 const ACCOUNT_TYPE = 0x71
@@ -75,7 +75,10 @@ export const hasOpenReceiver = ({ isRequest, to, value }: Transaction): boolean 
 /** Harmony's shards count staking transactions in a block's root and gas, but do not list them. */
 const UNLISTED_STAKING: ReadonlySet<number | null> = new Set([1_666_600_000, 1_666_600_001, 1_666_700_000])
 
-/** The root alone proves nothing: on several chains it also covers transactions outside the EVM. */
+/**
+ * Whether a block's header shows that it has transactions to list. The root alone proves nothing: on several chains it
+ * also covers transactions outside the EVM.
+ */
 const hasTransactions = (block: Raw, chainId: number | null): boolean =>
   hasEntries(block["transactionsRoot"]) &&
   (optionalInteger(block["gasUsed"]) ?? 0n) > 0n &&
@@ -173,11 +176,17 @@ const readActions = (raw: Raw, hash: string, from: string | null): ReadonlyArray
 
 const isAbsent = (value: unknown): boolean => value === undefined || value === null
 
-/** An unreadable receiver cannot count as missing: that would invent the creation of a contract. */
+/**
+ * Reads a transaction's receiver; null if it has none. An unreadable one throws, because counting it as missing would
+ * invent the creation of a contract.
+ */
 const readReceiver = (value: unknown): string | null =>
   isAbsent(value) || value === "" || value === "0x" ? null : readAddress(value, "the receiver of a transaction")
 
-/** An unreadable value cannot count as missing: the transaction would silently fail `min_value`. */
+/**
+ * Reads a transaction's value; null if it has none. An unreadable one throws, because otherwise the transaction would
+ * silently fail `min_value`.
+ */
 const readValue = (value: unknown, hash: string): bigint | null => {
   const amount = optionalInteger(value)
   if (amount !== null || isAbsent(value)) return amount

@@ -47,7 +47,7 @@ export const readQuantity = (value: unknown, what: string): number => {
 
 export const toQuantity = (number: number): string => `0x${number.toString(16)}`
 
-/** 32 bytes, in lower case. */
+/** Reads a hash of 32 bytes, in lower case. */
 export const readHash = (value: unknown, what: string): string => {
   if (typeof value === "string" && value.length === HASH_LENGTH && isHex(value)) return value.toLowerCase()
   throw new MalformedAnswer(`${what} should be a hash of 32 bytes, but is ${show(value)}`)
@@ -80,7 +80,7 @@ export const optionalInteger = (value: unknown): bigint | null => {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0 ? BigInt(value) : null
 }
 
-/** The same for a safe integer. */
+/** Like `optionalInteger`, for a safe integer. */
 export const optionalQuantity = (value: unknown): number | null => {
   const number = typeof value === "string" && INTEGER.test(value) ? Number(value) : value
   return typeof number === "number" && Number.isSafeInteger(number) && number >= 0 ? number : null

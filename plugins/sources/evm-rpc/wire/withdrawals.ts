@@ -10,7 +10,7 @@ export interface Withdrawal {
 
 const WEI_PER_GWEI = 1_000_000_000n
 
-/** Gnosis and Chiado list withdrawals too, but pay them in the token GNO. */
+/** The chains whose withdrawals are no payments of coin. Gnosis and Chiado pay them in the token GNO. */
 const PAID_IN_TOKENS: ReadonlySet<number | null> = new Set([100, 10_200])
 
 /** Ethereum, Sepolia, Holesky and Hoodi, and the chains of development nodes. */
@@ -19,7 +19,7 @@ const ETHEREUM: ReadonlySet<number | null> = new Set([1, 11_155_111, 17_000, 560
 /** The OP Stack pays its fees to this address, and begins each block with a transaction of this type. */
 const OP_STACK = { miner: "0x4200000000000000000000000000000000000011", type: 0x7e } as const
 
-/** Since Isthmus, the OP Stack has the storage root of its bridge in `withdrawalsRoot`. */
+/** Whether a block is one of the OP Stack. Since Isthmus, its `withdrawalsRoot` is the storage root of the bridge. */
 const isOpStack = ({ miner, transactions }: Readonly<Record<string, unknown>>): boolean =>
   miner === OP_STACK.miner || (Array.isArray(transactions) && Number(transactions[0]?.type) === OP_STACK.type)
 

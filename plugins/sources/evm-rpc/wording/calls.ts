@@ -11,7 +11,7 @@ import { declaredCall, roleNamer } from "./vocabulary.ts"
 
 /* Says what the calls of a Safe, timelock or governor do. */
 
-/** The most dangerous first, with what one and several are called. */
+/** The kinds of calls, the most dangerous first, with what one and several are called. */
 const KINDS = {
   delegate: ["delegate call", "delegate calls"],
   upgrade: ["upgrade", "upgrades"],
@@ -25,7 +25,9 @@ const KINDS = {
 } as const
 type Kind = keyof typeof KINDS
 
-/** With the count of the rest and the words around them, these fit into a sentence. */
+/**
+ * The most calls that a message words. With the count of the rest and the words around them, they fit into a sentence.
+ */
 const MAX_SHOWN = 8
 const MAX_LENGTH = 600
 
@@ -120,7 +122,10 @@ const deedOf = (call: MadeCall, next: MadeCall | undefined, context: Context): D
 
 const rankOf = (kind: Kind): number => Object.keys(KINDS).indexOf(kind)
 
-/** A phone shows only the start, so what can take over the contract comes before the order of execution. */
+/**
+ * Ranks a call for its place in a message. A phone shows only the start, so what can take over the contract comes
+ * before the order of execution.
+ */
 const urgency = ({ kind }: Deed) => Math.min(rankOf(kind), rankOf("hidden"))
 
 /** The first of each group, then the second of each, and so on. */
@@ -131,8 +136,8 @@ const roundRobin = <A>(items: ReadonlyArray<A>, groupOf: (item: A) => unknown): 
     .map(({ item }) => item)
 
 /**
- * So that padding hides nothing, the kinds take turns, and so do the contracts within a kind. Contracts that the
- * operator knows come first, and then large amounts.
+ * Orders calls by which should be shown first. So that padding hides nothing, the kinds take turns, and so do the
+ * contracts within a kind. Contracts that the operator knows come first, and then large amounts.
  */
 const byImportance = <D extends Deed>(deeds: ReadonlyArray<D>, caller: string, { nameOf }: Context) => {
   const isKnown = ({ kind, call: { to } }: D) =>
@@ -155,7 +160,7 @@ const restText = (rest: ReadonlyArray<Deed>, context: Context): string => {
   return `and ${formatCount(rest.length)} more (${counts.join(", ")}${paying})`
 }
 
-/** `pays 7 ETH to Bob; pauses Vault`, and the whole addresses in it. */
+/** Words calls as in `pays 7 ETH to Bob; pauses Vault`, and returns the whole addresses in that text. */
 export const wordCalls = (
   calls: ReadonlyArray<MadeCall>,
   caller: string,

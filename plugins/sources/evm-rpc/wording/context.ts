@@ -81,7 +81,7 @@ export const selectedBy = (selector: Selector): Selected => {
   return parsed.get(selector)!
 }
 
-/** The decimals of another chain's coin are not known, and this is exact whatever they are. */
+/** The unit of amounts of an unknown chain's coin. Its decimals are not known, and this is exact whatever they are. */
 const UNKNOWN_COIN = "× 10^18 wei"
 
 export const contextOfUnknownChain = ({ selected }: Context): Context => ({

@@ -5,7 +5,10 @@ import type { Log } from "./event.ts"
 
 /* Completes the sentence of an event that changes who controls a contract, or what code it runs. */
 
-/** By name, because contracts differ in the arguments. */
+/**
+ * Matches the names of events that change a contract's owners, roles or code, or pause it. The name decides, because
+ * contracts differ in the arguments.
+ */
 const CONTROL =
   /^(?:(?:Proxy|Added|Removed)?Owner\w*|LogSet(?:Owner|Authority)|AuthorityUpdated|UpdateGovernance|MasterMinterChanged|(?:Timelock|Requirement|MinDelay)Change|New(?:Pending)?(?:Admin|Implementation|Delay)|DefaultAdmin\w+|Role\w+|(?:Minter|Pauser)(?:Added|Removed)|Target(?:Closed|FunctionRoleUpdated|AdminDelayUpdated)|(?:Beacon)?Upgraded|AdminChanged|DiamondCut|AddressSet|SetApp|(?:P|Unp)aused?|(?:En|Dis)abledModule|Changed(?:Threshold|(?:Module)?Guard|FallbackHandler|MasterCopy))$/
 

@@ -19,7 +19,7 @@ export type Block = {
 }
 
 type Common = {
-  /** Pending transactions have none. */
+  /** The event's block. Pending transactions have none. */
   readonly block?: Block
   readonly transaction?: {
     readonly hash: string

@@ -50,7 +50,7 @@ const sentenceOf = (log: Log, place: string, that: string, context: Context): st
   }
 }
 
-/** Undefined for any other event. */
+/** Words an event whose `calls` a Safe has run, or a timelock or governor announces. Undefined for any other event. */
 export const wordGovernance = (log: Log, args: ReadonlyArray<Value>, context: Context): WordedEvent | undefined => {
   const { calls, signature, address, transaction } = log
   if (calls === undefined || !(announcesCalls(signature) || [...BY_OWNERS, ...BY_MODULE].includes(signature)))

@@ -47,10 +47,13 @@ interface Meaning {
   readonly values?: ReadonlyArray<Value>
 }
 
-/** Arguments are taken by position, because contracts name them as they like. `written` has them as the event does. */
+/**
+ * Says what one well-known event means. Arguments are taken by position, because contracts name them as they like.
+ * `written` has them as the event does.
+ */
 type Explain = (args: ReadonlyArray<Value>, context: Context, written: ReadonlyArray<Json>) => Meaning | undefined
 
-/** `{0}` stands for the first argument. */
+/** Makes the meaning of an event from a template, in which `{0}` stands for the first argument. */
 const saying =
   (text: string) =>
   (args: ReadonlyArray<Value>): Meaning => ({
@@ -77,7 +80,10 @@ const timelockCall: Explain = ([id, index, target, wei, data, predecessor, secon
   return { text: `${what} can run in ${delay.short}`, values: [delay, ...values, after] }
 }
 
-/** The amounts are what the pool gained of each token. Its events do not tell their decimals. */
+/**
+ * Words a swap from what the pool gained of each token. It uses base units, because the pool's events do not tell the
+ * decimals.
+ */
 const swap = (amounts: ReadonlyArray<bigint | undefined>, to: Value): Meaning | undefined => {
   const [first = 0n, second = 0n] = amounts
   if (first * second >= 0n) return undefined
@@ -88,13 +94,16 @@ const swap = (amounts: ReadonlyArray<bigint | undefined>, to: Value): Meaning | 
 
 const net = (into: Value | undefined, out: Value | undefined): bigint => (into?.quantity ?? 0n) - (out?.quantity ?? 0n)
 
-/** Each bit is a switch, as at EigenLayer. */
+/** Names the bits that are set in a mask of pause switches, as EigenLayer has them. */
 const switchesIn = (bits: bigint): string => {
   const on = [...bits.toString(2)].toReversed().flatMap((bit, i) => (bit === "1" ? [`${i}`] : []))
   return on.length === 256 ? "everything" : `the switch${on.length === 1 ? "" : "es"} ${firstFew(on, 8)}`
 }
 
-/** Other contracts log a time in this place, so here the name counts. */
+/**
+ * Words a pause event that logs a mask of switches. Other contracts log a time in that place, so here the argument's
+ * name counts.
+ */
 const pauseOf =
   (some: (switches: string) => string, none: string): Explain =>
   ([account, status]) =>
@@ -152,7 +161,7 @@ const EVENTS: Readonly<Record<string, Explain>> = {
     swap([net(in0, out0), net(in1, out1)], to!),
 }
 
-/** Undefined unless the event is well known. */
+/** What a well-known event means; undefined for any other. */
 export const meaningOf = (log: Decoded, args: ReadonlyArray<Value>, context: Context): Meaning | undefined =>
   EVENTS[log.signature]?.(args, context, Object.values(log.args))
 

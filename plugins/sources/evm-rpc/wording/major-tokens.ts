@@ -1,9 +1,15 @@
 import stablecoins from "./stablecoins.json" with { type: "json" }
 
-/** By chain id, from `viem/tokens` 2.57. They are kept here, because a program may bring a viem that lacks them. */
+/**
+ * The addresses of stablecoins by chain id, from `viem/tokens` 2.57. They are kept here, because a program may bring a
+ * viem that lacks them.
+ */
 const STABLECOINS: Readonly<Record<number, ReadonlyArray<string>>> = stablecoins
 
-/** By chain id. The addresses are those of the Aave address book by BGD Labs (`@bgd-labs/aave-address-book` 4.44). */
+/**
+ * The major tokens by chain id. The addresses are those of the Aave address book by BGD Labs
+ * (`@bgd-labs/aave-address-book` 4.44).
+ */
 const MAJOR: Readonly<Record<number, ReadonlyArray<string>>> = {
   1: [
     "0xc02aaa39b223fe8d0a0e5c4f27ead9083c756cc2", // WETH
@@ -175,6 +181,6 @@ export const majorTokensOf = (chainId: number): ReadonlyArray<string> => {
   return [...(MAJOR[id] ?? []), ...(STABLECOINS[id] ?? [])]
 }
 
-/** A symbol proves nothing, so it is undefined on a chain that is not listed. */
+/** The token that wraps a chain's coin. A symbol proves nothing, so it is undefined on a chain that is not listed. */
 export const wrappedCoinOf = (chainId: number): string | undefined =>
   majorTokensOf(chainId).find((token) => WRAPPED_COINS.has(token))

@@ -23,7 +23,10 @@ const VIA: Readonly<Record<string, string>> = {
 export const viaFields = ({ via = "" }: Call | Payment): ReadonlyArray<WordedField> =>
   VIA[via] === undefined ? [] : [{ name: "Via", value: VIA[via] }]
 
-/** Undefined unless the one contract that is watched logs, as a Safe does, that it was paid. Anybody could log that. */
+/**
+ * Words the `SafeReceived` log with which a Safe says that it was paid. Anybody could log that, so it is undefined
+ * unless the selector watches exactly one contract.
+ */
 export const wordReceived = ({ signature, address, args }: Log, context: Context): WordedEvent | undefined => {
   if (signature !== "SafeReceived(address,uint256)" || context.selected.contract === undefined) return undefined
   const [sender, wei] = Object.values(args) as [string, string]

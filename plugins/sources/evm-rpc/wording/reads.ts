@@ -27,7 +27,9 @@ import { type Change, largestChange, longerFall } from "./window.ts"
 
 /* Words what was read from contracts. */
 
-/** This network's names, explorer and coin do not apply to another one. */
+/**
+ * The context in which to word a read. This network's names, explorer and coin do not apply to a read of another one.
+ */
 const contextFor = (read: Read | undefined, context: Context): Context =>
   read === undefined || isOwn(read) ? context : contextOfUnknownChain(context)
 
@@ -123,7 +125,7 @@ const wordReadings = (sample: Sample, context: Context): WordedEvent => {
 
 const UNCHECKED = " (its transfers could not be read, so they may have gone to trusted receivers)"
 
-/** `balance of Treasury fell 93 % in 4 min, from 100 ETH to 7 ETH`. */
+/** Words a change, as in `balance of Treasury fell 93 % in 4 min, from 100 ETH to 7 ETH`. */
 const wordChange = (change: Change, sample: Sample, context: Context): WordedEvent => {
   const { path, move, isUnchecked } = change
   const key = sample.key === undefined ? undefined : String(sample.key)

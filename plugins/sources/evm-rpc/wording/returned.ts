@@ -4,7 +4,7 @@ import type { Sample } from "./event.ts"
 
 type Returned = NonNullable<Sample["returned"]>[number]
 
-/** A symbol that is more than a word could pass for a part of the sentence. */
+/** Matches a symbol that is safe to show. One that is more than a word could pass for a part of the sentence. */
 const WORD = /^\$?[A-Za-z0-9][\w.+₮-]{0,19}$/
 
 const amountOf = ({ token, value, symbol, decimals, verified }: Returned, context: Context): string => {

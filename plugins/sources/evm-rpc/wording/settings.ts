@@ -32,7 +32,7 @@ const firstsBeforeRepeats = (own: Decoded, others: ReadonlyArray<Decoded>): Read
   return [...others.filter((log) => firsts.has(log)), ...others.filter((log) => !firsts.has(log))]
 }
 
-/** `FeeSet on Vault: fee 30; CapSet: cap 1,000, in a transaction by Keeper`. */
+/** Words the changes of settings, as in `FeeSet on Vault: fee 30; CapSet: cap 1,000, in a transaction by Keeper`. */
 export const wordSettings = (log: Log, context: Context): WordedEvent => {
   const own = wordLog(withQuotableArgs(log), context)
   const listed = log.logs![OTHER_SETTINGS]

@@ -22,7 +22,10 @@ const ACTIONS: Readonly<Record<string, "transfer" | "approval">> = {
   "call approve(address,uint256)": "approval",
 }
 
-/** A symbol that is more than a word is quoted, so that it cannot pass for a part of the sentence. */
+/**
+ * A token's symbol for a message. One that is more than a word is quoted, so that it cannot pass for a part of the
+ * sentence.
+ */
 const symbolOf = (token: Token | undefined): string | undefined => {
   const symbol = harmless(token?.symbol ?? "", 32)
   if (symbol === "") return undefined
@@ -31,7 +34,7 @@ const symbolOf = (token: Token | undefined): string | undefined => {
     : `"${symbol.replaceAll('"', "'")}"`
 }
 
-/** With a symbol that says so if nothing vouches for it. */
+/** Puts "unverified" before a token's symbol if nothing vouches for the token. */
 export const marked = <T extends Token | undefined>(token: T, contract: string | null, context: Context): T =>
   symbolOf(token) === undefined || (contract !== null && context.isVerified(contract))
     ? token
@@ -45,7 +48,7 @@ const ownToken = (event: Log | Call, context: Context) =>
 const unitOf = (token: Token | undefined): string =>
   typeof token?.decimals === "number" ? (symbolOf(token) ?? "tokens") : "base units"
 
-/** `1,500 USDC`; for an allowance also `unlimited USDC`. */
+/** Words an amount of a token, as in `1,500 USDC`, or for an allowance also `unlimited USDC`. */
 export const tokenAmountText = (value: bigint, token: Token | undefined, isAllowance: boolean): string => {
   const decimals = token?.decimals ?? 0
   // With very many decimals, a large number is a small amount.
@@ -55,7 +58,10 @@ export const tokenAmountText = (value: bigint, token: Token | undefined, isAllow
     : `${formatAmount(value, decimals)} ${unitOf(token)}`
 }
 
-/** Follows an amount. Only a name that the operator gave vouches for a symbol. */
+/**
+ * The note after an amount that names the token's contract. It is empty if the operator has named the contract after
+ * its symbol.
+ */
 export const tokenNote = (contract: string, token: Token | undefined, context: Context): string =>
   typeof token?.decimals === "number" && context.nameOf(contract) === unitOf(token)
     ? ""
@@ -102,7 +108,7 @@ const amountOf = (event: Log | Call, decimals: number | null, context: Context):
   }
 }
 
-/** Undefined unless the event or call is a transfer or an approval. */
+/** Reads an event or call as a transfer or an approval of tokens; undefined if it is neither. */
 export const tokenActionOf = (
   event: Log | Call,
   args: ReadonlyArray<Value>,
@@ -137,7 +143,7 @@ export const sentBy = ({ transaction, args }: Log, context: Context): string =>
     ? `, in a transaction by ${addressValue("", transaction.from, context).short}`
     : ""
 
-/** Undefined unless the log is a mint in the way of USDT. */
+/** Words the `Issue` log with which USDT mints; undefined for any other log. */
 export const wordIssue = (log: Log, context: Context): WordedEvent | undefined => {
   if (log.signature !== "Issue(uint256)" || typeof log.token?.decimals !== "number") return undefined
   const amount = amountOf(log, log.token.decimals, context)
@@ -149,10 +155,10 @@ export const wordIssue = (log: Log, context: Context): WordedEvent | undefined =
   }
 }
 
-/** In the year 2286. */
+/** An expiry from this time on, in the year 2286, is worded as having no end. */
 const NEVER = 1e10
 
-/** Undefined unless the log is an approval in the way of Permit2. */
+/** Words an approval of Permit2; undefined for any other log. */
 export const wordPermit2 = (log: Log, args: ReadonlyArray<Value>, context: Context): WordedEvent | undefined => {
   if (!PERMIT2_EVENTS.includes(log.signature)) return undefined
   const [, token, , amount, expiry] = Object.values(log.args) as ReadonlyArray<string>

@@ -18,7 +18,7 @@ export const worthTelling = ({ reads = {}, previous, announced }: Sample): Reado
   return [answered, silent].find(({ length }) => length > 0) ?? all
 }
 
-/** `owners gained A and lost B`. A sentence has no room for both lists. */
+/** Words a change of a list, as in `owners gained A and lost B`. A sentence has no room for both lists. */
 export const listReading = (name: string, json: Json, previous: Json, context: Context): Reading => {
   const [now, before] = [new Set(leavesOf(json)), new Set(leavesOf(previous))]
   const parts = Object.entries({ gained: now.difference(before), lost: before.difference(now) })

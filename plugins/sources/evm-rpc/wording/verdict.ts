@@ -17,7 +17,7 @@ const REASONS: Readonly<Record<NotRun, string>> = {
 
 type Name = (role: string, address: string) => string
 
-/** `900 USDC (90 %)`. */
+/** Words the amount of a finding, as in `900 USDC (90 %)`. */
 const amountText = ({ amount, percent, token, name, decimals, unit }: Finding, context: Context): string => {
   const text =
     token === null && name === null

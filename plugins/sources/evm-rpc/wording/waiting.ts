@@ -37,7 +37,10 @@ const ENDINGS: Readonly<Record<string, string>> = {
   run: "was run",
 }
 
-/** A governor counts in blocks or in seconds. No chain has as many blocks as there were seconds in the year 2017. */
+/**
+ * The least value that is taken for a time, since a governor counts in blocks or in seconds. No chain has as many
+ * blocks as there were seconds in the year 2017.
+ */
 const LEAST_TIME = 1_500_000_000n
 
 const voteEndText = (end: bigint): string =>

@@ -14,7 +14,7 @@ interface Extreme {
 
 /** How one integer of the reads has moved in the window. */
 export interface Change {
-  /** Begins with the name of the read. */
+  /** The path of the integer, which begins with the name of the read. */
   readonly path: ReadonlyArray<string>
   readonly move: Move
   /** The size of the move, and of its part since the last sample. */

@@ -115,7 +115,7 @@ const wordEvent = (event: Event, context: Context): WordedEvent => {
   }
 }
 
-/** For `evm-rpc` and `evm-mempool`. An event without a block is pending. */
+/** Words the events and selectors of `evm-rpc` and `evm-mempool`. An event without a block is pending. */
 export const evmWording: Wording<{ readonly chain_id: number }, Selector> = {
   event: (event, context) => wordEvent(event as Event, contextOf(context)),
   selector: (selector, context) => wordSelector(selector, contextOf(context)),

@@ -91,7 +91,10 @@ const RANKS: ReadonlyArray<Likeness> = ["clear", "likely", "doubtful"]
 
 const clearFirst = (a: Setting, b: Setting): number => RANKS.indexOf(a.likeness) - RANKS.indexOf(b.likeness)
 
-/** Both lists begin with the clearest settings. A wrong name among the values is added to their `problems`. */
+/**
+ * Chooses the events and getters that `setting-changed` reports. Both lists begin with the clearest settings. A wrong
+ * name among the values is added to their `problems`.
+ */
 export const chooseSettings = (subject: Inspected, values: Values): Choice => {
   const { getters: changeable = [], traffic = {} } = subject.facts.settings ?? {}
   const events = declaredEvents(subject.facts)

@@ -24,10 +24,10 @@ const textAt = (draft: Draft, path: string) => fieldAt(draft, path) as string | 
 
 const isOneOf = (events: ReadonlyArray<string>, draft: Draft) => events.includes(textAt(draft, "signature")!)
 
-/** Whether its calls are to be found in its transaction. */
+/** Whether an event reports that a Safe ran calls, which must be found in the event's transaction. */
 export const isExecution = (draft: Draft): boolean => isOneOf(BY_OWNERS, draft) || isOneOf(BY_MODULE, draft)
 
-/** After the block, or else at the head; 0 if no node tells. */
+/** Reads a Safe's nonce after the block, or else at the head; 0 if no node tells. */
 const nonceOf = Effect.fnUntraced(function* ({ nodes }: Chain, safe: string, block: BlockId) {
   const request = stateRequest("storage", safe, NONCE_SLOT)
   let state = yield* readState(nodes, block, [request])
@@ -51,7 +51,10 @@ const executedCalls = Effect.fnUntraced(function* (chain: Chain, draft: Draft, e
   return found === undefined ? null : executions.callsOf(found, payment)
 })
 
-/** Reads before the block, because code that a transaction creates can be replaced afterwards. */
+/**
+ * Whether an address has the code of MultiSend. It reads before the block, because code that a transaction creates can
+ * be replaced afterwards.
+ */
 const isMultiSend = ({ nodes }: Chain, address: string, { number }: BlockId) =>
   nodes
     .use(({ client }) => client.batch([{ method: "eth_getCode", params: [address, toQuantity(number - 1)] }]), {
@@ -83,7 +86,7 @@ export const completeCalls = Effect.fnUntraced(function* (
   return calls.map((call) => ({ ...call, token: tokens.get(tokenOfCall(call) ?? "") ?? NO_TOKEN }))
 })
 
-/** By the hash of the transaction. */
+/** Finds what Safes ran in the transactions of one block's events, by the hash of the transaction. */
 const executionsIn = Effect.fnUntraced(function* ({ nodes }: Chain, ofBlock: ReadonlyArray<Draft>) {
   const known = ofBlock.filter((draft) => isExecution(draft) && textAt(draft, "transaction.input") !== null)
   const byHash = new Map(known.map((draft) => [textAt(draft, "transaction.hash")!, draft]))

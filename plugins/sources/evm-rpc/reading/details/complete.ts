@@ -105,7 +105,7 @@ const split = (
   }
 }
 
-/** Permit2 logs the approvals of other tokens. */
+/** The token that an event is about: its contract, or for an approval of Permit2 the token that it names. */
 const tokenOf = (draft: Draft): string | null =>
   PERMIT2_EVENTS.includes(draft.fields["signature"] as string) ? (argumentsOf(draft)[1] as string) : contractOf(draft)
 

@@ -12,7 +12,10 @@ export interface Draft {
   logsWeight: number
 }
 
-/** Copies by name, because the fields of a log are getters of its class. */
+/**
+ * Starts the draft of an event for one interest. It copies the fields by name, because those of a log are getters of
+ * its class.
+ */
 export const draftOf = (event: SourceEvent, interest: DetailedInterest, fields: Fields): Draft => ({
   event,
   interest,

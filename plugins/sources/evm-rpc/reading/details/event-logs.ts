@@ -11,10 +11,13 @@ import { contentOf, transactionLogs, type WantedLogs } from "./transaction-logs.
 
 const BLOCKS_AT_ONCE = 8
 
-/** Of one list. */
+/** The most logs that one list of an event can have. */
 const MAX_LOGS = 1000
 
-/** Of all lists that one monitor's events in a transaction show. An airdrop to 200 receivers fits. */
+/**
+ * The most logs that all lists of one monitor's events in a transaction show together. An airdrop to 200 receivers
+ * fits.
+ */
 const MAX_REPEATED = 50_000
 
 /** A long log counts once more for this much data. */
@@ -24,7 +27,7 @@ const BYTES_PER_LOG = 256
 interface BoundList {
   readonly matcher: LogListMatcher
   readonly addresses: ReadonlySet<string> | null
-  /** Equal for lists that select the same logs. */
+  /** A key that is equal for lists that select the same logs. */
   readonly key: string
 }
 
@@ -38,7 +41,10 @@ interface Bound {
   readonly values: Record<string, FieldValue>
 }
 
-/** Leaves out the lists that stay null: the event has no transaction, or lacks the field that names the address. */
+/**
+ * Fills in the addresses of an event's lists of logs. It leaves out the lists that stay null: the event has no
+ * transaction, or lacks the field that names the address.
+ */
 const bind = (draft: Draft): ReadonlyArray<Bound> => {
   const hash = fieldAt(draft, "transaction.hash") as string | null
   const values: Bound["values"] = Object.create(null)
@@ -113,11 +119,10 @@ const fill = (bound: ReadonlyArray<Bound>, logs: ReadonlyArray<Log>): void => {
 }
 
 /**
- * Each match repeats logs of its transaction, so their total grows with the square of its size. Once a monitor's earlier
- * events in a transaction have reached the limit, the later ones show no lists. The count depends on where a batch begins and
- * on what `mayMatch` knows, so it must not decide a match.
- *
- * @param drafts those that can still match, in order
+ * Limits how many logs one monitor's matches show of a transaction. Each match repeats them, so their total grows with
+ * the square of its size. Once the earlier events have reached the limit, the later ones show no lists. The count
+ * depends on where a batch begins and on what `mayMatch` knows, so it must not decide a match. `drafts` are those that
+ * can still match, in order.
  */
 export const limitRepeatedLogs = (drafts: Iterable<Draft>): void => {
   const totals = new Map<string, number>()

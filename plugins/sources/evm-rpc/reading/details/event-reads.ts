@@ -10,7 +10,10 @@ import { byBlock, type Draft, placeholderOf } from "./draft.ts"
 
 const BLOCKS_AT_ONCE = 4
 
-/** A read whose placeholder is absent in the event, or does not fit, has no request. Its value is null. */
+/**
+ * Pairs each read of an event with its request. A read whose placeholder is absent in the event, or does not fit, has
+ * none, and its value is null.
+ */
 const bind = (draft: Draft) =>
   draft.interest.reads!.map((read) => {
     const request = read.request((path) => placeholderOf(draft, path))
@@ -19,7 +22,7 @@ const bind = (draft: Draft) =>
 
 type Bound = ReturnType<typeof bind>
 
-/** Leaves out the reads that have no answer yet. */
+/** Builds an event's field `reads` from the known answers. It leaves out the reads that have no answer yet. */
 const valuesOf = (bound: Bound, known: BlockReads["known"], unread: StateAnswers["unread"]): FieldValue => {
   const values: Record<string, FieldValue> = Object.create(null)
   for (const { read, request } of bound)

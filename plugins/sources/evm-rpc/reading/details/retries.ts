@@ -8,10 +8,13 @@ import { blockByNumber, headerOrNull, lacks } from "../block-reads.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import type { Draft } from "./draft.ts"
 
-/** About 13 s of waiting for a node that is busy or late. */
+/** The attempts at a read while a node is busy or late, which take about 13 s of waiting. */
 const ATTEMPTS = 7
 
-/** 1.4 s of waiting. A refusal is not final at once, because a URL may lead to several machines. */
+/**
+ * The attempts at a read that nodes refuse, which take 1.4 s of waiting. A refusal is not final at once, because a URL
+ * may lead to several machines.
+ */
 const ATTEMPTS_IF_REFUSED = 4
 
 /** A monitor whose reads fail only for some contracts is waited for at most once in this time. */
@@ -35,7 +38,7 @@ const explain = ({ number }: BlockId, { isGone, reason, network, isOfFunction }:
     : `no ${node} answered for ${block} (${reason}); add a node that serves these calls to ${urls}`
 }
 
-/** Fails if the nodes are down or have another block of that number. */
+/** Fetches a block's header. Fails if the nodes are down or have another block of that number. */
 export const servedHeader = (nodes: Nodes, { number, hash }: BlockId) =>
   nodes.use(
     Effect.fnUntraced(function* (node) {
@@ -47,8 +50,8 @@ export const servedHeader = (nodes: Nodes, { number, hash }: BlockId) =>
   )
 
 /**
- * Marks the events that stay unread, which become dead letters. Their monitors then get single attempts until their
- * reads work again, so that they keep up with the chain.
+ * Makes the function that retries the reads of details, and marks the events that stay unread, which become dead
+ * letters. Their monitors then get single attempts until their reads work again, so that they keep up with the chain.
  */
 export const makeRetrying = (nodes: Nodes): Retrying => {
   const failingSince = {

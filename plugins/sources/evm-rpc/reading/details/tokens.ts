@@ -19,7 +19,7 @@ const MAX_DECIMALS = 255n
 
 export const NO_TOKEN: Fields = { symbol: null, name: null, decimals: null }
 
-/** `symbol()`, `name()` and `decimals()`. */
+/** The requests for a token's `symbol()`, `name()` and `decimals()`. */
 const requestsOf = (address: string) =>
   ["0x95d89b41", "0x06fdde03", "0x313ce567"].map((data) => stateRequest("view", address, data))
 
@@ -39,7 +39,7 @@ const decimalsOf = (answer: string | null): number | null => {
   return typeof decimals === "bigint" && decimals <= MAX_DECIMALS ? Number(decimals) : null
 }
 
-/** Each address is in one of the two maps. */
+/** The tokens that were read, and why the others were not. Each address is in one of the two maps. */
 interface TokenAnswers {
   readonly tokens: Map<string, Fields>
   readonly unread: Map<string, Unread>
@@ -58,7 +58,10 @@ export class Tokens {
     this.#coin = symbol === undefined ? NO_TOKEN : { symbol, name: null, decimals: 18 }
   }
 
-  /** Reads at `block`, or else at the head: these values rarely change, and catching up then needs no archive node. */
+  /**
+   * Reads tokens at `block`, or else at the head. Their values rarely change, and catching up then needs no archive
+   * node.
+   */
   readonly read = Effect.fnUntraced(function* (
     this: Tokens,
     addresses: ReadonlySet<string>,

@@ -28,7 +28,10 @@ export interface WantedLogs {
 /** Tells a log from the others of its transaction, whatever index a node gives it. */
 export const contentOf = (address: string, encoded: string): string => `${address} ${encoded}`
 
-/** Throws `MalformedAnswer`. */
+/**
+ * Reads the logs of a receipt. Throws `MalformedAnswer` if one is missing, is not hex or belongs to another
+ * transaction.
+ */
 const logsIn = (receipt: TransactionReceipt, { number, hash: blockHash }: BlockId, { hash, known }: WantedLogs) => {
   const { logs } = readLogs(receipt.logs, number, number)
   const refuse = (what: string) => new MalformedAnswer(`the receipt of transaction ${hash} ${what}`)
@@ -43,7 +46,10 @@ const logsIn = (receipt: TransactionReceipt, { number, hash: blockHash }: BlockI
   return logs
 }
 
-/** Null if the receipt has none, or one that says nothing about it: some chains set every bit, or repeat the block's. */
+/**
+ * The bloom of a receipt's own logs. Null if it has none, or one that says nothing about it: some chains set every bit,
+ * or repeat the block's.
+ */
 const ownBloom = ({ logsBloom }: TransactionReceipt, header: Header): Bloom | null => {
   const hex = readBloom(logsBloom)
   if (hex === null || (hex === header.bloom && header.transactions !== 1)) return null
@@ -79,7 +85,10 @@ const provenLogs = Effect.fnUntraced(function* (
   return logs
 })
 
-/** A refused or bad receipt must not bench a node that serves blocks and logs. */
+/**
+ * Turns a failure into `missing`, unless the node is down or over its quota. A refused or bad receipt must not bench a
+ * node that serves blocks and logs.
+ */
 const unlessDown = (failure: RpcFailure): RpcFailure =>
   failure.kind === "unreachable" || failure.kind === "quota"
     ? failure

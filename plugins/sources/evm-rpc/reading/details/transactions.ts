@@ -55,7 +55,10 @@ const readBlock = Effect.fnUntraced(function* (node: RpcNode, drafts: ReadonlyAr
   return { header, wanted, transactions: yield* node.client.read(() => listedIn(raw, wanted)) }
 })
 
-/** Asks for whole blocks, because nodes drop their index of old transactions, and a hash does not tell the fork. */
+/**
+ * Reads the transactions and receipts of events from one node, and adds them to the events. It asks for whole blocks,
+ * because nodes drop their index of old transactions, and a hash does not tell the fork.
+ */
 const readOn = Effect.fnUntraced(function* (node: RpcNode, groups: ReadonlyArray<ReadonlyArray<Draft>>) {
   const answers = yield* node.client.batch(groups.map(([first]) => fullBlockByHash(first!.block.hash)))
   const blocks = yield* Effect.forEach(groups, (drafts, i) => readBlock(node, drafts, answers[i]!))

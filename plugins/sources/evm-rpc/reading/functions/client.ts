@@ -34,7 +34,10 @@ const FORMATS = {
   "whole bytes": /^0x[0-9a-f]*$/i,
 }
 
-/** These values are packed into shared calls, where a malformed one would shift the others. */
+/**
+ * Checks that a function's parameter is hex of the expected form, and returns it in lower case. Such values are packed
+ * into shared calls, where a malformed one would shift the others.
+ */
 const hexOf = (value: unknown, what: keyof typeof FORMATS): string => {
   if (typeof value === "string" && FORMATS[what].test(value) && (what === "a number" || value.length % 2 === 0))
     return value.toLowerCase()
@@ -67,7 +70,10 @@ const readWord = async (session: Session, kind: StateRequest["kind"], address: u
 
 const quantityOf = (word: string): string => `0x${BigInt(word).toString(16)}`
 
-/** The checked read decides whether a call reverts. It keeps no reason, so that takes a plain call. */
+/**
+ * Makes a function's call to a contract. The checked read decides whether it reverts, but keeps no reason, so that
+ * takes a further plain call.
+ */
 const execute = async (session: Session, request: StateRequest): Promise<CallResult> => {
   const answer = await session.state(request)
   if (answer !== null) return { success: true, returnData: answer as Hex }
@@ -79,7 +85,10 @@ const execute = async (session: Session, request: StateRequest): Promise<CallRes
   return execute(session, stateRequest("call", request.address, request.data, request.blocksAgo))
 }
 
-/** Shared calls do the work of Multicall3, so the chain need not have it. */
+/**
+ * Answers a call of Multicall3's `aggregate3` by making its calls. Shared calls do that work, so the chain need not
+ * have the contract.
+ */
 const aggregate = async (session: Session, data: Hex, back: number): Promise<CallResult> => {
   const decoded = decodeFunctionData({ abi: multicall3Abi, data })
   const calls = decoded.functionName === "aggregate3" ? decoded.args[0] : []
@@ -116,7 +125,7 @@ const blockAt = async (session: Session, at: unknown, isFull: unknown) => {
 
 const fits = ({ block }: Session, number: number, hash: unknown) => number !== block.number || hash === block.hash
 
-/** A transaction or receipt; null if it is of a later block. */
+/** Fetches a transaction or receipt by its hash; null if it is of a later block than the session's. */
 const mined = async (session: Session, method: string, hash: unknown) => {
   const call = { method, params: [hexOf(hash, "a hash")] }
   const found = (await session.call(call, (one) => Predicate.isObject(one) && one["blockNumber"] != null)) as Json

@@ -62,7 +62,10 @@ export class WebOutage {
 /** A function's web service is down. This uses up no attempt of a read. */
 export class WebWait extends RpcFailure {}
 
-/** For deferred events, whose caller repeats a failed read and holds no permit in between. */
+/**
+ * Wraps `retrying` so that a read fails with `WebWait` while a function's web service is down. It serves deferred
+ * events, whose caller repeats a failed read and holds no permit in between.
+ */
 export const waitingForWeb =
   (retrying: Retrying): Retrying =>
   (field, drafts, attempt) =>

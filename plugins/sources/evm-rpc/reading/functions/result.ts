@@ -7,7 +7,9 @@ import { MAX_ANSWER_BYTES } from "../state/calls.ts"
 
 const TOO_LARGE = "its result is larger than 1 MiB"
 
-/** Texts are not quoted, because one may hold a part of a secret. */
+/**
+ * Describes a function's result for an error message. Texts are not quoted, because one may hold a part of a secret.
+ */
 const show = (value: unknown): string => {
   if (Array.isArray(value)) return `a list of ${value.length}`
   if (typeof value === "string") return `a string of ${value.length} characters`

@@ -24,10 +24,13 @@ export const OWN_TIME_MS = 10_000
 const TICK_MS = 100
 export const LIMITS = { timeoutMs: 300_000, maxRequests: 100 }
 
-/** For one block. */
+/** How many runs of a function go on at once for one block. */
 const RUNS_AT_ONCE = 8
 
-/** After this many in a row, the other runs of an attempt fail too. Otherwise thousands would keep the error back for hours. */
+/**
+ * After this many runs in a row have hung, the other runs of an attempt fail too. Otherwise thousands would keep the
+ * error back for hours.
+ */
 const MAX_HANGS = 2 * RUNS_AT_ONCE
 
 export interface FunctionHost {
@@ -49,7 +52,10 @@ export class FunctionRunner {
   readonly #permits = new Map<string, Semaphore.Semaphore>()
   readonly #outages = new Map<string, WebOutage>()
 
-  /** @param requestsAtOnce for all runs of one function, so that the network's own requests do not queue behind them */
+  /**
+   * `requestsAtOnce` limits the requests of all runs of one function, so that the network's own do not queue behind
+   * them.
+   */
   constructor(nodes: Nodes, host: FunctionHost, requestsAtOnce: number) {
     this.#nodes = nodes
     this.#host = host

@@ -17,7 +17,10 @@ import { readState } from "../state/reader.ts"
 
 const MAX_CALLS = 10_000
 
-/** Of each request. Otherwise a run of hundreds would never end at a node that fails now and then. */
+/**
+ * How often each request is tried. Without retries, a run of hundreds would never end at a node that fails now and
+ * then.
+ */
 const ATTEMPTS = 3
 
 type Answering<A> = Effect.Effect<A, Unread | SourceRefused>
@@ -66,7 +69,10 @@ export class Session {
     return this.#ask(this.#states, request)
   }
 
-  /** By default, null is no answer: a node that has pruned something gives it too. */
+  /**
+   * Sends a call to the nodes, and returns the first result that `accepts` takes. By default, null is no answer: a node
+   * that has pruned something gives it too.
+   */
   call(call: Call, accepts = (result: unknown): boolean => result != null): Promise<unknown> {
     return this.#ask(this.#calls, { ...call, accepts })
   }
@@ -162,7 +168,10 @@ export class Session {
 export const orUnread = <A>(read: Effect.Effect<A, RpcFailure | SourceRefused>): Answering<A> =>
   Effect.catchTag(read, "RpcFailure", ({ reason }) => Effect.fail(temporarily(reason)))
 
-/** Refusing a function's call must not bench a node that serves blocks and logs. */
+/**
+ * Turns a failure other than a quota into `missing`. Refusing a function's call must not bench a node that serves
+ * blocks and logs.
+ */
 const withoutBlame = (failure: RpcFailure): RpcFailure =>
   failure.kind === "quota" ? failure : new RpcFailure({ kind: "missing", reason: failure.reason })
 

@@ -69,7 +69,7 @@ const once = Effect.fnUntraced(function* <E>(
 const readAt = (chain: Chain, block: BlockId, requests: Requests) =>
   once(chain, block, requests, (missing) => chain.functions.run(block, missing))
 
-/** With `blocks_ago`, a value is the one that the earlier block has. */
+/** Answers requests with `blocks_ago` by the values that the function has at the earlier block. */
 const readEarlier = Effect.fnUntraced(function* (chain: Chain, earlier: BlockId, requests: Requests) {
   const plain = requests.map(({ plugin, data }) => pluginRequest(plugin!, data, 0, null))
   const keys = new Map(plain.map(({ key }, i) => [key, requests[i]!.key]))

@@ -13,7 +13,10 @@ import { batchOnceExecuted } from "./executed.ts"
 import { getLogs, readEachAnswer } from "./get-logs.ts"
 import { isRefusal } from "./whole-blocks.ts"
 
-/** Unfiltered answers are far larger, so their refusals must not shrink the other ranges. */
+/**
+ * The node's limit on blocks per request for these filters. Unfiltered answers are far larger and have their own, so
+ * that their refusals do not shrink the other ranges.
+ */
 export const rangeLimitOf = (node: RpcNode, filters: ReadonlyArray<LogFilter>): RangeLimit =>
   filters.some(({ address, topics }) => address === null && topics.length === 0) ? node.unfilteredRange : node.range
 

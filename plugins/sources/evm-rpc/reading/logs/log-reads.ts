@@ -190,7 +190,10 @@ export interface RangeOfLogs {
 /** The calls for the last and the first header of a range, which are sent with the calls for its logs. */
 const endsOf = (from: number, to: number): ReadonlyArray<Call> => (from === to ? [to] : [to, from]).map(blockByNumber)
 
-/** Each request may reach another machine, so each piece has its own probe log and last header. The last piece has both ends. */
+/**
+ * The calls for headers and the probe log that go with each piece of a range. Each request may reach another machine,
+ * so each piece has its own probe log and last header. The last piece has both ends.
+ */
 const extraCalls =
   (node: RpcNode, from: number, to: number): ExtraCalls =>
   (start, end) => [...(end === to ? endsOf(from, to) : [blockByNumber(end)]), ...probeLogCheck(node, start)]

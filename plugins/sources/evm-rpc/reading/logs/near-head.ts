@@ -98,7 +98,10 @@ const unprovenBlocks = (blocks: ReadonlyArray<Header>, { logs, by }: AnsweredLog
   })
 }
 
-/** One filter costs no more calls than none, so it is used for blocks whose blooms rule out the wanted logs. */
+/**
+ * Reads the logs of new blocks for the first time, whole or with filters. One filter costs no more calls than none, so
+ * it is used for blocks whose blooms rule out the wanted logs.
+ */
 const readFirst = (by: RpcNode, blocks: ReadonlyArray<Header>, routing: WantedLogs, isTrusted: boolean) => {
   // Receipts hold all logs anyway.
   const isWhole =
@@ -113,7 +116,10 @@ const including = ({ address, topics }: LogFilter, log: Log): LogFilter => ({
   topics: topics.slice(0, log.topics.length).map((list, i) => list && [...new Set([...list, log.topics[i]!])]),
 })
 
-/** For a node that serves no whole block: each call also asks for a log known from a receipt, so `[]` means "not yet". */
+/**
+ * Reads a block's logs from a node that serves no whole block. Each call also asks for a log known from a receipt, so
+ * `[]` means "not yet".
+ */
 const readWithKnownLog = Effect.fnUntraced(function* (
   node: RpcNode,
   block: Header,

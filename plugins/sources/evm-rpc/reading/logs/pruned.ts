@@ -26,18 +26,26 @@ import { callOnceExecuted } from "./executed.ts"
 import { getLogs } from "./get-logs.ts"
 import { isRefusal, logsInReceipts, onlyBlock, sampleReceipts, sendChecks, unfilteredLogs } from "./whole-blocks.ts"
 
-/** The search for a probe log is limited, because an idle chain has none. */
+/**
+ * How many headers and whole blocks the search for a probe log may read. It is limited, because an idle chain has no
+ * such log.
+ */
 const SEARCH = { headers: 2048, blocks: 16 } as const
 
 const HEADERS_AT_ONCE = 100
 
-/** This many headers cost less than the search for a probe log. */
+/**
+ * The most blocks before a range's first log whose blooms are checked. So many headers cost less than the search for a
+ * probe log.
+ */
 const SHORT_GAP = 24
 
 /** Without receipts, this many blocks must lack the logs that their blooms announce before a node counts as pruned. */
 const EVIDENCE = 2
 
-/** Asks with a filter, because some nodes prune only the index that filters use. */
+/**
+ * The filter that asks for one known log. A filter is used because some nodes prune only the index that filters use.
+ */
 const filterFor = (log: Log): LogFilter => ({ address: [log.address], topics: log.topics.map((topic) => [topic]) })
 
 const probeLogCall = ({ logsByHash }: RpcNode, log: Log): Call =>
@@ -83,7 +91,10 @@ const hasBloom = ({ bloom }: Header): boolean => bloom !== null
 
 export const hasTransactions = ({ transactions }: Header): boolean => (transactions ?? 0) > 0
 
-/** Where headers have no blooms of their own, a block with transactions is the best guess. */
+/**
+ * Whether a block probably has logs. Where headers have no blooms of their own, a block with transactions is the best
+ * guess.
+ */
 const mayHaveLogs =
   (node: RpcNode) =>
   (header: Header): boolean =>
@@ -168,7 +179,7 @@ export const looksPruned = Effect.fnUntraced(function* (
   return isPruned
 })
 
-/** A node that only serves ranges has not been asked for its head yet. */
+/** Fetches the number of the node's head. A node that only serves ranges has not been asked for it yet. */
 const headOf = Effect.fnUntraced(function* (node: RpcNode) {
   const [answer] = yield* sendChecks(node, [blockByNumber("latest")])
   return (yield* latestHeader(node, answer!)).number

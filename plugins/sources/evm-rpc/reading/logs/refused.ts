@@ -66,7 +66,10 @@ const mayBeRefusal = (failure: RpcFailure): boolean =>
 
 const isSuspect = (answer: Answer) => Result.isFailure(answer) && mayBeRefusal(answer.failure)
 
-/** Fails if the node's answers show nothing, as in an outage. */
+/**
+ * Tries a filter on a recent block. Returns the node's refusal and whether it serves receipts instead, or undefined if
+ * it serves the filter. Fails if the node's answers show nothing, as in an outage.
+ */
 const findRefusal = Effect.fnUntraced(function* (
   client: RpcClient,
   filter: LogFilter,

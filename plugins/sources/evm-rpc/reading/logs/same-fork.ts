@@ -10,7 +10,10 @@ export type BlockOfLog = Pick<Log, "block" | "blockHash">
 
 type KnownBlock = Pick<Header, "number" | "hash">
 
-/** In a range with more blocks that have logs, the last log of an answer stands for those before it. */
+/**
+ * The most blocks with logs in a range that are each verified. In a range with more, the last log of an answer stands
+ * for those before it.
+ */
 const VERIFIED_BLOCKS = 8
 
 export const checkHash = (node: RpcNode, log: BlockOfLog, block: KnownBlock): Effect.Effect<void, RpcFailure> =>

@@ -56,7 +56,10 @@ export const unfilteredLogs = Effect.fnUntraced(function* (
 /** Logs from receipts; `none` if the node lacks the receipts, `unusable` if it does not let us find out. */
 export type ReceiptLogs = ReadonlyArray<Log> | "none" | "unusable"
 
-/** Event monitors must work without receipts, so an answer that may never get better is no failure. */
+/**
+ * Turns a failed read of receipts into `none` or `unusable`, unless the node is down or over its quota. Event monitors
+ * must work without receipts.
+ */
 const orUnusable = (read: Effect.Effect<ReceiptLogs, RpcFailure>): Effect.Effect<ReceiptLogs, RpcFailure> =>
   Effect.catchIf(
     read,

@@ -51,7 +51,10 @@ type Reads = ReadonlyArray<readonly [StateRequest, string | null]>
 /** How far back a block with an earlier timestamp is looked for. */
 const DISTANCES = [1, 8, 64, 512]
 
-/** A node that reads the wrong state does so for everything, so a few reads reveal it. */
+/**
+ * How many reads are compared with what the EVM sees. A node that reads the wrong state does so for everything, so a
+ * few reveal it.
+ */
 const SAMPLED = 10
 
 const NO_HASH = `0x${"bd".repeat(32)}`
@@ -68,10 +71,16 @@ const balanceCall = ({ address }: StateRequest, at: BlockParameter): Call =>
 
 const areZero = (reads: Reads): boolean => reads.every(([request, answer]) => isZero(request, answer))
 
-/** Some nodes give the caller a balance. */
+/**
+ * Whether a read can be compared with what the EVM sees. One of the zero address cannot, because some nodes give the
+ * caller a balance.
+ */
 const isComparable = ([{ address }]: Reads[number]): boolean => address !== ZERO_ADDRESS
 
-/** Some nodes answer `0x` for any code that they fail to load, and monitors take that as a finding. */
+/**
+ * Whether a read found no code. Some nodes answer `0x` for any code that they fail to load, and monitors take that as a
+ * finding.
+ */
 const isEmptyCode = ([request, answer]: Reads[number]): boolean =>
   (request.kind === "code" || request.kind === "delegate") && isZero(request, answer)
 
@@ -247,7 +256,7 @@ export class BlockProof {
     return this.#otherBlock
   })
 
-  /** If the whole batch fails, that is the answer of each call. */
+  /** Sends calls without failing. If the whole batch fails, that failure is the answer of each call. */
   #tryBatch(calls: ReadonlyArray<Call>): Effect.Effect<Array<Answer>> {
     return Effect.match(this.#node.client.batch(calls), {
       onSuccess: (answers) => [...answers],
@@ -272,8 +281,9 @@ export class BlockProof {
   }
 
   /**
-   * On some chains the EVM has another number or time than the header. That is no fault if the block check of an earlier
-   * block differs in the same way, which cannot happen at a node that answers from its head.
+   * Learns how the number and time that the EVM sees differ from the header's, as they do on some chains. That is no
+   * fault if the block check of an earlier block differs in the same way, which cannot happen at a node that answers
+   * from its head.
    */
   readonly #learnConvention = Effect.fnUntraced(function* (this: BlockProof, blockCheck: BlockCheck) {
     const [node, { number, hash }] = [this.#node, this.#block]
@@ -301,7 +311,7 @@ export class BlockProof {
     return true
   })
 
-  /** Null if the node has dropped that state. */
+  /** Asks which block the EVM sees in a call at this block; null if the node has dropped that state. */
   #blockCheckAt(block: BlockId): Effect.Effect<BlockCheck | null, RpcFailure> {
     const call = sharedCall([], this.#parameterOf(block), !this.#learned.hasBlockCheck)
     return this.#node.client.call(call).pipe(
@@ -310,7 +320,10 @@ export class BlockProof {
     )
   }
 
-  /** @param probe null to ask for a block check */
+  /**
+   * Finds out what the node answers for a block that does not exist. It sends `probe`, or a block check if that is
+   * null.
+   */
   readonly #onUnknownBlock = Effect.fnUntraced(function* (
     this: BlockProof,
     probe: StateRequest | null,

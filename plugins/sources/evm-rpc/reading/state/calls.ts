@@ -30,11 +30,17 @@ const HALT = new RegExp(
   "i",
 )
 
-/** reth and Frontier put this before the name of any halt, but also before a failure of their database. */
+/**
+ * Matches the words that reth and Frontier put before the name of any halt, but also before a failure of their
+ * database.
+ */
 const ANY_HALT = /\bevm (?:error|fatal)\b/i
 const OWN_FAULT = /database|external|provider|trie|prun|discarded|available|header|time.?d? ?out/i
 
-/** A revert is checked first, because its reason is the contract's own text and can look like any other error. */
+/**
+ * Whether a node's error is a revert or a lack of gas; undefined if it is neither. A revert is checked first, because
+ * its reason is the contract's own text and can look like any other error.
+ */
 export const executionError = (error: unknown): symbol | undefined => {
   const text = JSON.stringify(error)
   if (REVERT.test(text) || HALT.test(text)) return REVERTED
@@ -42,7 +48,7 @@ export const executionError = (error: unknown): symbol | undefined => {
   return ANY_HALT.test(text) && !OWN_FAULT.test(text) ? REVERTED : undefined
 }
 
-/** Nodes nest the data of a revert, or put a word before it. */
+/** Finds the data of a revert in a node's error. Nodes nest it, or put a word before it. */
 export const revertData = (error: unknown): `0x${string}` =>
   Predicate.isObject(error)
     ? revertData(error["data"] ?? error["originalError"])
@@ -54,15 +60,19 @@ export const RETURN_WORD = "60005261627760205260406000f3"
 /** Returns the slot that its call data names. */
 export const SLOT_CODE = `0x60003554${RETURN_WORD}`
 
-/** Only a contract's own code can read its slots. Other reads would see that code, so slots share a call only with slots. */
+/**
+ * The state overrides of a shared call: its code at address 0, and `SLOT_CODE` at each contract whose slots are read.
+ * Only a contract's own code can read its slots. Other reads would see that code, so slots share a call only with
+ * slots.
+ */
 const overridesFor = (requests: ReadonlyArray<StateRequest>) => ({
   [ZERO_ADDRESS]: { code: SHARED_CODE },
   ...Object.fromEntries(requests.filter(isSlot).map(({ address }) => [address, { code: SLOT_CODE }])),
 })
 
 /**
- * With an override, the reads come from address 0, as those of a plain call do. No call names its gas: nodes then use
- * their own limit, and some refuse a higher one.
+ * The one `eth_call` that makes several reads. With an override, the reads come from address 0, as those of a plain
+ * call do. No call names its gas: nodes then use their own limit, and some refuse a higher one.
  */
 export const sharedCall = (requests: ReadonlyArray<StateRequest>, block: BlockParameter, overrides: boolean): Call => ({
   method: "eth_call",
@@ -72,7 +82,7 @@ export const sharedCall = (requests: ReadonlyArray<StateRequest>, block: BlockPa
   resultOfError: findOutput,
 })
 
-/** Tells only in which block it ran. */
+/** A shared call without reads, which tells only in which block it ran. */
 export const blockCheckCall = (block: BlockParameter): Call => sharedCall([], block, false)
 
 export const OPCODES = { address: "30", balance: "31", code: "3b", delegate: "51", storage: "54" } as const
@@ -123,7 +133,10 @@ export const singleCall = ({ kind, address, data, written }: StateRequest, block
   return { method: "eth_call", params, resultOfError: executionError }
 }
 
-/** More counts as a revert. As a failure, it would let any contract delay a network. */
+/**
+ * The longest answer of a call. A longer one counts as a revert, because as a failure it would let any contract delay a
+ * network.
+ */
 export const MAX_ANSWER_BYTES = 2 ** 20
 
 const isHex = (result: unknown): result is string =>

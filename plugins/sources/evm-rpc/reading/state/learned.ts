@@ -6,7 +6,7 @@ import { isCall, type StateRequest } from "../../selectors/reads/request.ts"
 export interface Traits {
   /** The most reads in a shared call; 0 if it runs none. */
   readonly maxShared: number
-  /** The same for slots, which need state overrides. */
+  /** The most slots in a shared call. They need state overrides. */
   readonly maxSlots: number
   /** Whether shared calls use a state override. Otherwise they are creations. */
   readonly overrides: boolean
@@ -23,7 +23,7 @@ export interface Convention {
 /** What a node answers for a block that does not exist: an error, a zero, or the state of its head. */
 export type OnUnknownBlock = "error" | "zero" | "head"
 
-/** A refusal may have had another cause, so what was learned expires. */
+/** How long what was learned about a node is kept. It expires because a refusal may have had another cause. */
 const LEARNED_MS = 600_000
 
 /** How long a dearer form is used if a node in trouble could have led to it too. That doubles each time. */
@@ -31,14 +31,14 @@ const PROVISIONAL_MS = 20_000
 
 const BEST_FORM = { maxShared: Infinity, maxSlots: Infinity, overrides: true }
 
-/** These two bound the memory for remembered reads. */
+/** How many reads are remembered. Together with `MAX_KEY`, it bounds their memory. */
 const MAX_READS = 20_000
 const MAX_KEY = 500
 
 /** At how many contracts a function is compared with a plain call. Many members must not cost a call each. */
 const COMPARED = 3
 
-/** The kind stands for the function of a read that is no call. */
+/** The four bytes of the function that a read calls, or the kind of a read that is no call. */
 const selectorOf = (request: StateRequest): string => (isCall(request) ? request.data.slice(0, 10) : request.kind)
 
 const functionOf = (request: StateRequest): string => request.address + selectorOf(request)
@@ -50,20 +50,20 @@ export class Learned {
   /** When the best form is tried again. */
   #retryAt = Infinity
   #retries = 0
-  /** Whether it runs `blockCheckCall`. */
+  /** Whether the node runs `blockCheckCall`. */
   hasBlockCheck = true
   convention: Convention | null = null
-  /** By method. */
+  /** What the node answers for a block that does not exist, by method. */
   readonly onUnknownBlock = new Map<string, OnUnknownBlock>()
   /** By method: the oldest block at which its answers were compared with the EVM's. */
   readonly comparedAt = new Map<string, number>()
   /** Whether a shared call or block check has failed as in an outage, and no read has succeeded since. */
   hasFailed = false
-  /** Whether it does not even have a plain `eth_call`. */
+  /** Whether the node does not even have a plain `eth_call`. */
   lacksCalls = false
-  /** The kinds of read that it has answered for a block hash. */
+  /** The kinds of read that the node has answered for a block hash. */
   readonly takesHashes = new Set<StateRequest["kind"]>()
-  /** How often the other kinds have failed. */
+  /** How often the kinds of read outside `takesHashes` have failed for a block hash. */
   hashFailures = 0
   /** Rises when a retry by block number succeeds, and falls when it fails with the same error as by hash. */
   byNumberScore = 0

@@ -24,7 +24,10 @@ export type ReadBlock = BlockId & {
 type Requests = ReadonlyArray<StateRequest>
 type Output = Result.Result<SharedOutput, RpcFailure>
 
-/** How often hashes must fail, and numbers help or not help. Once may be a node that was down or late. */
+/**
+ * How often a read by hash must fail, or a retry by number must help or not help, before that is believed. Once may be
+ * a node that was down or late.
+ */
 const CONVINCING = 2
 
 const sortOf = (request: StateRequest, word: string): string => `${request.kind}${isZero(request, word) ? " 0" : ""}`
@@ -114,7 +117,10 @@ class Attempt {
     this.traits = traits
   }
 
-  /** Each round answers a read, takes one out of the shared calls, or moves on to a simpler form. */
+  /**
+   * Answers the requests in rounds. Each round answers a read, takes one out of the shared calls, or moves on to a
+   * simpler form.
+   */
   readonly run = Effect.fnUntraced(function* (this: Attempt, requests: Requests) {
     for (let open = requests; open.length > 0; open = open.filter(({ key }) => !this.answers.has(key))) {
       const round = yield* Effect.result(this.#round(open))
@@ -273,7 +279,10 @@ class Attempt {
       }
   }
 
-  /** @param words gets the answers of the reads that are no calls, which do not count yet */
+  /**
+   * Takes the answers of one shared call, and marks the reads that must be made alone. `words` gets the answers of the
+   * reads that are no calls, which do not count yet.
+   */
   readonly #keepShared = Effect.fnUntraced(function* (
     this: Attempt,
     group: Requests,

@@ -32,10 +32,10 @@ const MAX_ADDRESSES = 100
 
 const TRIALS_AT_ONCE = 4
 
-/** Errors come sooner, and fail only their own reads. */
+/** After this time, a failed trial counts as hung. Errors come sooner, and fail only their own reads. */
 const HUNG_MS = 10_000
 
-/** Zeros are a valid encoding of any arguments. */
+/** The arguments for trying a read without an event. Zeros are a valid encoding of any arguments. */
 const MADE_UP = "00".repeat(512)
 
 type AnswerOf = (request: StateRequest) => string | null
@@ -64,11 +64,11 @@ export interface Outcome {
 /** What is known about the reads of one monitor. */
 interface Status {
   readonly interest: Interest<unknown>
-  /** By name; empty for a state monitor. */
+  /** The reads of its events, by name; empty for a state monitor. */
   readonly ofEvents: ReadonlyMap<string, EventRead>
   /** The newest sample or event that was judged in this run. Blocks are read several times, and in any order. */
   newest: Cursor | null
-  /** Of the next trial; Infinity if none is needed. */
+  /** When the next trial is due; Infinity if none is needed. */
   dueAt: number
   problemSince: number | null
   /** Trials in a row that got no answers. */
@@ -272,7 +272,10 @@ export class ReadCheck {
     }
   }
 
-  /** A read whose arguments come from the event is tried with zeros. That shows all but a revert, which they may cause. */
+  /**
+   * The trial of a monitor of events. A read whose arguments come from the event is tried with zeros. That shows all
+   * but a revert, which they may cause.
+   */
   #trialOfEvents(status: Status): Trial {
     const tried = [...status.ofEvents.values()].flatMap((one) =>
       (one.addresses ?? []).slice(0, MAX_ADDRESSES).flatMap((address) => {
@@ -304,7 +307,7 @@ export class ReadCheck {
     return typeof code === "string" && lackingHashes(code, new Set([data.slice(0, 10)])).size > 0
   })
 
-  /** Undefined if the monitor has changed since the read began. */
+  /** A monitor's status; undefined if its selector has changed since the read began. */
   #statusOf(id: string, selector: unknown): Status | undefined {
     const status = this.#statuses.get(id)
     return status?.interest.selector === selector ? status : undefined
@@ -315,7 +318,10 @@ export class ReadCheck {
     return this.#tell(status, verdicts, isTried)
   }
 
-  /** @param isTried whether the first trial is no longer needed */
+  /**
+   * Reports the verdicts on a monitor's reads. With `isTried`, the first trial is no longer needed, and the next is
+   * scheduled only if there is a problem.
+   */
   readonly #tell = Effect.fnUntraced(function* (
     this: ReadCheck,
     status: Status,

@@ -38,8 +38,8 @@ const listed = (names: ReadonlyArray<string>): string =>
   )
 
 /**
- * @param faults by address or member
- * @param members how many members were read; null if the names are addresses
+ * Words the error or warning for a read that has faults. `faults` is by address or member. `members` says how many
+ * members were read, and is null if the names are addresses.
  */
 export const verdictOf = (
   read: Read,

@@ -57,7 +57,10 @@ export const readAtDistances = Effect.fnUntraced(function* (
   return joinStates(yield* Effect.forEach(byDistance, readGroup, { concurrency: BLOCKS_AT_ONCE }))
 })
 
-/** What one node leaves unanswered is asked of the next, once, so a read that no node serves does not affect the others. */
+/**
+ * Reads the state after a block. What one node leaves unanswered is asked of the next, once, so a read that no node
+ * serves does not affect the others.
+ */
 const readAfter = Effect.fnUntraced(function* (
   nodes: Nodes,
   block: ReadBlock,

@@ -7,7 +7,10 @@ import { readQuantity, toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
 
 const saysNoState = (failure: RpcFailure): boolean => says(failure, "pruned", "noVersion")
 
-/** Unlike `isTooLarge`, this leaves out timeouts, which depend on the node's load. */
+/**
+ * Whether a node says that a request exceeds a limit on gas or size. Unlike `isTooLarge`, this leaves out timeouts,
+ * which depend on the node's load.
+ */
 const isOverLimit = (failure: RpcFailure): boolean =>
   failure.shown === "over-limit" || says(failure, "overGasOrSize", "tooLarge")
 

@@ -17,7 +17,10 @@ export const SHARED_CODE: string = compiled.SharedCall.bytecode
 
 export const MARKER = Buffer.from("bw:reads").toString("hex")
 
-/** Creation code is limited to 49,152 bytes (EIP-3860). */
+/**
+ * The longest input of a shared call, in hex digits. With its code, it must fit the 49,152 bytes of a creation
+ * (EIP-3860).
+ */
 const MAX_INPUT_DIGITS = 2 * 49_152 - (SHARED_CODE.length - 2)
 
 /** What the input has in place of a length, for the reads that are one instruction. */
@@ -27,7 +30,10 @@ export const ACCOUNT_READS: Partial<Record<StateRequest["kind"], string>> = {
   delegate: "fffd",
 }
 
-/** The shared call asks this precompile of Arbitrum for the block's number, so its code must stay. */
+/**
+ * The address of Arbitrum's precompile that the shared call asks for the block's number. Its code must not be
+ * overridden.
+ */
 const ARB_SYS = `0x${"64".padStart(40, "0")}`
 
 const digitsOf = ({ data }: StateRequest): number => 44 + Math.max(0, data.length - 2)
@@ -76,7 +82,7 @@ export const divide = (
   return { groups: [...sharedGroups(others, most.others), ...sharedGroups(slots, most.slots)], singles }
 }
 
-/** In hex, without `0x`. */
+/** Encodes reads as the input of a shared call, in hex without `0x`. */
 export const sharedInput = (requests: ReadonlyArray<StateRequest>): string =>
   requests
     .map(({ kind, address, data }) => {
@@ -96,7 +102,7 @@ export interface BlockCheck {
 
 export interface SharedOutput {
   readonly blockCheck: BlockCheck
-  /** Those of the first reads, as far as the output is complete. */
+  /** The answers of the first reads, as far as the output is complete. */
   readonly answers: ReadonlyArray<string | null | typeof GOES_ALONE>
 }
 
@@ -106,7 +112,7 @@ const OUTPUT = new RegExp(`${MARKER}[0-9a-f]{32}[0-9a-f]*`, "gi")
 export const findOutput = (answer: unknown): string | undefined =>
   Array.from(JSON.stringify(answer).matchAll(OUTPUT), ([found]) => found).toSorted((a, b) => b.length - a.length)[0]
 
-/** Undefined if the result is not that of a shared call. */
+/** Decodes the output of a shared call; undefined if the result is not that of one. */
 export const sharedOutput = (result: unknown): SharedOutput | undefined => {
   const output = findOutput(result)?.slice(MARKER.length)
   if (output === undefined) return undefined

@@ -12,7 +12,10 @@ import { proveOn } from "./proofs.ts"
 
 const besuByNode = new WeakMap<RpcNode, boolean>()
 
-/** A self-destruct can be doubtful for another reason. */
+/**
+ * Whether a payment is doubtful because the node marked it as reverted. A self-destruct can be doubtful for another
+ * reason.
+ */
 const isMarkedPayment = (frame: Frame): boolean => isDoubtfulPayment(frame) && frame.via !== "selfdestruct"
 
 /**

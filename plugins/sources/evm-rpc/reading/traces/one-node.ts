@@ -33,7 +33,10 @@ export interface TraceRequest {
 /** A block's transactions by hash. A batch has one entry for each call. */
 type Listed = ReadonlyMap<string, ReadonlyArray<Transaction>>
 
-/** Polygon lists its state syncs as transactions, and the OP Stack its refunds of gas. Nodes need not trace them. */
+/**
+ * Whether a transaction is the chain's own bookkeeping, which nodes need not trace. Polygon lists its state syncs as
+ * transactions, and the OP Stack its refunds of gas.
+ */
 const isBookkeeping = ({ from, to }: Transaction): boolean => from === ZERO_ADDRESS && (to ?? from) === ZERO_ADDRESS
 
 /** The transactions that must have a trace if they ran. */
@@ -57,7 +60,10 @@ const listedEarlier = (node: RpcNode, header: ListedHeader, traces: ReadonlyArra
   return new Set(traces.map(({ hash }) => hash)).symmetricDifference(listed).size === 0 ? listed : null
 }
 
-/** Older nodes name no transaction. Their traces count by position, if there is one for each. */
+/**
+ * Indexes traces by the hash of their transaction. Older nodes name none, so their traces count by position, if there
+ * is one for each.
+ */
 const byHash = (traces: ReadonlyArray<TransactionTrace>, ...orders: ReadonlyArray<ReadonlyArray<string>>) => {
   const order = orders.find(({ length }) => length === traces.length)
   return new Map(traces.map((trace, i) => [trace.hash ?? order?.[i], trace]))

@@ -15,7 +15,10 @@ import type { Lost } from "./tracer.ts"
 
 const KEY = "checked-trace"
 
-/** Commit b9a265b stored frames as the node showed them. These are used only if no node traces their block again. */
+/**
+ * The key under which commit b9a265b stored frames as the node showed them. These are used only if no node traces their
+ * block again.
+ */
 const UNCHECKED_KEY = "trace"
 
 const Stored = Schema.fromJsonString(BlockTrace)
@@ -26,7 +29,7 @@ const AT_ONCE = 4
 /** How often in a row every node must refuse a block before it is skipped. A URL may lead to several machines. */
 const ATTEMPTS = 4
 
-/** The same for a transaction whose trace fails: about 6 s in all. The block's other transactions wait for it. */
+/** How often a transaction whose trace fails is tried: about 6 s in all. The block's other transactions wait for it. */
 const ATTEMPTS_FOR_TRANSACTION = 6
 
 /** No attempt begins after this time, because each may end only with a timeout. */

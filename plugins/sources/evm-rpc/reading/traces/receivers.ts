@@ -31,7 +31,10 @@ const byLogs = ({ transaction: { from, to, value }, receipt: { payments } }: Wan
 const byTrace = ({ transaction }: WantedTransaction, trace: BlockTrace | undefined): Receiver =>
   hasOpenReceiver(transaction) ? trace?.transactions.find(({ hash }) => hash === transaction.hash)?.receiver : undefined
 
-/** An account without code does what its transaction says. It cannot lose its code, so the head tells. */
+/**
+ * Whether a transaction's sender has no code, and so does what its transaction says. An account cannot lose its code,
+ * so the head tells.
+ */
 const hasNoCode = ({ nodes }: Chain, { from }: Transaction) =>
   nodes
     .use(({ client }) =>

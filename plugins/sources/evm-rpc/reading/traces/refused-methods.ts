@@ -8,7 +8,7 @@ import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 /** Refusals in a row before they are believed. A URL may lead to several machines, of which only some have traces. */
 const REFUSALS = 6
 
-/** How long they must also have lasted if the node has answered such a call before. */
+/** How long the refusals must also have lasted if the node has answered such a call before. */
 const LASTED_MS = 10_000
 
 const SOONEST_AGAIN_MS = 30_000
@@ -18,7 +18,7 @@ interface Refusals {
   readonly hasAnswered: boolean
   readonly count: number
   readonly since: number
-  /** The last one, which stands for the node's answer until then. */
+  /** The refusal that is believed, which stands for the node's answer `until` then; null if there is none. */
   believed: { readonly failure: RpcFailure; readonly until: number } | null
 }
 

@@ -26,7 +26,7 @@ export const keepBlock = (node: RpcNode, hash: string, block: unknown): void => 
   keptByNode.set(node, kept.set(hash, block))
 }
 
-/** An answer is used once, so a read that fails on it asks the node next time. */
+/** Returns the kept answer for a block, and forgets it. So a read that fails on it asks the node next time. */
 export const takeBlock = (node: RpcNode, hash: string): unknown => {
   const block = keptByNode.get(node)?.get(hash)
   keptByNode.get(node)?.delete(hash)

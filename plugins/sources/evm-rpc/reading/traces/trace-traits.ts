@@ -31,7 +31,7 @@ export class TraceTraits {
   #support: Support = "unknown"
   #methods: ReadonlyArray<TraceMethod> = TRACE_METHODS
   #newest = -1
-  /** When it last traced the newest block. */
+  /** When the node last traced the newest block. */
   #newestAt = 0
   /** By block hash: since when it has answered the block's traces with errors. */
   readonly #failingSince = new BoundedMap<string, number>(REMEMBERED)
@@ -40,7 +40,7 @@ export class TraceTraits {
     return this.#support
   }
 
-  /** The one that last worked is first. */
+  /** The trace methods in the order in which to try them. The one that last worked is first. */
   get methods(): ReadonlyArray<TraceMethod> {
     return this.#methods
   }
@@ -54,7 +54,7 @@ export class TraceTraits {
     return this.#newest > block && now - this.#newestAt < EVIDENCE_MS
   }
 
-  /** A method was the first to give a trace of a block. */
+  /** Notes that a method was the first to give a trace of a block, so that it is tried first from now on. */
   noteMethod(method: TraceMethod): void {
     this.#methods = [method, ...TRACE_METHODS.filter((other) => other !== method)]
   }
@@ -70,7 +70,7 @@ export class TraceTraits {
     this.#support = NEXT[this.#support][answer]
   }
 
-  /** It answered the traces of a block with errors. Returns for how long it has, in ms. */
+  /** Notes that the node answered the traces of a block with errors. Returns for how long it has, in ms. */
   noteErrors(hash: string, now: number): number {
     if (!this.#failingSince.has(hash)) this.#failingSince.set(hash, now)
     return now - this.#failingSince.get(hash)!

@@ -8,7 +8,7 @@ export interface PluginFunction extends ReadFunction {
   readonly run: (args: ReadonlyArray<unknown>, tools: object) => unknown
 }
 
-/** A string says what is wrong with the plugin. */
+/** Reads the function that a plugin defines, or says what is wrong with the plugin. */
 export const functionOf = oncePerObject((extension: ExtensionPlugin): PluginFunction | string => {
   const { name, signature, content } = extension
   const problems: Array<Problem> = []

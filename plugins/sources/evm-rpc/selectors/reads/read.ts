@@ -20,7 +20,10 @@ import { ACCOUNT_KINDS, type AccountKind, pluginRequest, type StateRequest, stat
 import { parseFunction, type ReadFunction } from "./signature.ts"
 import { type Decode, exactFit, outputDecoder, slotDecoder } from "./values.ts"
 
-/** One struct instead of a union of three, so that an error can name the key that is missing or does not belong. */
+/**
+ * A read as a selector writes it. It is one struct instead of a union, so that an error can name the key that is
+ * missing or does not belong.
+ */
 const WrittenRead = Schema.Struct({
   address: Schema.optionalKey(Schema.String).annotateKey({ description: "The contract to call." }),
   function: Schema.optionalKey(Signature).annotateKey({ description: "The signature of the function to call." }),
@@ -68,7 +71,7 @@ export const Reads = Schema.Record(
 )
 export type Reads = typeof Reads.Type
 
-/** Those of a `state` selector. */
+/** The reads of a `state` selector, by name. */
 export const SampledReads = Schema.Record(
   Schema.String,
   Schema.Struct({
@@ -93,18 +96,18 @@ export interface Read {
   readonly name: string
   readonly kind: StateRequest["kind"]
   readonly type: FieldType
-  /** In lower case, or a placeholder with its `$`. Empty with a `plugin`. */
+  /** The address that is read: in lower case, or a placeholder with its `$`. Empty with a `plugin`. */
   readonly address: string
   readonly plugin: PluginFunction | undefined
-  /** The same for the address whose coin or tokens it counts; null unless it reads a balance. */
+  /** The address or placeholder whose coin or tokens the read counts; null unless it reads a balance. */
   readonly holder: string | null
   readonly isOptional: boolean
-  /** These two are for messages. */
+  /** The decimals with which messages show the value, in `unit`. */
   readonly decimals: number | undefined
   readonly unit: string | undefined
-  /** Null for the monitor's own. */
+  /** The network that is read; null for the monitor's own. */
   readonly network: string | null
-  /** Null unless it calls a contract's function. */
+  /** The first four bytes of the call; null unless it calls a contract's function. */
   readonly selector4: string | null
   /** Whether its arguments or slot have no placeholder. */
   readonly hasFixedData: boolean
@@ -115,10 +118,10 @@ export interface Read {
   readonly fitsExactly: (answer: string) => boolean
 }
 
-/** Full nodes keep the state of about 128 blocks. */
+/** The largest `blocks_ago`. Full nodes keep the state of about 128 blocks. */
 const MAX_BLOCKS_AGO = 100
 
-/** An event waits for each of them. */
+/** The most other networks that one monitor may read. An event waits for each of them. */
 const MAX_NETWORKS = 16
 
 const KEYS = {
@@ -230,7 +233,7 @@ const FORMS: Record<keyof typeof KEYS, ParseForm> = {
   },
 }
 
-/** The names in `reads` and `logs` become fields. */
+/** Checks that a name in `reads` or `logs` can be a field's name. */
 export const nameProblems = (path: string, name: string): ReadonlyArray<Problem> =>
   /^[A-Za-z]\w*$/.test(name)
     ? []

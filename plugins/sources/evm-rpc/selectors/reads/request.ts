@@ -7,7 +7,10 @@ export type AccountKind = (typeof ACCOUNT_KINDS)[number]
 
 /** One question about the state at a block. Equal requests of several monitors are sent once. */
 export interface StateRequest {
-  /** A `call` may write, and no instruction reads a `nonce`, so these go alone. The others can share a call. */
+  /**
+   * What is read. A `call` may write, and no instruction reads a `nonce`, so these go alone. The others can share a
+   * call.
+   */
   readonly kind: "view" | "call" | "storage" | AccountKind
   readonly address: string
   /** The call data or the slot; otherwise empty. */
@@ -20,7 +23,7 @@ export interface StateRequest {
   readonly plugin?: PluginFunction | undefined
   /** The parameters of a `call` that has more than an address and data. */
   readonly written?: { readonly transaction: object; readonly overrides: ReadonlyArray<unknown> }
-  /** Equal for equal requests. */
+  /** A key that is equal for equal requests. */
   readonly key: string
 }
 
@@ -39,7 +42,10 @@ export const stateRequest = (
   key: `${kind} ${address} ${data}${blocksAgo === 0 ? "" : ` -${blocksAgo}`}${network === null ? "" : ` @${network}`}`,
 })
 
-/** The key covers the outputs, so that a stored value is never decoded with another signature. */
+/**
+ * The request for a plugin's function. Its key covers the outputs, so that a stored value is never decoded with another
+ * signature.
+ */
 export const pluginRequest = (
   plugin: PluginFunction,
   data: string,
@@ -50,7 +56,7 @@ export const pluginRequest = (
   return { ...stateRequest("call", plugin.name, checksum, blocksAgo, network), data, plugin }
 }
 
-/** Is among the answers at a block if the function used the web for one of them. */
+/** The key that is stored among a block's answers if the function used the web for one of them. */
 export const webKey = (name: string): string => `web ${name}`
 
 /** Whether the network's own nodes answer a read or request. A batch waits for no other. */
@@ -98,7 +104,7 @@ export const functionFailure = (name: string, reason: string): Unread => ({
 /** Whether a wait may help. A call that exceeds limits is retried without one, because a URL may lead to several machines. */
 export const mayChangeWithTime = ({ isGone, exceedsLimits }: Unread): boolean => !isGone && !exceedsLimits
 
-/** The key of each request is in one of the two maps. */
+/** The answers to requests, and why the others have none. The key of each request is in one of the two maps. */
 export interface StateAnswers {
   /** Hex data, or null if the call reverted. */
   readonly answers: ReadonlyMap<string, string | null>

@@ -22,7 +22,10 @@ export const plainCall = (to: string, value: bigint, input: string): ContractCal
   through: null,
 })
 
-/** Compound's contracts take the function as text, or else as a part of the data. */
+/**
+ * Builds a call from the arguments of a Compound contract, which takes the function as text, or else as a part of the
+ * data. Null if one is incomplete.
+ */
 const callOf = (...[to, value, signature, data]: ReadonlyArray<FieldValue | undefined>): ContractCall | null => {
   // Bytes that are no UTF-8 have been replaced, so their hash is lost.
   if (typeof signature !== "string" || signature.includes("\ufffd")) return null
@@ -30,7 +33,9 @@ const callOf = (...[to, value, signature, data]: ReadonlyArray<FieldValue | unde
   return plainCall(to, value, signature === "" ? data : selectorOf(signature) + data.slice(2))
 }
 
-/** Arguments are taken by position, because contracts name them as they like. */
+/**
+ * Reads the calls that an event announces. Arguments are taken by position, because contracts name them as they like.
+ */
 type Read = (args: ReadonlyArray<FieldValue>) => ReadonlyArray<ContractCall | null>
 
 const ofOpenZeppelin: Read = ([, , to, value, data]) => [callOf(to, value, "", data)]
@@ -51,7 +56,7 @@ const EVENTS: Readonly<Record<string, Read>> = {
 
 export const announcesCalls = (signature: string): boolean => signature in EVENTS
 
-/** Null for any other event, and if a call is incomplete. */
+/** The calls that a timelock's or governor's event announces. Null for any other event, and if a call is incomplete. */
 export const announcedCalls = (
   signature: string,
   args: ReadonlyArray<FieldValue>,

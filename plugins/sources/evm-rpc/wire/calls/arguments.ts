@@ -11,7 +11,7 @@ class Misfit extends Error {}
 export class Arguments {
   readonly #digits: string
 
-  /** @param digits lower-case hex without `0x` */
+  /** `digits` is lower-case hex without `0x`. */
   constructor(digits: string) {
     this.#digits = digits
   }
@@ -51,7 +51,7 @@ export class Arguments {
   }
 }
 
-/** Undefined if the digits end before what is read. */
+/** Runs `read` on ABI-encoded arguments; undefined if the digits end before what is read. */
 export const readArguments = <A>(digits: string, read: (args: Arguments) => A): A | undefined => {
   try {
     return read(new Arguments(digits))
@@ -61,7 +61,7 @@ export const readArguments = <A>(digits: string, read: (args: Arguments) => A): 
   }
 }
 
-/** The text is hashed as it is, like contracts do. */
+/** The Keccak hash of a signature. The text is hashed as it is, as contracts do. */
 export const hashOfText = (signature: string): string => keccak256(stringToBytes(signature))
 
 export const selectorOf = (signature: string): string => hashOfText(signature).slice(0, 10)

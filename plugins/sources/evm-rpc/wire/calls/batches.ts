@@ -10,7 +10,7 @@ import { EXEC_TRANSACTION, FROM_MODULE, safeCall } from "./safe.ts"
 /** MultiSend and MultiSendCallOnly 1.5.0, which take the zero address for the Safe. */
 const ZERO_IS_SELF = ["0x218543288004cd07832472d464648173c77d7eb7", "0xa83c336b20401af773b6219ba5027174338d1836"]
 
-/** Those and the earlier versions, from the package @safe-global/safe-deployments. */
+/** The addresses of MultiSend and MultiSendCallOnly up to 1.5.0, from the package @safe-global/safe-deployments. */
 export const MULTI_SENDS: ReadonlyArray<string> = [
   ...ZERO_IS_SELF,
   "0x8d29be29923b68abfdd21e541b9374737b49cdad",
@@ -26,7 +26,10 @@ export const MULTI_SENDS: ReadonlyArray<string> = [
   "0x0408ef011960d02349d50286d20531229bcef773",
 ]
 
-/** Of both contracts in 1.3.0 and 1.4.1, with zeros where MultiSend holds its own address. */
+/**
+ * The hashes of the code of MultiSend and MultiSendCallOnly 1.3.0 and 1.4.1, with zeros where MultiSend holds its own
+ * address.
+ */
 const CODE_HASHES = new Set([
   "0xea3cd4564369cbf8fc26ee65c7f0ba817895866824160662a75f266ef84e45cf",
   "0xa9865ac2d9c7a1591619b188c4d88167b50df6cc0c5327fcbd1c8c75f7c066ad",
@@ -44,7 +47,10 @@ export const looksLikeBatch = ({ via, input }: ContractCall): boolean =>
 /** Hex digits of an entry's operation, receiver, value and length. */
 const HEAD = 2 + 40 + 64 + 64
 
-/** Undefined unless the entries end with the batch: MultiSend would read on in memory. */
+/**
+ * Unpacks the calls of a MultiSend batch. Undefined unless the entries end with the batch, because MultiSend would read
+ * on in memory.
+ */
 const entriesOf = ({ to: code, input, through }: ContractCall, safe: string) => {
   const packed = readArguments(input.slice(10), (args) => args.bytes(0))
   if (packed === undefined) return undefined
@@ -90,7 +96,7 @@ export const forwarderOf = byFunction<Forward>({
 
 const MAX_DEPTH = 4
 
-/** A call takes at least a word besides its input. */
+/** Estimates the size of calls. Each takes at least a word besides its input. */
 const sizeOf = (calls: ReadonlyArray<ContractCall>) => calls.reduce((size, { input }) => size + 64 + input.length, 0)
 
 /**

@@ -16,7 +16,9 @@ export const FROM_MODULE = ["", "ReturnData"].map(
   (end) => `execTransactionFromModule${end}(address,uint256,bytes,uint8)`,
 )
 
-/** Only the singletons for rollups, SafeL2, log these. */
+/**
+ * The event with the whole transaction that a Safe's owners have run. Only the singletons for rollups, SafeL2, log it.
+ */
 const OWNERS_LOG =
   "SafeMultiSigTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes,bytes)"
 const MODULE_LOG = "SafeModuleTransaction(address,address,uint256,bytes,uint8)"
@@ -36,7 +38,7 @@ export interface Carrier {
   readonly from: string | null
   readonly to: string | null
   readonly input: string
-  /** Empty if they are not known. */
+  /** The transaction's logs; empty if they are not known. */
   readonly logs: ReadonlyArray<Log>
 }
 
@@ -116,7 +118,7 @@ export class Executions {
     return to === safe && functions.some((signature) => input.startsWith(selectorOf(signature)))
   }
 
-  /** A module's call has no hash, so it is known only if it was the only one. */
+  /** The call that a module made through a Safe. It has no hash, so it is known only if it was the only one. */
   ofModule(safe: string): ContractCall | undefined {
     if (this.#logged(BY_MODULE, safe).length !== 1) return undefined
     if (this.#isSentTo(safe, FROM_MODULE)) return readArguments(this.#carrier.input.slice(10), safeCall)
