@@ -30,7 +30,7 @@ const OTHER_INPUTS = [
 
 const BUILD_TIMEOUT_MS = 300_000
 
-/** Long enough for every server to have read the build that it chose. */
+/** How long an old build stays in the cache: long enough for every server to have read the build that it chose. */
 const KEEP_MS = 3_600_000
 
 /** The paths of the files in a folder, relative to it, with `/` on every system. */
@@ -58,7 +58,10 @@ const removeOldBuilds = async (cache: string): Promise<void> => {
   }
 }
 
-/** A build appears under its name at once and whole, so several servers can build at the same time. */
+/**
+ * Builds the console into a folder. It appears under its name at once and whole, so several servers can build at the
+ * same time.
+ */
 const buildInto = async (root: string, folder: string, signal: AbortSignal): Promise<void> => {
   const cache = join(root, CACHE)
   await mkdir(cache, { recursive: true })

@@ -17,7 +17,9 @@ const TYPES: Readonly<Record<string, string>> = {
   ".woff2": "font/woff2",
 }
 
-/** A failed build is not repeated sooner, because a request for the page needs no token. */
+/**
+ * How long after a failed build it is tried again. That is no sooner, because a request for the page needs no token.
+ */
 const RETRY_AFTER = "10 seconds"
 
 const policy = (nonce: string): string =>
@@ -39,7 +41,10 @@ interface Content {
   readonly gzipped?: Buffer
 }
 
-/** Requests are answered from memory, so no path of theirs reaches the file system. */
+/**
+ * Reads a build into memory and compresses its assets. Requests are answered from there, so no path of theirs reaches
+ * the file system.
+ */
 const readBuild = async (folder: string) => {
   const assets = new Map<string, Content>()
   for (const name of await filesIn(join(folder, ASSETS))) {

@@ -3,7 +3,7 @@ import { defineConfig, type Plugin } from "vite"
 
 const FONT_LICENSE = new URL(import.meta.resolve("@fontsource-variable/inter/LICENSE"))
 
-/** Vite lists only the licences of bundled code. */
+/** Adds the font's licence to the build, because Vite lists only those of bundled code. */
 const fontLicense: Plugin = {
   name: "font-license",
   generateBundle() {

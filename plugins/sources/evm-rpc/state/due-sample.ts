@@ -54,7 +54,7 @@ export class DueSample {
   hasNewPeaks = false
   /** The keys of the optional requests that no node answered. */
   readonly #givenUp = new Set<string>()
-  /** Null while the members are not known. */
+  /** The keys of the members; null while they are not known. */
   #keys: ReadonlySet<string> | null = null
   /** The call that lists the members, until it has an answer. */
   #openCall: StateRequest | null = null

@@ -10,7 +10,7 @@ export class Fork {
   readonly #chain: Chain
   readonly #known: Map<number, Header>
 
-  /** @param known headers of the fork, oldest first */
+  /** `known` has linked headers of the fork, oldest first. The last one is its end. */
   constructor(chain: Chain, known: ReadonlyArray<Header>) {
     this.end = known.at(-1)!
     this.#chain = chain

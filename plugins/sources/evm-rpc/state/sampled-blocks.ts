@@ -8,7 +8,7 @@ import type { Header } from "../wire/header.ts"
 import type { Fork } from "./fork.ts"
 
 export interface SampledBlocks {
-  /** Oldest first. */
+  /** The headers of the sampled blocks, oldest first. */
   readonly headers: ReadonlyArray<Header>
   /** Blocks that may be due, but a timestamp is missing. */
   readonly untimed: ReadonlyArray<Range>

@@ -102,7 +102,7 @@ export class Sampler {
   /** The routes that `track` saw last, or null before its first call. */
   #states: ReadonlyArray<StateRoute> | null = null
 
-  /** @param report shows a problem on a monitor; only a live run has it */
+  /** `report` shows a problem on a monitor. Only a live run has it. */
   constructor(chain: Chain, scan: Scan | null = null, report?: SourceRun<unknown>["report"]) {
     this.#chain = chain
     this.#scan = scan

@@ -58,7 +58,7 @@ export class Step {
   readonly after: MemberAnswers
   readonly #sampled: MemberAnswers
 
-  /** @param index the position of the read */
+  /** `index` is the position of the read in the selector. */
   constructor(watched: WatchedState, member: Member, index: number, before: MemberAnswers, after: MemberAnswers) {
     this.read = watched.reads[index]!
     this.request = member.requests[index]!

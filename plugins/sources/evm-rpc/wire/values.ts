@@ -53,7 +53,7 @@ export const readHash = (value: unknown, what: string): string => {
   throw new MalformedAnswer(`${what} should be a hash of 32 bytes, but is ${show(value)}`)
 }
 
-/** 20 bytes, in lower case. */
+/** Reads an address of 20 bytes, in lower case. Throws `MalformedAnswer`. */
 export const readAddress = (value: unknown, what: string): string => {
   if (typeof value === "string" && value.length === ADDRESS_LENGTH && isHex(value)) return value.toLowerCase()
   throw new MalformedAnswer(`${what} should be an address of 20 bytes, but is ${show(value)}`)
@@ -86,7 +86,7 @@ export const optionalQuantity = (value: unknown): number | null => {
   return typeof number === "number" && Number.isSafeInteger(number) && number >= 0 ? number : null
 }
 
-/** 20 bytes, in lower case. */
+/** Reads an address in lower case; null if the value is no address. */
 export const optionalAddress = (value: unknown): string | null =>
   typeof value === "string" && ADDRESS.test(value) ? value.toLowerCase() : null
 

@@ -72,10 +72,10 @@ const INCIDENTS = graphql(
 export type OpenAlert = ResultOf<typeof OpenAlert>
 export type Incidents = ResultOf<typeof INCIDENTS>
 
-/** The navigation and the page share one request, so they agree. */
+/** Polls the open alerts and unacknowledged matches. The navigation and the page share one request, so they agree. */
 export const useIncidents = (everyMs: number) => useApi(INCIDENTS, {}, { everyMs })
 
-/** What the navigation has read. */
+/** The incidents that the navigation has read, without a request of its own. */
 export const useKnownIncidents = (): Incidents | undefined => useApi(INCIDENTS, {}, { enabled: false }).data
 
 export const startsLater = ({ from }: { readonly from: string | null }): boolean =>

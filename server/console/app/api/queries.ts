@@ -22,7 +22,10 @@ declare module "@tanstack/react-query" {
 /** The key of the query for who the caller is. */
 export const CALLER = ["caller"]
 
-/** A server that is frozen must not leave a page loading for ever. Some queries wait for a node. */
+/**
+ * How long a query may take, so that a frozen server does not leave a page loading for ever. Those that are read once
+ * get longer, because some wait for a node.
+ */
 const TIMEOUT_MS = { live: 20_000, once: 120_000 }
 
 const checkCaller = ({ code }: ApiError): void => {

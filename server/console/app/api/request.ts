@@ -2,7 +2,7 @@ import { print } from "@0no-co/graphql.web"
 import type { Document } from "./graphql.ts"
 import { authorization } from "./token.ts"
 
-/** Beside the page, whatever its path prefix. */
+/** The URL of the GraphQL API. It lies beside the page, whatever its path prefix. */
 export const ENDPOINT = new URL("graphql", location.href.split(/[?#]/, 1)[0])
 
 /** What is wrong at one place of an input. `start` and `end` are offsets into an expression. */

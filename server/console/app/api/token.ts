@@ -1,6 +1,9 @@
 const KEY = `blockwatcher token ${location.pathname}`
 
-/** A browser can forbid storage. The token then lasts until the page is loaded again. */
+/**
+ * Runs an access to the browser's storage, and gives null if that is forbidden. The token then lasts until the page is
+ * loaded again.
+ */
 const attempt = <A>(run: () => A): A | null => {
   try {
     return run()

@@ -14,7 +14,10 @@ const CHANGES = graphql(`
 /** The least time between two refreshes, in ms. */
 const REFRESH_MS = 2_000
 
-/** After a burst of refreshes, each must be earned by waiting, so that a flapping resource does not load the server. */
+/**
+ * The budget of refreshes. After a burst, each must be earned by waiting, so that a flapping resource does not load the
+ * server.
+ */
 const ALLOWANCE = { burst: 10, earnedMs: 10_000 }
 
 /** Reads the visible queries again whenever the server reports a change. It also reports one after each connection. */

@@ -19,7 +19,7 @@ const CONNECTION = {
   lost: <Status tone="bad">Disconnected</Status>,
 }
 
-/** `/sinks/x` and `/new-sink` belong to `/sinks`. */
+/** The section of the navigation that a path belongs to. For `/sinks/x` and `/new-sink`, it is `/sinks`. */
 const sectionOf = (path: string): string => path.replace(/^\/new-(\w+)/, "/$1s").replace(/(?<=.)\/.*/, "")
 
 const Item = ({ to, children }: { readonly to: string; readonly children: string }) => (

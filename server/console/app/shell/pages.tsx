@@ -9,13 +9,13 @@ import { paths } from "./paths.ts"
 /** A page of the console. One with `:id` in its path gets that as a property. */
 export interface PageRoute {
   readonly path: string
-  /** Load it with `lazy`, so that the first view stays small. */
+  /** The page's component. Load it with `lazy`, so that the first view stays small. */
   readonly page: ComponentType<{ readonly id: string }>
-  /** Default: READ. */
+  /** The scope that the page needs; READ by default. */
   readonly scope?: Scope
 }
 
-/** Each folder in `pages` lists its own. */
+/** The routes of all pages. Each folder in `pages` lists its own. */
 const ROUTES = Object.values(
   import.meta.glob<ReadonlyArray<PageRoute>>("../pages/*/routes.ts", { eager: true, import: "routes" }),
 ).flat()
@@ -29,7 +29,7 @@ const Guarded = ({ scope, children }: { readonly scope: Scope; readonly children
     </Page>
   )
 
-/** The router leaves reserved characters encoded. */
+/** Decodes the reserved characters in an id, which the router leaves encoded. */
 const decoded = (id: string): string => id.replaceAll(/%[2-4][\da-f]/gi, decodeURIComponent)
 
 export const Pages = () => (

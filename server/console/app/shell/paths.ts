@@ -10,43 +10,43 @@ const item =
 /** Every view of the console. Messages in chats link to `match` and `newSilence`, so those must not change. */
 export const paths = {
   overview: view("/"),
-  /** `search`, `network`, `monitor`, `severity`, `acknowledged`, and `range` or `since` and `until` */
+  /** Takes `search`, `network`, `monitor`, `severity`, `acknowledged`, and `range` or `since` and `until`. */
   matches: view("/matches"),
   match: item("/matches"),
   transaction: (network: string, hash: string) => item(`/transactions/${encodeURIComponent(network)}`)(hash),
-  /** `text`, `network`, `problems` */
+  /** Takes `text`, `network` and `problems`. */
   monitors: view("/monitors"),
-  /** `transaction` asks why that did not fire. */
+  /** Takes `transaction`, to ask why the monitor did not fire for it. */
   monitor: item("/monitors"),
   editMonitor: item("/monitors", "/edit"),
   duplicateMonitor: item("/monitors", "/duplicate"),
-  /** `network`, `address`, `sink`, `watch` */
+  /** Takes `network`, `address`, `sink` and `watch`. */
   newMonitor: view("/new-monitor"),
-  /** `search`, `network`, `watch` */
+  /** Takes `search`, `network` and `watch`. */
   contracts: view("/contracts"),
   networks: view("/networks"),
   network: item("/networks"),
   editNetwork: item("/networks", "/edit"),
-  /** `module` */
+  /** Takes `module`. */
   newNetwork: view("/new-network"),
   sinks: view("/sinks"),
   sink: item("/sinks"),
   editSink: item("/sinks", "/edit"),
-  /** `module` */
+  /** Takes `module`. */
   newSink: view("/new-sink"),
   routes: view("/routes"),
   editRoute: item("/routes", "/edit"),
-  /** `sink` */
+  /** Takes `sink`. */
   newRoute: view("/new-route"),
   silences: view("/silences"),
   editSilence: item("/silences", "/edit"),
-  /** `monitor`, `network`, `watch`, `address`, `key` */
+  /** Takes `monitor`, `network`, `watch`, `address` and `key`. */
   newSilence: view("/new-silence"),
   lists: view("/lists"),
   list: item("/lists"),
   newList: view("/new-list"),
-  /** `network`, `sink`, `monitor`, `group`, `deliveries` */
+  /** Takes `network`, `sink`, `monitor`, `group` and `deliveries`. */
   deadLetters: view("/dead-letters"),
-  /** `actor`, `resource` */
+  /** Takes `actor` and `resource`. */
   auditLog: view("/audit-log"),
 }

@@ -20,7 +20,10 @@ const ME = graphql(`
   }
 `)
 
-/** A lowered scope or a removed token shows within this time, in ms, even if nothing else asks. */
+/**
+ * How often the caller is read again, in ms, so that a lowered scope or a removed token shows even if nothing else
+ * asks.
+ */
 const CHECK_MS = 15_000
 
 // The server closes the connection of a token that was removed.

@@ -13,7 +13,10 @@ import { Navigation } from "./navigation.tsx"
 import { Pages } from "./pages.tsx"
 import "./shell.css"
 
-/** A page fails to load while the server is away, and after an upgrade has replaced its files. */
+/**
+ * Shows an error with a button to reload in place of a page that fails. A page fails to load while the server is away,
+ * and after an upgrade has replaced its files.
+ */
 class PageBoundary extends Component<{ readonly children: ReactNode }, { readonly error?: unknown }> {
   override state: { readonly error?: unknown } = {}
 

@@ -1,7 +1,7 @@
 import type { ReactNode } from "react"
 import type { Severity } from "../api/graphql.ts"
 
-/** Colour means state, and never stands without a word. */
+/** The colour of a state. Colour means state, and never stands without a word. */
 export type Tone = "good" | "warning" | "bad" | "neutral"
 
 interface Props {
@@ -22,7 +22,7 @@ export const Status = ({ tone, children }: Props) => (
   </span>
 )
 
-/** `RUNNING` as `Running`. */
+/** Capitalises a name of the API, such as `RUNNING` to `Running`. */
 export const capitalised = (name: string): string => name[0]!.toUpperCase() + name.slice(1).toLowerCase()
 
 const SEVERITY_TONES: Readonly<Record<Severity, Tone>> = { CRITICAL: "bad", WARNING: "warning", INFO: "neutral" }

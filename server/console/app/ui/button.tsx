@@ -24,7 +24,10 @@ export const LinkButton = ({
   readonly children: ReactNode
 }) => <Link {...props} className="button" data-variant={variant} />
 
-/** A page that is not served over HTTPS or from this machine has no clipboard API. */
+/**
+ * Copies a text to the clipboard, also on a page that is not served over HTTPS or from this machine, which has no
+ * clipboard API.
+ */
 const writeClipboard = async (text: string): Promise<void> => {
   if (isSecureContext) return navigator.clipboard.writeText(text)
   const listener = (event: ClipboardEvent) => {

@@ -12,7 +12,7 @@ interface DialogProps {
   readonly children: ReactNode
 }
 
-/** It is open while it is rendered. */
+/** A modal dialog with a title. It is open while it is rendered. */
 export const Dialog = ({ title, role, onClose, children }: DialogProps) => (
   <ModalOverlay className="overlay" isOpen isDismissable onOpenChange={onClose}>
     <Modal className="modal panel">
@@ -32,7 +32,7 @@ interface QuestionProps extends Omit<DialogProps, "role"> {
   readonly onConfirm: () => void
 }
 
-/** Asks before a step. */
+/** A dialog that asks before a step. */
 export const Question = ({
   title,
   label,
@@ -61,9 +61,9 @@ interface ConfirmProps {
   /** Tells the buttons of several rows apart. */
   readonly "aria-label"?: string
   readonly question: string
-  /** That of the button that confirms. */
+  /** The look of the button that confirms. */
   readonly variant?: "danger" | "primary"
-  /** The dialog stays open and shows the error if this rejects. */
+  /** Takes the step. The dialog stays open and shows the error if this rejects. */
   readonly onConfirm: () => Promise<unknown>
   /** What will happen. */
   readonly children: ReactNode

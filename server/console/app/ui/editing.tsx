@@ -13,7 +13,7 @@ import { Code } from "./values.tsx"
 /** The `ifRevision` of a new resource. Saving is then a conflict if its id is taken. */
 export const NEW = ""
 
-/** For the form of a resource that a seed file defines. */
+/** Warns in the form of a resource that the next change of its seed file overwrites what is saved. */
 export const SeedNotice = ({ seed }: { readonly seed: string | null | undefined }) =>
   seed != null && (
     <Notice tone="warning" title="This comes from a seed">
@@ -22,7 +22,7 @@ export const SeedNotice = ({ seed }: { readonly seed: string | null | undefined 
     </Notice>
   )
 
-/** The file of a watch is merged with its edits. */
+/** Says in the form of a watch that what is saved is not written to its seed file, but is merged with it. */
 export const WatchSeedNotice = ({ seed }: { readonly seed: string | null | undefined }) =>
   seed != null && (
     <Notice tone="warning" title="This comes from a seed">

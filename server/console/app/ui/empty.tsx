@@ -6,7 +6,7 @@ interface Props {
   readonly children?: ReactNode
 }
 
-/** For a result that was read and has nothing. Say what would be here, and how to get it. */
+/** Stands in for a result that was read and has nothing. Say what would be here, and how to get it. */
 export const Empty = ({ title, action, children }: Props) => (
   <div className="empty">
     <strong>{title}</strong>

@@ -96,7 +96,7 @@ const FaultItem = ({ fault, isNamed }: { readonly fault: Fault; readonly isNamed
   )
 }
 
-/** @param isNamed false on the page of the resource that they all belong to */
+/** Lists faults. `isNamed` is false on the page of the resource that they all belong to. */
 export const FaultList = ({
   faults,
   isNamed = true,

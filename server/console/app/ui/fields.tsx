@@ -40,7 +40,7 @@ interface TextProps extends FieldProps, Omit<TextFieldProps, "children" | "class
   readonly placeholder?: string
   /** Makes it a text area. */
   readonly rows?: number
-  /** For addresses, ids and code. */
+  /** Whether it holds an address, an id or code. */
   readonly isCode?: boolean
   /** A button beside the input. */
   readonly action?: ReactNode
@@ -82,7 +82,7 @@ interface SelectProps<Value extends string> extends FieldProps {
   readonly isDisabled?: boolean
 }
 
-/** The browser's own, which suits keyboards and phones best. */
+/** A labelled drop-down list. It is the browser's own, which suits keyboards and phones best. */
 export const Select = <Value extends string>(props: SelectProps<Value>) => {
   const { label, isLabelHidden, description, error, options, value, onChange, isDisabled } = props
   const id = useId()
@@ -143,7 +143,7 @@ interface CheckboxesProps<Value extends string> extends Omit<FieldProps, "isLabe
   readonly onChange: (values: ReadonlyArray<Value>) => void
 }
 
-/** Any number of a few options. */
+/** Checkboxes with which to choose any number of a few options. */
 export const Checkboxes = <Value extends string>({
   label,
   description,

@@ -13,7 +13,7 @@ interface Props {
   readonly url?: string | null | undefined
 }
 
-/** With a button that copies it. */
+/** Shows an id, a hash or an address, with a button that copies it. */
 export const Identifier = ({ value, href, url }: Props) => (
   <span className="identifier">
     <code>{href === undefined ? visible(value) : <Link href={href}>{visible(value)}</Link>}</code>
@@ -33,12 +33,15 @@ export const Identifier = ({ value, href, url }: Props) => (
   </span>
 )
 
-/** Leads to the matches that name it. */
+/** Shows an address as a link to the matches that name it. */
 export const Address = (props: Omit<Props, "href">) => (
   <Identifier {...props} href={paths.matches({ search: props.value })} />
 )
 
-/** In hex, in Bech32 or in base58. Another text of that form only gets a search that finds it too. */
+/**
+ * The pattern of an address in hex, in Bech32 or in base58. Another text of that form only gets a search that finds it
+ * too.
+ */
 const ADDRESS = String.raw`0x[\da-fA-F]{40}|[a-z]{2,4}1[02-9ac-hj-np-z]{30,80}|(?!\d+\b)[1-9A-HJ-NP-Za-km-z]{26,44}`
 const NAMED_ADDRESS = new RegExp(String.raw`^(?:(${ADDRESS})|(.+) \((${ADDRESS})\))$`)
 const HASH = /^(?!\d+$)(0x)?[\da-f]{64}$/i

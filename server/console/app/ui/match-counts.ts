@@ -14,7 +14,10 @@ const COUNTS = graphql(`
   }
 `)
 
-/** Longer periods cost the server more, and change less. */
+/**
+ * The periods that a plot can show. Longer ones are polled less often, because they cost the server more and change
+ * less.
+ */
 export const PERIODS = [
   { value: "1h", label: "Last hour", minutes: 1, steps: 60, everyMs: 15_000 },
   { value: "24h", label: "Last 24 hours", minutes: 60, steps: 24, everyMs: 30_000 },

@@ -28,7 +28,7 @@ export const WholeMessage = graphql(`
 
 type Message = ResultOf<typeof WholeMessage>
 
-/** A message's links into the console are for chats, and a field already has its own link. */
+/** The links to show below a message. Those into the console are for chats, and a field already has its own. */
 const furtherLinks = ({ links, fields }: Message) =>
   links.filter(({ url }) => !fields.some((field) => field.url === url) && !/\/#\/(matches\/|new-silence\?)/.test(url))
 
@@ -49,7 +49,10 @@ const unbroken = (text: string) =>
     ),
   )
 
-/** A retracted match is struck out. The words that say so would seem denied, so ask with `retraction: false` and show a badge. */
+/**
+ * Shows the text of a message, struck out if its match is retracted. The words that say so would then seem denied, so
+ * ask with `retraction: false` and show a badge.
+ */
 export const MessageText = ({ text, isRetracted }: { readonly text: string; readonly isRetracted?: boolean }) =>
   isRetracted ? <s>{unbroken(text)}</s> : unbroken(text)
 
@@ -58,7 +61,7 @@ interface Origin {
   readonly event: unknown
 }
 
-/** Sources of chains put these into their events. */
+/** The transaction and the block of a match, which the sources of chains put into their events. */
 const placeOf = (match: Origin | undefined) => {
   const { transaction, block } = (match?.event ?? {}) as Partial<Record<string, Record<string, unknown> | null>>
   const [hash, number] = [transaction?.["hash"], block?.["number"]]
@@ -78,7 +81,10 @@ const TransactionButton = ({ match }: { readonly match: Origin }) => {
   )
 }
 
-/** The server writes times in UTC, and the rest of the page has the browser's zone. */
+/**
+ * Matches a time as the server writes it, in UTC, so that it can be shown in the browser's zone like the rest of the
+ * page.
+ */
 const UTC_TIME = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC$/
 
 const Field = ({ name, value, url, match }: Message["fields"][number] & { readonly match: Origin | undefined }) => {

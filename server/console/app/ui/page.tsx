@@ -4,7 +4,7 @@ import { Link } from "wouter"
 interface PageProps {
   readonly title: string
   readonly parent?: { readonly href: string; readonly title: string }
-  /** Beside the title, such as a state. */
+  /** What stands beside the title, such as a state. */
   readonly badges?: ReactNode
   readonly description?: ReactNode
   readonly actions?: ReactNode

@@ -1,9 +1,9 @@
 import { type ReactNode, useState } from "react"
 
 interface Paging {
-  /** Null on the first page. */
+  /** The cursor of the page; null on the first. */
   readonly cursor: string | null
-  /** From 0. */
+  /** The number of the page, from 0. */
   readonly page: number
   readonly forward: (cursor: string) => void
   readonly back: () => void
@@ -28,11 +28,14 @@ interface Props {
   /** The cursor of the next page, if there is one. */
   readonly next: string | null
   readonly labels?: readonly [back: string, forward: string]
-  /** Such as the total. */
+  /** What stands beside the buttons, such as the total. */
   readonly children?: ReactNode
 }
 
-/** Read its pages with `keepPrevious`, so that it stays. At either end, a button is off and keeps the focus. */
+/**
+ * The buttons for the previous and the next page. Read its pages with `keepPrevious`, so that it stays. At either end,
+ * a button is off and keeps the focus.
+ */
 export const Pager = ({ paging: { page, back, forward }, next, labels = ["Previous", "Next"], children }: Props) => (
   <div className="row spread">
     <span className="muted" role="status">

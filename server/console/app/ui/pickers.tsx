@@ -54,7 +54,10 @@ const MONITOR = graphql(`
   }
 `)
 
-/** The API answers a filter by a mistyped or deleted id with an empty list, which must not look like a quiet chain. */
+/**
+ * The error of a picker whose id does not exist. The API answers a filter by a mistyped or deleted id with an empty
+ * list, which must not look like a quiet chain.
+ */
 const missing = (kind: string): string => `There is no such ${kind}. It may have been deleted.`
 
 interface IdSelectProps extends Props {
@@ -80,7 +83,7 @@ export const SinkSelect = (props: Props) => {
   return <IdSelect {...props} kind="sink" resources={data?.sinks} isUnread={isLoadingError} />
 }
 
-/** Searches on the server, and only while it has the focus. */
+/** A field that picks a monitor. It searches on the server, and only while it has the focus. */
 export const MonitorPicker = ({
   label,
   isLabelHidden,

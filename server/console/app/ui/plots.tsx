@@ -42,7 +42,10 @@ export const ticksOf = (from: number, span: number) => {
 
 const stepName = (time: string): string => formatTime(Date.parse(time)).replace(":00 ", " ")
 
-/** The most severe is on top. A single match stays visible beside thousands. */
+/**
+ * The bar of one step, with a part for each severity. The most severe is on top, and a single match stays visible
+ * beside thousands.
+ */
 const Bar = ({ step, top }: { readonly step: Count; readonly top: number }) => {
   const parts = { critical: 0, warning: 0, info: step.count, ...step }
   return SEVERITIES.filter((severity) => parts[severity] > 0).map((severity) => (

@@ -19,7 +19,7 @@ interface PauseProps {
   readonly onResume: () => Promise<unknown>
 }
 
-/** One button for both steps, so that it keeps the focus. */
+/** A button that pauses or resumes a resource. One button does both, so that it keeps the focus. */
 export const PauseButton = ({ name, state, children, onPause, onResume }: PauseProps) => {
   const [isAsking, setAsking] = useState(false)
   const step = useMutation({
@@ -60,7 +60,7 @@ interface DeleteProps {
   readonly next: string
 }
 
-/** For the question before a resource is deleted. */
+/** Reminds someone who deletes a resource to remove it from its seed too. */
 export const SeedRemains = ({ seed }: Pick<DeleteProps, "seed">) =>
   seed != null && (
     <p>
@@ -68,7 +68,10 @@ export const SeedRemains = ({ seed }: Pick<DeleteProps, "seed">) =>
     </p>
   )
 
-/** It offers to discard undelivered matches only once the server has said that there are some. */
+/**
+ * A button that deletes a resource after a question. It offers to discard undelivered matches only once the server has
+ * said that there are some.
+ */
 export const DeleteButton = ({ name, children, seed, onDelete, next }: DeleteProps) => {
   const [, navigate] = useLocation()
   const [isOpen, setOpen] = useState(false)

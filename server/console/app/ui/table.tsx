@@ -19,7 +19,9 @@ interface Props<Row> {
   readonly keyOf: (row: Row) => string
 }
 
-/** On a phone, each row is a block: its first cell is the heading, and the others have their titles. */
+/**
+ * A table of rows. On a phone, each row is a block: its first cell is the heading, and the others have their titles.
+ */
 export const Table = <Row,>({ label, columns, rows, keyOf }: Props<Row>) => {
   const shown = columns.filter((column) => column !== false)
   return (

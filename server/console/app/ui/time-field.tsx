@@ -4,7 +4,7 @@ import { TextField } from "./fields.tsx"
 export const localValue = (ms: number): string =>
   new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16)
 
-/** `Sat 26 Dec, 18:00 CET`, in the browser's zone. */
+/** Formats a time as in `Sat 26 Dec, 18:00 CET`, in the browser's zone. */
 export const formatLocalTime = (ms: number): string =>
   new Date(ms).toLocaleString("en-GB", {
     weekday: "short",
@@ -18,7 +18,7 @@ export const formatLocalTime = (ms: number): string =>
 
 interface Props {
   readonly label: string
-  /** "" while it is incomplete. */
+  /** The typed time; "" while it is incomplete. */
   readonly value: string
   readonly onChange: (value: string) => void
   readonly description?: string

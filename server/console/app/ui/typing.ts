@@ -11,5 +11,5 @@ export const usePaused = <A>(value: A, ms: number): readonly [value: A, isCurren
   return [JSON.parse(paused), paused === json]
 }
 
-/** For a search, so that it costs no query per key. */
+/** A value once typing has paused for a moment, so that a search costs no query per key. */
 export const useSettled = <A>(value: A): A => usePaused(value, 150)[0]

@@ -4,12 +4,15 @@ import { Store } from "../api/store.ts"
 
 export { counted, formatDuration, shortHex } from "../../../../core/base/format.ts"
 
-/** Exact for any size. */
+/** Formats an integer with separators, exactly for any size. */
 export const formatInteger = (value: string | number): string => BigInt(value).toLocaleString("en-US")
 
 const calendar = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" })
 
-/** `14 Nov 2023, 23:13:20 CET`. Every page shows times in the browser's zone, in which they are also typed. */
+/**
+ * Formats a time as in `14 Nov 2023, 23:13:20 CET`. Every page shows times in the browser's zone, in which they are
+ * also typed.
+ */
 export const formatTime = (ms: number): string =>
   Number.isNaN(new Date(ms).getTime()) ? `${ms} ms` : calendar.format(ms)
 
@@ -23,7 +26,7 @@ export const useNow = (stepMs = 1): number =>
 const DAY_MS = 86_400_000
 const YEAR_MS = 365.25 * DAY_MS
 
-/** The longer it is, the less exact. */
+/** Formats a duration. The longer it is, the less exact. */
 const roughly = (ms: number, parts: number): string =>
   ms >= 2 * YEAR_MS ? `${Math.floor(ms / YEAR_MS)} years` : formatDuration(ms, ms >= 7 * DAY_MS ? 1 : parts)
 
@@ -32,7 +35,7 @@ const relative = (ms: number): string => {
   return ms > 0 ? `${roughly(ms, 1)} ago` : `in ${roughly(-ms, 2)}`
 }
 
-/** `4 min ago` or `in 2 h`, with the exact time as its tooltip. */
+/** Shows a time as in `4 min ago` or `in 2 h`, with the exact time as its tooltip. */
 export const Time = ({
   value,
   missing = "never",
@@ -58,7 +61,7 @@ export const Age = ({ since }: { readonly since: string }) => (
   </time>
 )
 
-/** `14 Nov 2023, 23:13:20 CET (4 min ago)`. Its tooltip is in UTC, as messages and explorers are. */
+/** Shows a time as in `14 Nov 2023, 23:13:20 CET (4 min ago)`. Its tooltip is in UTC, as messages and explorers are. */
 export const ExactTime = ({ value }: { readonly value: string }) => {
   const [now, ms] = [useNow(), Date.parse(value)]
   return (

@@ -32,7 +32,10 @@ interface Answers {
   readonly words: ReadonlyArray<string | null>
 }
 
-/** Reads by the block's number in shared calls alone, which spares the header. Gives null if that form does not work. */
+/**
+ * Reads balances by the block's number in shared calls alone, which spares the header. Gives null if that form does not
+ * work.
+ */
 const readCheaply = Effect.fnUntraced(function* (node: RpcNode, block: number, requests: ReadonlyArray<StateRequest>) {
   const { traits } = yield* learnedOf(node)
   const { groups, singles } = divide(requests, traits)
@@ -45,7 +48,7 @@ const readCheaply = Effect.fnUntraced(function* (node: RpcNode, block: number, r
   return time === null || words.length !== requests.length ? null : ({ time, words } satisfies Answers)
 })
 
-/** Reads as monitors do, which works on any node and finds out which form it takes. */
+/** Reads balances as monitors do, which works on any node and finds out which form it takes. */
 const readSurely = Effect.fnUntraced(function* (nodes: Nodes, block: number, requests: ReadonlyArray<StateRequest>) {
   const header = yield* nodes.use(
     Effect.fnUntraced(function* (node) {

@@ -11,7 +11,7 @@ import type { Kind } from "../recognise.ts"
 
 /** An address whose holdings are wanted. */
 export interface Holder {
-  /** In lower case. */
+  /** The address, in lower case. */
   readonly address: string
   readonly kinds: ReadonlyArray<string>
 }

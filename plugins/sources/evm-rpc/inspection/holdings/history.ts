@@ -54,7 +54,10 @@ const movementIn = (log: Log, holder: string, isOwn: boolean): Movement | null =
   return { token, kind, value: read.value, other, block, index, transaction, isOwn }
 }
 
-/** @param wantsPayouts whether outgoing transfers are wanted even if they cannot be the holder's own */
+/**
+ * The filters for a holder's transfers and approvals. With `wantsPayouts`, they cover outgoing transfers even if those
+ * cannot be the holder's own.
+ */
 const filtersFor = (holder: Holder, wantsPayouts: boolean): ReadonlyArray<LogFilter> => {
   const own = [addressTopic(holder.address)]
   const executes = executesTransactions(holder)
@@ -106,7 +109,7 @@ export const readHistory = Effect.fnUntraced(function* (
 
   const asked = new Set<string>()
   const proven = new Set<string>()
-  /** Returns whether the node had the receipt. */
+  /** Reads a transaction's receipt, and returns whether the node had it. */
   const readReceipt = Effect.fnUntraced(function* (hash: string) {
     if (asked.has(hash)) return true
     asked.add(hash)
@@ -120,7 +123,7 @@ export const readHistory = Effect.fnUntraced(function* (
     return true
   })
 
-  /** Returns whether the clue could be read. */
+  /** Follows one clue, and returns whether it could be read. */
   const readClue = Effect.fnUntraced(function* (clue: Clue) {
     const [hash, { to }] = [hashIn(clue), clue]
     if (hash !== null) return yield* readReceipt(hash)

@@ -78,7 +78,10 @@ export const withDeclared = ({ tokens }: Holdings, declared: ReadonlyArray<Token
   return [...first, ...declared, ...later.filter(({ address }) => !declared.some((one) => one.address === address))]
 }
 
-/** Goes back through a token's transfers, newest first. A receiver's occasions are separated by refills of the balance. */
+/**
+ * Finds who got a large part of a token's balance, by going back through its transfers, newest first. A receiver's
+ * occasions are separated by refills of the balance.
+ */
 const payoutsIn = (token: Held, movements: ReadonlyArray<Movement>): ReadonlyArray<Payout> => {
   let [balance, deposited] = [token.balance, 0n]
   const later = new Map<string, { readonly occasion: number; readonly refilledAt: bigint }>()

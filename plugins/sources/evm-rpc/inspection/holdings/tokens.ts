@@ -135,7 +135,9 @@ export const askHolder = Effect.fnUntraced(function* (reader: Reader, holder: st
   return { coin: coin as bigint, named: Object.values(named).filter((value) => typeof value === "string") }
 })
 
-/** Letters of other alphabets imitate a symbol, and a link or a sentence advertises. */
+/**
+ * Matches a symbol with letters of other alphabets, which imitate another, or with a link or a slogan, which advertise.
+ */
 const SUSPECT_SYMBOL = /[^ -~₮]|\[\.\]|:\/\/|\b(?:claim|visit|airdrop)\b/i
 
 /** Whether a token's symbol holds a link, a slogan or letters of another alphabet. */

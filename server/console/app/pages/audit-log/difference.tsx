@@ -24,7 +24,7 @@ const changeOf = (path: string, before: unknown, after: unknown): Change => {
   return { path, removed, added, word: `items ${removed && added ? "changed" : added ? "added" : "removed"}` }
 }
 
-/** In a definition, null is the same as no key. */
+/** The values of a definition by their paths. It leaves out null, which in a definition is the same as no key. */
 const valuesOf = (definition: unknown) => new Map(entriesOf(definition).filter(([, value]) => value !== null))
 
 export const changesOf = (before: unknown, after: unknown): ReadonlyArray<Change> => {

@@ -36,7 +36,10 @@ const PAGES: Readonly<Record<string, (id: string) => string>> = {
   list: paths.list,
 }
 
-/** `putMonitor` as `Create monitor` or `Edit monitor`. It stays true for a step that was refused. */
+/**
+ * Words an entry's operation, such as `putMonitor` as `Create monitor` or `Edit monitor`. The words stay true for a
+ * step that was refused.
+ */
 const stepOf = ({ operation, before, after, arguments: args }: Entry): string => {
   const { validateOnly, dryRun } = args as Readonly<Record<string, unknown>>
   const put = after === null ? "save" : before === null ? "create" : "edit"
@@ -44,7 +47,10 @@ const stepOf = ({ operation, before, after, arguments: args }: Entry): string =>
   return validateOnly || dryRun ? `${words} (check only)` : words
 }
 
-/** For a list and for a bulk operation, `after` holds numbers and no definition. */
+/**
+ * Whether an entry's `before` and `after` are definitions. For a list and for a bulk operation, `after` holds numbers
+ * instead.
+ */
 const hasDefinitions = ({ operation, kind }: Entry) => kind !== "list" && /^(put|delete|apply)/.test(operation)
 
 const Details = ({ entry }: { readonly entry: Entry }) => {

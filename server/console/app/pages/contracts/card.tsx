@@ -51,7 +51,10 @@ export type Contract = ResultOf<typeof ContractCard>
 
 type Monitor = Contract["monitors"][number]
 
-/** Further monitors are folded, unless something is the matter with them, or they are of the first rank. */
+/**
+ * How many monitors a card shows. Further ones are folded, unless something is the matter with them, or they are of the
+ * first rank.
+ */
 const SHOWN = 5
 
 /** The most monitors that are shown only because they are of the first rank. */
@@ -141,7 +144,7 @@ interface Props {
   readonly summary: string | null | undefined
   /** Gives the name that a watch has for an address of the contract's network. */
   readonly nameOf: (address: string) => string | undefined
-  /** Say what its watch knows of it, or which presets it lacks. */
+  /** What its watch knows of the address, or which presets it lacks. */
   readonly children: ReactNode
 }
 

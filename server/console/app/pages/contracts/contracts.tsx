@@ -41,7 +41,9 @@ const CONTRACTS = graphql(
   [ContractCard],
 )
 
-/** A browser has six connections to a server, and inspections can be slow. */
+/**
+ * How many contracts are inspected at a time. A browser has six connections to a server, and inspections can be slow.
+ */
 const AT_ONCE = 2
 
 const keyOf = ({ network, address }: Contract): string => `${network} ${address}`
@@ -55,7 +57,7 @@ interface CardsProps extends Pick<ResultOf<typeof CONTRACTS>["contracts"], "edge
   readonly watches: ReadonlyArray<Watch>
 }
 
-/** A card keeps its open dialog when the order changes. */
+/** The cards of the contracts. A card keeps its open dialog when the order changes. */
 const Cards = ({ edges, watches }: CardsProps) => {
   const [settled, setSettled] = useState<ReadonlySet<string>>(new Set())
   const onSettled = useCallback((key: string) => setSettled((before) => new Set(before).add(key)), [])

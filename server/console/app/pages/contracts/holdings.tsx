@@ -82,11 +82,11 @@ const Rows = ({ holdings }: { readonly holdings: ReadonlyArray<Holding> }) => (
   </ul>
 )
 
-/** Further holdings are folded. */
+/** How many holdings are shown. Further ones are folded. */
 const SHOWN = 4
 
 interface Props {
-  /** The largest first. */
+  /** The address's holdings, the largest first. */
   readonly holdings: ReadonlyArray<Holding>
   /** What its last inspection found, in words. */
   readonly held: ReadonlyArray<string>

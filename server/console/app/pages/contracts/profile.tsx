@@ -58,7 +58,7 @@ export const Control = ({ control, ...props }: ControlProps) => (
   </section>
 )
 
-/** Further implementations of one proxy, such as the facets of a diamond, are folded. */
+/** How many implementations of one proxy are shown. Further ones, such as the facets of a diamond, are folded. */
 const SHOWN = 3
 
 const Addresses = ({ all }: { readonly all: ReadonlyArray<string> }) =>

@@ -52,7 +52,9 @@ const PRESETS = graphql(`
 type Known = ResultOf<typeof PRESETS>
 type Preset = Known["presets"][number]
 
-/** The first of each name, among those of the addresses' sources. */
+/**
+ * The presets that a watch can use with the sources of these addresses. Of several with one name, it takes the first.
+ */
 const presetsFor = ({ networks, presets }: Known, entries: ReadonlyArray<Entry>): ReadonlyArray<Preset> => {
   const modules = new Set(entries.map(({ network }) => networks.find(({ id }) => id === network)?.module))
   const usable = presets.filter(({ name, module }) => name !== DEPOSITS && modules.has(module))
@@ -63,7 +65,7 @@ const derivedOf = ({ derivedPresets }: Entry): Choices => derivedPresets as Choi
 
 interface FormProps {
   readonly watch: Watch
-  /** Undefined for the whole watch. */
+  /** The entry whose presets are edited; undefined for the whole watch. */
   readonly entry: Entry | undefined
   readonly known: Known
   readonly onReload: () => void
@@ -197,7 +199,7 @@ const TuneForm = ({ watch, entry, known, onReload, onClose }: FormProps) => {
 
 interface Props {
   readonly watch: string
-  /** Undefined for the whole watch. */
+  /** The address whose presets are edited; undefined for the whole watch. */
   readonly place?: Place
   readonly title: string
 }

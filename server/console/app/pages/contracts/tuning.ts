@@ -3,7 +3,7 @@ import { type Choices, type Values, valuesOf } from "./watch.ts"
 
 export interface Edit {
   readonly isOn?: boolean
-  /** By the name of a parameter. A blank removes its value. */
+  /** The typed values, by the name of a parameter. A blank removes its value. */
   readonly typed?: Readonly<Record<string, string>>
 }
 
@@ -11,7 +11,10 @@ export const textOf = (value: Values[string] | undefined): string => [value ?? [
 
 const valueOf = (text: string): string | number => (/^(?:0|[1-9]\d{0,8})$/.test(text) ? Number(text) : text)
 
-/** @param isInherited whether the preset is on without a choice. */
+/**
+ * The choice to store for a preset after an edit; undefined if none is needed. `isInherited` says whether the preset is
+ * on without a choice.
+ */
 export const editedChoice = (
   stored: Choices[string] | undefined,
   isInherited: boolean,

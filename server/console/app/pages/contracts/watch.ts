@@ -38,7 +38,7 @@ type WatchInput = VariablesOf<typeof PUT_WATCH>["input"]
 
 export type Values = Readonly<Record<string, string | number | ReadonlyArray<string>>>
 
-/** By the name of a preset. */
+/** Whether each preset is on, or the values with which it is, by its name. */
 export type Choices = Readonly<Record<string, boolean | Values>>
 
 /** The preset that a watch never derives. */
@@ -68,7 +68,7 @@ export const findWatched = (watches: ReadonlyArray<Watch>, place: Place): Watche
     watch.addresses.filter((entry) => isAt(entry, place)).map((entry) => ({ watch, entry })),
   )[0]
 
-/** What leaves a watch as it is. */
+/** The input that saves a watch unchanged, from which an edit starts. */
 export const watchInput = ({ id, revision, presets, addresses }: Watch): WatchInput => ({
   id,
   presets,

@@ -113,7 +113,10 @@ async function* retryOne(id: string): Plan["steps"] {
   yield { succeeded: 1 }
 }
 
-/** Parked ones are retried one by one, because each may repeat a payment. */
+/**
+ * Retries all failed deliveries of actions, a page at a time. Parked ones are left to be retried one by one, because
+ * each may repeat a payment.
+ */
 async function* retryFailed(): Plan["steps"] {
   let after: string | null = null
   do {
@@ -230,7 +233,7 @@ const Deliveries = ({ counts }: { readonly counts: Readonly<Record<State, number
   )
 }
 
-/** Nothing, unless the program has actions. */
+/** The section with the parked and failed deliveries of actions. It shows nothing unless the program has actions. */
 export const ActionDeliveries = () => {
   const query = useApi(ACTIONS, {}, { everyMs: 10_000 })
   if (query.isPending) return null

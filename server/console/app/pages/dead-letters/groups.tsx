@@ -12,7 +12,7 @@ import { discardAll, type Group, replayAll, type Selection } from "./plans.ts"
 const MONITOR_FAILED =
   "The monitor failed on these events, so they may not match. Correct it. A replay of the group then sends only the matches."
 
-/** By the code of a group. */
+/** What to do about a group of dead letters, by its code. */
 const REMEDIES: Readonly<Record<string, string>> = {
   sink_down: "They are sent when the receiver recovers.",
   behind_retraction: "Make the receiver accept retractions, then replay.",

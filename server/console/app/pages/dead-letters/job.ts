@@ -13,11 +13,11 @@ export interface Progress {
 export type Step = Partial<Progress & { readonly dropped: number }>
 
 export interface Plan {
-  /** Such as `Replay`. */
+  /** The job's name, such as `Replay`. */
   readonly name: string
   /** What a success is, such as `delivered`. */
   readonly success: string
-  /** Only then does the result count failures. */
+  /** Whether items can fail. Only then does the result count failures. */
   readonly canFail?: boolean
   readonly total: number
   /** Yields what each request has added. The job can be stopped between two. */

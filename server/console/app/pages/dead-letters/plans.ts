@@ -116,7 +116,7 @@ interface Lane {
 
 const LANE_ERRORS = new Set(["CONFLICT", "NOT_FOUND", "NOT_OWNER"])
 
-/** Takes each sink of each network on its own, so that one that is down or paused holds up no other. */
+/** Runs `steps` for each sink of each network on its own, so that one that is down or paused holds up no other. */
 async function* byLane(groups: ReadonlyArray<Group>, steps: (lane: Lane) => Steps): Steps {
   for (const [sink, ofSink] of Map.groupBy(groups, (group) => group.sink)) {
     for (const network of new Set(ofSink.flatMap(({ networks }) => networks))) {
@@ -130,7 +130,10 @@ async function* byLane(groups: ReadonlyArray<Group>, steps: (lane: Lane) => Step
   }
 }
 
-/** A step should take about `ms`, so that progress shows and a stop is quick, also with a slow receiver. */
+/**
+ * The bounds on the dead letters of one request. It should take about `ms`, so that progress shows and a stop is quick,
+ * also with a slow receiver.
+ */
 const STEP = { least: 10, most: 500, ms: 1_000 }
 
 async function* replayLane(filter: Filter): Steps {
@@ -191,7 +194,7 @@ export const replayAll = (selection: Selection): Plan => ({
   steps: replaySteps(selection),
 })
 
-/** It removes no more dead letters than the selection had, and none that is newer. */
+/** Plans to discard a selection. It removes no more dead letters than the selection had, and none that is newer. */
 export const discardAll = (selection: Selection): Plan => ({
   ...DISCARDING,
   total: selection.total,

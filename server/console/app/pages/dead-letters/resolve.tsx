@@ -30,7 +30,9 @@ const OUTCOMES = [
   { value: "not done", label: "No: send the call again" },
 ]
 
-/** Throws for text that is not JSON, and for a number that JavaScript would round. */
+/**
+ * Parses the typed result of a call. Throws for text that is not JSON, and for a number that JavaScript would round.
+ */
 const parseResult = (text: string): unknown =>
   JSON.parse(text.trim() || "null", (_, value: unknown) => {
     if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value

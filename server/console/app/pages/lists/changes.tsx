@@ -24,7 +24,9 @@ export interface List {
   readonly count: number
 }
 
-/** Both counts, because others may change the list at the same time. */
+/**
+ * Says how many values the list had and has. It gives both counts, because others may change the list at the same time.
+ */
 const counts = (before: number, after: number): string =>
   `The list had ${counted(before, "value")}, and ${before === after ? "still" : "now"} has ${formatInteger(after)}.`
 

@@ -4,7 +4,7 @@ import { isJson } from "../../../../../core/base/list-text/json.ts"
 import { readListText } from "../../../../../core/base/list-text/read.ts"
 import type { Findings } from "../../../../../core/base/list-text/reading.ts"
 
-/** Without the quotes, spaces and invisible characters that come with a paste. */
+/** Strips the quotes, spaces and invisible characters that come with a paste. */
 export const cleaned = (text: string): string =>
   text
     .replaceAll(/[\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/g, "")
@@ -12,7 +12,10 @@ export const cleaned = (text: string): string =>
     .replace(/^["'“‘](.*)["'”’]$/, "$1")
     .trim()
 
-/** Other values than hex and addresses can have spaces and semicolons in them. */
+/**
+ * Splits a text at spaces and semicolons if all its parts are hex or addresses. Other values can have those characters
+ * in them.
+ */
 const separated = (text: string): ReadonlyArray<string> => {
   const words = text
     .split(/[\s;]+/)
@@ -37,7 +40,7 @@ const enumerated = (text: string): ReadonlyArray<string> | null => {
 }
 
 export interface Pasted {
-  /** Each once. None if there are errors. */
+  /** The distinct values; none if there are errors. */
   readonly values: ReadonlyArray<string>
   readonly errors: ReadonlyArray<string>
   /** What was not read as a value. */

@@ -8,7 +8,7 @@ import { counted, sentence, visible } from "../../ui/values.tsx"
 import { Names } from "../routes/match.tsx"
 import { type Pasted, readPasted, readUploaded, strayValues } from "./pasted.ts"
 
-/** What a request holds beside its query. */
+/** The most bytes of values that fit into one request beside its query. */
 const MAX_BYTES = 990_000
 
 export const usePasted = () => {
@@ -27,13 +27,13 @@ export const usePasted = () => {
 const TOO_LONG =
   "This is more than one change can hold, which is about 20,000 addresses. Add it in parts, or use a seed."
 
-/** A problem at `3` is one of the fourth value. */
+/** Words a problem with the number of its value. One at the path `3` concerns the fourth value. */
 const described = ({ path, message }: Problem): string =>
   path === "" || /^['"]/.test(message) ? message : `value ${Number(path) + 1}: ${message}`
 
 interface Props {
   readonly pasted: ReturnType<typeof usePasted>
-  /** With paths that start within the values. */
+  /** The server's problems, with paths that start within the values. */
   readonly problems: ReadonlyArray<Problem>
 }
 

@@ -106,7 +106,10 @@ const AcknowledgeDialog = ({ target, children, onClose }: Props & { readonly onC
   )
 }
 
-/** Its target stays as it was when the dialog opened, so that a match which arrives meanwhile is not acknowledged unseen. */
+/**
+ * A button that acknowledges matches after a dialog. Its target stays as it was when the dialog opened, so that a match
+ * which arrives meanwhile is not acknowledged unseen.
+ */
 export const AcknowledgeButton = (props: Props) => {
   const [asked, setAsked] = useState<Props | null>(null)
   if (!useHasScope("OPERATE")) return null
@@ -120,7 +123,10 @@ export const AcknowledgeButton = (props: Props) => {
   )
 }
 
-/** For a list, which also shows retracted matches. */
+/**
+ * A button that acknowledges all matches of a list, up to a cursor. That includes the retracted ones, which the list
+ * shows too.
+ */
 export const AcknowledgeAll = ({ filter, upTo }: { readonly filter: Filter; readonly upTo: string }) => {
   const { network, monitor, severity, search, since, until } = filter
   return (

@@ -1,14 +1,20 @@
 /* Writes CSV that a spreadsheet neither runs nor rounds. An apostrophe before a cell keeps it text. */
 
-/** Excel continues a longer cell in the next row, where it could start a formula. */
+/** The most characters of a cell. Excel continues a longer one in the next row, where it could start a formula. */
 const MAX_CELL = 32_000
 
-/** Excel shows longer numbers with an exponent, and saves them as it shows them. */
+/**
+ * Matches an integer that is safe to write as a number. Excel shows longer ones with an exponent, and saves them as it
+ * shows them.
+ */
 const SAFE_INTEGER = /^(?:0|-?[1-9]\d{0,10})$/
 
 const FORMULA = /^[\s\p{Cc}\p{Cf}'"=+\-@＝＋－＠]/u
 
-/** Where the separator is `;`, a spreadsheet ignores the quotes, and starts a cell at each of these. */
+/**
+ * Matches a separator inside a text that a formula follows. Where the separator is `;`, a spreadsheet ignores the
+ * quotes, and starts a cell at each of these.
+ */
 const INNER_FORMULA = /[;\t\r\n](?=[ "]*[=+\-@＝＋－＠])/g
 
 const MONTHS = /(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*|[ap]m$/gi
@@ -18,7 +24,7 @@ const looksLikeNumberOrDate = (text: string): boolean =>
 
 const DECIMAL = /^-?\d+(?:\.\d+)?$/
 
-/** A spreadsheet reads these as a truth value or an error. */
+/** Matches text that a spreadsheet reads as a truth value or an error. */
 const CONSTANT = /^(?:true|false)$|^#/i
 
 const asText = (text: string, isForced = false): string => {
@@ -29,7 +35,7 @@ const asText = (text: string, isForced = false): string => {
 }
 
 const CELLS = {
-  /** A spreadsheet may round it. */
+  /** Writes a decimal as a number, although a spreadsheet may round it. */
   number: (text: string) => (DECIMAL.test(text) ? text : asText(text)),
   text: (text: string) => asText(text, CONSTANT.test(text)),
 }

@@ -9,7 +9,7 @@ import { type Format, readFile } from "./files.ts"
 import { History } from "./history.tsx"
 import type { Selection } from "./selection.ts"
 
-/** Safari asks first, and reads the file only then. */
+/** How long the URL of a downloaded file stays valid. Safari asks first, and reads the file only then. */
 const KEPT_MS = 300_000
 
 const save = (file: Blob, format: Format): void => {

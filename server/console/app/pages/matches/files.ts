@@ -80,7 +80,7 @@ const PAGE = graphql(`
 
 type Match = ResultOf<typeof PAGE>["matches"]["edges"][number]["node"]
 
-/** The file is built in the tab's memory. */
+/** The most matches in a download, because the file is built in the tab's memory. */
 const MAX_MATCHES = 250_000
 const MAX_COLUMNS = 200
 const TIMEOUT_MS = 60_000
@@ -108,7 +108,9 @@ const columnsOf = ({ message, acknowledgement, alert, ...match }: Match) => ({
   event: match.event,
 })
 
-/** Nested fields get titles such as `event.args.to`. A list stays one cell of JSON. */
+/**
+ * Flattens a record into cells. Nested fields get titles such as `event.args.to`, and a list stays one cell of JSON.
+ */
 const cellsOf = (record: object, prefix = ""): ReadonlyArray<readonly [title: string, text: string]> =>
   Object.entries(record).flatMap(([key, value]: [string, unknown]) => {
     if (typeof value !== "object" || value === null) return [[prefix + key, String(value ?? "")] as const]
@@ -120,7 +122,7 @@ interface Writer {
   readonly finish: () => Blob
 }
 
-/** They come after the columns of the events, which programs may read by position. */
+/** The columns for a match's amount. They come after those of the events, which programs may read by position. */
 const AMOUNT_COLUMNS = { amount: "number", asset: "text", asset_address: "text" } as const
 
 const csv = (): Writer => {
@@ -161,7 +163,7 @@ const WRITERS = { csv, json }
 
 export type Format = keyof typeof WRITERS
 
-/** It rejects if any page cannot be read, so a file is always complete. */
+/** Reads all selected matches into a file. It rejects if any page cannot be read, so a file is always complete. */
 export const readFile = async (
   selection: Selection,
   format: Format,

@@ -21,7 +21,10 @@ const ACKNOWLEDGED = [
 
 const TIMES = [{ value: "", label: "Any time" }, ...RANGES, { value: "custom", label: "Between…" }]
 
-/** The URL has the time in UTC, so that it selects the same matches in every zone. */
+/**
+ * The field for the start or the end of the time range. The URL has the time in UTC, so that it selects the same
+ * matches in every zone.
+ */
 const Bound = ({ name, label }: { readonly name: "since" | "until"; readonly label: string }) => {
   const [parameters, set] = useParameters()
   const ms = Date.parse(parameters[name] ?? "")

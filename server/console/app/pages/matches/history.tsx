@@ -18,7 +18,10 @@ const NAMED_NETWORKS = 3
 
 const timeOf = (since: string | null) => (since === null ? "an unknown time" : formatLocalTime(Date.parse(since)))
 
-/** The networks with the shortest history come first, because a search misses the most there. */
+/**
+ * Says how far back the stored matches reach. The networks with the shortest history come first, because a search
+ * misses the most there.
+ */
 const wordsFor = (all: ResultOf<typeof HISTORY>["matchHistory"]): string => {
   const latestFirst = all.toSorted((a, b) => (b.since ?? "9").localeCompare(a.since ?? "9"))
   const trimmed = latestFirst.filter((one) => one.trimmed)

@@ -8,14 +8,14 @@ import { MATCH_FEED, MATCH_PAGE } from "./operations.ts"
 export type Filter = Omit<VariablesOf<typeof MATCH_FEED>, "after">
 
 export interface Size {
-  /** The matches that are read at once. */
+  /** How many matches are read at once. */
   readonly page: number
-  /** The matches that are kept as new ones arrive. */
+  /** How many matches are kept as new ones arrive. */
   readonly limit: number
 }
 
 export interface View {
-  /** Undefined until the first page is read. */
+  /** The matches on the screen; undefined until the first page is read. */
   readonly shown?: Run
   readonly waiting: number
   readonly isUncounted: boolean
@@ -30,7 +30,10 @@ export const POLL_MS = 5_000
 const PAINT_MS = 250
 const TIMEOUT_MS = 20_000
 
-/** The server renders a message for each match that is followed, and nobody reads more than this. */
+/**
+ * The highest rate at which matches are followed one by one. The server renders a message for each, and nobody reads
+ * more than this.
+ */
 const READABLE = { perSecond: 20, burst: 300 }
 
 /** After so many pages that join each other, every match is followed again. It outlasts the pause between two blocks. */

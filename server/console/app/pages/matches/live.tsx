@@ -12,7 +12,10 @@ export const Behind = ({ children }: { readonly children?: ReactNode }) => {
   return <Status tone="bad">{`${counted(size, "network")} not up to date`}</Status>
 }
 
-/** A list that follows the server is live only while the server follows its chains. */
+/**
+ * The sign "Live" of a list, or a warning in its place. A list that follows the server is live only while the server
+ * follows its chains.
+ */
 export const Live = () => (
   <Behind>
     <Status tone="good">Live</Status>

@@ -33,7 +33,7 @@ export class MatchBuffer {
   /** More have arrived than were counted. */
   isUncounted = false
   readonly #limit: number
-  /** Null while they are the ones shown. */
+  /** The newest matches; null while they are the ones shown. */
   #newest: Run | null = null
 
   constructor(limit: number) {
@@ -44,7 +44,7 @@ export class MatchBuffer {
     return this.#newest !== null
   }
 
-  /** A match from the feed. If it was retracted, it holds again. */
+  /** Adds a match from the feed. If it was retracted, it holds again. */
   add(row: Row): void {
     const { rows, hasOlder } = this.#newest ?? this.shown
     const all = distinct([row, ...rows])
@@ -72,7 +72,7 @@ export class MatchBuffer {
     return isJoined
   }
 
-  /** @param retracted what the feed has said about matches while the page was read */
+  /** Appends a page of older matches. `retracted` has what the feed has said about matches while the page was read. */
   addOlder(page: Run, retracted: ReadonlyMap<string, boolean>): void {
     this.shown = { ...page, rows: distinct([...this.shown.rows, ...marked(page, retracted).rows]) }
   }

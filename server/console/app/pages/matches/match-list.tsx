@@ -12,7 +12,10 @@ import { type Filter, LiveMatches, type Size } from "./live-matches.ts"
 import type { ListedMatch } from "./operations.ts"
 import "./matches.css"
 
-/** New matches wait while it is paused, and while the element of `ref` has the keyboard's focus or is scrolled past. */
+/**
+ * Follows the matches of a filter. New ones wait while it is paused, and while the element of `ref` has the keyboard's
+ * focus or is scrolled past.
+ */
 export const useLiveMatches = ({ network, monitor, severity }: Filter, size: Size, isPaused = false) => {
   const live = useMemo(() => new LiveMatches({ network, monitor, severity }, size), [network, monitor, severity, size])
   const ref = useRef<HTMLDivElement>(null)
@@ -27,7 +30,7 @@ export const useLiveMatches = ({ network, monitor, severity }: Filter, size: Siz
   return { live, view, ref, query: { data: view.shown, error: view.error, isFetching: false, refetch: live.resume } }
 }
 
-/** An amount of more than 30 digits as `≈1.15e71`. The match's page has all digits. */
+/** Shortens each amount of more than 30 digits in a text, as in `≈1.15e71`. The match's page has all digits. */
 const withShortAmounts = (text: string): string =>
   text.replaceAll(/(?<![\w,.])(\d{1,3}(?:,\d{3}){10,25})(?:\.\d+)?(?!,?\w)/g, (_, whole: string) => {
     const digits = whole.replaceAll(",", "")

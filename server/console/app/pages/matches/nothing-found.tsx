@@ -41,7 +41,7 @@ const MEANINGS = {
     "It does not look like a whole hash or address, and parts of one are not found. Check that you copied all of it.",
 }
 
-/** An empty result must not be read as "it never happened". */
+/** Explains an empty search, which must not be read as "it never happened". */
 export const NothingFound = ({ selection: { search, ...filters } }: { readonly selection: Selection }) => {
   if (search === undefined)
     return (

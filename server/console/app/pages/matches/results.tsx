@@ -66,7 +66,7 @@ const FOUND = graphql(
 
 type Found = ResultOf<typeof FOUND>["matches"]["edges"][number]["node"]
 
-/** Each search may read the whole feed. */
+/** How often a search is repeated. That is rare, because each may read the whole feed. */
 const POLL_MS = 30_000
 
 const outcomeOf = ({ sink, state, retraction }: Found["deliveries"][number]): readonly [Tone, string] => {

@@ -25,10 +25,13 @@ export const RANGES = [
   { value: "30d", label: "Last 30 days", ms: 30 * 24 * HOUR_MS },
 ]
 
-/** A search may read the whole feed, so it waits for the last key. */
+/** How long typing must pause before a search is sent, because it may read the whole feed. */
 const TYPING_MS = 300
 
-/** The server refuses a time that cannot be read, and says why. */
+/**
+ * Turns a time from the URL into ISO form. One that cannot be read stays as it is, so that the server refuses it and
+ * says why.
+ */
 const timeOf = (text: string | undefined): string | undefined => (text ? (new Date(text).toJSON() ?? text) : undefined)
 
 /** The selection, and whether it already has what is being typed. */
@@ -55,7 +58,7 @@ export const useSelection = (): readonly [Selection, isCurrent: boolean] => {
   return [selection, isCurrent]
 }
 
-/** Whether a subscription can follow it. */
+/** Whether a subscription can follow a selection. */
 export const isLive = ({ search, since, until, acknowledged }: Selection): boolean =>
   (search ?? since ?? until ?? acknowledged) === undefined
 

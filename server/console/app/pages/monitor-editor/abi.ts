@@ -32,7 +32,7 @@ export const splitSignatures = (text: string): ReadonlyArray<string> => {
   return signatures.filter(Boolean)
 }
 
-/** Artifacts, the metadata of solc and the API of Etherscan wrap an ABI. */
+/** The items of an ABI in any form. Artifacts, the metadata of solc and the API of Etherscan wrap it. */
 const itemsOf = (abi: unknown): ReadonlyArray<unknown> => {
   if (typeof abi === "string") return /^\s*["[{]/.test(abi) ? itemsOf(JSON.parse(abi.trim())) : splitSignatures(abi)
   if (Array.isArray(abi)) return isItem(abi[0]) && "ABI" in abi[0] ? itemsOf(abi[0]["ABI"]) : abi

@@ -45,7 +45,10 @@ interface Props {
   readonly onChange: (destinations: ReadonlyArray<string>) => void
 }
 
-/** It offers only destinations: a route of all monitors must not feed a ledger. */
+/**
+ * Offers to add routes if no route selects some of these monitors. It offers only destinations, because a route of all
+ * monitors must not feed a ledger.
+ */
 export const AlarmRouting = ({ monitors, suggested, values, onChange }: Props) => {
   const query = useApi(RECIPIENTS, {})
   const { data } = query

@@ -17,7 +17,7 @@ const PERIODS = [
 
 type Ends = Readonly<Record<"from" | "to" | "since" | "until", string>>
 
-/** Blocks are shown with grouped digits, and pasted that way. */
+/** Strips the separators from a block number. Blocks are shown with grouped digits, and pasted that way. */
 const digitsOf = (text: string): string => text.replaceAll(/[\s,_#]/g, "")
 
 const read = (period: string, ends: Ends): { readonly range?: Range; readonly errors?: Partial<Ends> } => {

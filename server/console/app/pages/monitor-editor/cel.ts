@@ -22,7 +22,7 @@ const TOKENS = [
   ["variableName", /^[a-z_]\w*/i],
 ] as const
 
-/** Only for highlighting. The server checks expressions. */
+/** The CEL language, as far as highlighting needs it. The server checks expressions. */
 export const cel = StreamLanguage.define({
   token: (stream) => TOKENS.find(([, pattern]) => stream.match(pattern))?.[0] ?? (stream.next(), null),
 })
@@ -44,12 +44,15 @@ const callsOf = (functions: Vocabulary["functions"]): ReadonlyArray<Completion> 
     }),
   )
 
-/** A method of strings also takes bytes. */
+/** Whether a method with this receiver applies to a type. A method of strings also takes bytes. */
 const takes = (receiver: string | null, type: string): boolean =>
   receiver !== null &&
   (receiver === type || (receiver === "string" && type.startsWith("bytes")) || receiver === type.split("<")[0])
 
-/** Fields by their whole path, so that `value` finds `args.value`; functions, a field's methods, and lists. */
+/**
+ * Completes an expression with functions, a field's methods, lists and fields. Fields are found by their whole path, so
+ * that `value` finds `args.value`.
+ */
 export const complete = (
   { fields, functions, lists }: Vocabulary,
   context: CompletionContext,

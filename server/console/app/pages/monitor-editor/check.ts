@@ -18,7 +18,10 @@ const CHECK = graphql(`
   }
 `)
 
-/** A draft can be tried before it has an id. The sinks' field has its own warning about reaching nobody. */
+/**
+ * Completes a draft so that it can be checked before it has an id or sinks. The sinks' field has its own warning about
+ * reaching nobody.
+ */
 export const forTrying = (input: MonitorInput): MonitorInput => ({
   ...input,
   id: input.id || "new-monitor",

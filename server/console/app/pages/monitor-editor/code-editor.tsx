@@ -11,7 +11,7 @@ import { cel, complete, type Vocabulary } from "./cel.ts"
 export interface CodeEditorProps {
   /** The label, the hint and the error have this id with a suffix. */
   readonly id: string
-  /** It is read once. To replace the text, give the editor another key. */
+  /** The first text. It is read once, so to replace it, give the editor another key. */
   readonly value: string
   readonly onChange: (value: string) => void
   readonly example: string
@@ -31,7 +31,7 @@ const suggestion = new Compartment()
 /** Gives each token the class of its kind, so that the style sheet can follow the theme. */
 const classes = syntaxHighlighting({ style: ([tag]) => `editor-token-${tag}` })
 
-/** Tab is not bound, so it leaves the editor. */
+/** The editor of an expression or a document. Tab is not bound, so it leaves the editor. */
 export default function CodeEditor({
   id,
   value,

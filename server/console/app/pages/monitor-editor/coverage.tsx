@@ -15,7 +15,7 @@ const OUTLOOK = graphql(`
   }
 `)
 
-/** As a value of `Facts`, which leaves an empty one out. */
+/** Shows distinct lines as a value of `Facts`. Without lines it gives false, which `Facts` leaves out. */
 export const linesOf = (lines: ReadonlyArray<string>) =>
   lines.length > 0 && [...new Set(lines)].map((line) => <p key={line}>{visible(line)}</p>)
 

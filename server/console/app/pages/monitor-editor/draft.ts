@@ -18,14 +18,14 @@ export const GATE_KEYS = {
 
 export type GateKey = (typeof GATE_KEYS)[GateType][number]
 
-/** It keeps the keys of other types too, so that trying another type loses nothing. */
+/** A gate as it is typed. It keeps the keys of other types too, so that trying another type loses nothing. */
 export type GateDraft = { readonly type: GateType | "" } & Readonly<Partial<Record<GateKey, string>>>
 
 /** A monitor as it is typed. */
 export interface Draft {
   /** What the draft started from. It has the keys that the form does not show. */
   readonly base: MonitorInput
-  /** Null while it follows the title. */
+  /** The typed id; null while it follows the title. */
   readonly id: string | null
   readonly network: string
   readonly title: string
@@ -103,7 +103,7 @@ const labelsOf = ({ labels, base }: Draft, problems: Array<Problem>): unknown =>
   return Object.fromEntries(read)
 }
 
-/** `15 Min` as `15m`. */
+/** Normalises a typed duration, such as `15 Min` to `15m`. */
 const durationOf = (text: string): string =>
   text
     .toLowerCase()
@@ -162,7 +162,7 @@ export const inputOf = (draft: Draft): { readonly input: MonitorInput; readonly 
   return { input, problems }
 }
 
-/** Equal for values that differ only in the order of their keys. */
+/** A text that is equal for values that differ only in the order of their keys. */
 export const fingerprint = (value: unknown): string =>
   JSON.stringify(value, (_, inner: unknown) =>
     inner === null || typeof inner !== "object" || Array.isArray(inner)
@@ -170,10 +170,10 @@ export const fingerprint = (value: unknown): string =>
       : Object.fromEntries(Object.entries(inner).toSorted(([a], [b]) => (a < b ? -1 : 1))),
   )
 
-/** Equal for monitors that find the same matches. */
+/** A text that is equal for monitors that find the same matches. */
 export const matchingOf = (input: MonitorInput): string => fingerprint(MATCHING_KEYS.map((key) => input[key]))
 
-/** The same without reminders. While it stays equal, the gate keeps its state and its alerts. */
+/** Like `matchingOf`, without the gate's reminders. While it stays equal, the gate keeps its state and its alerts. */
 export const revisionOf = ({ gate, ...input }: MonitorInput): string =>
   matchingOf({ ...input, gate: gate && { ...gate, repeat: null } })
 

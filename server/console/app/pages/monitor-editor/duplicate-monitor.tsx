@@ -7,7 +7,9 @@ import { MONITOR, NoMonitor } from "./edit-monitor.tsx"
 import { Editor } from "./editor.tsx"
 import { SOURCES } from "./sources.ts"
 
-/** It has no `ifRevision`, so saving it can only create a monitor. */
+/**
+ * The copy of a monitor from which a duplicate starts. It has no `ifRevision`, so saving it can only create a monitor.
+ */
 const copyOf = ({ id, title, ...rest }: MonitorInput): MonitorInput => ({
   ...rest,
   id: `${id}-copy`,

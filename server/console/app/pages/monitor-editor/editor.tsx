@@ -47,7 +47,7 @@ const NO_ID: Problem = { path: "id", message: "Give the monitor a title or an id
 
 interface Props {
   readonly sources: Sources
-  /** Under which an unsaved draft is kept. */
+  /** The name under which an unsaved draft is kept. */
   readonly name: string
   /** What to start from. For a stored monitor, it has the `ifRevision`. */
   readonly initial: MonitorInput

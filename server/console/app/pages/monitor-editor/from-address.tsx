@@ -10,7 +10,7 @@ import { WATCHES } from "../contracts/watch.ts"
 import { INSPECT, Presets, type PresetsProps } from "./presets.tsx"
 
 interface Props extends Omit<PresetsProps, "inspection" | "watches"> {
-  /** Those whose plugin has presets. */
+  /** The networks whose plugin has presets. */
   readonly networks: ReadonlyArray<string>
   readonly network: string
 }

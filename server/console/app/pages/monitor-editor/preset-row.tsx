@@ -62,7 +62,9 @@ const GENERATE = graphql(
   [Offered],
 )
 
-/** The API's notes and descriptions are worded as parts of a sentence. */
+/**
+ * Gives a text a capital letter and a full stop. The API's notes and descriptions are worded as parts of a sentence.
+ */
 export const sentence = (text: string): string =>
   text.replace(/^./, (first) => first.toUpperCase()).replace(/(?<!\.)$/, ".")
 
@@ -73,11 +75,11 @@ export type Generated = ReadonlyArray<OfferedMonitor> | "incomplete" | "pending"
 
 interface Props {
   readonly subject: { readonly network: string; readonly address: string }
-  /** Without values of the user. */
+  /** What the preset offers without values of the user. */
   readonly offer: Offer
-  /** Those that the page shows already. */
+  /** The notes that the page shows already. */
   readonly notes: ReadonlyArray<string>
-  /** Those of the watch. */
+  /** The values that the watch has for the preset. */
   readonly inherited: Values
   readonly typed: Values
   readonly onType: (typed: Values) => void

@@ -61,7 +61,7 @@ const isAdvisable = ({ stored, isNoise }: OfferedMonitor): boolean => stored ===
 export interface PresetsProps {
   readonly inspection: ResultOf<typeof INSPECT>["inspectAddress"]
   readonly watches: ReadonlyArray<Watch>
-  /** Those that are ticked at first. */
+  /** The sinks that are ticked at first. */
   readonly sinks: ReadonlyArray<string>
   /** Hands a monitor to the editor, and returns the editor's path. */
   readonly onOpen: (monitor: MonitorInput) => string

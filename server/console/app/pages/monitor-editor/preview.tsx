@@ -26,7 +26,10 @@ const PREVIEW = graphql(
   [WholeMessage],
 )
 
-/** A request has a limited size. */
+/**
+ * The most characters of payloads that a preview sends, because a request has a limited size. Beyond it, only the last
+ * is sent.
+ */
 const MAX_PAYLOADS_LENGTH = 500_000
 
 const Message = ({ input, sample }: { readonly input: MonitorInput; readonly sample: ReadonlyArray<string> }) => {

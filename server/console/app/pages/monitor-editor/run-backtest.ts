@@ -80,7 +80,7 @@ export interface Backtest {
   /** The first few ranges, and the number of blocks in all of them. */
   readonly skipped: ReadonlyArray<Extract<Item, { type: "BacktestSkipped" }>>
   readonly unread: number
-  /** The newest matches, oldest first. */
+  /** The newest matches, oldest first, for the marks of a plot. */
   readonly marked: ReadonlyArray<Marked>
   /** The payloads of the newest emissions, oldest first. */
   readonly samples: ReadonlyArray<ReadonlyArray<string>>
@@ -158,7 +158,7 @@ const run = (input: MonitorInput, range: Range, report: (backtest: Backtest) => 
   return () => (stop(), paint("cancelled"))
 }
 
-/** One backtest at a time. Leaving the page ends it. */
+/** Runs one backtest at a time. Leaving the page ends it. */
 export const useBacktest = () => {
   const [backtest, setBacktest] = useState<Backtest>()
   const cancel = useRef<() => void>(undefined)

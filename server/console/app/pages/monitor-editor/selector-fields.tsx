@@ -13,7 +13,7 @@ import { kindsOf } from "./sources.ts"
 /** The optional keys that are not folded away. */
 const COMMON = ["address", "from", "to", "min_value", "every", "include"]
 
-/** These keys of a state selector say too little as labels. */
+/** Labels for the keys of a state selector whose names say too little. */
 const STATE_LABELS: Readonly<Record<string, string>> = {
   every: "How often to read",
   each: "Repeat for each",
@@ -35,7 +35,7 @@ interface Props {
   readonly knownAddress: string | undefined
   readonly value: Selector
   readonly onChange: (selector: Selector) => void
-  /** Their paths start at the selector. */
+  /** The selector's problems, with paths that start at it. */
   readonly problems: ReadonlyArray<Problem>
 }
 

@@ -26,7 +26,7 @@ interface Props {
   readonly kind: ItemKind
   readonly network: string
   readonly address: string | undefined
-  /** The ABI of this address is read only on request, so that opening a monitor asks no node. */
+  /** An address whose ABI is read only on request, so that opening a monitor asks no node. */
   readonly knownAddress: string | undefined
   readonly value: unknown
   readonly onChange: (value: string | ReadonlyArray<string> | undefined) => void

@@ -1,6 +1,6 @@
 import type { MonitorInput } from "./draft.ts"
 
-/** Not the digits in names and addresses. Prose groups thousands with commas. */
+/** Matches a number, but not the digits in names and addresses. Prose groups thousands with commas. */
 const NUMBER = /(?<![\w.])(?:\d{1,3}(?:,\d{3})+|\d+)(?:\.\d+)?(?!\w)/g
 
 const numbersIn = (text: string): ReadonlyArray<string> => text.match(NUMBER) ?? []

@@ -11,7 +11,10 @@ export interface Target {
   readonly name: string
 }
 
-/** For a server that has no watch, or only those of seed files, whose next change would drop the address. */
+/**
+ * The id of the watch that the console creates if a server has none, or only those of seed files, whose next change
+ * would drop the address.
+ */
 const OWN_WATCH = "console"
 
 export const useTarget = (watches: ReadonlyArray<Watch>) => {

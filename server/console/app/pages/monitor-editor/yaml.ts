@@ -36,7 +36,7 @@ const writtenOf = (draft: Draft, { parseMonitorYaml: parsed }: ResultOf<typeof P
 export const readDraft = async (draft: Draft): Promise<Written> =>
   draft.yaml === null ? inputOf(draft) : writtenOf(draft, await request(PARSE, { text: draft.yaml.text }))
 
-/** The same while someone types. For YAML, it lags behind. */
+/** Like `readDraft`, while someone types. For YAML, it lags behind. */
 export const useWritten = (draft: Draft): Written => {
   const [text] = usePaused(draft.yaml?.text ?? null, 300)
   const { data } = useApi(PARSE, { text: text ?? "" }, { enabled: text !== null, keepPrevious: true })

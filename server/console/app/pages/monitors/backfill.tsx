@@ -69,7 +69,10 @@ const Progress = ({ backfill }: { readonly backfill: NonNullable<Monitor["backfi
   )
 }
 
-/** The console shows block numbers with separators, so they are pasted that way. */
+/**
+ * Reads a block number; undefined if the text is none. The console shows them with separators, so they are pasted that
+ * way.
+ */
 const blockOf = (text: string) => /^#?(\d+|\d{1,3}(?:,\d{3})+)$/.exec(text.trim())?.[1]?.replaceAll(",", "")
 
 const StartDialog = ({ monitor: { id, effectiveSinks }, onClose }: OfMonitor & { readonly onClose: () => void }) => {

@@ -36,7 +36,9 @@ const gateFacts = (gate: Gate) =>
     ["Incident name", code(gate.incident)],
   ] as const
 
-/** `min_value` as `Min value`. What follows a dot is a name of the user's. */
+/**
+ * Words the path of a selector's key, such as `min_value` as `Min value`. What follows a dot is a name of the user's.
+ */
 const selectorName = (path: string): string =>
   path.replace(/^[^.]+/, (key) => key[0]!.toUpperCase() + key.slice(1).replaceAll("_", " "))
 

@@ -56,7 +56,7 @@ export const notableStates = (
   return states
 }
 
-/** Being enabled is no sign of health, so it is not green. */
+/** The states to show for a monitor, or else "Enabled". That is no sign of health, so it is not green. */
 export const useMonitorStates = (monitor: Monitor): States => {
   const states = notableStates(monitor, useKnownIncidents(), useNow())
   return states.length > 0 ? states : [["neutral", "Enabled"]]

@@ -27,7 +27,7 @@ const VALUES = graphql(`
   }
 `)
 
-/** An alert that still fires may be older than the period. */
+/** The query for the matches and alerts that a plot marks. An alert that still fires may be older than the period. */
 const MARKS = graphql(`
   query ValueMarks($monitor: ID!, $since: DateTime!, $count: Int!) {
     matches(monitor: $monitor, since: $since, last: $count) {
@@ -62,7 +62,7 @@ const MARKS = graphql(`
   }
 `)
 
-/** Nothing for a monitor that has sampled no numbers. */
+/** Plots the numbers that a monitor has sampled. It shows nothing if there are none. */
 export const Values = ({ monitor: { id: monitor, activity } }: OfMonitor) => {
   const [parameters, setParameters] = useParameters()
   const period = periodOf(parameters["period"])

@@ -54,7 +54,7 @@ const NETWORK = graphql(
   [RecheckProgress],
 )
 
-/** Apart from the state, as thousands of names need no polling. */
+/** The query for a network's settings. It is apart from that of its state, as thousands of names need no polling. */
 const SETTINGS = graphql(
   `
     query NetworkSettings($id: ID!) {

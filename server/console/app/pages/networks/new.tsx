@@ -40,7 +40,7 @@ const PURPOSES = [
   { value: "DEPOSITS", label: "Deposits: when their block is final" },
 ] as const
 
-/** Built-in sources come first, in the order above. */
+/** A source's place in the list of choices. Built-in ones come first, in the order of `BUILT_IN`. */
 const rankOf = ({ name }: Plugin): number => (BUILT_IN.has(name) ? [...BUILT_IN.keys()].indexOf(name) : BUILT_IN.size)
 
 /** Asks for a node first, if the plugin can make the config from it. */

@@ -13,7 +13,7 @@ interface Health {
   readonly isLate: boolean
 }
 
-/** The properties of a `Badge` or `Status`. */
+/** A network's state as the properties of a `Badge` or `Status`. */
 export const networkState = ({
   state,
   errorCode,

@@ -4,10 +4,10 @@ import { useStore } from "../../api/store.ts"
 import { Status } from "../../ui/badge.tsx"
 import { useNow } from "../../ui/values.tsx"
 
-/** An older answer comes from a tab that slept, or a server that hangs. */
+/** How old an answer may be to count as current. An older one comes from a tab that slept, or a server that hangs. */
 const FRESH_MS = 12_000
 
-/** Shows only while the answers that it rests on are current. */
+/** The panel that says "All is well", but only while the answers that it rests on are current. */
 export const AllWell = ({ queries }: { readonly queries: ReadonlyArray<UseQueryResult> }) => {
   const now = useNow()
   const isConnected = useStore(connection) === "connected"

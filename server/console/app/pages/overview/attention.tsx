@@ -85,7 +85,10 @@ const UnseenRow = ({ group, upTo }: GroupProps) => {
   )
 }
 
-/** None is folded away. Monitors keep their order, so that a noisy one does not move the buttons about. */
+/**
+ * The section with the unacknowledged critical matches of each monitor. None is folded away. Monitors keep their order,
+ * so that a noisy one does not move the buttons about.
+ */
 export const Unacknowledged = ({ incidents }: { readonly incidents: Incidents }) => {
   const { groups, count, amount } = unseenOf(incidents)
   const { hasMore, cursor } = incidents.unacknowledged

@@ -25,10 +25,12 @@ type Network = ResultOf<typeof NETWORKS>["networks"][number]
 
 const SAMPLES = 60
 
-/** A few blocks of lag are normal. */
+/** The least lag at the top of a sparkline, because a few blocks are normal. */
 const LEAST_SCALE = 10
 
-/** The server keeps no history of the lag, so the tab does, also while another page is shown. */
+/**
+ * The recent lags of each network. The server keeps no such history, so the tab does, also while another page is shown.
+ */
 let history = { at: 0, lags: new Map<string, ReadonlyArray<number>>() }
 
 /** Adds the reading of one time to the history, once. */

@@ -25,7 +25,7 @@ const isCalm = (incidents: Incidents): boolean => {
   return enabled.totalCount > 0 && firing.totalCount + unacknowledged.groups.length + silencesInForce(incidents) === 0
 }
 
-/** Each part has its own query, so that the faults show while the database is down. */
+/** The console's first page. Each part has its own query, so that the faults show while the database is down. */
 export const Overview = () => {
   const incidents = useIncidents(5_000)
   const faults = useFaults()

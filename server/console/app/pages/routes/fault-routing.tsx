@@ -65,7 +65,7 @@ const fixOf = (routing: Routing) => {
   return { text, label: "Open the route", href: paths.editRoute(route.id) }
 }
 
-/** Shown until a route sends faults to a destination. */
+/** Says that nobody is told of faults, until a route sends them to a destination. */
 export const FaultsHint = () => {
   const { data } = useApi(FAULT_ROUTING, {})
   if (data === undefined || sendsFaults(data)) return null

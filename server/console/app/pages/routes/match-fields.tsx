@@ -80,7 +80,7 @@ const NETWORKS = graphql(`
 interface Props {
   readonly value: Matcher
   readonly onChange: (match: Matcher) => void
-  /** With paths that start within `match`. */
+  /** The problems, with paths that start within `match`. */
   readonly problems: ReadonlyArray<Problem>
   /** The fields that only a silence has. */
   readonly children?: ReactNode

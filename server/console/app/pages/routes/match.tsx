@@ -34,7 +34,7 @@ export const EVERY_MONITOR: Matcher = {
 
 export const SEVERITIES = ["CRITICAL", "WARNING", "INFO"] as const
 
-/** The API refuses an empty list. Null allows any value. */
+/** Turns an empty list, which the API refuses, into null, which allows any value. */
 export const orNull = <A,>(values: ReadonlyArray<A>): Array<A> | null => (values.length === 0 ? null : [...values])
 
 const labelsOf = ({ labels }: Matcher) => Object.entries(labels ?? {}).map(([name, value]) => `${name}=${value}`)
@@ -58,7 +58,7 @@ interface NamesProps {
   readonly pathOf?: (name: string) => string
 }
 
-/** `a, b and c`, or the first few and how many more. */
+/** Lists names as in `a, b and c`, or the first few and how many more. */
 export const Names = ({ names, count = names.length, joiner = "and", pathOf }: NamesProps) => {
   const shown: Array<ReactNode> = names.slice(0, MAX_NAMES).map((name) =>
     pathOf ? (
@@ -80,7 +80,10 @@ export const Names = ({ names, count = names.length, joiner = "and", pathOf }: N
   ))
 }
 
-/** `all critical monitors on base with the label team=security`. Only in a table it has links: in a form, they would drop the edits. */
+/**
+ * Words a `match`, as in `all critical monitors on base with the label team=security`. It has links only in a table,
+ * because in a form they would drop the edits.
+ */
 export const MatchInWords = ({ match, isInTable }: { readonly match: Matcher; readonly isInTable?: boolean }) => {
   const { monitors, networks, watches, addresses, severity, keys } = match
   const labels = labelsOf(match)

@@ -19,13 +19,13 @@ export type End = number | string
 export const DEFAULT_END: End = HOUR
 export const WHOLE_DAY: End = 24 * HOUR
 
-/** In ms, or NaN while a time is incomplete. A duration counts from `start`. */
+/** The time at which a silence ends, in ms, or NaN while a time is incomplete. A duration counts from `start`. */
 export const timeOf = (end: End, start: number): number => (typeof end === "number" ? start + end : Date.parse(end))
 
 interface Props {
   /** The time in ms from which a duration counts. */
   readonly base: number
-  /** Whether that is the end of a stored silence. */
+  /** Whether `base` is the end of a stored silence. */
   readonly isExtended: boolean
   readonly value: End
   readonly onChange: (end: End) => void

@@ -35,7 +35,7 @@ import { type Start, StartField, startTime } from "./start-field.tsx"
 
 type Silence = ResultOf<typeof SILENCES>["silences"][number]
 
-/** Such as `vault-paused-k3x9q1`, which says something in the audit log and in warnings. */
+/** Makes an id for a silence, such as `vault-paused-k3x9q1`, which says something in the audit log and in warnings. */
 const newId = ({ monitors, addresses, watches, networks }: Matcher): string => {
   const subject =
     /[a-z\d][\w.-]{0,99}/i.exec(
@@ -47,7 +47,7 @@ const newId = ({ monitors, addresses, watches, networks }: Matcher): string => {
 interface Draft {
   readonly match: Matcher
   readonly sinks: ReadonlyArray<string>
-  /** Null if it holds at once. */
+  /** When the silence starts; null if it holds at once. */
   readonly from: number | null
   readonly until: number
 }

@@ -10,7 +10,7 @@ const nextMidnight = (now: number): number => {
   return new Date(today.getFullYear(), today.getMonth(), today.getDate() + 1).getTime()
 }
 
-/** In ms, or NaN while a time is incomplete. */
+/** The time at which a silence starts, in ms, or NaN while a time is incomplete. */
 export const startTime = (start: Start, now: number): number => {
   if (typeof start === "object") return Date.parse(start.at)
   return start === "now" ? now : nextMidnight(now)

@@ -25,9 +25,9 @@ const PUT = graphql(`
 
 interface Props {
   readonly module: string
-  /** Undefined if it is not loaded. */
+  /** The sink's plugin; undefined if it is not loaded. */
   readonly plugin: Plugin | undefined
-  /** Undefined for a new sink. */
+  /** The stored sink; undefined for a new one. */
   readonly stored?: {
     readonly id: string
     readonly revision: string

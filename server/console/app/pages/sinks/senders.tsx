@@ -65,7 +65,7 @@ const listed = (items: ReadonlyArray<ReactNode>) =>
     </Fragment>
   ))
 
-/** Why a sink that works gets nothing. `Senders` shows it if the query fails. */
+/** Says why a sink that works gets nothing. If the query fails, `Senders` shows the failure. */
 export const WhyQuiet = ({ id, isDestination }: Props) => {
   const { data } = useSenders(id)
   if (data === undefined) return null

@@ -12,7 +12,7 @@ interface Health {
   readonly failing: boolean
 }
 
-/** The properties of a `Badge` or `Status`. */
+/** A sink's state as the properties of a `Badge` or `Status`. */
 export const sinkState = ({ state, error, failing }: Health): { readonly tone: Tone; readonly children: string } => {
   if (state === "FAILED") return { tone: "bad", children: "Failed" }
   if (state === "PAUSED") return { tone: "warning", children: "Paused" }

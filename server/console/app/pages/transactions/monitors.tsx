@@ -70,7 +70,7 @@ interface Subject {
 type Match = ResultOf<typeof MATCHES>["matches"]["edges"][number]["node"]
 type Verdict = ResultOf<typeof VERDICTS>["explainTransaction"]["monitors"][number]
 
-/** A search reads the whole feed. */
+/** How often the transaction's matches are searched for again. Each search reads the whole feed. */
 const POLL_MS = 15_000
 
 const rankOf = ({ message }: Match): number => ["CRITICAL", "WARNING", "INFO"].indexOf(message.severity)
@@ -91,7 +91,7 @@ const MatchItem = ({ match: { id, monitor, retracted, message, deliveries } }: {
   </li>
 )
 
-/** From the least to the most telling. */
+/** The verdicts of monitors, from the least to the most telling. */
 const ORDER = ["NOT_SELECTED", "PREDICATE_FALSE", "HELD_BY_GATE", "MATCHED", "PREDICATE_FAILED"]
 
 const weightOf = (one: Verdict["explanations"][number] | undefined): number =>

@@ -54,7 +54,7 @@ interface Props {
   readonly transaction: ResultOf<typeof TRANSACTION>["transaction"]
 }
 
-/** A theft succeeds too, so that is not green. */
+/** How each status of a transaction is shown. A theft succeeds too, so success is not green. */
 const STATUSES = {
   SUCCEEDED: { tone: "neutral", title: null },
   REVERTED: { tone: "bad", title: "It reverted, so nothing moved but its fee" },

@@ -17,7 +17,7 @@ export interface ControlProps {
   readonly fallback?: unknown
   readonly value: unknown
   readonly onChange: (value: unknown) => void
-  /** With paths that start at this value. */
+  /** The problems, with paths that start at this value. */
   readonly problems: ReadonlyArray<Problem>
 }
 
@@ -31,7 +31,7 @@ const common = ({ label, isLabelHidden, description, isRequired, problems }: Con
   error: problemsText(problems),
 })
 
-/** For text that cannot become a value. The form is not sent until it is corrected. */
+/** The properties of a field whose text cannot become a value. The form is not sent until it is corrected. */
 export const unreadable = (error: string | undefined) => error !== undefined && { error, "data-unreadable": true }
 
 export const ScalarField = ({ members, ...props }: WithMembers) => {
@@ -54,7 +54,7 @@ export const ScalarField = ({ members, ...props }: WithMembers) => {
 
 const isReference = (text: string): boolean => /^\s*(?:env|file):/.test(text)
 
-/** While it is empty, the stored secret stays. */
+/** The field for a secret. While it is empty, the stored secret stays. */
 export const SecretField = ({ members, ...props }: WithMembers) => {
   const [mask, setMask] = useState(isMask(props.value) ? props.value : undefined)
   const [isShown, setShown] = useState(false)

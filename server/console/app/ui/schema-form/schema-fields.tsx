@@ -83,7 +83,7 @@ const ObjectFields = ({ schema, value, onChange, problems, common, rare = [] }: 
   )
 }
 
-/** A few numbers fit side by side. */
+/** Whether an object has only a few integers, whose fields fit side by side. */
 const isCompact = ({ properties = {} }: JsonSchema): boolean =>
   Object.keys(properties).length <= 3 && Object.values(properties).every(({ type }) => type === "integer")
 

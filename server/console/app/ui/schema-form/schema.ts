@@ -6,7 +6,7 @@ export interface JsonSchema {
   readonly default?: unknown
   readonly writeOnly?: boolean
   readonly enum?: ReadonlyArray<unknown>
-  /** One for each value of `enum`. */
+  /** A description for each value of `enum`. */
   readonly enumDescriptions?: ReadonlyArray<string>
   readonly anyOf?: ReadonlyArray<JsonSchema>
   readonly maximum?: number
@@ -63,7 +63,7 @@ const WORDS: Readonly<Record<string, string>> = {
   ws: "WebSocket",
 }
 
-/** `ws_url` as `WebSocket URL`, and `windowMs` as `Window (ms)`. */
+/** Words a key as a label, such as `ws_url` as `WebSocket URL`, and `windowMs` as `Window (ms)`. */
 export const labelOf = (key: string): string =>
   key
     .split(/[_\s-]+|(?<=[a-z])(?=[A-Z])/)
@@ -73,7 +73,7 @@ export const labelOf = (key: string): string =>
     .replace(/ ms$/, " (ms)")
     .replace(/^./, (first) => first.toUpperCase())
 
-/** A description names other keys as a seed writes them, and a form shows their labels. */
+/** A key's description with labels in place of the other keys that it names, because a form shows their labels. */
 export const describedByLabels = (key: string, properties: Readonly<Record<string, JsonSchema>>): JsonSchema => {
   const schema = properties[key]!
   const description = schema.description?.replaceAll(/\b[a-z]+(?:_[a-z]+)+\b|(?<=this or )[a-z]+\b/g, (word) =>

@@ -46,14 +46,17 @@ export const numberError = (members: ReadonlyArray<JsonSchema>, value: unknown):
   return typeof value === "number" ? undefined : "Write a number, such as 2.5, without a unit."
 }
 
-/** Addresses are also pasted with commas or spaces between them. */
+/**
+ * Splits a text into its lines. A line of addresses is split further, because they are also pasted with commas or
+ * spaces between them.
+ */
 export const linesOf = (text: string): ReadonlyArray<string> =>
   text.split("\n").flatMap((line) => {
     const words = line.split(/[\s,;]+/).filter((word) => word !== "")
     return words.every(isHexOrAddress) ? words : [line]
   })
 
-/** Throws for text that is not JSON. An integer that would lose digits becomes text. */
+/** Parses JSON, and turns an integer that would lose digits into text. Throws for text that is not JSON. */
 export const parseJson = (text: string): unknown =>
   JSON.parse(text, (_, value, context?: { readonly source?: string }) =>
     Number.isInteger(value) && !Number.isSafeInteger(value) ? (context?.source ?? value) : value,

@@ -6,7 +6,7 @@ import { type Series, ValuePlot } from "./plot.tsx"
 import "./value-plots.css"
 
 interface Props {
-  /** At least one. */
+  /** The members with their numbers; at least one. */
   readonly members: ReadonlyArray<{
     readonly key: string | null
     readonly label: string | null

@@ -12,9 +12,9 @@ export const scaleOf = (lowest: number, highest: number) => {
     maximumSignificantDigits: 8,
   })
   return {
-    /** From the top down. */
+    /** The labels, from the top down. */
     labels: Array.from({ length: last - first + 1 }, (_, i) => (last === i ? "0" : format((last - i) * step))),
-    /** In percent from the top. */
+    /** The position of a value, in percent from the top. */
     y: (value: number): number => (100 * (last - value / step)) / (last - first),
   }
 }

@@ -5,7 +5,10 @@ import type { ControlProps } from "../../../ui/schema-form/scalar-fields.tsx"
 import { parseJson, trimmed } from "../../../ui/schema-form/text.ts"
 import { parametersOf } from "../abi.ts"
 
-/** An integer stays text, so it loses no digit. Text that cannot be read stays too, and the server says why. */
+/**
+ * Turns typed text into an argument of a Solidity type. An integer stays text, so it loses no digit. Text that cannot
+ * be read stays too, and the server says why.
+ */
 const valueOf = (type: string, written: string): unknown => {
   const text = trimmed(written)
   if (type === "string") return written

@@ -18,7 +18,7 @@ const shortly = (signature: string): string =>
 interface Props {
   readonly network: string
   readonly address: string | undefined
-  /** Otherwise the ABI is looked up when the field gets the focus. */
+  /** Whether the ABI is looked up at once. Otherwise that happens when the field gets the focus. */
   readonly isAutomatic: boolean
   readonly value: string
   readonly onChange: (signature: string) => void

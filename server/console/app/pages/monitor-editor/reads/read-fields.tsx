@@ -30,7 +30,7 @@ const useFilledUnit = ({ decimals, unit }: Unit, read: Read, set: (keys: Read) =
 }
 
 export interface ReadContext {
-  /** That of one read. */
+  /** The schema of one read. */
   readonly schema: JsonSchema
   readonly network: string
   /** The values of placeholders that the selector itself tells. */

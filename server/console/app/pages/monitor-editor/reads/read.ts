@@ -38,7 +38,7 @@ const isPlaceholder = (value: unknown): value is string => typeof value === "str
 const placeholdersIn = (value: unknown): ReadonlyArray<string> =>
   typeof value === "object" ? Object.values(value ?? {}).flatMap(placeholdersIn) : isPlaceholder(value) ? [value] : []
 
-/** Such as `$key` and `$args.to`. */
+/** The placeholders that a read uses, such as `$key` and `$args.to`. */
 export const placeholdersOf = (read: Read): ReadonlyArray<string> => [
   ...new Set(placeholdersIn(KEYS_OF_KINDS.map((key) => read[key]))),
 ]

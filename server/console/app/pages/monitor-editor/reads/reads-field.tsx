@@ -16,7 +16,7 @@ import "./reads.css"
 interface Row {
   readonly key: number
   readonly name: string
-  /** Otherwise the name follows the read. */
+  /** Whether someone has named the read. Otherwise the name follows the read. */
   readonly isNamed: boolean
   readonly read: Read
 }
@@ -41,7 +41,7 @@ const examplesOf = (selector: Selector): JsonObject => {
 }
 
 interface Props extends Omit<ReadContext, "examples"> {
-  /** Its reads are taken once. To replace them, give the field another key. */
+  /** The selector, whose reads are taken once. To replace them, give the field another key. */
   readonly selector: Selector
   readonly isRequired: boolean
   readonly onChange: (reads: JsonObject | undefined) => void

@@ -30,7 +30,7 @@ const STANDARDS: Readonly<Record<string, readonly [title: string, ...functions: 
   beacon: ["Beacon", "implementation() view returns (address)"],
 }
 
-/** Those of the recognised kinds come first. */
+/** The usual functions to read, with the title of their standard. Those of the recognised kinds come first. */
 export const standardFunctions = (kinds: ReadonlyArray<string>) =>
   Object.entries(STANDARDS)
     .toSorted(([a], [b]) => Number(kinds.includes(b)) - Number(kinds.includes(a)))

@@ -8,10 +8,13 @@ import { fingerprint, pick } from "../draft.ts"
 import { isComplete, KEYS_OF_KINDS, placeholdersOf, type Read } from "./read.ts"
 import { SAMPLE, type Sample, sampling } from "./sample.ts"
 
-/** The other keys need a window or an event, and do not change the value. */
+/**
+ * The keys of a read that are sent to ask for its value. The others need a window or an event, and do not change the
+ * value.
+ */
 const KEYS = new Set([...KEYS_OF_KINDS, "network", "blocks_ago", "decimals", "unit"])
 
-/** A message has a field for the read, or one for each of its parts. */
+/** Matches the name of a message's field that shows the read, or one of its parts. */
 const FIELD = /^value(?: › )?(.*)(?<! before)$/
 
 const Value = ({ name, testMonitor: [match] }: { readonly name: string } & ResultOf<typeof SAMPLE>) => {
@@ -49,7 +52,7 @@ interface Props {
   readonly network: string
   readonly name: string
   readonly read: Read
-  /** Otherwise it is read only on request. */
+  /** Whether the value is read at once. Otherwise it is read only on request. */
   readonly isAutomatic: boolean
 }
 
