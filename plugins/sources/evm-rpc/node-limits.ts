@@ -112,13 +112,13 @@ const tryNode = Effect.fnUntraced(function* (ask: Ask, { head, blockMs }: Intent
   return { recent, range, served: { logs, "old logs": oldLogs, ...served } }
 })
 
-type Tried = Effect.Success<ReturnType<typeof tryNode>>
+type NodeTrial = Effect.Success<ReturnType<typeof tryNode>>
 
 /**
  * Whether the node serves the newest seconds of a fast chain in time, when it is asked as the network will ask. A
  * plan's rate shows only in this way.
  */
-const keepsUp = (ask: Ask, { blockMs, trustsLogs, audits }: Intent, { recent, range, served }: Tried) => {
+const keepsUp = (ask: Ask, { blockMs, trustsLogs, audits }: Intent, { recent, range, served }: NodeTrial) => {
   const blocks = blockMs > 0 ? Math.min(MOST_REHEARSED_BLOCKS, recent, Math.floor(REHEARSED_MS / blockMs)) : 0
   if (blocks < 2) return Effect.succeed(true)
   const size = range ?? blocks
@@ -135,7 +135,7 @@ const keepsUp = (ask: Ask, { blockMs, trustsLogs, audits }: Intent, { recent, ra
   )
 }
 
-const describe = ({ headFirst, audits }: Intent, { range, served }: Tried, isFastEnough: boolean) => {
+const describe = ({ headFirst, audits }: Intent, { range, served }: NodeTrial, isFastEnough: boolean) => {
   const lacks = (what: keyof typeof served) => served[what] === false
   const unclear = Object.entries(served).flatMap(([what, isServed]) => (isServed === null ? [what] : []))
   const withoutLogs = lacks("block receipts") ? "cannot run" : "read the receipts of every block"

@@ -27,7 +27,14 @@ import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { fingerprint } from "../wire/log-identity.ts"
 import type { Log } from "../wire/logs.ts"
-import { AuditQueue, type Due, emittedByEarlierRun, emittedRange, type EmittedRange, unseen } from "./queue.ts"
+import {
+  AuditQueue,
+  type DueBlocks,
+  emittedByEarlierRun,
+  emittedRange,
+  type EmittedRange,
+  unemittedLogs,
+} from "./queue.ts"
 
 /** How many blocks are audited at a time. The receipts of one block can take a megabyte. */
 const AT_ONCE = 8
@@ -195,12 +202,12 @@ export class ReceiptAudit {
 
   readonly #compareBlocks = Effect.fnUntraced(function* (
     this: ReceiptAudit,
-    due: Due,
+    due: DueBlocks,
   ): Effect.fn.Return<void, RpcFailure | SourceRefused> {
     const { piece } = due
     const routing = yield* this.#routingOf(piece)
     const most = this.#chain.spareCalls(AT_ONCE)
-    const groups: Array<Due> = []
+    const groups: Array<DueBlocks> = []
     for (let from = due.from; from <= due.to; from += most)
       groups.push({ piece, from, to: Math.min(due.to, from + most - 1) })
     const before = this.#made.length
@@ -239,7 +246,7 @@ export class ReceiptAudit {
    * Compares the due blocks with their receipts, preferably on a healthy node other than the one whose answer is
    * audited.
    */
-  #compareOn({ piece, from, to }: Due, routing: Routing): Effect.Effect<Comparison, RpcFailure | SourceRefused> {
+  #compareOn({ piece, from, to }: DueBlocks, routing: Routing): Effect.Effect<Comparison, RpcFailure | SourceRefused> {
     const blocks = { from, to, end: piece.to, hashes: piece.hashes }
     const { by } = piece
     const note = (logs: ReadonlyArray<Log>) => {
@@ -260,7 +267,7 @@ export class ReceiptAudit {
         const creations = logs.filter((log) => isUnverified(log) && routing.logs.creations?.isCreation(log))
         yield* verifyBlocks(node, creations, end)
         note(logs)
-        const missed = unseen(
+        const missed = unemittedLogs(
           piece,
           logs.filter((log) => isWanted(log, routing)),
         )

@@ -23,7 +23,7 @@ export interface EmittedRange extends Range {
 }
 
 /** The next blocks to compare, all from one emitted range. */
-export interface Due extends Range {
+export interface DueBlocks extends Range {
   readonly piece: EmittedRange
 }
 
@@ -39,7 +39,7 @@ const RECHECKED = { near: 64, deep: CAPACITY } as const
 const positionOf = (block: number, index: number): number => block * 2 ** 22 + index
 
 /** The logs that were not emitted with their blocks, however their node numbers them. */
-export const unseen = ({ seen }: EmittedRange, logs: ReadonlyArray<Log>): ReadonlyArray<Log> =>
+export const unemittedLogs = ({ seen }: EmittedRange, logs: ReadonlyArray<Log>): ReadonlyArray<Log> =>
   [...Map.groupBy(logs, ({ block }) => block)].flatMap(([block, own]) => newLogs(seen?.get(block) ?? [], own))
 
 /** Describes an emitted batch that began at `from`. */
@@ -107,7 +107,7 @@ export class AuditQueue {
   }
 
   /** Up to `most` next blocks, none after `highest`; null if there are none. */
-  next(most: number, highest: number): Due | null {
+  next(most: number, highest: number): DueBlocks | null {
     const piece = this.#pieces[0]
     if (piece === undefined) return null
     const from = piece.from + this.#done
@@ -116,7 +116,7 @@ export class AuditQueue {
   }
 
   /** Marks these blocks as done. */
-  advance({ piece, from, to }: Due): void {
+  advance({ piece, from, to }: DueBlocks): void {
     if (this.#pieces[0] !== piece) return
     const blocks = to - from + 1
     this.#done += blocks

@@ -53,7 +53,7 @@ import { AUDITED, blockOf, type Deferral, deferralOf, DEFERRED, encodeEvents, re
 const AT_ONCE = { monitor: 500, network: 10_000, withPast: 3000 }
 
 /** A new deferral. `answer` holds its encoded events, and is absent for a sample of state. */
-interface Added {
+interface NewDeferral {
   readonly deferral: Deferral
   readonly answer?: StoredAnswer
 }
@@ -70,7 +70,7 @@ const deferralIn = (routing: Routing, interest: string, { hash }: BlockId, curso
  * Makes one deferral for the events of each monitor in each block. `position` is the deferrals' position in their
  * block, by default that of their first event.
  */
-const deferEvents = (all: ReadonlyArray<Draft>, routing: Routing, position?: number): ReadonlyArray<Added> =>
+const deferEvents = (all: ReadonlyArray<Draft>, routing: Routing, position?: number): ReadonlyArray<NewDeferral> =>
   Array.from(Map.groupBy(all, ({ interest, block }) => `${interest.id} ${block.number}`).values(), (drafts) => {
     const { interest, block, event } = drafts[0]!
     const cursor = { primary: block.number, secondary: position ?? event.cursor.secondary }
@@ -274,7 +274,7 @@ export class Deferrals {
 
   #emitWith<Batch extends SourceBatch | LateBatch>(
     batch: Batch,
-    added: ReadonlyArray<Added>,
+    added: ReadonlyArray<NewDeferral>,
     emit: (batch: Batch) => Effect.Effect<void>,
     pastUpTo?: number,
   ): Effect.Effect<void> {

@@ -19,7 +19,7 @@ const FIRST_REPEAT = 0.04
 const REPORTED_AFTER = 0.5
 
 /** The result of a vote. */
-export interface Verdict {
+export interface VoteResult {
   /** The nodes whose fork replaces emitted blocks; empty if those blocks are still canonical. */
   readonly replacing: ReadonlyArray<RpcNode>
   /** A node that contradicted emitted blocks at first, and then did not. */
@@ -69,7 +69,7 @@ export class Agreement {
   }
 
   /** Asks all nodes, and excludes those that lose until a later vote. */
-  readonly vote: Effect.Effect<Verdict, RpcFailure | SourceRefused> = Effect.gen({ self: this }, function* () {
+  readonly vote: Effect.Effect<VoteResult, RpcFailure | SourceRefused> = Effect.gen({ self: this }, function* () {
     this.#due.closeUnsafe()
     const disputed = this.#majority.disputes.map(({ height }) => height)
     const { first, final } = yield* collectBallots(this.#chain, this.#known, disputed)

@@ -41,7 +41,7 @@ type Found = Pick<WantedTransaction, "transaction" | "routes">
 const UNDECIDED: TransactionRoutes = { interests: [], calls: [] }
 
 /** A block with its wanted transactions, before their receipts are fetched. */
-interface Unproven extends Omit<Block, "transactions"> {
+interface BlockWithoutReceipts extends Omit<Block, "transactions"> {
   readonly found: ReadonlyArray<Found>
 }
 
@@ -50,7 +50,7 @@ const readBlock = Effect.fnUntraced(function* (
   answer: Answer,
   number: number,
   routing: TransactionRouting,
-): Effect.fn.Return<Unproven, RpcFailure> {
+): Effect.fn.Return<BlockWithoutReceipts, RpcFailure> {
   const header = yield* heightReader(node)(answer, number)
   if (header === null) return yield* lacks(node, number)
   if (!isBlock(header)) return { header, found: [], candidates: [] }
@@ -79,8 +79,8 @@ const readBlocks = Effect.fnUntraced(function* (
   node: RpcNode,
   calls: ReadonlyArray<{ readonly number: number; readonly call: Call; readonly known?: unknown }>,
   routing: TransactionRouting,
-): Effect.fn.Return<ReadonlyArray<Unproven>, RpcFailure> {
-  const blocks: Array<Unproven> = []
+): Effect.fn.Return<ReadonlyArray<BlockWithoutReceipts>, RpcFailure> {
+  const blocks: Array<BlockWithoutReceipts> = []
   for (let i = 0; i < calls.length; i += AT_ONCE) {
     const some = calls.slice(i, i + AT_ONCE)
     const asked = some.filter(({ known }) => known === undefined)
@@ -101,7 +101,7 @@ export const hashesOfUnknownOutcome = (
 
 const withReceipts = (
   node: RpcNode,
-  blocks: ReadonlyArray<Unproven>,
+  blocks: ReadonlyArray<BlockWithoutReceipts>,
   routing: TransactionRouting,
 ): Effect.Effect<ReadonlyArray<Block>, RpcFailure> =>
   Effect.map(

@@ -49,20 +49,20 @@ export const covers = (wide: LogFilter, narrow: LogFilter): boolean =>
   holds(wide.address, narrow.address) && wide.topics.every((topic, i) => holds(topic, narrow.topics[i] ?? null))
 
 /** Groups events by which of address and topics they filter on. Merging different groups would widen the filter. */
-const fine = (listed: ListedEvent): string =>
+const fineGroupOf = (listed: ListedEvent): string =>
   `${listed.addresses === null} ${topicsOf(listed.event)
     .map((values) => values !== null)
     .join(" ")}`
 
-const coarse = ({ addresses, event }: ListedEvent): string => `${addresses === null} ${event.topic0 === null}`
+const coarseGroupOf = ({ addresses, event }: ListedEvent): string => `${addresses === null} ${event.topic0 === null}`
 
 /**
  * Filters that together cover the events and little else. An event without addresses or argument values does not widen
  * the filters of the others.
  */
 export const filtersOf = (listed: ReadonlyArray<ListedEvent>): ReadonlyArray<LogFilter> => {
-  const finely = Map.groupBy(listed, fine)
-  const groups = finely.size > MAX_FILTERS ? Map.groupBy(listed, coarse) : finely
+  const finely = Map.groupBy(listed, fineGroupOf)
+  const groups = finely.size > MAX_FILTERS ? Map.groupBy(listed, coarseGroupOf) : finely
   const filters = [...groups.values()].map(filterOf)
   return filters.filter(
     (filter, i) => !filters.some((other, j) => i !== j && covers(other, filter) && (j < i || !covers(filter, other))),

@@ -87,7 +87,7 @@ const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>)
     : `Put 'indexed' where the contract has it, or ${wayToWatchBoth(event, log)}. Signatures that would fit: ${fitting.join(" or ")}`)
 
 /** Collects, for one batch, which interests can decode their logs and how many logs did not decode. */
-class Results {
+class DecodingResults {
   readonly decoding: Array<Decoding> = []
   undecodable = 0
   readonly #hasProblem = new Map<string, boolean>()
@@ -161,7 +161,7 @@ class TopicCheck {
   }
 
   /** Returns whether an interest gets no event for the log, because it has another count of topics. */
-  check(log: Log, results: Results): boolean {
+  check(log: Log, results: DecodingResults): boolean {
     const address = this.#isPerAddress ? log.address : ""
     const proofs = (this.#proofs[log.topics.length] ??= new Map())
     const proof = proofs.get(address)
@@ -239,7 +239,7 @@ export class SignatureCheck {
     if (this.#wanted.size === 0 || logs.length === 0) return {}
     for (const checks of this.#checks.values()) for (const check of checks) check.beginBatch(version !== this.#version)
     this.#version = version
-    const results = new Results()
+    const results = new DecodingResults()
     let topic: string | undefined
     let checks = NO_CHECKS
     for (const log of logs) {

@@ -99,7 +99,7 @@ const narrow = (groups: ReadonlyArray<Group>, address: string, total: bigint): b
 }
 
 /** The frames without the doubtful payments that did not happen. Null unless the balances allow exactly one answer. */
-export const decided = (
+export const withoutFalsePayments = (
   frames: ReadonlyArray<Frame>,
   sums: Sums,
   changeOf: BalanceChange,

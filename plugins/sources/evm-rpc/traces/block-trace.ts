@@ -39,7 +39,7 @@ export const hasDoubts = ({ frames }: TracedTransaction): boolean =>
   frames.some(({ isDoubtful }) => isDoubtful === true)
 
 /** Takes from `other` the transactions that only it has traced, or without doubts. Both keep the same functions. */
-export const merged = (known: BlockTrace | null, other: BlockTrace): BlockTrace => {
+export const mergeTraces = (known: BlockTrace | null, other: BlockTrace): BlockTrace => {
   if (known === null) return other
   const { transactions, untraced = {} } = known
   const lacking = other.untraced ?? {}
@@ -115,7 +115,7 @@ const withSums = (own: ReadonlyArray<Transaction>, root: Calls, frames: Readonly
  * Reduces a transaction's trace to what is stored: the frames that move value, and the calls of `functions`. `own` has
  * the transaction's entries in its block.
  */
-export const keptOf = (
+export const toTracedTransaction = (
   own: ReadonlyArray<Transaction>,
   calls: Calls,
   functions: ReadonlySet<string>,

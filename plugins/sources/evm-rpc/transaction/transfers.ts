@@ -1,6 +1,6 @@
 /* The transfers of a transaction that took effect. Addresses are in lower case. */
 import type { Mined } from "../explain/locate.ts"
-import { hasDoubts, keptOf } from "../traces/block-trace.ts"
+import { hasDoubts, toTracedTransaction } from "../traces/block-trace.ts"
 import { ARC_CHAINS, ARC_TOKEN, BOOTLOADER, CELO_TOKENS } from "../traces/dialects.ts"
 import { systemPayments } from "../wire/coin-logs.ts"
 import type { Found, TokenTransfer } from "../wire/logged-transfers.ts"
@@ -28,7 +28,7 @@ export const coinTransfers = (
       transfers: own,
       gaps: [`Coins that contracts sent are not shown, because no node traced the transaction (${trace}).`],
     }
-  const kept = keptOf(transactions, trace.calls, new Set(), chainId)
+  const kept = toTracedTransaction(transactions, trace.calls, new Set(), chainId)
   return {
     transfers: [...own, ...kept.frames.filter(({ isDoubtful }) => !isDoubtful)],
     gaps: hasDoubts(kept)

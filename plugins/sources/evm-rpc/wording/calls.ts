@@ -6,7 +6,7 @@ import { forwarderOf } from "../wire/calls/batches.ts"
 import { effectOf, tokenOfCall } from "../wire/calls/effects.ts"
 import { coinValue, type Context } from "./context.ts"
 import type { MadeCall } from "./event.ts"
-import { marked, tokenAmountText, tokenNote } from "./tokens.ts"
+import { markUnverified, tokenAmountText, tokenNote } from "./tokens.ts"
 import { declaredCall, roleNamer } from "./vocabulary.ts"
 
 /* Says what the calls of a Safe, timelock or governor do. */
@@ -85,7 +85,11 @@ const deedOf = (call: MadeCall, next: MadeCall | undefined, context: Context): D
     switch (form) {
       case "amount":
         size = token.decimals === null ? 0 : Number(`${args.integer(i)}e-${token.decimals}`)
-        return tokenAmountText(args.integer(i), marked(token, tokenOfCall(call), context), effect?.kind === "approval")
+        return tokenAmountText(
+          args.integer(i),
+          markUnverified(token, tokenOfCall(call), context),
+          effect?.kind === "approval",
+        )
       case "role":
         return nameRole({ name: form, value: args.word(i), short: shortHex(args.word(i)), isOpaque: true }).short
       case "hash":

@@ -35,7 +35,7 @@ const symbolOf = (token: Token | undefined): string | undefined => {
 }
 
 /** Puts "unverified" before a token's symbol if nothing vouches for the token. */
-export const marked = <T extends Token | undefined>(token: T, contract: string | null, context: Context): T =>
+export const markUnverified = <T extends Token | undefined>(token: T, contract: string | null, context: Context): T =>
   symbolOf(token) === undefined || (contract !== null && context.isVerified(contract))
     ? token
     : { ...token, symbol: `unverified ${token!.symbol}` }
@@ -43,7 +43,7 @@ export const marked = <T extends Token | undefined>(token: T, contract: string |
 const contractOf = (event: Log | Call): string => (event.kind === "event" ? event.address : event.to)
 
 const ownToken = (event: Log | Call, context: Context) =>
-  context.selected.hasList ? event.token : marked(event.token, contractOf(event), context)
+  context.selected.hasList ? event.token : markUnverified(event.token, contractOf(event), context)
 
 const unitOf = (token: Token | undefined): string =>
   typeof token?.decimals === "number" ? (symbolOf(token) ?? "tokens") : "base units"
@@ -166,7 +166,7 @@ export const wordPermit2 = (log: Log, args: ReadonlyArray<Value>, context: Conte
   const until = Number(expiry) >= NEVER ? "with no end" : `until ${formatTime(Number(expiry) * 1000)}`
   const parts = [
     `${log.name} on ${PERMIT2.includes(log.address) ? "Permit2" : contract.short}:`,
-    `${args[0]!.short} lets ${args[2]!.short} spend ${tokenAmountText(BigInt(amount!), marked(log.token, token!, context), true)}`,
+    `${args[0]!.short} lets ${args[2]!.short} spend ${tokenAmountText(BigInt(amount!), markUnverified(log.token, token!, context), true)}`,
     tokenNote(token!, log.token, context),
     expiry === "0" ? "in this block only" : until,
   ]

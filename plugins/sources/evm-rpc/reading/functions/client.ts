@@ -126,7 +126,7 @@ const blockAt = async (session: Session, at: unknown, isFull: unknown) => {
 const fits = ({ block }: Session, number: number, hash: unknown) => number !== block.number || hash === block.hash
 
 /** Fetches a transaction or receipt by its hash; null if it is of a later block than the session's. */
-const mined = async (session: Session, method: string, hash: unknown) => {
+const fetchMined = async (session: Session, method: string, hash: unknown) => {
   const call = { method, params: [hexOf(hash, "a hash")] }
   const found = (await session.call(call, (one) => Predicate.isObject(one) && one["blockNumber"] != null)) as Json
   const number = Number(found["blockNumber"])
@@ -191,7 +191,7 @@ const answer = async (session: Session, chainId: number, method: string, params:
       return blockAt(session, { blockHash: first }, second)
     case "eth_getTransactionByHash":
     case "eth_getTransactionReceipt":
-      return mined(session, method, first)
+      return fetchMined(session, method, first)
     case "eth_getLogs":
       return logsOf(session, first as Json)
     default:

@@ -17,7 +17,7 @@ import { loadReads, storeReads } from "../state/stored-reads.ts"
 type Requests = ReadonlyArray<StateRequest>
 
 /** Takes the values of one function from the store, and computes those that no other read is computing. */
-const once = Effect.fnUntraced(function* <E>(
+const computeOnce = Effect.fnUntraced(function* <E>(
   chain: Chain,
   block: BlockId,
   requests: Requests,
@@ -67,7 +67,7 @@ const once = Effect.fnUntraced(function* <E>(
 })
 
 const readAt = (chain: Chain, block: BlockId, requests: Requests) =>
-  once(chain, block, requests, (missing) => chain.functions.run(block, missing))
+  computeOnce(chain, block, requests, (missing) => chain.functions.run(block, missing))
 
 /** Answers requests with `blocks_ago` by the values that the function has at the earlier block. */
 const readEarlier = Effect.fnUntraced(function* (chain: Chain, earlier: BlockId, requests: Requests) {
@@ -80,11 +80,11 @@ const readEarlier = Effect.fnUntraced(function* (chain: Chain, earlier: BlockId,
 
 const readAlike = (chain: Chain, block: BlockId, requests: Requests): Reading<StateAnswers> => {
   if (!requests.every(isOwn))
-    return once(chain, block, requests, (missing) =>
+    return computeOnce(chain, block, requests, (missing) =>
       Effect.flatMap(chain.peers.read(block, missing), ({ wait, ...state }) => wait ?? Effect.succeed(state)),
     )
   if (requests[0]!.blocksAgo === 0) return readAt(chain, block, requests)
-  return once(chain, block, requests, (missing) =>
+  return computeOnce(chain, block, requests, (missing) =>
     readAtDistances(chain.nodes, block, missing, (earlier, some) => readEarlier(chain, earlier, some)),
   )
 }

@@ -17,7 +17,7 @@ import { checkNotPruned, probeLogCheck } from "./pruned.ts"
 import { type BlockOfLog, checkHash, logsToVerify, verifyBlocks } from "./same-fork.ts"
 
 /** A requested piece of a range. */
-interface Asked {
+interface RequestedPiece {
   readonly node: RpcNode
   /** The last block of the piece. */
   readonly end: number
@@ -47,7 +47,7 @@ const askForPiece = (
   filters: ReadonlyArray<LogFilter>,
   extra: ExtraCalls,
   maxBlocks = Number.POSITIVE_INFINITY,
-): Effect.Effect<Asked> =>
+): Effect.Effect<RequestedPiece> =>
   Effect.suspend(() => {
     const end = from + node.range.take(Math.min(to - from + 1, maxBlocks)) - 1
     const where = { fromBlock: toQuantity(from), toBlock: toQuantity(end) }
@@ -58,7 +58,7 @@ const askForPiece = (
   })
 
 /** The answers to a piece. Fails if one of the first `count`, which are for logs, is a failure. */
-const answersOf = ({ unread }: Asked, count: number): Unread =>
+const answersOf = ({ unread }: RequestedPiece, count: number): Unread =>
   Effect.tap(unread, (answers) => Effect.fromResult(Result.all(answers.slice(0, count))))
 
 /**
@@ -72,13 +72,13 @@ export const logsInPieces = Effect.fnUntraced(function* (
   to: number,
   filters: ReadonlyArray<LogFilter>,
   extra: ExtraCalls,
-  asked: Asked | null,
+  asked: RequestedPiece | null,
 ): Effect.fn.Return<ReadonlyArray<Piece>, RpcFailure> {
   const pieces: Array<Piece> = []
   let ahead = asked
   let retry: Retry | null = null
   for (let at = from; at <= to;) {
-    const piece: Asked = ahead ?? (yield* askForPiece(node, at, to, filters, extra, retry?.blocks))
+    const piece: RequestedPiece = ahead ?? (yield* askForPiece(node, at, to, filters, extra, retry?.blocks))
     const { end } = piece
     ahead = null
     const blocks = end - at + 1
@@ -204,7 +204,7 @@ export const askForRange = (
   from: number,
   to: number,
   filters: ReadonlyArray<LogFilter>,
-): Effect.Effect<Asked> => {
+): Effect.Effect<RequestedPiece> => {
   const last = endsOf(from, to)
   return filters.length === 0
     ? Effect.map(node.client.ask(last), (unread) => ({ node, end: to, unread, assumesExecuted: false }))
@@ -222,7 +222,7 @@ export const logsOfRange = Effect.fnUntraced(function* (
   from: number,
   to: number,
   filters: ReadonlyArray<LogFilter>,
-  asked: Asked | null,
+  asked: RequestedPiece | null,
 ): Effect.fn.Return<RangeOfLogs, RpcFailure> {
   const ahead = asked ?? (yield* askForRange(node, from, to, filters))
   const ends = endsOf(from, to)

@@ -75,7 +75,11 @@ const numberingOf = Effect.fnUntraced(function* (
 })
 
 /** Renumbers the logs of one block of a node that numbers per transaction. */
-const correct = Effect.fnUntraced(function* (node: RpcNode, logs: ReadonlyArray<Log>, unfiltered: ReadonlyArray<Log>) {
+const renumberBlock = Effect.fnUntraced(function* (
+  node: RpcNode,
+  logs: ReadonlyArray<Log>,
+  unfiltered: ReadonlyArray<Log>,
+) {
   const corrected =
     withIndexesOf(numberedByBlock(unfiltered), logs) ?? withIndexesOf(yield* inReceipts(node, logs), logs)
   if (corrected !== null) return corrected
@@ -112,7 +116,7 @@ export const renumber = Effect.fnUntraced(function* (
   for (const due of Arr.chunksOf(blocks.values().filter(isSuspect), AT_ONCE)) {
     const unfiltered = yield* unfilteredLogs(node, due.map(blockOf))
     for (const [i, block] of due.entries())
-      blocks.set(block[0]!.block, [...(yield* correct(node, block, unfiltered[i] ?? []))])
+      blocks.set(block[0]!.block, [...(yield* renumberBlock(node, block, unfiltered[i] ?? []))])
   }
   return [...blocks.values()].flat()
 })

@@ -86,7 +86,7 @@ const findRefusal = Effect.fnUntraced(function* (
 })
 
 /** Finds out with its plain client whether the node refuses a filter, unless that was done lately. */
-const test = (node: RpcNode, client: RpcClient, filter: LogFilter): Effect.Effect<void> =>
+const testFilter = (node: RpcNode, client: RpcClient, filter: LogFilter): Effect.Effect<void> =>
   Effect.gen(function* () {
     const { filterTests } = node.logs
     const shape = shapeOf(filter)
@@ -126,7 +126,7 @@ export const withRefusedLogs = (node: RpcNode): RpcClient => {
   const { client } = node
   const isRefused = ({ filter }: Query) => refusalOf(node, filter) !== undefined
   const testAll = (queries: ReadonlyArray<Query>) =>
-    Effect.forEach(queries, ({ filter }) => test(node, client, filter), { discard: true })
+    Effect.forEach(queries, ({ filter }) => testFilter(node, client, filter), { discard: true })
 
   /** Replaces the answers to queries for the same blocks, if one is refused or its only block has too many logs. */
   const complete = Effect.fnUntraced(function* (queries: ReadonlyArray<Query>, answers: Map<Call, Answer>) {

@@ -2,7 +2,7 @@ import { Effect, Result } from "effect"
 import type { TraceRouting } from "../../routing/trace-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import { type BlockTrace, isWanted, keptOf, type TracedTransaction } from "../../traces/block-trace.ts"
+import { type BlockTrace, isWanted, toTracedTransaction, type TracedTransaction } from "../../traces/block-trace.ts"
 import type { Calls } from "../../traces/frames.ts"
 import type { TraceMethod, TransactionTrace } from "../../traces/methods.ts"
 import { exceedsLimit, mayRefuseTimeout } from "../../traces/refusals.ts"
@@ -14,7 +14,7 @@ import { changed, fullBlockOf, transactionHashes } from "../block-reads.ts"
 import { type Receipts, receiptsOf } from "../receipts.ts"
 import { mayMarkWrongly } from "./besu.ts"
 import { knownRefusal } from "./refused-methods.ts"
-import { concernsAll, type Outcome, requestTrace, traceEach } from "./requests.ts"
+import { concernsAll, type TraceResult, requestTrace, traceEach } from "./requests.ts"
 import { keepBlock, type ListedHeader } from "./shared-blocks.ts"
 
 /** What is asked of a node. */
@@ -31,7 +31,7 @@ export interface TraceRequest {
 }
 
 /** A block's transactions by hash. A batch has one entry for each call. */
-type Listed = ReadonlyMap<string, ReadonlyArray<Transaction>>
+type TransactionsByHash = ReadonlyMap<string, ReadonlyArray<Transaction>>
 
 /**
  * Whether a transaction is the chain's own bookkeeping, which nodes need not trace. Polygon lists its state syncs as
@@ -40,7 +40,7 @@ type Listed = ReadonlyMap<string, ReadonlyArray<Transaction>>
 const isBookkeeping = ({ from, to }: Transaction): boolean => from === ZERO_ADDRESS && (to ?? from) === ZERO_ADDRESS
 
 /** The transactions that must have a trace if they ran. */
-const ordinary = (listed: Listed): ReadonlyArray<string> =>
+const ordinary = (listed: TransactionsByHash): ReadonlyArray<string> =>
   [...listed].filter(([, own]) => !own.some(isBookkeeping)).map(([hash]) => hash)
 
 const transactionsOf = Effect.fnUntraced(function* (node: RpcNode, header: Header) {
@@ -50,7 +50,7 @@ const transactionsOf = Effect.fnUntraced(function* (node: RpcNode, header: Heade
   return Map.groupBy(transactions, ({ hash }) => hash)
 })
 
-const listedBy = (node: RpcNode, { listing }: ListedHeader): Listed | null =>
+const listedBy = (node: RpcNode, { listing }: ListedHeader): TransactionsByHash | null =>
   listing?.by === node ? Map.groupBy(listing.transactions, ({ hash }) => hash) : null
 
 /** The transactions that the node listed earlier, if the traces name the block and exactly these. */
@@ -69,7 +69,7 @@ const byHash = (traces: ReadonlyArray<TransactionTrace>, ...orders: ReadonlyArra
   return new Map(traces.map((trace, i) => [trace.hash ?? order?.[i], trace]))
 }
 
-const callsIn = (outcome: Outcome | undefined): Calls | null => (outcome ? Result.getOrNull(outcome) : null)
+const callsIn = (outcome: TraceResult | undefined): Calls | null => (outcome ? Result.getOrNull(outcome) : null)
 
 /**
  * What is kept of the transactions that were traced, and which of them reverted by their traces.
@@ -79,8 +79,8 @@ const callsIn = (outcome: Outcome | undefined): Calls | null => (outcome ? Resul
 const keep = (
   node: RpcNode,
   { functions }: TraceRequest,
-  listed: Listed,
-  outcomes: ReadonlyMap<string, Outcome>,
+  listed: TransactionsByHash,
+  outcomes: ReadonlyMap<string, TraceResult>,
   isTrusted: boolean,
 ) => {
   const [succeeded, reverted]: [Array<TracedTransaction>, Array<TracedTransaction>] = [[], []]
@@ -88,7 +88,7 @@ const keep = (
     const calls = callsIn(outcomes.get(hash))
     if (calls === null) continue
     const frames = isTrusted ? calls.frames.filter(({ isDoubtful }) => isDoubtful !== true) : calls.frames
-    const kept = keptOf(own, { ...calls, frames }, functions, node.chainId)
+    const kept = toTracedTransaction(own, { ...calls, frames }, functions, node.chainId)
     if (kept.frames.length > 0 || "receiver" in kept) (calls.isReverted ? reverted : succeeded).push(kept)
   }
   return { succeeded, reverted }
@@ -98,7 +98,7 @@ const keep = (
 const wronglyReverted = Effect.fnUntraced(function* (
   node: RpcNode,
   { header, routing }: TraceRequest,
-  listed: Listed,
+  listed: TransactionsByHash,
   reverted: ReadonlyArray<TracedTransaction>,
 ) {
   const transactions = reverted
@@ -117,7 +117,7 @@ const wronglyReverted = Effect.fnUntraced(function* (
 const partlyReverted = Effect.fnUntraced(function* (
   node: RpcNode,
   { header, routing }: TraceRequest,
-  listed: Listed,
+  listed: TransactionsByHash,
   traced: ReadonlyArray<TracedTransaction>,
 ) {
   const transactions = traced
@@ -141,8 +141,8 @@ const assemble = Effect.fnUntraced(function* (
   node: RpcNode,
   name: string,
   request: TraceRequest,
-  listed: Listed,
-  outcomes: ReadonlyMap<string, Outcome>,
+  listed: TransactionsByHash,
+  outcomes: ReadonlyMap<string, TraceResult>,
 ): Effect.fn.Return<BlockTrace, RpcFailure> {
   const { header, functions, routing, isFinal } = request
   const expected = ordinary(listed)
@@ -189,7 +189,7 @@ export const traceBlock = Effect.fnUntraced(function* (node: RpcNode, method: Tr
     return yield* changed(node, `${method.name} returned the trace of another block ${header.number}`)
   const listed = listedEarlier(node, header, answered) ?? (yield* transactionsOf(node, header))
   const expected = ordinary(listed)
-  const outcomes = new Map<string, Outcome>()
+  const outcomes = new Map<string, TraceResult>()
   for (const [hash, { read }] of byHash(answered, [...listed.keys()], expected))
     if (hash !== undefined) outcomes.set(hash, yield* Effect.result(node.client.read(read)))
   const again = expected.filter((hash) => {

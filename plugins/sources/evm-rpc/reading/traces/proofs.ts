@@ -4,7 +4,7 @@ import type { TraceRouting } from "../../routing/trace-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { type BlockTrace, isComplete, isWanted, type TracedTransaction } from "../../traces/block-trace.ts"
-import { type BalanceChange, decided, isDoubtfulPayment } from "../../traces/ambiguous-payments.ts"
+import { type BalanceChange, withoutFalsePayments, isDoubtfulPayment } from "../../traces/ambiguous-payments.ts"
 import { isBusy } from "../../traces/refusals.ts"
 import { DIFF_METHODS, readBalance } from "../../traces/state-diffs.ts"
 import type { Header } from "../../wire/header.ts"
@@ -71,7 +71,9 @@ export const proveOn = Effect.fnUntraced(function* (
       continue
     }
     // The miner also receives fees.
-    const proven = decided(frames, sums, (address) => (address === header.miner ? null : result.success(address)))
+    const proven = withoutFalsePayments(frames, sums, (address) =>
+      address === header.miner ? null : result.success(address),
+    )
     if (proven === null) continue
     // Neither a transaction's hash nor a number names the block, so the node must still be on this fork.
     yield* transactionHashes(node, header)

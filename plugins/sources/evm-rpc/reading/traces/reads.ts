@@ -4,14 +4,14 @@ import { waitAfter } from "../../../../shared/json-rpc/index.ts"
 import type { Routing } from "../../routing/routing.ts"
 import { ALL_CALLS, type TraceRouting } from "../../routing/trace-routing.ts"
 import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
-import { BlockTrace, checkedLater, isComplete, merged } from "../../traces/block-trace.ts"
+import { BlockTrace, checkedLater, isComplete, mergeTraces } from "../../traces/block-trace.ts"
 import { wantingOmitted, withoutUnwantedCalls } from "../../traces/omitted-calls.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
 import { hasWantedDoubts, withProofs } from "./proofs.ts"
 import type { ListedHeader } from "./shared-blocks.ts"
-import type { Lost } from "./tracer.ts"
+import type { LostReason } from "./tracer.ts"
 
 const KEY = "checked-trace"
 
@@ -36,7 +36,7 @@ const ATTEMPTS_FOR_TRANSACTION = 6
 const PATIENCE_MS = 30_000
 
 export const THEN = "to urls, then recheck these blocks"
-const REASONS: Record<Lost, string> = {
+const REASONS: Record<LostReason, string> = {
   unsupported: `no node offers debug_traceBlockByHash with callTracer or trace_block, so calls and transfers by contracts are missing; add a node that does ${THEN}`,
   pruned: `no node can trace that far back, so calls and transfers by contracts are missing; add an archive node with traces ${THEN}`,
   unclear: `no node returned a complete trace, so calls and transfers by contracts are missing; add another node with traces ${THEN}`,
@@ -80,7 +80,7 @@ const ask = Effect.fnUntraced(function* (
   traces: Traces,
 ) {
   const needed = functionsOf(routing)
-  const lost = new Map<Header, Lost>()
+  const lost = new Map<Header, LostReason>()
   const failures = new Map<Header, RpcFailure>()
   const read = Effect.fnUntraced(function* (header: ListedHeader) {
     // After one late trace, later blocks are still traced. An outage stops all of them.
@@ -96,7 +96,7 @@ const ask = Effect.fnUntraced(function* (
       else failures.set(header, result.failure)
     } else if (typeof result.success === "string") lost.set(header, result.success)
     else {
-      const trace = merged(known, result.success)
+      const trace = mergeTraces(known, result.success)
       traces.checked.set(header.hash, trace)
       // A later read may be for some interests only, and must not drop what was stored for the others.
       const isFirst = !covers(stored, [ALL_CALLS])
@@ -143,10 +143,10 @@ const withDoubtsResolved = Effect.fnUntraced(function* (
 ): Effect.fn.Return<BlockTrace> {
   const proven = yield* withProofs(nodes, header, routing, trace)
   if (!hasWantedDoubts(routing, header, proven)) return proven
-  const isEnough = (other: BlockTrace) => !hasWantedDoubts(routing, header, merged(proven, other))
+  const isEnough = (other: BlockTrace) => !hasWantedDoubts(routing, header, mergeTraces(proven, other))
   const request = { header, functions: new Set(trace.functions), routing, isEnough }
   const other = yield* Effect.orElseSucceed(tracer.trace(request), () => null)
-  return other === null || typeof other === "string" ? proven : merged(proven, other)
+  return other === null || typeof other === "string" ? proven : mergeTraces(proven, other)
 })
 
 /** The traces of consecutive blocks, stored or from a node, and what is skipped for lack of one. Null if all are empty. */

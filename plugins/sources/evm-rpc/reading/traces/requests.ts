@@ -25,7 +25,7 @@ export const requestTrace = (node: RpcNode, call: TraceCall): Effect.Effect<unkn
 }
 
 /** What a node gave for a transaction: its calls, nothing or only some of them (null), or a failure. */
-export type Outcome = Result.Result<Calls | null, RpcFailure>
+export type TraceResult = Result.Result<Calls | null, RpcFailure>
 
 /** Whether a failure is about the node or the block, and not about one transaction. */
 export const concernsAll = (failure: RpcFailure): boolean =>
@@ -39,11 +39,11 @@ export const traceEach = Effect.fnUntraced(function* (
   method: TraceMethod,
   hashes: ReadonlyArray<string>,
 ) {
-  const outcomes = new Map<string, Outcome>()
+  const outcomes = new Map<string, TraceResult>()
   let excess = 0
-  let last: Outcome | null = null
+  let last: TraceResult | null = null
   const trace = Effect.fnUntraced(function* (hash: string) {
-    const outcome: Outcome =
+    const outcome: TraceResult =
       last ??
       (yield* requestTrace(node, method.ofTransaction(hash)).pipe(
         Effect.flatMap((answer) => node.client.read(() => method.readTransaction(answer, hash))),

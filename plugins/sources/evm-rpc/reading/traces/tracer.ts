@@ -3,7 +3,7 @@ import { inOrderOfHealth } from "../../../../shared/json-rpc/index.ts"
 import { NEAR_BLOCKS } from "../../config.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
-import { type BlockTrace, merged } from "../../traces/block-trace.ts"
+import { type BlockTrace, mergeTraces } from "../../traces/block-trace.ts"
 import type { TraceMethod } from "../../traces/methods.ts"
 import { isBusy, isTooHeavy, type Refusal, refusalOf } from "../../traces/refusals.ts"
 import type { Header } from "../../wire/header.ts"
@@ -13,7 +13,7 @@ import { requestTrace } from "./requests.ts"
 import { TraceTraits } from "./trace-traits.ts"
 
 /** Why no node will trace a block. */
-export type Lost = Exclude<Refusal, "outage">
+export type LostReason = Exclude<Refusal, "outage">
 
 /** How far before a node's head to look for a block that it can trace. */
 const PROBED = [0, 1, 4, 16]
@@ -37,10 +37,10 @@ export class Tracer {
   readonly trace = Effect.fnUntraced(function* (
     this: Tracer,
     request: Omit<TraceRequest, "isFinal">,
-  ): Effect.fn.Return<BlockTrace | Lost, RpcFailure> {
+  ): Effect.fn.Return<BlockTrace | LostReason, RpcFailure> {
     const lacksTraces = (node: RpcNode) => this.#traits.get(node)!.support === "lacks"
     const order = inOrderOfHealth(this.#nodes.list).toSorted((a, b) => Number(lacksTraces(a)) - Number(lacksTraces(b)))
-    const losses: Array<Lost> = []
+    const losses: Array<LostReason> = []
     const failures: Array<RpcFailure> = []
     const ignored: Array<RpcFailure> = []
     let trace: BlockTrace | null = null
@@ -48,7 +48,7 @@ export class Tracer {
       const result = yield* Effect.result(this.#ask(node, { ...request, isFinal: false }))
       if (Result.isFailure(result)) (lacksTraces(node) ? ignored : failures).push(result.failure)
       else if (typeof result.success === "string") losses.push(result.success)
-      else trace = merged(trace, result.success)
+      else trace = mergeTraces(trace, result.success)
       if (trace !== null && request.isEnough(trace)) break
     }
     if (trace !== null) return trace
@@ -62,7 +62,7 @@ export class Tracer {
     const answer = yield* this.#nodes.consult(node, () => tryMethods(node, traits, request))
     if (Result.isSuccess(answer)) return answer.success
     const failures = answer.failure
-    const lost = yield* this.#nodes.consult(node, () => judge(node, traits, request, failures))
+    const lost = yield* this.#nodes.consult(node, () => judgeRefusal(node, traits, request, failures))
     if (lost !== "unclear") return lost ?? (yield* failures.find((one) => refusalOf(one) !== "unsupported")!)
     // What is still omitted will not come, and must not cost the block's other transactions.
     const rest = yield* this.#nodes.consult(node, () => tryMethods(node, traits, { ...request, isFinal: true }))
@@ -101,7 +101,7 @@ const tryMethods = Effect.fnUntraced(function* (
     )
     if (Result.isSuccess(result)) {
       if (trace === null) traits.noteMethod(method)
-      trace = merged(trace, result.success)
+      trace = mergeTraces(trace, result.success)
       continue
     }
     const { failure } = result
@@ -120,12 +120,12 @@ const tryMethods = Effect.fnUntraced(function* (
 })
 
 /** Whether a node that refused a block with every method will never trace it; null if it may. */
-const judge = Effect.fnUntraced(function* (
+const judgeRefusal = Effect.fnUntraced(function* (
   node: RpcNode,
   traits: TraceTraits,
   request: TraceRequest,
   failures: ReadonlyArray<RpcFailure>,
-): Effect.fn.Return<Lost | null, RpcFailure> {
+): Effect.fn.Return<LostReason | null, RpcFailure> {
   const { number } = request.header
   const refusals = new Set(failures.map((failure) => refusalOf(failure)))
   refusals.delete("unsupported")
