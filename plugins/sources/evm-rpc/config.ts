@@ -94,7 +94,7 @@ export type Config = typeof Config.Type
 export interface Endpoints {
   /** The nodes, in order of preference. */
   readonly nodes: ReadonlyArray<Endpoint>
-  /** Null without `ws_url`. */
+  /** The WebSocket that announces blocks; null without `ws_url`. */
   readonly socket: Endpoint | null
 }
 

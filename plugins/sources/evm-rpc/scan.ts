@@ -30,10 +30,10 @@ interface Range {
   readonly start?: Cursor
   /** Where the network began, if that is later. */
   readonly networkStart?: Cursor
-  /** Set if the range was emitted before. Its late events need the hashes of their blocks. */
+  /** The records of the run, if the range was emitted before. Its late events then need the hashes of their blocks. */
   readonly records?: ReadonlyArray<SourceRecord>
   readonly sampleEnd?: boolean
-  /** Set if the scan may wait for other networks. */
+  /** Shows what the scan waits for. Only with it does the scan wait for other networks. */
   readonly waiting?: (reason: string | null) => Effect.Effect<void>
 }
 

@@ -44,7 +44,7 @@ export type Completion = Pick<WatchedAddress, "name" | "abi" | "presets">
 
 export interface Edit {
   readonly added?: ReadonlyArray<WatchedAddress>
-  /** By the index of the entry. */
+  /** What is added to existing entries, by their index. */
   readonly completed?: ReadonlyMap<number, Completion>
   readonly removed?: number
 }

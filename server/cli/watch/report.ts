@@ -33,7 +33,7 @@ export const labelOf = ({ name, address }: WatchedAddress): string => name ?? sh
 export const firstLines = (lines: ReadonlyArray<string>): ReadonlyArray<string> =>
   lines.length > MAX_LINES + 1 ? [...lines.slice(0, MAX_LINES), `and ${lines.length - MAX_LINES} more`] : lines
 
-/** Each text once, after the addresses that it is about unless those are all. */
+/** Lists each text once, after the addresses that it is about unless those are all. */
 const byText = (all: ReadonlyArray<Surveyed>, textsOf: (one: Surveyed) => ReadonlyArray<string>) => {
   const texts = all.map(textsOf)
   const common = new Set(texts[0]!.filter((text) => texts.every((own) => own.includes(text))))

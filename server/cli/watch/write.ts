@@ -19,7 +19,7 @@ export const DEFAULT_ID = "protocol"
 /** An address, and the watch that has it or will get it. */
 export interface Target {
   readonly entry: WatchedAddress
-  /** Undefined for a new file. */
+  /** The seed of the watch; undefined for a new file. */
   readonly watch: WatchSeed | undefined
   /** Its place in that watch, if it is there already. */
   readonly index?: number

@@ -11,7 +11,7 @@ interface Point {
 
 /** A block and its child. The block is the last one for every time from its own until just before the child's. */
 export interface Bracket {
-  /** Null before the first block of the chain. */
+  /** The block; null before the first block of the chain. */
   readonly block: TimedHeader | null
   readonly next: TimedHeader
 }

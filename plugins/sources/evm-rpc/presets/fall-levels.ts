@@ -79,8 +79,8 @@ export const holdingLevels = (own: Holding, all: ReadonlyArray<Holding>, scope: 
 }
 
 /**
- * For the cash of a vault or a market. The total is the lowest in the window, with what was withdrawn since. So a thief
- * gains nothing by inflating it first.
+ * The conditions for a critical loss of a vault's or a market's cash, measured against its total assets. The total is
+ * the lowest in the window, with what was withdrawn since. So a thief gains nothing by inflating it first.
  */
 export const cashLevels = (address: string, { getter }: Pooled, { read }: Holding, scope: Scope): Levels => {
   const name = getter === "totalBorrows" ? "lent" : "total"

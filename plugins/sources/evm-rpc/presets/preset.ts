@@ -24,7 +24,7 @@ export type Draft = Omit<MonitorDraft, "id"> & {
 
 interface Definition extends Omit<Preset<Facts>, "parameters" | "generate"> {
   readonly parameters?: ReadonlyArray<PresetParameter>
-  /** For all its drafts. */
+  /** What the matches of all its drafts tell a watch. */
   readonly reveals?: Upkeep["reveals"]
   readonly generate: (
     subject: Inspected,

@@ -56,7 +56,7 @@ export const anyAddressList = (path: string, written: unknown, fields: ReadonlyA
 
 /** Converts between the values of a list, the topics of one type, and the text of their decoded fields. */
 interface TopicFormat extends Pick<ListUse, "check" | "encode"> {
-  /** Null if the value does not fit the type. */
+  /** The topic of a list's value; null if the value does not fit the type. */
   readonly topicOf: (value: string) => string | null
   /** The text of the field that a topic, given in lower case, decodes to. */
   readonly textOf: (topic: string) => string

@@ -9,7 +9,7 @@ export interface MemberCall {
   readonly read: Read
   readonly request: StateRequest
   readonly keyType: FieldType
-  /** Each key once, in the order of the answer. Null if the call gave no value. */
+  /** The members' keys in an answer, each once and in its order. Null if the call gave no value. */
   readonly keysOf: (answer: string | null) => ReadonlyArray<string> | null
 }
 

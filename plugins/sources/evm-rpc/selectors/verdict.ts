@@ -52,7 +52,7 @@ export type Verdict = {
   readonly harmful: boolean
   /** The most important findings, with the harmful ones first. */
   readonly findings: ReadonlyArray<Finding>
-  /** Null if the call was run. */
+  /** Why the call was not run; null if it was. */
   readonly not_run: NotRun | null
   /** How many of the watches' readings the run did not compare. */
   readonly not_compared: number

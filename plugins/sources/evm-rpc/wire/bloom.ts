@@ -90,6 +90,6 @@ export class Bloom {
 const BLOOM = /^0x[0-9a-fA-F]{512}$/
 const ZERO = /^0x0*$/
 
-/** Null for a missing or all-zero bloom, which some nodes send even for blocks with logs. */
+/** Reads a logs bloom. Null for a missing or all-zero one, which some nodes send even for blocks with logs. */
 export const readBloom = (value: unknown): string | null =>
   typeof value === "string" && BLOOM.test(value) && !ZERO.test(value) ? value : null

@@ -61,7 +61,7 @@ const topicReader = (type: string, topic: number): Read => {
   return (topics) => read(topics[topic]!.slice(2))
 }
 
-/** For arguments that are all words at fixed offsets. Each is decoded when it is accessed. */
+/** Compiles the decoder of arguments that are all words at fixed offsets. Each is decoded when it is accessed. */
 const compileWords = ({ signature, parameters, firstTopic }: Encoded): DecodeArguments => {
   let nextTopic = firstTopic
   let word = 0

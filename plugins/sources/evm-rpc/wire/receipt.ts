@@ -18,7 +18,9 @@ export interface LoggedPayment {
 
 /** The result of a transaction. */
 export interface TransactionReceipt {
-  /** Null if the receipt has none that can be read, as in blocks before 2017. */
+  /**
+   * Whether the transaction succeeded; null if the receipt has no status that can be read, as in blocks before 2017.
+   */
   readonly status: "success" | "reverted" | null
   /** The status of each phase, for a transaction of EIP-8130. */
   readonly phases?: ReadonlyArray<TransactionReceipt["status"]>

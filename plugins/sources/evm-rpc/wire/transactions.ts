@@ -27,7 +27,7 @@ export interface Transaction {
   readonly call: number
   readonly hash: string
   readonly from: string | null
-  /** Null if it creates a contract. */
+  /** The receiver; null if the transaction creates a contract. */
   readonly to: string | null
   readonly value: bigint | null
   /** Raw hex of whole bytes. The digits are checked when they are read. */

@@ -23,7 +23,7 @@ export interface Selected {
     readonly signature: string
     readonly parameters: ReadonlyArray<NamedParameter>
   }>
-  /** In lower case, if it watches exactly one contract. */
+  /** The watched contract in lower case, if there is exactly one. */
   readonly contract: string | undefined
   /** Whether it watches the contracts of a list. */
   readonly hasList?: boolean

@@ -50,7 +50,10 @@ export const wordLog = (log: Log, context: Context): WordedEvent => {
 
 const SHOWN_LOGS = 3
 
-/** For each list of other logs: their count for the sentence, and the first few for a field. A name with `_` hides it. */
+/**
+ * Words each list of an event's other logs: their count for the sentence, and the first few for a field. A name that
+ * begins with `_` hides its list.
+ */
 export const logValues = ({ logs = {} }: Event, context: Context): ReadonlyArray<Value> =>
   Object.entries(logs)
     .filter(([name]) => !name.startsWith("_"))

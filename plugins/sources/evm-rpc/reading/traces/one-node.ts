@@ -22,7 +22,7 @@ export interface TraceRequest {
   readonly header: ListedHeader
   /** The functions whose calls are kept. */
   readonly functions: ReadonlySet<string>
-  /** Null if no interest wants frames. */
+  /** The interests that want frames; null if there are none. */
   readonly routing: TraceRouting | null
   /** Whether no further method or node needs to be asked. */
   readonly isEnough: (trace: BlockTrace) => boolean

@@ -29,7 +29,10 @@ const SAFE_TX =
 /** The slot of a Safe's nonce. Unlike `nonce()`, it can still be read when a transaction has replaced the Safe's code. */
 export const NONCE_SLOT = `0x${"5".padStart(64, "0")}`
 
-/** For one transaction of the chain: the Safe transactions that are looked at, and the hashes that are tried. */
+/**
+ * The most Safe transactions that are looked at in one transaction of the chain. `MAX_TRIES` bounds the hashes that are
+ * tried.
+ */
 const MAX_CANDIDATES = 64
 const MAX_TRIES = 2048
 

@@ -13,7 +13,7 @@ interface Discard {
 }
 
 interface Props {
-  /** It is called when the question opens, so that the answer is about the number that was asked. */
+  /** Makes the discard. It is called when the question opens, so that the answer is about the number that was asked. */
   readonly discard: () => Discard
   readonly "aria-label"?: string
   readonly children: string

@@ -75,7 +75,7 @@ export interface Backtest {
   readonly state: "running" | "done" | "cancelled" | "failed"
   readonly error?: ApiError
   readonly progress?: Progress
-  /** Empty if the blocks have no time. */
+  /** The number of matches over time; empty if the blocks have no time. */
   readonly counts: ReadonlyArray<{ readonly time: string; readonly count: number }>
   /** The first few ranges, and the number of blocks in all of them. */
   readonly skipped: ReadonlyArray<Extract<Item, { type: "BacktestSkipped" }>>

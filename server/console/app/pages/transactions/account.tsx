@@ -9,7 +9,7 @@ export const WholeAccount = graphql(`
   }
 `)
 
-/** Its name and its part in the transaction, above its whole address. */
+/** Shows an account's name and its part in the transaction, above its whole address. */
 export const Account = ({
   account: { address, name, url },
   part,

@@ -3,7 +3,10 @@ import { nameOf, signatureOf } from "../abi.ts"
 
 export type Read = JsonObject
 
-/** Each kind is named after the key that marks it. The first of its keys says what is asked. */
+/**
+ * The kinds of reads, with their labels and keys. Each is named after the key that marks it. The first of its keys says
+ * what is asked.
+ */
 export const KINDS = {
   function: { label: "A contract's function", keys: ["address", "function", "args"] },
   balance: { label: "Balance in the coin", keys: ["balance"] },
