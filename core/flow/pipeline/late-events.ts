@@ -1,20 +1,26 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect } from "effect"
+import { oncePerObject } from "../../base/shared-values.ts"
 import { isAfter, startOf } from "../../model/cursor.ts"
 import { isAlertGate } from "../../model/gate.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { checked } from "../../plugin/guard/shape.ts"
 import { identifier } from "../../plugin/guard/source-shapes.ts"
-import type { LateBatch, Skipped, SourceEvent } from "../../plugin/contract/source.ts"
+import type { InterestSet, LateBatch, Skipped, SourceEvent } from "../../plugin/contract/source.ts"
 import type { NewMatch } from "../../storage/storage.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, Sighting } from "./matcher.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 
+/** The interests of a version, by id. Each deferred sample is a batch of its own, and a large watch has thousands. */
+const interestsById = oncePerObject(
+  ({ interests }: InterestSet<unknown>) => new Map(interests.map((interest) => [interest.id, interest])),
+)
+
 /** Whether deferred events were read for another selector than the one that their monitor has now. */
 export const isOutdated = ({ deferral, selector }: LateBatch, { current }: InterestVersions): boolean =>
-  !isDeepStrictEqual(current.interests.find(({ id }) => id === deferral?.interest)?.selector, selector)
+  !isDeepStrictEqual(deferral && interestsById(current).get(deferral.interest)?.selector, selector)
 
 /** The monitors that judge a late batch, and the cursor after which each does. */
 export const judgesOf = (
@@ -30,7 +36,7 @@ export const judgesOf = (
   if (deferral === undefined || selector === undefined) return { monitors: interests.peek(version), effectiveFrom }
   const { current } = interests
   const monitors = interests.peek(current.version)
-  const interest = current.interests.find(({ id }) => id === deferral.interest)
+  const interest = interestsById(current).get(deferral.interest)
   // An edited absence needs all hits, but only those that could match before the edit have waited.
   if (interest?.mustBeOnTime === true) return { monitors, effectiveFrom }
   // An edit moves `effectiveFrom` past the events that still wait.

@@ -55,8 +55,8 @@ export class DeferralReader {
   /** Makes the step that reads a sample together with those of other monitors. It gives null for what is read alone. */
   sharing(background: BackgroundReads): (deferral: Deferral, routing: Routing) => Reading<SharedSample | null> {
     const shared = new SharedSamples(this.#chain, this.#sampler.reader, background)
-    return (deferral, { states }) => {
-      const route = isSample(deferral) && !isPage(deferral) && states.find(({ id }) => id === deferral.interest)
+    return (deferral, { statesById }) => {
+      const route = isSample(deferral) && !isPage(deferral) && statesById.get(deferral.interest)
       const block = blockOf(deferral)
       return route ? shared.read(route, block, route.membersAt(block.number)) : Effect.succeed(null)
     }
@@ -84,7 +84,7 @@ export class DeferralReader {
     // Events that could not match before the edit did not wait, and an absence would take that for silence.
     if (isEdited && interest.mustBeOnTime === true) return ready(lost(deferral, EDITED))
     const searching = routing.pending.get(interest.id)
-    const route = routing.states.find(({ id }) => id === interest.id)
+    const route = routing.statesById.get(interest.id)
     if (searching !== undefined && (isEdited || (isSample(deferral) && route === undefined)))
       return yield* new RpcFailure({ kind: "missing", reason: searching })
     if (route !== undefined) {

@@ -90,7 +90,8 @@ export class BackgroundReads {
   }
 
   #admit(): void {
-    for (const queue of this.#queues.values())
+    for (const queue of this.#queues.values()) {
+      if (this.#running >= MAX_RUNNING) return
       for (const permit of queue.waiting) {
         if (this.#running >= (queue.running === 0 ? MAX_RUNNING : this.#maxShared)) break
         queue.waiting.delete(permit)
@@ -98,6 +99,7 @@ export class BackgroundReads {
         this.#running++
         permit.openUnsafe()
       }
+    }
   }
 
   readonly #timed = Effect.fnUntraced(function* <A, E>(

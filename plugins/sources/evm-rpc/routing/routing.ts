@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Fields, Interest, InterestSet } from "../../../../core/plugin/index.ts"
+import { type Fields, type Interest, type InterestSet, oncePerObject } from "../../../../core/plugin/index.ts"
 import { type DetailedSelector, logsOf, readsOf, wantsDetails, wantsReads } from "../selectors/details.ts"
 import type { WatchedContracts, WatchedFactory } from "../selectors/factory.ts"
 import type { Read } from "../selectors/reads/read.ts"
@@ -34,12 +34,12 @@ export interface DetailedInterest {
 /** The interests that have `include`, `logs` or `reads`, by id. */
 export type Details = ReadonlyMap<string, DetailedInterest>
 
-const compileDetails = (interests: ReadonlyArray<Interest<Selector>>): Details => {
-  const details = new Map<string, DetailedInterest>()
-  for (const { id, selector, mayMatch = () => true } of interests) {
-    if (!wantsDetails(selector)) continue
+/** Compiles the details of an interest, if it has any. An unchanged interest is in many versions, so the result is kept. */
+const detailsOf = oncePerObject(
+  ({ id, selector, mayMatch = () => true }: Interest<Selector>): DetailedInterest | null => {
+    if (!wantsDetails(selector)) return null
     const described = describeSelector(selector)
-    if ("problems" in described) continue
+    if ("problems" in described) return null
     const { fields } = described.fields
     const { include = [] }: DetailedSelector = selector
     const reads = wantsReads(selector) ? readsOf(selector, fields, []) : null
@@ -48,10 +48,9 @@ const compileDetails = (interests: ReadonlyArray<Interest<Selector>>): Details =
     const contracts = named.length === 0 ? null : named.map((address) => address.toLowerCase())
     const logs = "logs" in selector ? logsOf(selector, fields, []).map((list) => new LogListMatcher(list)) : null
     const names = [...Object.keys(fields), ...(logs === null ? [] : [ENCODED])]
-    details.set(id, { id, selector, contracts, include, reads, logs, names, mayMatch })
-  }
-  return details
-}
+    return { id, selector, contracts, include, reads, logs, names, mayMatch }
+  },
+)
 
 /** What the interests need of each block in addition to its logs. */
 export type BlockNeed = "nothing" | "headers" | "transactions"
@@ -87,6 +86,7 @@ export class Routing {
   /** The interests that read another network or a plugin's function. They are deferred without an attempt. */
   readonly indirect: ReadonlySet<string>
   readonly states: ReadonlyArray<StateRoute>
+  readonly statesById: ReadonlyMap<string, StateRoute>
   /** The interests in blocks. */
   readonly blocks: ReadonlyArray<string>
   readonly listed: ListedFactories
@@ -108,7 +108,7 @@ export class Routing {
   ) {
     this.version = version
     this.interests = new Map(interests.map((interest) => [interest.id, interest]))
-    this.details = compileDetails(interests)
+    this.details = new Map(interests.flatMap((interest) => detailsOf(interest) ?? []).map((one) => [one.id, one]))
     const ofKind = <Kind extends Watched["kind"]>(kind: Kind) =>
       read.filter(
         (one): one is WatchedInterest & { readonly watched: Extract<Watched, { kind: Kind }> } =>
@@ -167,6 +167,7 @@ export class Routing {
           this.listed.get(one.id) ?? null,
         )
       })
+    this.statesById = new Map(this.states.map((route) => [route.id, route]))
     this.blocks = ofKind("block").map(({ id }) => id)
     const reading = [...this.details.values(), ...states.map(({ id, watched }) => ({ id, reads: allReadsOf(watched) }))]
     this.readingPeers = new Set(reading.filter(({ reads }) => reads?.every(isOwn) === false).map(({ id }) => id))

@@ -189,9 +189,8 @@ export class ReadCheck {
     const due = [...this.#statuses.values()].filter(({ dueAt }) => dueAt <= now)
     if (due.length === 0) return
     const head = Math.max(...this.#nodes.list.map((node) => node.head))
-    const routes = new Map(this.#routing!.states.map((route) => [route.id, route]))
     const trials = due.flatMap((status) => {
-      const route = routes.get(status.interest.id)
+      const route = this.#routing!.statesById.get(status.interest.id)
       const trial = route === undefined ? this.#trialOfEvents(status) : this.#trialOfState(status, route, head)
       // A list or factory may get its first member later.
       status.dueAt = trial.requests.length === 0 && route !== undefined ? now + SOONEST_CHECK_MS : Infinity

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { oncePerObject } from "../../../../../core/plugin/index.ts"
 import { wrappedCoinOf } from "../../wording/major-tokens.ts"
 import type { Chain, Reading } from "../../reading/chain.ts"
 import { readState } from "../../reading/state/reader.ts"
@@ -31,6 +32,14 @@ export interface Payment extends Pick<Outflow, "to" | "value"> {
   readonly into: string
 }
 
+/** The routes that watch a holding. Each deferred sample needs them, and a large watch has thousands of other routes. */
+const holdingsIn = oncePerObject((routes: ReadonlyArray<StateRoute>) =>
+  routes.flatMap((route) => {
+    const holding = holdingOf(route)
+    return holding === null ? [] : [{ route, holding: { ...holding, monitor: route.id } }]
+  }),
+)
+
 /** The watched holdings of one asset in the wallets of one watch. The coin and its wrapped form are one asset. */
 export class WatchWallets {
   readonly #chain: Chain
@@ -46,25 +55,21 @@ export class WatchWallets {
     this.#wrapped = wrapped
   }
 
-  /**
-   * Returns a function that gives a watch's wallets for an asset. The routes are grouped at its first call, because
-   * most batches need none.
-   */
+  /** Returns a function that gives a watch's wallets for an asset. They are those of the time when it was first asked. */
   static among(chain: Chain, fork: Fork, routes: ReadonlyArray<StateRoute>) {
     const wrapped = wrappedCoinOf(chain.chainId)
     const groups = new Map<string, WatchWallets>()
-    const groupOf = (watch: string | undefined, asset: string): WatchWallets => {
-      const key = `${watch} ${asset === wrapped ? COIN : asset}`
-      if (!groups.has(key)) groups.set(key, new WatchWallets(chain, fork, wrapped))
-      return groups.get(key)!
-    }
     return (watch: string | undefined, asset: string): WatchWallets => {
-      for (const route of groups.size === 0 ? routes : []) {
-        const custody = route.custody?.()
-        const holding = custody?.isKeeper ? holdingOf(route) : null
-        if (holding) groupOf(custody!.watch, holding.asset).#all.set(keyOf(holding), { ...holding, monitor: route.id })
+      const forms = wrapped !== undefined && (asset === COIN || asset === wrapped) ? [COIN, wrapped] : [asset]
+      const key = `${watch} ${forms[0]}`
+      if (groups.has(key)) return groups.get(key)!
+      const wallets = new WatchWallets(chain, fork, wrapped)
+      for (const { route, holding } of holdingsIn(routes)) {
+        const custody = forms.includes(holding.asset) ? route.custody?.() : undefined
+        if (custody?.isKeeper && custody.watch === watch) wallets.#all.set(keyOf(holding), holding)
       }
-      return groupOf(watch, asset)
+      groups.set(key, wallets)
+      return wallets
     }
   }
 
