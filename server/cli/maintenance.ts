@@ -112,7 +112,8 @@ export const downgrade = Command.make(
     if (unsupported.length > 0) {
       const warning =
         "Warning: that release does not know the following. Remove each from its seed file first, or that release will not start. " +
-        "A network, monitor or sink that no file corrects keeps its sink or its whole network FAILED until you remove it there:"
+        "A network, monitor or sink that no file corrects keeps its sink or its whole network FAILED until you remove it there. " +
+        "A watch gets no new monitors of a preset with an unknown value:"
       yield* Console.log([warning, ...unsupported].join("\n  "))
     }
     yield* Console.log(

@@ -71,7 +71,7 @@ it.live(
           env["BLOCKWATCHER_DATABASE_URL"] = yield* postgres.database
         else if (/^npm install .*NEW/.test(line)) sql(path, ...downgradeOnce("sqlite"))
         else if (/^npm install .*OLD/.test(line)) {
-          assert.lengthOf(sql(path, "SELECT * FROM mikro_orm_migrations"), 23)
+          assert.lengthOf(sql(path, "SELECT * FROM mikro_orm_migrations"), 26)
         } else if (command === "printf" || command === "mv")
           execSync(line, { cwd, env: { ...process.env, NEW_SECRET: "new" } })
         else assert.fail(`the test cannot run: ${line}`)

@@ -1,7 +1,10 @@
 /* What a downgrade ends or drops, read from the backup that it has written. */
 import { Effect } from "effect"
+import type { MonitorDefinition } from "../../model/resource.ts"
+import type { Derivation } from "../../model/watch.ts"
+import { type Removal, removalsIn } from "../migrations/0027-waiting-calls.ts"
 import { attempt } from "./error.ts"
-import { column, tablesOf, useFile } from "./sqlite-file.ts"
+import { column, jsonIn, tablesOf, useFile } from "./sqlite-file.ts"
 
 /** A query that gives one line for each loss, and a table that a backup has if the query applies. */
 type Loss = readonly [table: string, lines: string]
@@ -30,6 +33,14 @@ const ACKNOWLEDGED = `SELECT 'acknowledgements that are dropped: ' || sum(n) FRO
 
 /** The losses of each downgrade, by the migration that it returns to. */
 const LOSSES: Readonly<Record<string, ReadonlyArray<Loss>>> = {
+  "0026-seed-bases": [
+    [
+      "derivations",
+      `SELECT 'address ' || (derivation ->> 'address') || ' of watch "' || (derivation ->> 'watch') ||
+        '" has no monitors yet, and that release judges it only from its inspection on'
+        FROM derivations WHERE derivation ->> 'inspectedAt' IS NULL ORDER BY id`,
+    ],
+  ],
   "0023-acknowledged": [
     [
       "watches",
@@ -83,13 +94,22 @@ const LOSSES: Readonly<Record<string, ReadonlyArray<Loss>>> = {
   ],
 }
 
+const removalText = ({ monitor: { id, title = id, gate }, successor }: Removal): string => {
+  const fate = successor === null ? "is deleted" : "only reports new calls from now on, and never pages"
+  const alerts = gate?.type === "edge" ? ". Its alerts are resolved, although their calls may still wait" : ""
+  return `derived monitor "${id}" (${title}) ${fate}${alerts}`
+}
+
 /** A line for each thing in a backup that a downgrade to this migration ends or drops. */
 export const lossesAt = Effect.fnUntraced(function* (migration: string, file: string) {
   const { native } = yield* useFile(file)
   return yield* attempt(`read ${file}`, () => {
     const tables = new Set(tablesOf(native))
-    return (LOSSES[migration] ?? []).flatMap(([table, lines]) =>
+    const losses = (LOSSES[migration] ?? []).flatMap(([table, lines]) =>
       tables.has(table) ? column<string>(native, lines) : [],
     )
+    if (migration !== "0026-seed-bases") return losses
+    const monitors = jsonIn<MonitorDefinition>(native, "monitors")
+    return [...removalsIn(monitors, jsonIn<Derivation>(native, "derivations", "derivation")).map(removalText), ...losses]
   })
 }, Effect.scoped)

@@ -5,14 +5,15 @@
  */
 import { Effect } from "effect"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
-import type { Derivation } from "../../model/watch.ts"
+import type { Derivation, WatchDefinition } from "../../model/watch.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
-import { column, tablesOf, useFile } from "./sqlite-file.ts"
-import { unsupportedFeaturesOf } from "./unsupported.ts"
+import { jsonIn, useFile } from "./sqlite-file.ts"
+import { monitorsKeptAt, unsupportedFeaturesOf } from "./unsupported.ts"
 
 interface Edits {
-  readonly monitor: (monitor: MonitorDefinition) => ReadonlyArray<string>
+  readonly monitor?: (monitor: MonitorDefinition) => ReadonlyArray<string>
   readonly sink?: (sink: SinkDefinition) => ReadonlyArray<string>
+  readonly watch?: (watch: WatchDefinition) => ReadonlyArray<string>
 }
 
 /**
@@ -24,6 +25,10 @@ const removeGateKeys = ({ id, gate }: MonitorDefinition, keys: Readonly<Record<s
 
 /** The edits that a definition needs for a release, by its last migration. Each covers one step of a downgrade. */
 const EDITS: Readonly<Record<string, Edits>> = {
+  "0026-seed-bases": {
+    watch: ({ id, addresses }) =>
+      addresses.some((address) => "abi" in address) ? [`remove each abi from the addresses of the watch "${id}"`] : [],
+  },
   "0023-acknowledged": {
     monitor: (monitor) => removeGateKeys(monitor, { criticalWhen: "critical_when", incident: "incident" }),
   },
@@ -49,15 +54,12 @@ const EDITS: Readonly<Record<string, Edits>> = {
  */
 export const refuseUnreadable = Effect.fnUntraced(function* (database: string, migration: string, copy: string) {
   const { native } = yield* useFile(copy)
-  const read = <Row>(table: string, field = "definition") =>
-    attempt(`read the copy of ${database}`, () =>
-      tablesOf(native).includes(table)
-        ? column(native, `SELECT ${field} FROM ${table} ORDER BY id`).map((text): Row => JSON.parse(text))
-        : [],
-    )
+  const read = <Row>(table: string, field?: string) =>
+    attempt(`read the copy of ${database}`, () => jsonIn<Row>(native, table, field))
   const edits = EDITS[migration]
-  const [monitors, sinks] = [yield* read<MonitorDefinition>("monitors"), yield* read<SinkDefinition>("sinks")]
   const derivations = yield* read<Derivation>("derivations", "derivation")
+  const monitors = monitorsKeptAt(migration, yield* read<MonitorDefinition>("monitors"), derivations)
+  const [sinks, declaredWatches] = [yield* read<SinkDefinition>("sinks"), yield* read<WatchDefinition>("watches")]
   const modules = new Map((yield* read<NetworkDefinition>("networks")).map(({ id, module }) => [id, module]))
 
   const cannotRun = new Set(
@@ -70,8 +72,9 @@ export const refuseUnreadable = Effect.fnUntraced(function* (database: string, m
   )
   const derived = new Set(derivations.flatMap((one) => one.monitors))
   const ownEdits = [
-    ...monitors.filter(({ id }) => !derived.has(id)).flatMap((monitor) => edits?.monitor(monitor) ?? []),
+    ...monitors.filter(({ id }) => !derived.has(id)).flatMap((monitor) => edits?.monitor?.(monitor) ?? []),
     ...sinks.flatMap((sink) => edits?.sink?.(sink) ?? []),
+    ...declaredWatches.flatMap((watch) => edits?.watch?.(watch) ?? []),
   ]
   if (watches.size === 0 && ownEdits.length === 0) return
 

@@ -2,8 +2,10 @@
 import { Effect, Predicate } from "effect"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import type { RouteDefinition } from "../../model/routing.ts"
+import type { Derivation, PresetChoices, WatchDefinition } from "../../model/watch.ts"
+import { LATER_PRESETS, removalsIn } from "../migrations/0027-waiting-calls.ts"
 import { attempt } from "./error.ts"
-import { column, tablesOf, useFile } from "./sqlite-file.ts"
+import { column, jsonIn, tablesOf, useFile } from "./sqlite-file.ts"
 
 const entriesOf = (value: unknown) => (Predicate.isObject(value) ? Object.entries(value) : [])
 
@@ -149,13 +151,27 @@ const inGate = ({ gate }: MonitorDefinition): ReadonlyArray<string> =>
     gate != null && key in gate ? [path] : [],
   )
 
+const inNetworkAt0026: typeof inNetwork = ({ module, config }) =>
+  module === "evm-rpc" && "safe_service" in config ? ["config.safe_service"] : []
+
+const inMonitorAt0026: typeof inMonitor = ({ selector }, module) =>
+  module === "evm-rpc" && Predicate.hasProperty(selector["each"], "queue") ? ["selector.each.queue"] : []
+
+const inChoices = (choices: PresetChoices = {}): ReadonlyArray<string> => [
+  ...LATER_PRESETS.filter((name) => name in choices).map((name) => `presets.${name}`),
+  ...(Predicate.hasProperty(choices["funds-leaving"], "exclude") ? ["presets.funds-leaving.exclude"] : []),
+]
+
+const inWatchAt0026 = (watch: WatchDefinition): ReadonlyArray<string> =>
+  [watch, ...watch.addresses].flatMap(({ presets }) => inChoices(presets))
+
 const LATER_SAMPLE_FIELD = /(?<![\w.])(?:forwarded|returned)\b/g
 
 const inMonitorAt0023: typeof inMonitor = (monitor, module) => {
   const { selector } = monitor
   if (module !== "solana-rpc" && (module !== "evm-rpc" || selector["kind"] !== "state")) return []
   return [
-    ...(Predicate.hasProperty(selector["each"], "queue") ? ["selector.each.queue"] : []),
+    ...inMonitorAt0026(monitor, module),
     ...("long_window" in selector ? ["selector.long_window"] : []),
     ...namesIn(monitor, LATER_SAMPLE_FIELD).map((name) => `the field ${name}`),
     ...entriesOf(selector["reads"]).flatMap(([name, read]) =>
@@ -164,44 +180,63 @@ const inMonitorAt0023: typeof inMonitor = (monitor, module) => {
   ]
 }
 
+/** For each kind of resource, what a definition uses and a release lacks. */
+interface Lacks {
+  readonly inNetwork: typeof inNetwork
+  readonly inMonitor: typeof inMonitor
+  readonly inGate?: typeof inGate
+  readonly inSink?: typeof inSink
+  readonly inWatch?: typeof inWatchAt0026
+}
+
 /** What each release lacks, by its last migration. */
-const RELEASES: Readonly<
-  Record<string, { inNetwork?: typeof inNetwork; inMonitor?: typeof inMonitor; inSink?: typeof inSink }>
-> = {
-  "0007-rules": { inNetwork, inMonitor, inSink },
-  "0018-resource-changes": { inNetwork: inNetworkAt0018, inMonitor: inMonitorAt0018, inSink },
-  "0023-acknowledged": { inNetwork: inNetworkAt0023, inMonitor: inMonitorAt0023 },
+const RELEASES: Readonly<Record<string, Lacks>> = {
+  "0007-rules": { inNetwork, inMonitor, inGate, inSink },
+  "0018-resource-changes": { inNetwork: inNetworkAt0018, inMonitor: inMonitorAt0018, inGate, inSink },
+  "0023-acknowledged": { inNetwork: inNetworkAt0023, inMonitor: inMonitorAt0023, inGate },
+  "0026-seed-bases": { inNetwork: inNetworkAt0026, inMonitor: inMonitorAt0026, inWatch: inWatchAt0026 },
 }
 
 /** What a monitor of a network with this source uses, and the release with this last migration lacks. */
 export const unsupportedFeaturesOf = (migration: string, monitor: MonitorDefinition, module: string | undefined) => [
-  ...(RELEASES[migration]?.inMonitor?.(monitor, module) ?? []),
-  ...inGate(monitor),
+  ...(RELEASES[migration]?.inMonitor(monitor, module) ?? []),
+  ...(RELEASES[migration]?.inGate?.(monitor) ?? []),
 ]
+
+/** The monitors that a downgrade to this migration leaves as they are. */
+export const monitorsKeptAt = (
+  migration: string,
+  monitors: ReadonlyArray<MonitorDefinition>,
+  derivations: ReadonlyArray<Derivation>,
+): ReadonlyArray<MonitorDefinition> => {
+  if (migration !== "0026-seed-bases") return monitors
+  const removed = new Set(removalsIn(monitors, derivations).map(({ monitor }) => monitor))
+  return monitors.filter((monitor) => !removed.has(monitor))
+}
 
 const lineOf = (name: string, found: ReadonlyArray<string>) =>
   found.length === 0 ? [] : [`${name}: ${[...new Set(found)].join(", ")}`]
 
-/** A line for each network, monitor, sink and route of a backup that does not run after a downgrade to this migration. */
+/** A line for each network, monitor, sink, watch and route of a backup that does not run after a downgrade to this migration. */
 export const unsupportedAt = Effect.fnUntraced(function* (migration: string, file: string) {
   const lacks = RELEASES[migration]
   if (lacks === undefined) return []
   const { native } = yield* useFile(file)
-  const read = <D>(table: string) =>
-    attempt(`read ${file}`, () =>
-      column<string>(native, `SELECT definition FROM ${table} ORDER BY id`).map((text): D => JSON.parse(text)),
-    )
+  const read = <Row>(table: string, field?: string) => attempt(`read ${file}`, () => jsonIn<Row>(native, table, field))
   const networks = yield* read<NetworkDefinition>("networks")
-  const monitors = yield* read<MonitorDefinition>("monitors")
+  const derivations = yield* read<Derivation>("derivations", "derivation")
+  const monitors = monitorsKeptAt(migration, yield* read<MonitorDefinition>("monitors"), derivations)
   const sinks = yield* read<SinkDefinition>("sinks")
-  const routes = tablesOf(native).includes("routes") ? yield* read<RouteDefinition>("routes") : []
+  const watches = yield* read<WatchDefinition>("watches")
+  const routes = migration < "0026-seed-bases" ? yield* read<RouteDefinition>("routes") : []
   const modules = new Map(networks.map(({ id, module }) => [id, module]))
   return [
-    ...networks.flatMap((network) => lineOf(`network "${network.id}"`, lacks.inNetwork?.(network) ?? [])),
+    ...networks.flatMap((network) => lineOf(`network "${network.id}"`, lacks.inNetwork(network))),
     ...monitors.flatMap((monitor) =>
       lineOf(`monitor "${monitor.id}"`, unsupportedFeaturesOf(migration, monitor, modules.get(monitor.network))),
     ),
     ...sinks.flatMap((sink) => lineOf(`sink "${sink.id}"`, lacks.inSink?.(sink) ?? [])),
+    ...watches.flatMap((watch) => lineOf(`watch "${watch.id}"`, lacks.inWatch?.(watch) ?? [])),
     ...routes.flatMap(({ id, faultSeverity }) => lineOf(`route "${id}"`, faultSeverity ? ["fault_severity"] : [])),
   ]
 }, Effect.scoped)
@@ -222,6 +257,6 @@ export const keyedSilencesIn = (file: string) => silencesWith(file, ["match.keys
 /** The silences in a backup that a downgrade to this migration deletes, and what that release cannot do. */
 export const deletedSilencesAt = Effect.fnUntraced(function* (migration: string, file: string) {
   if (migration === "0018-resource-changes") return { lack: "silence single keys", ids: yield* keyedSilencesIn(file) }
-  const ids = yield* silencesWith(file, ["from", "match.watches", "match.addresses"])
+  const ids = migration === "0026-seed-bases" ? [] : yield* silencesWith(file, ["from", "match.watches", "match.addresses"])
   return { lack: "start a silence later, or silence a watch or an address", ids }
 })

@@ -25,6 +25,7 @@ import { Acknowledged } from "./0023-acknowledged.ts"
 import { Watches } from "./0024-watches.ts"
 import { Revisions } from "./0025-revisions.ts"
 import { SeedBases } from "./0026-seed-bases.ts"
+import { WaitingCalls } from "./0027-waiting-calls.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -54,10 +55,11 @@ export const migrations = [
   { name: "0024-watches", class: Watches },
   { name: "0025-revisions", class: Revisions },
   { name: "0026-seed-bases", class: SeedBases },
+  { name: "0027-waiting-calls", class: WaitingCalls },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */
-export const RELEASED = ["0006-events", "0007-rules", "0018-resource-changes", "0023-acknowledged"]
+export const RELEASED = ["0006-events", "0007-rules", "0018-resource-changes", "0023-acknowledged", "0026-seed-bases"]
 
 /** The last of a database's migrations that this version does not know. */
 export const unknownMigration = (executed: ReadonlyArray<string>): string | undefined =>

@@ -22,7 +22,11 @@ import { type Dialect, dialects } from "../../../core/storage/migrations/dialect
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
 /** The statements that turn a current database into one with the tables of the last release. */
-export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+export const downgradeOnce = (_database: Dialect["database"]): Array<string> => [
+  "delete from mikro_orm_migrations where name > '0026-seed-bases'",
+]
+
+const toAcknowledged = (database: Dialect["database"]): Array<string> => [
   ...undo(seedBases(dialects[database])),
   ...undo(revisions(dialects[database])),
   ...undo(watches(dialects[database])),
@@ -56,6 +60,7 @@ const toRules = (database: Dialect["database"]): Array<string> => [
 /** The same for the tables of the first release. */
 export const downgrade = (database: Dialect["database"]): Array<string> => [
   ...downgradeOnce(database),
+  ...toAcknowledged(database),
   ...toChangeLog(database),
   ...toRules(database),
   ...undo(rules(dialects[database])),

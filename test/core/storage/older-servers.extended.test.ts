@@ -50,10 +50,10 @@ describe.each(DATABASES)("an upgrade of %s", (name) => {
         yield* Effect.forkScoped(Effect.forever(Effect.delay(older.renew(owner, 600_000), 100)))
         const { message } = yield* Effect.flip(start)
         assert.match(message, /older release.*process 4242 on old-host runs the network "net".*Stop every server/)
-        assert.deepStrictEqual(yield* format, { last: "0023-acknowledged" })
+        assert.deepStrictEqual(yield* format, { last: "0026-seed-bases" })
       }).pipe(Effect.scoped)
       yield* start
-      assert.notDeepEqual(yield* format, { last: "0023-acknowledged" })
+      assert.notDeepEqual(yield* format, { last: "0026-seed-bases" })
     }),
   )
 
@@ -79,6 +79,6 @@ it.live("an upgrade of PostgreSQL is refused while an older server stands by wit
     yield* open
     yield* makeOld
     assert.match((yield* Effect.flip(start)).message, /older release.*is connected as the session \d+/)
-    assert.deepStrictEqual(yield* format, { last: "0023-acknowledged" })
+    assert.deepStrictEqual(yield* format, { last: "0026-seed-bases" })
   }),
 )

@@ -245,8 +245,9 @@ describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
       yield* restore(database, source, "move")
       assert.include(yield* failure(backUp(database, true)), "no backup from before an upgrade")
       const kept = yield* newPath
-      assert.strictEqual(yield* database.downgrade(kept), "0023-acknowledged")
+      assert.strictEqual(yield* database.downgrade(kept), "0026-seed-bases")
       assert.include(yield* failure(database.downgrade(kept)), "already has the tables of an older version")
+      assert.strictEqual(yield* database.downgrade(yield* newPath), "0023-acknowledged")
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0018-resource-changes")
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0007-rules")
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0006-events")

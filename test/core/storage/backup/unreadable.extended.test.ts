@@ -40,12 +40,24 @@ describe.each(DATABASES)("a downgrade of %s", (name) => {
       const server = serverOf(database, watchOf("w", A))
       const gate = { type: "edge", criticalWhen: "true", incident: A }
       yield* Effect.scoped(Effect.flatMap(server, (one) => derive(one, ["w", A], ["a", "b"], { gate })))
+      yield* downgradeTo("0026-seed-bases", database)
       const message = yield* refusalOf(database)
       assert.notInclude(message, "remove gate")
       const [id, ...others] = Array.from(message.matchAll(/deleteWatch\(id: "(.*?)"\)/g), ([, one]) => one!)
       assert.isEmpty(others)
       yield* Effect.scoped(Effect.flatMap(server, ({ resources }) => resources.deleteWatch(id!)))
-      assert.strictEqual(yield* database.downgrade(yield* newPath), "0023-acknowledged")
+      assert.strictEqual(yield* downgradeTo("0023-acknowledged", database), "0023-acknowledged")
+    }),
+  )
+
+  it.live("refuses a watch with an abi, which 0.5.0 cannot load, until that is removed", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      const watch = { id: "w", addresses: [{ network: "test", address: A, abi: ["function poke()"] }] }
+      yield* Effect.scoped(serverOf(database, watch))
+      assert.include(yield* refusalOf(database), 'remove each abi from the addresses of the watch "w". Make each edit')
+      yield* Effect.scoped(serverOf(database, watchOf("w", A)))
+      assert.strictEqual(yield* database.downgrade(yield* newPath), "0026-seed-bases")
     }),
   )
 
@@ -66,6 +78,7 @@ describe.each(DATABASES)("a downgrade of %s", (name) => {
         }).pipe(Effect.scoped)
 
       yield* put({ a: { type: "edge", criticalWhen: "true" }, b: { type: "max_once", window: "1h", incident: "x" } })
+      yield* downgradeTo("0026-seed-bases", database)
       assert.include(yield* refusalOf(database), 'remove gate.critical_when from "a"; remove gate.incident from "b"')
 
       yield* put({ a: { type: "edge" }, b: { type: "max_once", window: "1h" } }, false)

@@ -46,6 +46,33 @@ it.live.each(["0018-resource-changes", "0023-acknowledged"])(
     }),
 )
 
+it.live("a downgrade to 0026-seed-bases names what users have declared and 0.5.0 lacks, and nothing that it has", () =>
+  Effect.gen(function* () {
+    const networks = [{ id: "evm", module: "evm-rpc", config: { head_first: true, safe_service: {} } }]
+    const queue = { kind: "state", each: { queue: "timelock", address: "0x1" } }
+    const gate = { type: "edge", criticalWhen: "true" }
+    const monitors = [monitor("derived", queue), monitor("old", { long_window: "24h" }, { gate }), monitor("own", queue)]
+    const watches = [
+      { id: "a", presets: { "setting-changed": false }, addresses: [{ presets: { "safe-queued": true } }] },
+      { id: "b", addresses: [{ presets: { "funds-leaving": { exclude: "0x2" } } }] },
+      { id: "old", presets: { "funds-leaving": { tokens: "0x2" } }, addresses: [{}] },
+    ]
+    const routes = [{ id: "old", faultSeverity: "critical" }]
+    const file = yield* newPath
+    sql(
+      file,
+      ...Object.entries({ networks, monitors, watches, routes }).flatMap(([name, rows]) => table(name, rows)),
+      `CREATE TABLE derivations AS SELECT 'evm 0x1' AS id, '{"monitors":["derived"]}' AS derivation`,
+    )
+    assert.deepStrictEqual(yield* unsupportedAt("0026-seed-bases", file), [
+      'network "evm": config.safe_service',
+      'monitor "own": selector.each.queue',
+      'watch "a": presets.setting-changed, presets.safe-queued',
+      'watch "b": presets.funds-leaving.exclude',
+    ])
+  }),
+)
+
 it.live("a downgrade names what the last release cannot run, and nothing else", () =>
   Effect.gen(function* () {
     assert.isEmpty(yield* unsupportedAt("0007-rules", yield* released))

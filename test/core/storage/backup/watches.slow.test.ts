@@ -22,7 +22,7 @@ import {
   watchOf,
 } from "../../services/watches/stored.ts"
 import { networkOf, startWorld } from "../../services/watches/world.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+import { backUp, DATABASES, downgradeTo, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
 
 type Server = Pick<Process, "resources" | "storage">
 
@@ -76,8 +76,12 @@ describe.each(DATABASES)("watches on %s", (name) => {
         ),
       )
       const file = yield* newPath
-      assert.strictEqual(yield* database.downgrade(file), "0023-acknowledged")
-      assert.deepStrictEqual(yield* lossesAt("0023-acknowledged", file), [
+      assert.deepStrictEqual(yield* lossesAt(yield* database.downgrade(file), file), [
+        `address ${B} of watch "w" has no monitors yet, and that release judges it only from its inspection on`,
+      ])
+      const second = yield* newPath
+      assert.strictEqual(yield* database.downgrade(second), "0023-acknowledged")
+      assert.deepStrictEqual(yield* lossesAt("0023-acknowledged", second), [
         'watch "w" is dropped, and its monitors go on as ordinary ones that nothing keeps current. Remove its seed file watches/w.yaml',
         `address ${B} of watch "w" has no monitors yet, so nothing watches it`,
       ])
@@ -94,7 +98,7 @@ describe.each(DATABASES)("watches on %s", (name) => {
       const usual = networkOf(node.url)
       const network = { ...usual, config: { ...usual.config, head_first: true } }
       const presets = { paused: true, "supply-changed": true, "safe-executed": true }
-      const addresses = [ACCOUNT, safe, token].map((address) => ({ network: "n", address, abi: ["function poke()"] }))
+      const addresses = [ACCOUNT, safe, token].map((address) => ({ network: "n", address }))
       const watch = { id: "w", presets, addresses }
       const files = [fileOf("network", network), fileOf("watch", watch)]
       const monitors = ({ resources }: Server) =>
@@ -110,6 +114,7 @@ describe.each(DATABASES)("watches on %s", (name) => {
       yield* restore(database, yield* backUp(first), "move")
       const bases = "SELECT id FROM seeds WHERE base IS NOT NULL ORDER BY id"
       const file = yield* newPath
+      yield* downgradeTo("0026-seed-bases", database)
       assert.include((yield* Effect.flip(database.downgrade(file))).message, 'deleteWatch(id: "w")')
       const restored = yield* backUp(database)
       assert.deepStrictEqual(sql(restored, bases), [{ id: "n" }, { id: "test" }, { id: "w" }])
@@ -124,7 +129,7 @@ describe.each(DATABASES)("watches on %s", (name) => {
         Effect.tap(monitors(server), server.resources.deleteWatch("w")),
       )
       for (const { id, revision } of derived.values()) assert.deepInclude(kept.get(id), { revision, error: null })
-      assert.strictEqual(yield* database.downgrade(file), "0023-acknowledged")
+      assert.strictEqual(yield* downgradeTo("0023-acknowledged", database, file), "0023-acknowledged")
       assert.deepStrictEqual(yield* unsupportedAt("0023-acknowledged", file), [ofNetwork])
 
       assert.isEmpty(yield* using(database, [files[0]!], monitors))

@@ -1,0 +1,64 @@
+/* The way back to 0.5.0, for a database whose watch follows waiting calls. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import type { MonitorDefinition } from "../../../../core/model/resource.ts"
+import { lossesAt } from "../../../../core/storage/backup/downgrade-losses.ts"
+import { restore } from "../../../../core/storage/backup/restore.ts"
+import { unsupportedAt } from "../../../../core/storage/backup/unsupported.ts"
+import { startQueueWorld } from "../../../plugins/sources/evm-rpc/waiting/queue-world.ts"
+import { deployTimelock } from "../../../plugins/sources/evm-rpc/waiting/queues.ts"
+import { startSafeService } from "../../../support/safe-service.ts"
+import { callData } from "../../../support/standard-contracts.ts"
+import { THIEF, wait } from "../../services/watches/refresh-world.ts"
+import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
+
+const monitorsIn = (file: string): ReadonlyArray<MonitorDefinition> =>
+  sql(file, "SELECT definition FROM monitors ORDER BY id").map(({ definition }) => JSON.parse(definition))
+
+describe.each(DATABASES)("a downgrade of %s to 0.5.0", (name) => {
+  it.live("takes back the monitors of queues without a gap, and the next upgrade derives them again", () =>
+    Effect.gen(function* () {
+      const service = yield* startSafeService()
+      const world = yield* startQueueWorld({ networkConfig: { safe_service: { url: service.url } } })
+      const timelock = yield* wait(() => deployTimelock(world.chain))
+      const safe = yield* wait(() => world.contracts.safe("1.4.1"))
+      yield* world.watchAddresses([timelock.address, safe])
+      const data = callData("grantRole(bytes32,address)", `0x${"00".repeat(32)}`, THIEF)
+      const call = yield* wait(() => timelock.schedule({ to: timelock.address, data }))
+      yield* world.story(call, "critical")
+      yield* world.stop
+
+      const own = onSqlite(world.path)
+      const database = name === "SQLite" ? own : yield* onNewPostgres
+      if (database !== own) yield* restore(database, yield* backUp(own), "move")
+      const file = yield* newPath
+      assert.strictEqual(yield* database.downgrade(file), "0026-seed-bases")
+      const downgraded = yield* backUp(database)
+      const [before, after] = [monitorsIn(file), monitorsIn(downgraded)]
+      const idOf = (preset: string) => before.find(({ id }) => id.endsWith(preset))!.id
+      const [ofSafe, ofTimelock] = [idOf("safe-queued"), idOf("timelock-scheduled")]
+      assert.deepStrictEqual(
+        after.filter(({ id }) => id !== ofTimelock),
+        before.filter(({ id }) => id !== ofTimelock && id !== ofSafe),
+      )
+      assert.deepInclude(after.find(({ id }) => id === ofTimelock)!.selector, { kind: "event" })
+      assert.notInclude(JSON.stringify(sql(downgraded, "SELECT derivation FROM derivations")), ofSafe)
+      const losses = (yield* lossesAt("0026-seed-bases", file)).join("\n")
+      assert.match(losses, new RegExp(`"${ofSafe}" .* is deleted`))
+      assert.match(losses, new RegExp(`"${ofTimelock}" .* never pages. Its alerts are resolved`))
+      assert.deepStrictEqual(yield* unsupportedAt("0026-seed-bases", file), ['network "n": config.safe_service'])
+
+      if (database !== own) yield* restore(own, downgraded, "new-generation")
+      const next = yield* wait(() => timelock.schedule({ to: world.token, data: callData("decimals()") }))
+      yield* world.restart
+      yield* world.until("the queues are followed again", () =>
+        Effect.map(world.monitors, (all) => all.filter(({ selector }) => "each" in selector).length === 2),
+      )
+      const isTold = (status: string, id: string) => () =>
+        Effect.sync(() => world.storyOf({ id }).some((message) => message.status === status))
+      yield* world.until("the new call is followed", isTold("firing", next.id))
+      if (database === own) yield* world.story(call, "critical", "resolved", "critical")
+      for (const { id, error } of yield* world.monitors) assert.isNull(error, id)
+    }),
+  )
+})
