@@ -28,6 +28,7 @@ const readSteps = () =>
   new Map([
     ...stepsOf("backups.md"),
     ...stepsOf("upgrading.md"),
+    ...stepsOf("../reference/formats.md"),
     ...stepsOf("deployment.md").filter(([heading]) => ["Start", "Stop", "Rotate a secret"].includes(heading)),
   ])
 
@@ -110,7 +111,7 @@ it.live(
       assert.isEmpty(messages("plain", "reset"))
       assert.lengthOf(faults("plain"), 20, "without a reset, the orphaned matches stay")
 
-      yield* follow("Upgrading to 0.5.0, and going back")
+      yield* follow("Upgrading")
       yield* mine(2)
       assert.include(yield* follow("Return to the data from before the upgrade"), "from block 112 on")
       yield* mine(1)
