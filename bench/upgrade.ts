@@ -3,13 +3,13 @@ import { readdirSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Effect, Layer } from "effect"
-import { downgradeOnce } from "../test/core/storage/downgrade.ts"
+import { downgradeToAcknowledged } from "../test/core/storage/downgrade.ts"
 import { nameIn, PostgresClient } from "../test/support/postgres.ts"
 import { launchProgram } from "../test/support/process.ts"
 import { fillPostgres, fillSqlite } from "./queries-database.ts"
 
 /**
- * Upgrades a large database from the tables of the last release. One process is killed in the backup and one in the
+ * Upgrades a large database from the tables of release 0.4.0. One process is killed in the backup and one in the
  * first migration, and then the upgrade runs to its end. The log shows the times.
  *
  * `node bench/upgrade.ts [sqlite|postgres] [MATCHES]`
@@ -31,7 +31,7 @@ const execute = (address: string, statement: string) =>
 await Effect.gen(function* () {
   const fill = isSqlite ? fillSqlite : fillPostgres
   const { address, storage } = (yield* fill([{ monitors: matches / 100, matches }]))[0]!
-  for (const statement of downgradeOnce(isSqlite ? "sqlite" : "postgres")) yield* execute(address, statement)
+  for (const statement of downgradeToAcknowledged(isSqlite ? "sqlite" : "postgres")) yield* execute(address, statement)
 
   for (const step of ["backing up", "migration 1 of"]) {
     const child = yield* launchProgram([process.execPath, PROGRAM, address, "no moment"], { cwd: ".", env: {} })

@@ -82,9 +82,6 @@ const forwardDeadLetters = Effect.gen(function* () {
   const discardHere = (network: string, input: typeof operations.discardSelection.input.Type) =>
     local.discardAll({ ...Struct.omit(input, ["first", "until"]), network }, Struct.pick(input, ["first", "until"]))
   const discardSelection = owners.serve(operations.discardSelection, discardHere)
-  // Only 0.5.0 sends these two.
-  owners.serve(operations.replayDeadLetters, replayHere)
-  owners.serve(operations.discardDeadLetters, discardHere)
 
   const forwarded: Forwarded<"deadLetters"> = {
     ...acrossNetworks(local.networks, {

@@ -133,8 +133,12 @@ const DeadLetter = Schema.Struct({
   whyNot: Schema.NullOr(Schema.Union([NotReplayable.fields.code, Schema.Literal("CONFLICT")])),
 })
 
-const filter = { sink: optional(Schema.String), monitor: optional(Schema.String) }
-const letterFilter = { ...filter, kind: optional(Kind), ended: optional(Schema.Boolean) }
+const letterFilter = {
+  sink: optional(Schema.String),
+  monitor: optional(Schema.String),
+  kind: optional(Kind),
+  ended: optional(Schema.Boolean),
+}
 const page = { first: Schema.Number, after: Text }
 
 export const findOwner = {
@@ -162,8 +166,7 @@ const Trouble = Schema.Struct({
 /** What a server knows about those of these networks that it owns, and about its sinks. */
 export const report = {
   name: "report",
-  // `withMonitors` is always false, but 0.5.0 requires the key.
-  input: Schema.Struct({ networks: Schema.Array(Schema.String), withMonitors: Schema.Boolean }),
+  input: Schema.Struct({ networks: Schema.Array(Schema.String) }),
   output: Schema.Struct({
     networks: Schema.Array(NetworkReport),
     failedSinks: Schema.Array(Schema.Struct({ id: Schema.String, error: Text })),
@@ -274,12 +277,12 @@ export const replayDeadLetter = {
   error: Schema.Union([NotFound, NotReplayable]),
 }
 
-const replaying = { ...page, sendUnjudged: optional(Schema.Boolean) }
+const selection = { ...letterFilter, group: optional(Schema.String) }
 
-export const replayDeadLetters = {
+export const replaySelection = {
   ...stepwise,
-  name: "replayDeadLetters",
-  input: Schema.Struct({ ...filter, ...replaying }),
+  name: "replaySelection",
+  input: Schema.Struct({ ...selection, ...page, sendUnjudged: optional(Schema.Boolean) }),
   output: Schema.Struct({
     delivered: Schema.Int,
     matched: optional(Schema.Int),
@@ -294,25 +297,11 @@ export const replayDeadLetters = {
 
 export const discardDeadLetter = { ...atomic, name: "discardDeadLetter", input: Schema.String, output: Schema.Void }
 
-export const discardDeadLetters = {
-  ...stepwise,
-  name: "discardDeadLetters",
-  input: Schema.Struct(letterFilter),
-  output: Schema.Int,
-}
-
-const selection = { ...letterFilter, group: optional(Schema.String) }
-
-export const replaySelection = {
-  ...replayDeadLetters,
-  name: "replaySelection",
-  input: Schema.Struct({ ...selection, ...replaying }),
-}
-
 export const discardSelection = {
-  ...discardDeadLetters,
+  ...stepwise,
   name: "discardSelection",
   input: Schema.Struct({ ...selection, first: optional(Schema.Number), until: optional(Schema.Date) }),
+  output: Schema.Int,
 }
 
 export const offerRetractions = { ...stepwise, name: "offerRetractions", input: Schema.String, output: Schema.Int }

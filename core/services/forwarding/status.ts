@@ -155,7 +155,7 @@ export const makeStatus = Effect.gen(function* () {
   const askAboutFaults = forwarder.serve(reportFaults, (networks) => reportOn(networks, "with faults"))
 
   const ask = (server: string, networks: ReadonlyArray<string>, monitors: Wanted) => {
-    if (monitors.length === 0) return askAbout({ server }, { networks, withMonitors: false })
+    if (monitors.length === 0) return askAbout({ server }, { networks })
     if (monitors !== "with faults") return askAboutSome({ server }, { networks, monitors })
     // A server of 0.4.0 that was frozen during the upgrade sends no `problems`. It must count as silent, not as healthy.
     return Effect.filterOrFail(askAboutFaults({ server }, networks), (answer) =>

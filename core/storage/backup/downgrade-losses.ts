@@ -110,6 +110,9 @@ export const lossesAt = Effect.fnUntraced(function* (migration: string, file: st
     )
     if (migration !== "0026-seed-bases") return losses
     const monitors = jsonIn<MonitorDefinition>(native, "monitors")
-    return [...removalsIn(monitors, jsonIn<Derivation>(native, "derivations", "derivation")).map(removalText), ...losses]
+    return [
+      ...removalsIn(monitors, jsonIn<Derivation>(native, "derivations", "derivation")).map(removalText),
+      ...losses,
+    ]
   })
 }, Effect.scoped)

@@ -257,6 +257,7 @@ export const keyedSilencesIn = (file: string) => silencesWith(file, ["match.keys
 /** The silences in a backup that a downgrade to this migration deletes, and what that release cannot do. */
 export const deletedSilencesAt = Effect.fnUntraced(function* (migration: string, file: string) {
   if (migration === "0018-resource-changes") return { lack: "silence single keys", ids: yield* keyedSilencesIn(file) }
-  const ids = migration === "0026-seed-bases" ? [] : yield* silencesWith(file, ["from", "match.watches", "match.addresses"])
+  const ids =
+    migration === "0026-seed-bases" ? [] : yield* silencesWith(file, ["from", "match.watches", "match.addresses"])
   return { lack: "start a silence later, or silence a watch or an address", ids }
 })

@@ -22,11 +22,11 @@ export const LATER_PRESETS: ReadonlyArray<string> = ["setting-changed", "safe-qu
 /** By the kind of queue, the event with which 0.5.0 reports a new call. It reports none of a Safe or a Zodiac Delay. */
 const SCHEDULING_EVENTS: Readonly<Record<string, string>> = {
   timelock:
-    "CallScheduled(bytes32 indexed id, uint256 indexed index, address target, uint256 value, bytes data, bytes32 predecessor, uint256 delay)",
+    "event CallScheduled(bytes32 indexed id, uint256 indexed index, address target, uint256 value, bytes data, bytes32 predecessor, uint256 delay)",
   "compound-timelock":
-    "QueueTransaction(bytes32 indexed txHash, address indexed target, uint256 value, string signature, bytes data, uint256 eta)",
+    "event QueueTransaction(bytes32 indexed txHash, address indexed target, uint256 value, string signature, bytes data, uint256 eta)",
   governor:
-    "ProposalCreated(uint256 proposalId, address proposer, address[] targets, uint256[] values, string[] signatures, bytes[] calldatas, uint256 voteStart, uint256 voteEnd, string description)",
+    "event ProposalCreated(uint256 proposalId, address proposer, address[] targets, uint256[] values, string[] signatures, bytes[] calldatas, uint256 voteStart, uint256 voteEnd, string description)",
 }
 
 const stateOf = ({ state }: Derivation): State => (state ?? {}) as State
@@ -54,7 +54,9 @@ export const removalsIn = (
   monitors: ReadonlyArray<MonitorDefinition>,
   derivations: ReadonlyArray<Derivation>,
 ): ReadonlyArray<Removal> => {
-  const presets = new Map(derivations.flatMap((one) => one.monitors.map((id) => [id, stateOf(one).monitors?.[id]?.preset])))
+  const presets = new Map(
+    derivations.flatMap((one) => one.monitors.map((id) => [id, stateOf(one).monitors?.[id]?.preset])),
+  )
   return monitors
     .filter(({ id }) => presets.has(id))
     .filter((monitor) => queueOf(monitor) !== undefined || LATER_PRESETS.includes(presets.get(monitor.id) ?? ""))
@@ -134,19 +136,20 @@ export class WaitingCalls extends Migration {
   /** Stores a monitor, which judges from its network's checkpoint on. So it also sees what happens while no server runs. */
   async #add(monitor: MonitorDefinition): Promise<void> {
     const matchRevision = revisionOf(Struct.pick(monitor, ["network", "selector", "predicate", "gate"]))
-    await this.execute("insert into monitors (id, network, definition, revision, match_revision) values (?, ?, ?, ?, ?)", [
-      monitor.id,
-      monitor.network,
-      JSON.stringify(monitor),
-      revisionOf(monitor),
-      matchRevision,
-    ])
+    await this.execute(
+      "insert into monitors (id, network, definition, revision, match_revision) values (?, ?, ?, ?, ?)",
+      [monitor.id, monitor.network, JSON.stringify(monitor), revisionOf(monitor), matchRevision],
+    )
   }
 
   /** Removes the records of the fault `matches_repeated`, which 0.5.0 would take for lasting errors of decoding. */
   async #forgetRepetitions(): Promise<void> {
-    for (const { id, skipped } of await this.execute("select id, skipped from monitors where skipped like '%repetition%'")) {
-      const kept = (JSON.parse(skipped) as ReadonlyArray<SkippedRange>).filter(({ subject }) => subject !== "repetition")
+    for (const { id, skipped } of await this.execute(
+      "select id, skipped from monitors where skipped like '%repetition%'",
+    )) {
+      const kept = (JSON.parse(skipped) as ReadonlyArray<SkippedRange>).filter(
+        ({ subject }) => subject !== "repetition",
+      )
       await this.execute("update monitors set skipped = ? where id = ?", [JSON.stringify(kept), id])
     }
   }

@@ -26,7 +26,9 @@ export const downgradeOnce = (_database: Dialect["database"]): Array<string> => 
   "delete from mikro_orm_migrations where name > '0026-seed-bases'",
 ]
 
-const toAcknowledged = (database: Dialect["database"]): Array<string> => [
+/** The same for the tables of release 0.4.0. */
+export const downgradeToAcknowledged = (database: Dialect["database"]): Array<string> => [
+  ...downgradeOnce(database),
   ...undo(seedBases(dialects[database])),
   ...undo(revisions(dialects[database])),
   ...undo(watches(dialects[database])),
@@ -59,8 +61,7 @@ const toRules = (database: Dialect["database"]): Array<string> => [
 
 /** The same for the tables of the first release. */
 export const downgrade = (database: Dialect["database"]): Array<string> => [
-  ...downgradeOnce(database),
-  ...toAcknowledged(database),
+  ...downgradeToAcknowledged(database),
   ...toChangeLog(database),
   ...toRules(database),
   ...undo(rules(dialects[database])),

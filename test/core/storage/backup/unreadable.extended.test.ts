@@ -2,6 +2,7 @@ import { existsSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Storage } from "../../../../core/index.ts"
+import { revisionOf } from "../../../../core/model/canonical.ts"
 import { resourcesOf, runOver } from "../../../support/runtime.ts"
 import { A, derive, fileOf, makePlugins, monitorOf, NETWORK, watchOf } from "../../services/watches/stored.ts"
 import {
@@ -53,11 +54,39 @@ describe.each(DATABASES)("a downgrade of %s", (name) => {
   it.live("refuses a watch with an abi, which 0.5.0 cannot load, until that is removed", () =>
     Effect.gen(function* () {
       const database = yield* newDatabase
-      const watch = { id: "w", addresses: [{ network: "test", address: A, abi: ["function poke()"] }] }
-      yield* Effect.scoped(serverOf(database, watch))
+      const definition = { id: "w", addresses: [{ network: "test", address: A, abi: ["function poke()"] }] }
+      const putWatches = [{ definition, revision: revisionOf(definition), canonical: [A] }]
+      yield* Effect.scoped(Effect.flatMap(serverOf(database), ({ storage }) => storage.change({ putWatches })))
       assert.include(yield* refusalOf(database), 'remove each abi from the addresses of the watch "w". Make each edit')
       yield* Effect.scoped(serverOf(database, watchOf("w", A)))
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0026-seed-bases")
+    }),
+  )
+
+  it.live("deletes the derived monitors of a preset that 0.5.0 lacks, and its notes of repeated matches", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      yield* Effect.gen(function* () {
+        const server = yield* serverOf(database, watchOf("w", A))
+        yield* derive(server, ["w", A], ["kept", "setting"])
+        const { derivations, monitors } = yield* server.storage.resources
+        const state = { monitors: { kept: { preset: "funds-leaving" }, setting: { preset: "setting-changed" } } }
+        const skipped = [{ subject: "repetition", reason: "it repeats another", from: 1, to: 1, count: 1 }]
+        const own = { ...monitors[0]!, definition: { ...monitors[0]!.definition, id: "own" }, skipped }
+        yield* server.storage.change({ putMonitors: [own], putDerivations: [{ ...derivations[0]!, state }] })
+      }).pipe(Effect.scoped)
+      const file = yield* newPath
+      yield* database.downgrade(file)
+      const stored = "SELECT id, coalesce(skipped, '') LIKE '%repetition%' AS repeats FROM monitors ORDER BY id"
+      assert.deepInclude(sql(file, stored), { id: "own", repeats: 1 })
+      const downgraded = yield* backUp(database)
+      assert.deepStrictEqual(sql(downgraded, stored), [
+        { id: "kept", repeats: 0 },
+        { id: "own", repeats: 0 },
+      ])
+      assert.deepStrictEqual(sql(downgraded, "SELECT derivation ->> 'monitors' AS ids FROM derivations"), [
+        { ids: '["kept"]' },
+      ])
     }),
   )
 

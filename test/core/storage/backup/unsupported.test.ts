@@ -51,7 +51,11 @@ it.live("a downgrade to 0026-seed-bases names what users have declared and 0.5.0
     const networks = [{ id: "evm", module: "evm-rpc", config: { head_first: true, safe_service: {} } }]
     const queue = { kind: "state", each: { queue: "timelock", address: "0x1" } }
     const gate = { type: "edge", criticalWhen: "true" }
-    const monitors = [monitor("derived", queue), monitor("old", { long_window: "24h" }, { gate }), monitor("own", queue)]
+    const monitors = [
+      monitor("derived", queue),
+      monitor("old", { long_window: "24h" }, { gate }),
+      monitor("own", queue),
+    ]
     const watches = [
       { id: "a", presets: { "setting-changed": false }, addresses: [{ presets: { "safe-queued": true } }] },
       { id: "b", addresses: [{ presets: { "funds-leaving": { exclude: "0x2" } } }] },

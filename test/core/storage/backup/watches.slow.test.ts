@@ -22,7 +22,16 @@ import {
   watchOf,
 } from "../../services/watches/stored.ts"
 import { networkOf, startWorld } from "../../services/watches/world.ts"
-import { backUp, DATABASES, downgradeTo, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+import {
+  backUp,
+  DATABASES,
+  downgradeTo,
+  newPath,
+  onNewPostgres,
+  onSqlite,
+  sql,
+  type TestDatabase,
+} from "./databases.ts"
 
 type Server = Pick<Process, "resources" | "storage">
 
