@@ -138,8 +138,9 @@ it.effect("a restore reports that owner again only if its backup is older than t
       const recheck = meanwhile(world, Effect.isSuccess(world.resources().recheckNetwork("net", { from })))
       // The gap's automatic recheck may be running.
       yield* world.until("the gap is rechecked", recheck)
-      const ids = (monitor: string) => new Set(world.receiver.of(monitor).map(({ block }) => block.hash))
-      return ids("owner").size + ids("owner-silently").size
+      // The receiver holds one match for each id, as a pager holds one incident.
+      const { events, values } = world.reported()
+      return events.length + values.length
     })
     assert.strictEqual(yield* reportsAfter(beforeGap, "auto"), 1)
     assert.strictEqual(yield* reportsAfter(afterAlarm, "new-generation"), 1)
