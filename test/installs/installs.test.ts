@@ -297,6 +297,7 @@ describe.each(WAYS.filter(([, project]) => project === tarball || !IS_TARBALL_ON
         "schemas/monitor.schema.json",
         "examples/embed.ts",
         "README.md",
+        "CHANGELOG.md",
         "LICENSE",
       ])
       const source =

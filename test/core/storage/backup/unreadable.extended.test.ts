@@ -58,7 +58,7 @@ describe.each(DATABASES)("a downgrade of %s", (name) => {
       const putWatches = [{ definition, revision: revisionOf(definition), canonical: [A] }]
       yield* Effect.scoped(Effect.flatMap(serverOf(database), ({ storage }) => storage.change({ putWatches })))
       assert.include(yield* refusalOf(database), 'remove each abi from the addresses of the watch "w". Make each edit')
-      yield* Effect.scoped(serverOf(database, watchOf("w", A)))
+      yield* Effect.scoped(Effect.flatMap(serverOf(database), ({ resources }) => resources.putWatch(watchOf("w", A))))
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0026-seed-bases")
     }),
   )
