@@ -229,7 +229,8 @@ export class DueSample {
       const extremes = watched.window === null ? null : extremesOf(watched, member, window)
       const peaks = peaksOf(watched, member, window)
       this.hasNewPeaks ||= peaks.isNew
-      const [now, before] = [members.get(key)!, previous?.members.get(key)]
+      const now = members.get(key)!
+      const before = this.#withAddedReads(previous?.members.get(key), member, now)
       const origin = this.route.originOf(key, block.number)
       const compared = (i: number) => comparedWith(requests[i]!, now, before!)
       const sampled = () =>
@@ -278,6 +279,18 @@ export class DueSample {
         }),
       }
     })
+  }
+
+  /**
+   * Completes a member's earlier reading with the current answers to the reads that a watch has added to an alarm since. Such
+   * an alarm pages when a getter begins to answer, and a getter that was merely not asked before has not changed.
+   */
+  #withAddedReads(before: MemberAnswers | undefined, { requests }: Member, now: MemberAnswers) {
+    if (before === undefined) return before
+    const added = requests.filter(({ key }) => before.answers[key] === undefined)
+    if (added.length === 0 || this.route.custody?.()?.reveals !== "control") return before
+    const answers = Object.fromEntries(added.map(({ key }) => [key, now.answers[key] ?? null]))
+    return { ...before, answers: { ...before.answers, ...answers } }
   }
 
   /** One event for each member of the last sample that the call no longer lists. The runtime follows lists itself. */
