@@ -41,12 +41,18 @@ interface Sent {
   readonly to: string | null
 }
 
-/** Asks who sent some transactions. Those that the nodes do not tell are left out. */
+/**
+ * Asks who sent some transactions. Those that the nodes do not tell are left out. That hides no setting, but ordinary
+ * traffic may be reported as one until the next inspection.
+ */
 const readSenders = (nodes: Nodes, hashes: ReadonlyArray<string>): Effect.Effect<ReadonlyMap<string, Sent>> =>
   nodes
     .use(({ client }) => client.batch(hashes.map((hash) => ({ method: "eth_getTransactionByHash", params: [hash] }))))
     .pipe(
       Effect.timeout("10 seconds"),
+      Effect.tapError(({ message }) =>
+        Effect.logWarning(`the senders of recent transactions were not read, so traffic may be taken for settings: ${message}`),
+      ),
       Effect.orElseSucceed(() => []),
       Effect.map(
         (answers) =>
