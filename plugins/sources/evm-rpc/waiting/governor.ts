@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import type { Hex } from "viem"
 import { keccak256 } from "viem/utils"
+import { headersOrNull } from "../reading/gaps.ts"
 import { plainCall } from "../wire/calls/announced.ts"
 import type { Log } from "../wire/logs.ts"
 import {
@@ -16,7 +17,8 @@ import {
   timeIn,
   unanswered,
 } from "./logged-queue.ts"
-import type { Ending, WaitingCall } from "./waiting-call.ts"
+import { TimeLimits } from "./time-limits.ts"
+import type { Ending, QueueRequest, WaitingCall } from "./waiting-call.ts"
 
 const STATE = "state(uint256)"
 
@@ -73,16 +75,33 @@ const usualWait: LoggedQueue["usualWait"] = Effect.fnUntraced(function* ({ chain
   return unit === 0 ? null : timeIn(votingDelay + votingPeriod) * unit + timeIn(delay)
 })
 
+/** A proposal that was made this long before it is first seen, and has passed without being queued, is taken to be abandoned. */
+const ABANDONED_SECONDS = 60 * 86_400
+
+/**
+ * Returns the ids of those passed proposals that are too old to page. A governor keeps them for ever, and gives no time at
+ * which they passed, so the time of their block decides. One whose block cannot be read may be recent, and can page.
+ */
+const abandonedAmong = ({ chain, block }: QueueRequest, passed: ReadonlyArray<Found>): Effect.Effect<ReadonlySet<string>> =>
+  Effect.gen(function* () {
+    const numbers = passed.map((one) => one.block)
+    if (numbers.length === 0) return []
+    const read = Effect.flatMap(chain.nodes.preferred, (node) => headersOrNull(node, numbers))
+    const headers = yield* Effect.timeout(read, (yield* TimeLimits).detailsMs)
+    return passed.filter((_, i) => (block.timestamp ?? 0) - (headers[i]?.timestamp ?? Infinity) > ABANDONED_SECONDS)
+  }).pipe(
+    Effect.orElseSucceed(() => []),
+    Effect.map((old) => new Set(old.map(({ call }) => call.id))),
+  )
+
 /** The proposals of OpenZeppelin's and Compound's governors. Strangers can propose, so one pages only once it has passed. */
 export const governor: LoggedQueue = {
   events: ["ProposalCreated(uint256,address,address[],uint256[],string[],bytes[],uint256,uint256,string)"],
   usualWait,
   list: Effect.fnUntraced(function* (request) {
-    const { chain, address, block, logs, warn } = request
-    const { calls, withoutPast } = joinCalls(
-      request,
-      logs.flatMap((log) => proposalIn(address, log)),
-    )
+    const { chain, address, block, previous, logs, warn } = request
+    const found = logs.flatMap((log) => proposalIn(address, log))
+    const { calls, withoutPast } = joinCalls(request, found)
     const stateOf = ({ id }: WaitingCall): Getter => [address, STATE, id]
     const ofTimelock: Getter = [address, "timelock()"]
     const answerTo = yield* readGetters(chain, block, calls.length === 0 ? [] : [ofTimelock, ...calls.map(stateOf)])
@@ -97,6 +116,11 @@ export const governor: LoggedQueue = {
     const queued = calls.filter((call) => answerTo(stateOf(call)) === QUEUED && call.runsFrom === null)
     const timeTo = yield* readGetters(chain, block, queued.flatMap(timesOf))
 
+    const followed = new Set(previous?.calls.map(({ id }) => id))
+    const passed = found.filter(({ call }) => !followed.has(call.id) && answerTo(stateOf(call)) === SUCCEEDED)
+    const abandoned = yield* abandonedAmong(request, passed)
+    const isAbandoned = ({ id, stage, pages }: WaitingCall) => abandoned.has(id) || (stage !== "proposed" && pages === "never")
+
     return withoutPast(
       calls.map((known): WaitingCall => {
         const state = answerTo(stateOf(known))
@@ -105,7 +129,7 @@ export const governor: LoggedQueue = {
         const ended = ENDINGS.get(state)
         if (ended !== undefined) return { ...call, ended }
         if (state === SUCCEEDED)
-          return { ...call, pages: "if_harmful", stage: timelock === null ? "ready" : "approved" }
+          return { ...call, pages: isAbandoned(known) ? "never" : "if_harmful", stage: timelock === null ? "ready" : "approved" }
         if (state !== QUEUED) return { ...call, pages: "never", stage: "proposed" }
         const eta = timeTo(timesOf(call)[0]) ?? timeTo(timesOf(call)[1], 2)
         const runsFrom = call.runsFrom ?? (eta === null ? null : timeIn(eta))
