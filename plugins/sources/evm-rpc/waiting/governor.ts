@@ -82,7 +82,10 @@ const ABANDONED_SECONDS = 60 * 86_400
  * Returns the ids of those passed proposals that are too old to page. A governor keeps them for ever, and gives no time at
  * which they passed, so the time of their block decides. One whose block cannot be read may be recent, and can page.
  */
-const abandonedAmong = ({ chain, block }: QueueRequest, passed: ReadonlyArray<Found>): Effect.Effect<ReadonlySet<string>> =>
+const abandonedAmong = (
+  { chain, block }: QueueRequest,
+  passed: ReadonlyArray<Found>,
+): Effect.Effect<ReadonlySet<string>> =>
   Effect.gen(function* () {
     const numbers = passed.map((one) => one.block)
     if (numbers.length === 0) return []
@@ -119,7 +122,8 @@ export const governor: LoggedQueue = {
     const followed = new Set(previous?.calls.map(({ id }) => id))
     const passed = found.filter(({ call }) => !followed.has(call.id) && answerTo(stateOf(call)) === SUCCEEDED)
     const abandoned = yield* abandonedAmong(request, passed)
-    const isAbandoned = ({ id, stage, pages }: WaitingCall) => abandoned.has(id) || (stage !== "proposed" && pages === "never")
+    const isAbandoned = ({ id, stage, pages }: WaitingCall) =>
+      abandoned.has(id) || (stage !== "proposed" && pages === "never")
 
     return withoutPast(
       calls.map((known): WaitingCall => {
@@ -129,7 +133,11 @@ export const governor: LoggedQueue = {
         const ended = ENDINGS.get(state)
         if (ended !== undefined) return { ...call, ended }
         if (state === SUCCEEDED)
-          return { ...call, pages: isAbandoned(known) ? "never" : "if_harmful", stage: timelock === null ? "ready" : "approved" }
+          return {
+            ...call,
+            pages: isAbandoned(known) ? "never" : "if_harmful",
+            stage: timelock === null ? "ready" : "approved",
+          }
         if (state !== QUEUED) return { ...call, pages: "never", stage: "proposed" }
         const eta = timeTo(timesOf(call)[0]) ?? timeTo(timesOf(call)[1], 2)
         const runsFrom = call.runsFrom ?? (eta === null ? null : timeIn(eta))

@@ -51,7 +51,9 @@ const readSenders = (nodes: Nodes, hashes: ReadonlyArray<string>): Effect.Effect
     .pipe(
       Effect.timeout("10 seconds"),
       Effect.tapError(({ message }) =>
-        Effect.logWarning(`the senders of recent transactions were not read, so traffic may be taken for settings: ${message}`),
+        Effect.logWarning(
+          `the senders of recent transactions were not read, so traffic may be taken for settings: ${message}`,
+        ),
       ),
       Effect.orElseSucceed(() => []),
       Effect.map(

@@ -14,7 +14,7 @@ import type { Call, TestQueue } from "./queues.ts"
 
 const ADMIN_SLOT = "0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103"
 
-const idOf = ({ fields }: Message) => fields.find(({ name }) => name === "Id")?.value
+const idOf = ({ fields }: Message) => fields.find(({ name }) => name === "Id" || name === "safeTxHash")?.value
 
 const stepOf = ({ status, severity, retracted }: Message) =>
   retracted ? "retracted" : status === "resolved" ? status : severity

@@ -1,7 +1,7 @@
 /* Real timelocks, governors and Delay modules, behind one interface for tests. */
 import { createRequire } from "node:module"
 import { type Address, concat, encodeAbiParameters, encodePacked, type Hex, keccak256, pad, toHex } from "viem"
-import { parseAbiParameters, size, zeroAddress, zeroHash } from "viem"
+import { getContractAddress, parseAbiParameters, size, zeroAddress, zeroHash } from "viem"
 import { ACCOUNT, type Anvil } from "../../../../support/anvil.ts"
 import governance from "../../../../support/contracts/Governance.json" with { type: "json" }
 import published from "../../../../support/contracts/published.json" with { type: "json" }
@@ -94,7 +94,7 @@ export const deployCompoundTimelock = async (chain: Anvil): Promise<TestQueue> =
 }
 
 /** Returns a function that packs calls into one delegate call. */
-const deployMultiSend = async (contracts: StandardContracts) => {
+export const deployMultiSend = async (contracts: StandardContracts) => {
   const artifact = "safe-1.4.1/build/artifacts/contracts/libraries/MultiSend.sol/MultiSend.json"
   const multiSend = await contracts.deploy(createRequire(import.meta.url)(artifact))
   return (calls: ReadonlyArray<Call>): Call => {
@@ -152,4 +152,43 @@ export const deployGovernor = async (chain: Anvil) => {
     return { id: `${id}`, queue: () => send("queue"), run: () => send("execute") }
   }
   return { address, executor: timelock.address, timelock, propose }
+}
+
+/** Code that answers every call with 2^90, which as a number of votes is above the quorum of Uniswap's governor. */
+const MANY_VOTES = "0x6001605a1b5f5260205ff3"
+
+/** Compound's `GovernorAlpha` and its timelock, as Uniswap has deployed them. Every account can pass a proposal alone. */
+export const deployCompoundGovernor = async (chain: Anvil) => {
+  const contracts = new StandardContracts(chain)
+  const votes = pad("0x707e5", { size: 20 })
+  await chain.client.setCode({ address: votes, bytecode: MANY_VOTES })
+  const nonce = BigInt(await chain.client.getTransactionCount({ address: ACCOUNT }))
+  const address = getContractAddress({ from: ACCOUNT, nonce: nonce + 1n })
+  const executor = await contracts.deploy(published.CompoundTimelock, "address, uint256", address, BigInt(DELAY))
+  await contracts.deploy(published.GovernorAlpha, "address, address", executor, votes)
+  let proposals = 0n
+  /** Proposes one call, whose function the governor takes as text, and votes for it. */
+  const propose = async (to: Address, signature: string, ...args: ReadonlyArray<unknown>) => {
+    const data = `0x${callData(signature, ...args).slice(10)}`
+    await contracts.send(
+      address,
+      "propose(address[],uint256[],string[],bytes[],string)",
+      [to],
+      [0n],
+      [signature],
+      [data],
+      "Tidy up",
+    )
+    const id = ++proposals
+    await chain.mine(2)
+    await contracts.send(address, "castVote(uint256,bool)", id, true)
+    /** A vote lasts 40,320 blocks, so this overwrites its `endBlock`: the ninth word of the proposal in the mapping of slot 3. */
+    const endVote = async () => {
+      const index = toHex(BigInt(keccak256(concat([pad(toHex(id)), pad("0x3")]))) + 8n, { size: 32 })
+      await chain.client.setStorageAt({ address, index, value: pad("0x1") })
+    }
+    const send = (name: string) => () => contracts.send(address, `${name}(uint256)`, id)
+    return { id: `${id}`, endVote, queue: send("queue"), run: send("execute") }
+  }
+  return { address, executor, propose }
 }

@@ -5,7 +5,8 @@ import { mnemonicToAccount } from "viem/accounts"
 import { faults, Feed } from "../../../../../../core/index.ts"
 import { type Message, type SinkEvent, SinkPlugin } from "../../../../../../core/plugin/index.ts"
 import evmRpc from "../../../../../../plugins/sources/evm-rpc/index.ts"
-import { anvil } from "../../../../../support/anvil.ts"
+import { type Anvil, anvil } from "../../../../../support/anvil.ts"
+import published from "../../../../../support/contracts/published.json" with { type: "json" }
 import { waitForCheckpoint } from "../../../../../support/network.ts"
 import { databaseFile, resourcesOf, startRuntime } from "../../../../../support/runtime.ts"
 import {
@@ -25,6 +26,10 @@ export const KEY = "eyJhbGciOiJIUzI1NiJ9.k3y0fTh3T3st"
 const accountOf = (addressIndex: number) => mnemonicToAccount(`${"test ".repeat(11)}junk`, { addressIndex })
 export const [ALICE, BOB, CAROL, THIEF] = [accountOf(0), accountOf(1), accountOf(2), accountOf(3)]
 type Account = typeof ALICE
+
+export const OWNERS = [ALICE.address, BOB.address, CAROL.address]
+export const WAS_RUN = /Resolved .*: The proposal to .* was run\. /
+export const addThief = callData("addOwnerWithThreshold(address,uint256)", THIEF.address, 1n)
 
 const require = createRequire(import.meta.url)
 export const safeArtifact = (path: string, version = "1.4.1"): Artifact =>
@@ -75,6 +80,75 @@ export const byContract = (owner: Address, inner: Hex): Confirmation => ({
   signature: concat([pad(owner), pad(toHex(65)), "0x00", pad(toHex(size(inner))), inner]),
 })
 
+/** Deploys Safes on a chain, stores their proposals in Safe's service, and runs them. */
+export const proposalsIn = (chain: Anvil, service: { readonly proposals: Array<StoredProposal> }) => {
+  const contracts = new StandardContracts(chain)
+  const read = (to: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
+    wait(async () => (await chain.client.call({ to, data: callData(signature, ...args) })).data!)
+
+  /** Deploys a Safe that is not set up yet, and its fallback handler. Before 1.3.0, a Safe needs none. */
+  const deployProxy = async (version: "1.2.0" | "1.3.0" | "1.4.1") => {
+    if (version === "1.2.0") {
+      const singleton = await contracts.deploy(published.GnosisSafe)
+      return { safe: await contracts.deploy(published.GnosisSafeProxy, "address", singleton), handler: zeroAddress }
+    }
+    const proxy = safeArtifact(version === "1.3.0" ? "proxies/GnosisSafeProxy" : "proxies/SafeProxy", version)
+    const safe = await contracts.deploy(proxy, "address", await contracts.safeSingleton(version))
+    return { safe, handler: await contracts.deploy(safeArtifact("handler/CompatibilityFallbackHandler", version)) }
+  }
+
+  return {
+    read,
+
+    deploySafe: (
+      owners: ReadonlyArray<Address>,
+      threshold: number,
+      version: Parameters<typeof deployProxy>[0] = "1.4.1",
+    ) =>
+      wait(async () => {
+        const { safe, handler } = await deployProxy(version)
+        const setup = "setup(address[],uint256,address,bytes,address,address,uint256,address)"
+        await contracts.send(
+          safe,
+          setup,
+          owners,
+          BigInt(threshold),
+          zeroAddress,
+          "0x",
+          handler,
+          zeroAddress,
+          0n,
+          zeroAddress,
+        )
+        return safe
+      }),
+
+    /** Stores a proposal that these accounts have signed. Its hash is the one that the Safe itself computes. */
+    propose: Effect.fnUntraced(function* (safe: Address, call: Call, signers: ReadonlyArray<Account> = [ALICE]) {
+      const free = { safeTxGas: 0n, baseGas: 0n, gasPrice: 0n, gasToken: zeroAddress, refundReceiver: zeroAddress }
+      const fields: SafeFields = { value: 0n, data: "0x", operation: 0, nonce: 0n, ...free, ...call }
+      const safeTxHash = yield* read(
+        safe,
+        `getTransactionHash(${FIELDS},uint256)`,
+        ...argumentsOf(fields),
+        fields.nonce,
+      )
+      const confirmations = yield* Effect.forEach(signers, (signer) => byKey(signer, safeTxHash))
+      const proposal: StoredProposal = { ...fields, safe, safeTxHash, proposer: ALICE.address, confirmations }
+      service.proposals.push(proposal)
+      return proposal
+    }),
+
+    execute: (proposal: StoredProposal) =>
+      wait(async () => {
+        const sorted = proposal.confirmations.toSorted((a, b) => (BigInt(a.owner) < BigInt(b.owner) ? -1 : 1))
+        const signatures = concat(sorted.map(({ signature }) => signature))
+        await contracts.send(proposal.safe, `execTransaction(${FIELDS},bytes)`, ...argumentsOf(proposal), signatures)
+        proposal.executed = true
+      }),
+  }
+}
+
 /** These presets would only add backtests and messages. */
 const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
 
@@ -122,8 +196,6 @@ export const startSafeWorld = Effect.fnUntraced(function* ({ hasService = true }
   const sample = Effect.flatMap(pass, (head) => waitForCheckpoint(server.runtime, "n", head))
   const until = <A, E>(what: string, find: () => Effect.Effect<A | undefined | false, E>) =>
     waitFor(what, Effect.delay(Effect.andThen(sample, Effect.suspend(find)), 400), Boolean) as Effect.Effect<A>
-  const read = (to: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
-    wait(async () => (await chain.client.call({ to, data: callData(signature, ...args) })).data!)
 
   /** What the chat has got about a proposal, as `severity: text`. */
   const about = ({ safeTxHash }: Pick<StoredProposal, "safeTxHash">) =>
@@ -140,7 +212,7 @@ export const startSafeWorld = Effect.fnUntraced(function* ({ hasService = true }
     resources,
     configure,
     until,
-    read,
+    ...proposalsIn(chain, service),
     about,
     messages: () => Array.from(delivered.values(), ({ message }) => message),
     faults: () => Effect.provideContext(faults, server.runtime),
@@ -153,27 +225,6 @@ export const startSafeWorld = Effect.fnUntraced(function* ({ hasService = true }
       Effect.map(Context.get(server.runtime, Feed).matches({ first: 200, after: null }), ({ items }) =>
         items.filter(({ match }) => match.event["key"] === safeTxHash).map(({ match }) => match.alert?.status),
       ),
-
-    deploySafe: (owners: ReadonlyArray<Address>, threshold: number, version: "1.3.0" | "1.4.1" = "1.4.1") =>
-      wait(async () => {
-        const proxy = safeArtifact(version === "1.3.0" ? "proxies/GnosisSafeProxy" : "proxies/SafeProxy", version)
-        const safe = await contracts.deploy(proxy, "address", await contracts.safeSingleton(version))
-        const handler = await contracts.deploy(safeArtifact("handler/CompatibilityFallbackHandler", version))
-        const setup = "setup(address[],uint256,address,bytes,address,address,uint256,address)"
-        await contracts.send(
-          safe,
-          setup,
-          owners,
-          BigInt(threshold),
-          zeroAddress,
-          "0x",
-          handler,
-          zeroAddress,
-          0n,
-          zeroAddress,
-        )
-        return safe
-      }),
 
     /** Watches addresses, and waits until every monitor is in effect. */
     watch: Effect.fnUntraced(function* (addresses: ReadonlyArray<Address>, presets: object = {}) {
@@ -189,30 +240,6 @@ export const startSafeWorld = Effect.fnUntraced(function* ({ hasService = true }
         (all) => all.length > 0 && all.every((one) => one.effectiveFrom !== null),
       )
     }),
-
-    /** Stores a proposal that these accounts have signed. Its hash is the one that the Safe itself computes. */
-    propose: Effect.fnUntraced(function* (safe: Address, call: Call, signers: ReadonlyArray<Account> = [ALICE]) {
-      const free = { safeTxGas: 0n, baseGas: 0n, gasPrice: 0n, gasToken: zeroAddress, refundReceiver: zeroAddress }
-      const fields: SafeFields = { value: 0n, data: "0x", operation: 0, nonce: 0n, ...free, ...call }
-      const safeTxHash = yield* read(
-        safe,
-        `getTransactionHash(${FIELDS},uint256)`,
-        ...argumentsOf(fields),
-        fields.nonce,
-      )
-      const confirmations = yield* Effect.forEach(signers, (signer) => byKey(signer, safeTxHash))
-      const proposal: StoredProposal = { ...fields, safe, safeTxHash, proposer: ALICE.address, confirmations }
-      service.proposals.push(proposal)
-      return proposal
-    }),
-
-    execute: (proposal: StoredProposal) =>
-      wait(async () => {
-        const sorted = proposal.confirmations.toSorted((a, b) => (BigInt(a.owner) < BigInt(b.owner) ? -1 : 1))
-        const signatures = concat(sorted.map(({ signature }) => signature))
-        await contracts.send(proposal.safe, `execTransaction(${FIELDS},bytes)`, ...argumentsOf(proposal), signatures)
-        proposal.executed = true
-      }),
 
     /** Waits for the nth message about a proposal, and returns it. */
     told: (proposal: Pick<StoredProposal, "safeTxHash">, nth = 1) =>

@@ -1,8 +1,10 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Record } from "effect"
 import { wait } from "../../../../core/services/watches/refresh-world.ts"
+import { startSafeService } from "../../../../support/safe-service.ts"
 import { startQueueWorld } from "./queue-world.ts"
-import { deployDelay, deployGovernor, deployTimelock, VOTE } from "./queues.ts"
+import { type Call, deployDelay, deployGovernor, deployMultiSend, deployTimelock, VOTE } from "./queues.ts"
+import { ALICE, BOB, proposalsIn } from "./safe/world.ts"
 
 /** The level of each act on a node that can run calls ahead of time. */
 const LEVELS = {
@@ -22,8 +24,8 @@ const NODES = [
   { node: "cannot run calls ahead", canRun: false, levels: { ...LEVELS, hidden: "warning" } },
 ] as const
 
-const startWorld = Effect.fnUntraced(function* (canRun: boolean) {
-  const world = yield* startQueueWorld()
+const startWorld = Effect.fnUntraced(function* (canRun: boolean, networkConfig: object = {}) {
+  const world = yield* startQueueWorld({ networkConfig })
   if (!canRun) world.node.mood.of = (request) => (request.includes("eth_simulateV1") ? "fail" : "answer")
   return world
 })
@@ -49,6 +51,28 @@ for (const { node, canRun, levels } of NODES) {
         assert.lengthOf(world.pages(), Object.values(levels).filter((level) => level === "critical").length)
       }),
     )
+
+  it.live(`in a Safe's queue, harm pages while it waits and routine warns, on a node that ${node}`, () =>
+    Effect.gen(function* () {
+      const service = yield* startSafeService()
+      const world = yield* startWorld(canRun, { safe_service: { url: service.url } })
+      const { deploySafe, propose } = proposalsIn(world.chain, service)
+      const safe = yield* deploySafe([ALICE.address, BOB.address], 2)
+      const batchOf = yield* wait(() => deployMultiSend(world.contracts))
+      const { acts, watch } = yield* world.deployProtocol(safe, true)
+      yield* watch("all")
+      const proposals = yield* Effect.all(
+        Record.map(acts, (calls: ReadonlyArray<Call>) => {
+          const { to, data, isDelegate } = calls.length === 1 ? calls[0]! : batchOf(calls)
+          return propose(safe, { to, data, operation: isDelegate ? 1 : 0 })
+        }),
+      )
+      for (const act of Record.keys(acts)) {
+        const text = yield* world.story({ id: proposals[act].safeTxHash }, levels[act])
+        assert.strictEqual(NOT_RUN.test(text), !canRun, text)
+      }
+    }),
+  )
 
   it.live(`a stranger's harmful proposal pages only once it has passed, on a node that ${node}`, () =>
     Effect.gen(function* () {
