@@ -54,6 +54,14 @@ groups:
           summary: "Blocks of {{ $labels.network }} do not become final."
           description: "Compare the finalized block with a block explorer. If it moves there, repair the node or put another first in urls. Otherwise wait for the chain: without head_first, nothing is lost."
 
+      - alert: BlockwatcherConfirmationsUnknown
+        expr: blockwatcher_trouble_start_time_seconds{cause="confirmations_unknown"}
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Matches of {{ $labels.network }} wait for confirmations that it cannot tell."
+          description: "Give that sink or action a value of confirmations that this network can tell: a number of blocks, or 0 for no wait. Bring back one that is missing. Nothing is lost meanwhile."
+
       - alert: BlockwatcherHeadOld
         expr: blockwatcher_trouble_start_time_seconds{cause="head_old"}
         for: 1m

@@ -1,4 +1,5 @@
 import { Effect, Result, type Scope } from "effect"
+import { DeclaredConfirmations } from "../model/confirmations.ts"
 import { Retry, retryDelayMs } from "../model/policy.ts"
 import { type Problem, under } from "../model/problem.ts"
 import { decodeConfig } from "../plugin/config/decode-config.ts"
@@ -34,6 +35,7 @@ export interface Action<E = any, R = any> {
   /** The longest that one run may take, in ms. */
   readonly timeoutMs: number
   readonly oneAtATime?: ((event: any) => Key) | undefined
+  readonly confirmations?: DeclaredConfirmations | undefined
   /** Whether the runner tracks which matches are applied, and calls `run` only to change that. */
   readonly standing?: boolean
   readonly run: (context: ActionContext<any, any>) => Effect.Effect<unknown, E, R>
@@ -58,6 +60,11 @@ interface Definition<On> {
   readonly retry?: Partial<Retry>
   /** The longest that one run may take, in ms. Default: 30 s. At most one hour. */
   readonly timeoutMs?: number
+  /**
+   * How deep a match's block must be before the action gets it: a number of blocks, `safe` or `finalized`, or a map from each
+   * network's id to one of those. The action never hears of a match that is retracted before.
+   */
+  readonly confirmations?: DeclaredConfirmations
   /**
    * Gives an event's key. Deliveries with the same key never run at the same time, in any action or process. Null means
    * no key. It must not be `async`, because all promises count as one key. A delivery that waits for its turn does not
@@ -117,19 +124,29 @@ const define = (
   run: Action["run"],
   ownProblems: ReadonlyArray<Problem>,
 ): Action<any, never> => {
-  const { name, oneAtATime, calls = {}, timeoutMs = TIMEOUT_MS } = definition
+  const { name, oneAtATime, confirmations, calls = {}, timeoutMs = TIMEOUT_MS } = definition
   const on = subscriptionsIn(definition.on)
   const retry = decodeRetry(definition.retry ?? {})
   const problems = [...nameProblems(name), ...onProblems(on), ...callProblems(calls), ...ownProblems]
   if (oneAtATime !== undefined) problems.push(...functionProblems({ oneAtATime }))
   if (Result.isFailure(retry)) problems.push(...under("retry", retry.failure))
+  const wait = decodeConfig(DeclaredConfirmations, confirmations === undefined ? 0 : confirmations)
+  if (Result.isFailure(wait)) problems.push(...under("confirmations", wait.failure))
   if (!Number.isSafeInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > MAX_TIMEOUT_MS) {
     problems.push({ path: "timeoutMs", message: `must be an integer between 1 and ${MAX_TIMEOUT_MS} (an hour in ms)` })
   }
   refuseInvalid(`action "${name}"`, problems)
   const functions = oneAtATime === undefined ? { oneAtATime, run } : watchingKeys(name, oneAtATime, run)
   // Each constructor declares the requirements of its `run`.
-  return { name, on, calls, retry: Result.getOrThrow(retry), timeoutMs, ...functions } as Action<any, never>
+  return {
+    name,
+    on,
+    calls,
+    retry: Result.getOrThrow(retry),
+    timeoutMs,
+    confirmations: Result.getOrThrow(wait),
+    ...functions,
+  } as Action<any, never>
 }
 
 /** The constructors of actions. Each throws `DefinitionInvalid` with all problems. */

@@ -1,24 +1,24 @@
 import { Effect, Layer, Schema } from "effect"
+import { confirmationsOn } from "../model/confirmations.ts"
 import { defaultRetry } from "../model/policy.ts"
 import type { Problem } from "../model/problem.ts"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import { SinkPlugin } from "../plugin/contract/sink.ts"
 import { type EventTerms, OUTBOX_SINK } from "../storage/events.ts"
-import { Storage } from "../storage/storage.ts"
+import { type Owner, Storage } from "../storage/storage.ts"
 import type { Action } from "./action.ts"
 
-/** The names of the actions that subscribe to each monitor. Undefined if the program has no actions. */
-export const subscriptions = (
-  actions: ReadonlyArray<Pick<Action, "name" | "on">>,
-): ReadonlyMap<string, ReadonlyArray<string>> | undefined => {
-  if (actions.length === 0) return undefined
+type Subscriber = Pick<Action, "name" | "on" | "confirmations">
+
+const monitorsOf = ({ on }: Subscriber): ReadonlyArray<string> =>
+  on.flatMap((subscription) => (subscription.kind === "match" ? subscription.monitor : []))
+
+/** The names of the actions that subscribe to each monitor. */
+const subscriptions = (actions: ReadonlyArray<Subscriber>): EventTerms["actions"] => {
   const names = new Map<string, Array<string>>()
-  for (const { name, on } of actions) {
-    for (const subscription of on) {
-      if (subscription.kind !== "match") continue
-      names.set(subscription.monitor, [...(names.get(subscription.monitor) ?? []), name])
-    }
+  for (const action of actions) {
+    for (const monitor of monitorsOf(action)) names.set(monitor, [...(names.get(monitor) ?? []), action.name])
   }
   return names
 }
@@ -53,7 +53,7 @@ const ownPolicies = `does not apply to the sink "${OUTBOX_SINK}", whose deliveri
 /** Validates a sink definition that uses the built-in sink's id or module. */
 export const actionsProblems = (
   plugins: Plugins["Service"],
-  { id, module, retry, throttle, aggregate, concurrency, buffer }: Partial<SinkDefinition>,
+  { id, module, retry, throttle, aggregate, concurrency, buffer, confirmations }: Partial<SinkDefinition>,
 ): ReadonlyArray<Problem> => {
   if (!hasActions(plugins)) return []
   if (id === OUTBOX_SINK && module !== undefined && module !== OUTBOX_SINK) {
@@ -74,6 +74,7 @@ export const actionsProblems = (
   if (aggregate != null) refuse("aggregate")
   if (concurrency !== undefined && concurrency !== 1) refuse("concurrency")
   if (buffer === "DURABLE") refuse("buffer")
+  if (confirmations !== undefined) refuse("confirmations", `${ownPolicies}, and give it to each action in Action.make`)
   return problems
 }
 
@@ -94,26 +95,43 @@ export const unpausable =
 
 export const undeletable = `sink "${OUTBOX_SINK}" is built in and cannot be deleted while the program has actions`
 
-/**
- * Wraps Storage for a program with actions: the transactions that commit and retract matches also write their events.
- * @param actions the names of the actions that subscribe to each monitor
- */
-export const withOutbox = (actions: EventTerms["actions"]): Layer.Layer<Storage, never, Storage> =>
+/** The terms for a network's events: its subscriptions, divided by whether the action waits for confirmations there. */
+const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): EventTerms => {
+  const isPrompt = ({ confirmations }: Subscriber) => confirmationsOn(confirmations, network) === 0
+  return {
+    actions: subscriptions(actions.filter(isPrompt)),
+    waitingActions: subscriptions(actions.filter((action) => !isPrompt(action))),
+  }
+}
+
+/** Wraps Storage for a program with actions: the transactions that commit and retract matches also write their events. */
+export const withOutbox = (actions: ReadonlyArray<Subscriber>): Layer.Layer<Storage, never, Storage> =>
   Layer.effect(
     Storage,
     Effect.gen(function* () {
       const storage = yield* Storage
-      const withFormer = new Map(actions)
+      const withFormer = new Map(subscriptions(actions))
+      const byNetwork = new Map<string, EventTerms>()
+      const termsOf = ({ network }: Owner): EventTerms => {
+        if (!byNetwork.has(network)) byNetwork.set(network, termsOn(network, actions))
+        return byNetwork.get(network)!
+      }
       return Storage.of({
         ...storage,
-        mint: (owner, input) => storage.mint(owner, { ...input, actions }),
-        mintLate: (owner, input) => storage.mintLate(owner, { ...input, actions }),
+        mint: (owner, input) => storage.mint(owner, { ...input, ...termsOf(owner) }),
+        mintLate: (owner, input) => storage.mintLate(owner, { ...input, ...termsOf(owner) }),
         retract: (owner, limit) => storage.retract(owner, limit, { actions: withFormer }),
         outbox: {
           sink: OUTBOX_SINK,
+          actions: new Map(
+            actions.map((action) => [
+              action.name,
+              { confirmations: action.confirmations, monitors: monitorsOf(action) },
+            ]),
+          ),
           alsoRetractTo: (action, monitor) => withFormer.set(monitor, [...(withFormer.get(monitor) ?? []), action]),
-          deliverBacklog: (owner, limit) => storage.emitOwed(owner, { actions }, limit),
-          replayed: (owner, outcome) => storage.replayed(owner, outcome, { actions }),
+          deliverBacklog: (owner, limit) => storage.emitOwed(owner, termsOf(owner), limit),
+          replayed: (owner, outcome) => storage.replayed(owner, outcome, termsOf(owner)),
         },
       })
     }),

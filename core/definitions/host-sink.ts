@@ -10,7 +10,7 @@ import { type Delivery, type SendingHooks, SinkPlugin, type Waiting } from "../p
 /** A sink's delivery policies as input. Omitted fields use their defaults. */
 type Policies = Pick<
   typeof SinkDefinition.Encoded,
-  "retry" | "throttle" | "aggregate" | "concurrency" | "buffer" | "resets"
+  "retry" | "throttle" | "aggregate" | "concurrency" | "buffer" | "resets" | "confirmations"
 >
 
 /**

@@ -157,6 +157,8 @@ export interface PutInputs {
     readonly buffer?: "MEMORY" | "DURABLE" | (string & {}) | undefined
     /** Whether the sink gets a reset after the database was restored from a backup. Default: `false`. */
     readonly resets?: boolean | undefined
+    /** How deep a match's block must be before the sink gets it: a number of blocks, `safe` or `finalized`, or a map from each network's id to one of those. */
+    readonly confirmations?: number | bigint | "safe" | "finalized" | (string & {}) | Record<string, unknown> | undefined
     readonly [key: string]: unknown
   }
   readonly list: {

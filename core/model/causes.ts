@@ -144,6 +144,14 @@ export const TROUBLES = {
     remedy:
       "Compare the finalized block with a block explorer. If it moves there, repair the node or put another first in urls. Otherwise wait for the chain: without head_first, nothing is lost.",
   },
+  confirmations_unknown: {
+    severity: "critical",
+    action: null,
+    isDelay: true,
+    text: "it cannot tell when matches are confirmed, so they wait",
+    remedy:
+      "Give that sink or action a value of confirmations that this network can tell: a number of blocks, or 0 for no wait. Bring back one that is missing. Nothing is lost meanwhile.",
+  },
   head_old: {
     ...ofNetwork,
     isDelay: true,

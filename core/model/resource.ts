@@ -1,5 +1,6 @@
 import { Schema, SchemaGetter } from "effect"
 import { revisionOf } from "./canonical.ts"
+import { DeclaredConfirmations } from "./confirmations.ts"
 import type { Severity } from "./message.ts"
 import { Aggregate, between, GateDefinition, MAX_CONCURRENCY, orElse, positiveInt, Retry, Throttle } from "./policy.ts"
 import { monitorWording, networkWording } from "./wording.ts"
@@ -119,6 +120,10 @@ export const SinkDefinition = Schema.Struct({
   resets: Schema.optionalKey(Schema.Boolean).annotateKey({
     description: "Whether the sink gets a reset after the database was restored from a backup.",
     default: false,
+  }),
+  confirmations: Schema.optionalKey(DeclaredConfirmations).annotateKey({
+    description:
+      "How deep a match's block must be before the sink gets it: a number of blocks, `safe` or `finalized`, or a map from each network's id to one of those.",
   }),
 })
 export type SinkDefinition = typeof SinkDefinition.Type

@@ -72,6 +72,7 @@ export {
   UsePeer,
   type WrittenSource,
 } from "./contract/source.ts"
+export { Confirmations } from "../model/confirmations.ts"
 export { compareCursors, Cursor, endOf, isAfter, MAX_SECONDARY, nextOf, startOf } from "../model/cursor.ts"
 export {
   type AddressFormat,

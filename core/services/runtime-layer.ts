@@ -8,7 +8,7 @@ import { EventStore } from "../actions/event-store.ts"
 import { RenamedMonitors } from "../actions/former-monitors.ts"
 import { layerActions } from "../actions/layer.ts"
 import { slotsFor } from "../actions/runner/slots.ts"
-import { actionsPlugin, subscriptions, withOutbox } from "../actions/sink.ts"
+import { actionsPlugin, withOutbox } from "../actions/sink.ts"
 import { explainMissingStore } from "../actions/store/no-entities.ts"
 import { closingWithin } from "../base/shutdown.ts"
 import { Placement } from "../runtime/cluster/advice.ts"
@@ -92,12 +92,12 @@ export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never
   const settings = { ...defaultSettings, ...options.settings }
   const sinks: ReadonlyArray<object> = options.resources?.sinks ?? []
   const hosts = sinks.filter(isHostSink)
-  const subscribed = subscriptions(options.actions ?? [])
+  const { actions: programActions = [] } = options
   const foundation = Layer.mergeAll(
-    subscribed === undefined ? options.storage : Layer.provide(withOutbox(subscribed), options.storage),
+    programActions.length === 0 ? options.storage : Layer.provide(withOutbox(programActions), options.storage),
     Plugins.layer({
       plugins: [
-        ...(subscribed === undefined ? [] : [actionsPlugin]),
+        ...(programActions.length === 0 ? [] : [actionsPlugin]),
         ...(options.plugins ?? []),
         ...hosts.map(hostPlugin),
       ],

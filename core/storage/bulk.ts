@@ -43,6 +43,8 @@ export interface BulkInserts {
   readonly addEvents: (events: ReadonlyArray<NewEvent>, terms: Partial<EventTerms>, now: number) => void
   /** Writes retraction events for the actions that received each match. Skips matches without an event. */
   readonly retractEvents: (pks: ReadonlyArray<number>, terms: EventTerms, now: number) => void
+  /** Wakes the runner of the actions when the transaction has committed. Writing an event does that too. */
+  readonly wakeActions: () => void
 }
 
 export interface BulkHits {

@@ -19,7 +19,7 @@ export interface NewDelivery {
   readonly pk: number
   readonly cursor: Cursor
   /** The state in which the delivery is stored. Only deliveries to the outbox sink start as delivered. */
-  readonly state: "pending" | "offered" | "delivered" | "dead" | "silenced"
+  readonly state: "pending" | "offered" | "delivered" | "dead" | "silenced" | "unconfirmed"
   readonly slot: boolean
   readonly digest: string | null
   /** Set for a dead letter: its sequence number, the match's monitor, and the reason. */
@@ -66,6 +66,8 @@ export interface RowTerms extends Partial<EventTerms> {
   readonly offer: ReadonlyMap<string, number>
   /** The sinks whose deliveries the checkpoint does not wait for. */
   readonly durable: ReadonlySet<string>
+  /** Whether the deliveries for a sink are stored as unconfirmed. By default, none are. */
+  readonly mustWait?: ((sink: string) => boolean) | undefined
 }
 
 const NONE: ReadonlyArray<string> = []
@@ -105,6 +107,7 @@ export const rowsOf = (
     }
     for (const sink of sinks) {
       const isOutbox = goesToOutbox(sink, terms)
+      const mustWait = terms.mustWait?.(sink) === true
       const holds = slot && !terms.durable.has(sink)
       for (let i = 0; i < members.length; i++) {
         const { match, life } = members[i]!
@@ -119,6 +122,10 @@ export const rowsOf = (
         if (isOutbox) {
           deliveries.push({ seq, sink, pk, cursor, state: "delivered", slot: false, digest: emission, dead: null })
           events.push({ monitor: match.monitor, pk, matchId: match.id, life, primary: cursor.primary, emission })
+          continue
+        }
+        if (mustWait) {
+          deliveries.push({ seq, sink, pk, cursor, state: "unconfirmed", slot: false, digest: emission, dead: null })
           continue
         }
         const left = offers.get(sink) ?? 0

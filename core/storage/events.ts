@@ -4,6 +4,15 @@
  */
 export const OUTBOX_SINK = "actions"
 
+const OF_ACTION = `${OUTBOX_SINK}/`
+
+/** The name under which an action's unconfirmed deliveries are stored, in place of a sink. No sink's id has a slash. */
+export const recipientOfAction = (action: string): string => OF_ACTION + action
+
+/** The action that a recipient stands for, or null if it is a sink. */
+export const actionOf = (recipient: string): string | null =>
+  recipient.startsWith(OF_ACTION) ? recipient.slice(OF_ACTION.length) : null
+
 /** Whether a delivery is stored as delivered, together with its event. */
 export const goesToOutbox = (sink: string, terms: Partial<EventTerms> | undefined): boolean =>
   sink === OUTBOX_SINK && terms?.actions !== undefined
@@ -30,6 +39,8 @@ export interface NewEvent {
 export interface EventTerms {
   /** The names of the actions that subscribe to each monitor. Each gets one delivery per event. */
   readonly actions: ReadonlyMap<string, ReadonlyArray<string>>
+  /** The further actions of each monitor, which wait for confirmations on this network. */
+  readonly waitingActions?: ReadonlyMap<string, ReadonlyArray<string>>
   /** The W3C trace context to store with new events. */
   readonly traceparent?: string | null
 }

@@ -2,6 +2,8 @@ import { setImmediate } from "node:timers/promises"
 import type { EntityManager } from "@mikro-orm/core"
 import { matchType, OUTBOX_SINK } from "./events.ts"
 import { NETWORK_DELETED } from "./operations/pruned-ranges.ts"
+import { DROPPED_STATE } from "./operations/recipients.ts"
+import { UNCONFIRMED_MATCHES } from "./operations/unconfirmed.ts"
 import { execute, select } from "./orm.ts"
 import { among, GREATEST, JOIN, LEAST, ROW_ID, type Sql, sql } from "./sql.ts"
 
@@ -123,6 +125,14 @@ export const removeReceipts = async (em: EntityManager, database: keyof Sql, sin
  * was chosen.
  */
 const STILL_OPEN: Sql = { sqlite: "", postgres: "AND state IN ('waiting', 'parked')" }
+
+/** Drops the unconfirmed deliveries of a deleted sink or monitor. */
+export const cancelUnconfirmed = async (em: EntityManager, database: keyof Sql, by: DeletedResource): Promise<void> => {
+  const [column, value] = "sink" in by ? ["d.sink", by.sink] : ["m.monitor", by.monitor]
+  const statement = sql`UPDATE deliveries SET state = ${DROPPED_STATE}
+    WHERE seq ${among(sql`SELECT d.seq FROM ${UNCONFIRMED_MATCHES} AND ${column} = ? ${LIMIT}`)}`
+  await inChunks(em, statement[database], value)
+}
 
 /**
  * Cancels the waiting and parked deliveries to actions of a deleted sink or monitor. Retractions are still delivered

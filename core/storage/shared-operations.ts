@@ -28,6 +28,7 @@ import { resourceOperations } from "./operations/resources.ts"
 import { rewindPreviewOperations } from "./operations/rewind-preview.ts"
 import { rollbackOperations } from "./operations/rollback.ts"
 import { sinkActivityOperations } from "./operations/sink-activity.ts"
+import { unconfirmedOperations } from "./operations/unconfirmed.ts"
 import type { Database } from "./queries.ts"
 
 /** The operations that are written once, for both databases. */
@@ -43,6 +44,7 @@ export const sharedOperations = (database: Database) => ({
   ...incidentOperations(database),
   ...rereadOperations(database),
   ...deliveryOperations(database),
+  ...unconfirmedOperations(database),
   ...receiptOperations(database),
   ...rewindPreviewOperations(database),
   ...rollbackOperations(database),

@@ -32,6 +32,7 @@ import type { ResourceOperations } from "./operations/resources.ts"
 import type { RewindPreviewOperations } from "./operations/rewind-preview.ts"
 import type { RollbackOperations } from "./operations/rollback.ts"
 import type { SinkActivityOperations } from "./operations/sink-activity.ts"
+import type { UnconfirmedOperations } from "./operations/unconfirmed.ts"
 import type { OrmOptions } from "./orm.ts"
 
 export type { NewMatch } from "../rules/gates/emission.ts"
@@ -52,6 +53,7 @@ export type * from "./operations/receipts.ts"
 export type * from "./operations/rereads.ts"
 export type * from "./operations/rollback.ts"
 export type { SinkNote } from "./operations/sink-activity.ts"
+export type { OldestUnconfirmed } from "./operations/unconfirmed.ts"
 
 /**
  * All operations of the storage.
@@ -70,6 +72,7 @@ export interface StorageOperations
     IncidentOperations,
     RereadOperations,
     DeliveryOperations,
+    UnconfirmedOperations,
     ReceiptOperations,
     RewindPreviewOperations,
     RollbackOperations,

@@ -1,5 +1,6 @@
 import { because, type Condition } from "../../model/condition.ts"
 import type { Cursor } from "../../model/cursor.ts"
+import type { OldestUnconfirmed } from "../../storage/storage.ts"
 import { SinkNotes } from "./sink-notes.ts"
 import { WaitingEvents } from "./waiting-events.ts"
 
@@ -43,6 +44,9 @@ export class NetworkStatus {
   readonly sinkNotes = new SinkNotes()
   /** The events that the source has deferred. It is empty while another process runs the network. */
   waitingEvents = new WaitingEvents()
+
+  /** The oldest unconfirmed delivery of each sink and action, as the pipeline last read it. */
+  unconfirmed: ReadonlyArray<OldestUnconfirmed> = []
 
   /** Clears what the previous pipeline reported. */
   reset(): void {

@@ -18,6 +18,7 @@ import type { Hold } from "../../storage/operations/held-matches.ts"
 import type { LateMintInput, NewMatch } from "../../storage/storage.ts"
 import type { ActivityCounter } from "./activity.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
+import type { Confirmer } from "./confirmer.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import type { PendingProgress } from "./pending-progress.ts"
 import { isAmong, type Progress } from "./progress.ts"
@@ -69,6 +70,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
   pending: PendingProgress,
   activity: ActivityCounter,
   onHeld: (holds: ReadonlyArray<Hold>) => void,
+  { mustWait, noteChange }: Confirmer,
 ): Effect.fn.Return<Committer, never, OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints, values } = options
   const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
@@ -144,6 +146,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
       checkpoint,
       listRevision,
       isCritical,
+      mustWait,
       onInsert,
       activity: activity.takeForCommit(now),
       traceparent: traceparentOf(span),
@@ -176,7 +179,14 @@ export const makeCommitter = Effect.fnUntraced(function* (
       () => committing(input.alerts?.matches ?? input.matches),
       Effect.fnUntraced(function* (span) {
         const matches = withSilences(silencesAt(clock.currentTimeMillisUnsafe()), input.matches)
-        const late = yield* storage.mintLate(owner, { ...input, matches, isCritical, traceparent: traceparentOf(span) })
+        const late = yield* storage.mintLate(owner, {
+          ...input,
+          matches,
+          isCritical,
+          mustWait,
+          traceparent: traceparentOf(span),
+        })
+        noteChange()
         metrics.silenced(late)
         if (late.holds !== undefined) onHeld(late.holds)
         onFound?.(late.shown)

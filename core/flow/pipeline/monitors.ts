@@ -1,4 +1,5 @@
 import { Context } from "effect"
+import type { Confirmations } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, MatchReport } from "./matcher.ts"
@@ -22,6 +23,8 @@ export class NetworkMonitors extends Context.Service<
       /** Reports that notices may have been stored, so that they are sent. */
       readonly onNotices: () => void
     }
+    /** The confirmations that a sink or an action waits for, or null if they are unknown. Without it, none waits. */
+    readonly confirmationsOf?: (recipient: string) => Confirmations | null
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
     readonly sinceOf?: (monitor: string) => number | undefined
     readonly isDerived?: (monitor: string) => boolean

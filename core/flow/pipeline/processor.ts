@@ -2,9 +2,10 @@
  * Turns a source's batches into stored matches and deliveries. One fiber takes batches (live-batches.ts), late batches
  * (late-batches.ts), backfill steps and verdicts from one queue, so their commits (committer.ts) never overlap.
  * While the queue is empty, it commits the progress that is due, and what waits for no batch: activity, resolutions, and
- * what a silence has held back.
+ * what a silence has held back. Between two messages, it releases the deliveries that have their confirmations (confirmer.ts).
  */
 import { type Cause, Clock, Context, Deferred, Effect, Latch, Option, Queue, type Scope, type Tracer } from "effect"
+import type { ChainDepth } from "../../model/confirmations.ts"
 import { type Cursor, formatCursor } from "../../model/cursor.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { LateBatch, SourceBatch } from "../../plugin/contract/source.ts"
@@ -15,6 +16,7 @@ import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes } from "./alerts/block-times.ts"
 import { LARGE_BATCH } from "./chunks.ts"
 import { type CommitterOptions, makeCommitter, type OnFound } from "./committer.ts"
+import { makeConfirmer } from "./confirmer.ts"
 import { makeFailureReporter } from "./failures.ts"
 import { makeHeld } from "./held/held.ts"
 import { makeLateBatches } from "./late-batches.ts"
@@ -35,6 +37,10 @@ export interface Processor {
   readonly judge: (reevaluation: Reevaluation) => Effect.Effect<boolean>
   /** Sets the source that is asked for the times of blocks. */
   readonly useSource: (source: BlockTimes["source"]) => void
+  /** Enqueues a report of how deep the batches so far are, which releases the deliveries that wait for that. */
+  readonly confirm: (depth: ChainDepth) => Effect.Effect<void>
+  /** Releases the deliveries that the edit of a sink has confirmed, without waiting for the next block. */
+  readonly releaseConfirmed: () => void
   /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
   readonly resolveEndedAlerts: () => void
   readonly run: Effect.Effect<void, NetworkFault | StaleBatch, OwnedNetwork>
@@ -72,6 +78,7 @@ type Message =
       readonly isStored: Deferred.Deferred<boolean>
     }
   | { readonly _tag: "Resolve" }
+  | { readonly _tag: "Confirm"; readonly depth: ChainDepth | null }
   | { readonly _tag: "AwaitCommitted"; readonly done: Deferred.Deferred<void> }
 
 /** Batches that may wait to be matched. Beyond this, `emit` waits. */
@@ -88,7 +95,8 @@ export const makeProcessor = Effect.fnUntraced(function* (
   const pending = new PendingProgress()
   const activity = new ActivityCounter(options.values)
   const held = yield* makeHeld
-  const committer = yield* makeCommitter(options, pending, activity, held.wait)
+  const confirmer = yield* makeConfirmer(options.dispatch)
+  const committer = yield* makeCommitter(options, pending, activity, held.wait, confirmer)
   const { flush, commitLate } = committer
   const blocks = new BlockTimes(status)
   const alerts = yield* makeAlerts(blocks, commitLate)
@@ -123,6 +131,10 @@ export const makeProcessor = Effect.fnUntraced(function* (
 
   const handle = (message: Message): Effect.Effect<void, NetworkFault | StaleBatch, OwnedNetwork> => {
     if (message._tag === "Resolve") return alerts.resolveEnded
+    if (message._tag === "Confirm") {
+      const { depth } = message
+      return depth === null ? Effect.void : Effect.map(flush, () => confirmer.noteDepth(depth, options.committed()!))
+    }
     if (message._tag === "Commit")
       return Effect.flatMap(message.commit, (isStored) => Effect.asVoid(Deferred.succeed(message.isStored, isStored)))
     if (message._tag === "AwaitCommitted")
@@ -150,7 +162,8 @@ export const makeProcessor = Effect.fnUntraced(function* (
     const handled = held.mayBeDue() ? Effect.andThen(releaseHeld, () => handle(message)) : handle(message)
     return Effect.tap(handled, betweenBatches.open)
   }
-  const step = Effect.flatMap(next, Option.match({ onNone: () => idle, onSome: handleWhole }))
+  const turn = Effect.flatMap(next, Option.match({ onNone: () => idle, onSome: handleWhole }))
+  const step = Effect.suspend(() => (confirmer.isDue() ? confirmer.release : turn))
   const accept = (message: Message) => Effect.asVoid(Queue.offer(queue, message))
   const services = Context.pick(NetworkMonitors)(yield* Effect.context<NetworkMonitors>())
   const inTurn = Effect.fnUntraced(function* (
@@ -182,6 +195,11 @@ export const makeProcessor = Effect.fnUntraced(function* (
     judge: (reevaluation) => inTurn(Effect.andThen(flush, commitReevaluation(reevaluation, alerts, commitLate))),
     useSource: (source) => {
       blocks.source = source
+    },
+    confirm: (depth) => accept({ _tag: "Confirm", depth }),
+    releaseConfirmed: () => {
+      // The message only ends the wait for the next one. If the queue is full, there is no such wait.
+      if (confirmer.noteChange()) Queue.offerUnsafe(queue, { _tag: "Confirm", depth: null })
     },
     resolveEndedAlerts: () => {
       // If the queue is full, the batches in it do the same.

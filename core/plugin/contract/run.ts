@@ -1,5 +1,6 @@
 /* What the runtime and a running source tell each other. */
 import type { Effect } from "effect"
+import type { ChainDepth, Confirmations } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Fields } from "../../model/fields.ts"
 import type { Answers } from "./answers.ts"
@@ -130,6 +131,16 @@ export interface SourceRun<Selector> {
    * Without it, lag is inferred from heads and batches, which can take an hour, so emit batches also without events.
    */
   readonly polled?: (poll: SourcePoll) => Effect.Effect<void>
+  /**
+   * @internal The confirmations that the network's sinks and actions wait for. Call it before each poll. If a source never
+   * does, those sinks get a fault.
+   */
+  readonly waits?: () => ReadonlyArray<Confirmations>
+  /**
+   * @internal Reports how deep the emitted blocks are, while `waits` has any. Call it after a poll, and only once those
+   * blocks are known to be on the chain of that poll.
+   */
+  readonly confirm?: (depth: ChainDepth) => Effect.Effect<void>
   /** @internal When a poll must find out whether the chain has halted, or Infinity. The usual wait can be too long for that. */
   readonly pollDueAt?: () => number
   /** Reports why the source is not advancing (shown as the network's `error`), or null once it recovers. */
@@ -169,9 +180,11 @@ export interface SourcePoll extends SourceHead {
   readonly clock?: "exact" | { readonly maxAgeMs: number } | undefined
   /**
    * Set it if the chain decides what is `confirmed`: the time of that primary, and the longest wait that is usual. It
-   * enables the fault `finality_stalled`.
+   * enables the fault `finality_stalled`. With `primary`, it describes an earlier primary, which a sink waits for.
    */
-  readonly finality?: { readonly time: number; readonly usualMs?: number | undefined } | undefined
+  readonly finality?:
+    | { readonly time: number; readonly usualMs?: number | undefined; readonly primary?: number | undefined }
+    | undefined
   /** @internal The chain has halted if its head stands still for this long. It enables the fault `chain_silent`. */
   readonly standstillMs?: number | undefined
   /**

@@ -107,11 +107,12 @@ export const makeDeletions = Effect.fnUntraced(function* (
     // Read first, because these alerts and events turn into a backlog.
     const hasAlerts = by.monitor === undefined && (yield* hasAlertsToResolve(by, isEnding))
     const waiting = by.monitor === undefined ? undefined : (yield* waitingOf([by.monitor])).get(by.monitor)
-    const { owed, dead, actions } = yield* storage.debts(by)
+    const { owed, unconfirmed, dead, actions } = yield* storage.debts(by)
     const remaining = [
       ...(waiting ? [`has ${waitingText(waiting)}`] : []),
       ...(hasAlerts ? ["has alerts to resolve"] : []),
       ...(owed > 0 ? [`has a backlog of ${owed} deliveries`] : []),
+      ...(unconfirmed > 0 ? [`has ${unconfirmed} deliveries that wait for confirmations`] : []),
       ...(dead > 0 ? [`keeps ${dead} dead letters`] : []),
       ...(actions > 0 ? [`has ${actions} unfinished action deliveries`] : []),
     ]
@@ -160,8 +161,8 @@ export const makeDeletions = Effect.fnUntraced(function* (
       yield* requireNoBacklog(`sink "${id}"`, { sink: id }, discard)
       // In a cluster, the other owners reopen their pipelines before the deletion returns.
       for (const network of cluster.address === null ? supervisors.networks() : []) {
-        const { owed, dead } = yield* storage.debts({ network, sink: id })
-        if (owed + dead > 0) yield* ownedHere(network)
+        const { owed, unconfirmed, dead } = yield* storage.debts({ network, sink: id })
+        if (owed + unconfirmed + dead > 0) yield* ownedHere(network)
       }
       yield* commit({ deleteSinks: [id], ...(discard ? { discard: [{ sink: id }] } : {}) })
     })

@@ -1,22 +1,16 @@
-import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
+import type { MonitorEntry } from "../../definitions/catalog.ts"
 import { trackedOf } from "../../definitions/monitor-table.ts"
 import { noticeDestinations } from "../../definitions/notices.ts"
-import type { SinkRegistry } from "../../definitions/sink-registry.ts"
 import { sinceOf } from "../../definitions/watches/coverage.ts"
 import { repeatOf } from "../../model/gate.ts"
 import { atLevel } from "../../model/resource.ts"
-import type { InterestVersions } from "../../flow/pipeline/interest-versions.ts"
 import type { TrackedMonitor } from "../../flow/pipeline/skipped.ts"
 import { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
 import type { Silences } from "../../rules/gates/silences.ts"
+import type { SupervisedNetwork } from "./supervised-network.ts"
 
 /** Connects a network's pipeline to its monitors in the catalog. */
-export const catalogMonitors = (
-  catalog: Catalog,
-  sinks: SinkRegistry,
-  network: string,
-  interests: InterestVersions,
-) => {
+export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: SupervisedNetwork["Service"]) => {
   /** Undefined if the monitor was edited or deleted since it was compiled. */
   const entryOf = (monitor: TrackedMonitor): MonitorEntry | undefined => {
     const entry = catalog.monitors.get(monitor.id)
@@ -40,6 +34,7 @@ export const catalogMonitors = (
     sinksOf: (monitor, severity) => catalog.sinksOf(network, monitor, severity),
     ownSinksOf: (monitor) =>
       catalog.sinksOf(network, monitor) === null ? [] : (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []),
+    confirmationsOf: (recipient) => waits.of(recipient),
     sinceOf: (monitor) => sinceOf(catalog, monitor),
     isDerived: (monitor) => catalog.watches.isDerived(monitor),
     repeatOf: (monitor) => repeatOf(catalog.monitors.get(monitor)?.stored.definition.gate),

@@ -267,7 +267,7 @@ export const makeLifecycle = Effect.gen(function* () {
     status.head = null
     yield* (yield* SourceCache).clear
     const { run, stop } = yield* makeRetractions("pause")
-    const resolving = resolveWithoutPipeline(catalogMonitors(supervised.catalog, sinks, network, supervised.interests))
+    const resolving = resolveWithoutPipeline(catalogMonitors(supervised))
     yield* (yield* Senders).during(retractIn("Paused", { run: Effect.andThen(resolving, run), stop }))
   })
 
@@ -359,6 +359,7 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, condition.holds, parseAddress))
     yield* Effect.forkScoped(watchSourceSecrets)
     yield* Effect.forkScoped(watchLag)
+    yield* Effect.forkScoped(supervised.waits.watch)
     yield* Effect.forkScoped(runRereads)
     yield* Effect.forkScoped(Effect.scoped(refreshAlerts(sinks)))
     yield* Effect.forkScoped(status.sinkNotes.run(owner))

@@ -3,6 +3,7 @@ import { Signal } from "../../base/signal.ts"
 import type { SecretFiles } from "../../definitions/secret-files.ts"
 import type { CheckpointView, NetworkState } from "../../definitions/views.ts"
 import { because, type Condition } from "../../model/condition.ts"
+import type { ChainDepth } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { NetworkStatus } from "../../flow/ownership/status.ts"
 import type { Pipeline } from "../../flow/pipeline/pipeline.ts"
@@ -57,6 +58,8 @@ export interface RunningSource {
   waitingFor: string | null
   /** The chain may have lost everything after this cursor. */
   offeredRewind: Cursor | null
+  /** Whether the run has asked for the waits of the sinks, and so reports how deep its blocks are. */
+  knowsDepth: boolean
 }
 
 /** The mutable state of a network. The supervisor and its parts write it, and views read it. */
@@ -65,6 +68,8 @@ export class NetworkCondition {
   pipeline: Pipeline | null = null
   source: RunningSource | null = null
   lateness: Lateness | null = null
+  /** The source's last report of how deep its blocks are. It outlasts a run, so no delivery is released by it. */
+  depth: ChainDepth | null = null
   /** Why a setting has no effect. */
   warning: string | null = null
   /** Opens when the start of a new network no longer depends on the time. */

@@ -55,7 +55,8 @@ export const withPipelineRun = Effect.fnUntraced(function* <A, R>(
 })
 
 const openPipeline = Effect.gen(function* () {
-  const { network, catalog, sinks, condition, interests, mailbox } = yield* SupervisedNetwork
+  const supervised = yield* SupervisedNetwork
+  const { network, catalog, condition, mailbox } = supervised
   const hub = yield* FeedHub
   const onCheckpoint = (cursor: Cursor, updatedAt: number) => {
     condition.checkpoint = { network, cursor, updatedAt }
@@ -68,7 +69,7 @@ const openPipeline = Effect.gen(function* () {
   // Gates need the marks before the source runs.
   yield* catalog.lists.loadMarks(owner).pipe(untilStored(status))
   condition.pipeline = yield* makePipeline(onCheckpoint, onStaleBatch).pipe(
-    Effect.provideService(NetworkMonitors, catalogMonitors(catalog, sinks, network, interests)),
+    Effect.provideService(NetworkMonitors, catalogMonitors(supervised)),
   )
   return condition.pipeline
 })
@@ -153,6 +154,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const refresh = Effect.gen(function* () {
     publishInterests()
     pipeline.resolveEndedAlerts()
+    pipeline.releaseConfirmed()
     condition.refreshed.notify()
     const readiness = readinessOf(catalog, sinks, network)
     const isHeld = readiness._tag === "Broken" || readiness._tag === "Waiting"

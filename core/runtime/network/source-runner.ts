@@ -228,6 +228,7 @@ const publish = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
     ended: ended.await,
     waitingFor: null,
     offeredRewind: null,
+    knowsDepth: false,
   }
   yield* Effect.addFinalizer(() => {
     if (condition.source === running) condition.source = null
@@ -241,7 +242,7 @@ const withTime = (note: (now: number) => void) => Effect.map(Clock.currentTimeMi
 
 const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>) {
   const { owner, storage, status } = yield* OwnedNetwork
-  const { network, catalog, sinks, condition, interests } = yield* SupervisedNetwork
+  const { network, catalog, sinks, condition, interests, waits } = yield* SupervisedNetwork
   pipeline.useSource(source)
   // The previous run's batches must be committed before the resume cursor is read.
   status.source = "waits until earlier events are matched and enqueued for the sinks"
@@ -297,6 +298,11 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
       ),
     polled: (poll) =>
       withTime((now) => reports.onPoll(poll, now)).pipe(Effect.andThen(standstill.polled(poll, running.waitingFor))),
+    waits: () => {
+      running.knowsDepth = true
+      return waits.wanted
+    },
+    confirm: (depth) => Effect.suspend(() => pipeline.confirm((condition.depth = depth))),
     pollDueAt: standstill.dueAt,
     waiting: (reason) =>
       Effect.sync(() => {

@@ -9,6 +9,7 @@ import type { StorageError } from "../../storage/error.ts"
 import type { PruneInput } from "../../storage/storage.ts"
 import type { Mailbox } from "./mailbox.ts"
 import type { NetworkCondition } from "./network-condition.ts"
+import type { NetworkWaits } from "./waits.ts"
 
 export interface SupervisorOptions {
   readonly network: string
@@ -37,6 +38,7 @@ export class SupervisedNetwork extends Context.Service<
     readonly mailbox: Mailbox
     readonly metrics: NetworkMetrics
     readonly interests: InterestVersions
+    readonly waits: NetworkWaits
     /** Makes the enabled monitors a new version of the interests, if they changed. */
     readonly publishInterests: () => void
   }

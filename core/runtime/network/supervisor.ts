@@ -23,6 +23,7 @@ import { countRecent } from "../../model/network-gap.ts"
 import { gapsOf } from "./network-gaps.ts"
 import { readinessOf } from "./readiness.ts"
 import { SupervisedNetwork, type SupervisorOptions } from "./supervised-network.ts"
+import { NetworkWaits } from "./waits.ts"
 
 /** The handle through which services observe and control one network. Its states are described in lifecycle.ts. */
 export interface Supervisor {
@@ -96,7 +97,11 @@ export const makeSupervisor = Effect.fnUntraced(function* (
       catalog.enabledMonitorsOf(network).flatMap(({ active }) => (active._tag === "Success" ? [active.success] : [])),
     )
 
-  const supervised = SupervisedNetwork.of({ ...options, condition, mailbox, metrics, interests, publishInterests })
+  const waits = new NetworkWaits(options, condition, storage.outbox)
+  const journalDepth = () => options.journalDepth() + waits.longest
+  const retention = Effect.map(options.retention, (kept) => ({ ...kept, journalDepth: journalDepth() }))
+  const shared = { condition, mailbox, metrics, interests, publishInterests, waits, journalDepth, retention }
+  const supervised = SupervisedNetwork.of({ ...options, ...shared })
   const lifecycle = yield* Effect.provideService(makeLifecycle, SupervisedNetwork, supervised)
   const ended = yield* Deferred.make<void>()
   const fiber = yield* lifecycle.run.pipe(

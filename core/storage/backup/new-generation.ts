@@ -93,6 +93,7 @@ export function* markRestored(network: string): Queries<void> {
   for (const statement of [
     // These may have been sent since, so a reorganisation must retract them.
     sql`UPDATE deliveries SET state = 'offered' WHERE network = $1 AND settled_at IS NULL AND state = 'pending'`,
+    sql`UPDATE deliveries SET attempts = 1 WHERE network = $1 AND state = 'unconfirmed'`,
     // These may have been resolved since, by a change that is lost.
     sql`UPDATE alert_states SET firing = '{"unsent":"repeat",' || substr(${WITHOUT_UNSENT}, 2)
       WHERE network = $1 AND status = 'firing'`,

@@ -26,6 +26,7 @@ import { Watches } from "./0024-watches.ts"
 import { Revisions } from "./0025-revisions.ts"
 import { SeedBases } from "./0026-seed-bases.ts"
 import { WaitingCalls } from "./0027-waiting-calls.ts"
+import { Unconfirmed } from "./0028-unconfirmed.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -56,6 +57,7 @@ export const migrations = [
   { name: "0025-revisions", class: Revisions },
   { name: "0026-seed-bases", class: SeedBases },
   { name: "0027-waiting-calls", class: WaitingCalls },
+  { name: "0028-unconfirmed", class: Unconfirmed },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */

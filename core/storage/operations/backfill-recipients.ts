@@ -13,7 +13,7 @@ import { anyOf, sql } from "../sql.ts"
 import { readFormerMonitors } from "./former-monitors.ts"
 import { matchRemovalSql } from "./match-removal.ts"
 import { covers, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
-import { hasFailed, isUnseen, type Recipient, recipientsOf } from "./recipients.ts"
+import { hasFailed, isServed, isUnseen, type Recipient, recipientsOf } from "./recipients.ts"
 import type { Backfill } from "./rereads.ts"
 import { type Doubt, isDoubt, mayHaveOtherId, type Obstacle, type WithheldMatch } from "./withheld-matches.ts"
 
@@ -101,7 +101,7 @@ const verdictOf = (sink: string, { primary }: Cursor, stored: Life | undefined, 
     own.some((one) => one.kind === kind && states.includes(one.state))
   if (
     stored?.isCanonical &&
-    (hasState("pending", "offered", "delivered") || (sink === OUTBOX_SINK && stored.hasEvent))
+    (own.some((one) => one.kind === "match" && isServed(one)) || (sink === OUTBOX_SINK && stored.hasEvent))
   ) {
     return "has"
   }

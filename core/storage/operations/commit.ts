@@ -32,6 +32,7 @@ import { type ActivityTerms, countActivity } from "./monitor-activity.ts"
 import { keepRecords } from "./networks.ts"
 import { newestLives } from "./newest-lives.ts"
 import { storeRelease, unsilence } from "./silenced.ts"
+import { addEvents } from "./unconfirmed.ts"
 
 export const commitSql = {
   anyInRange: sql`SELECT 1 FROM matches WHERE network = $1 AND primary_pos >= $2 AND primary_pos <= $3
@@ -108,7 +109,7 @@ function* insert(network: NetworkRow, emissions: ReadonlyArray<Emission>, terms:
   })
   terms.onInsert?.()
   if (emissions.length > 0) yield* bulk("addMatches", rows, latenessOf(terms), now)
-  if (rows.events.length > 0) yield* bulk("addEvents", rows.events, terms, now)
+  if (rows.events.length > 0) yield* addEvents(rows.events, terms, now)
   const left = yield* countActivity(network.id, terms, rows, now)
   const silenced = rows.silenced.map(({ sink, match, life }) => ({
     sink,

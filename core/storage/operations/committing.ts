@@ -37,11 +37,13 @@ export interface MintInput extends Partial<EventTerms> {
   readonly activity?: Tallies
   /** @internal Whether all matches of a monitor are critical. Their silenced deliveries are then noted as held. */
   readonly isCritical?: (monitor: string) => boolean
+  /** @internal Whether the deliveries for a sink wait for confirmations. They are then stored as unconfirmed. */
+  readonly mustWait?: (sink: string) => boolean
   /** Is called just before the rows are inserted, which takes longest. The transaction may still fail. */
   readonly onInsert?: (() => void) | undefined
 }
 
-export interface LateMintInput extends Partial<EventTerms>, Pick<MintInput, "isCritical"> {
+export interface LateMintInput extends Partial<EventTerms>, Pick<MintInput, "isCritical" | "mustWait"> {
   /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
   readonly matches: ReadonlyArray<NewMatch & { readonly hash: string }>

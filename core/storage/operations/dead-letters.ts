@@ -1,5 +1,4 @@
 import { Struct } from "effect"
-import { bulk } from "../bulk.ts"
 import { type Columns, columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import {
   type DeadCause,
@@ -23,6 +22,7 @@ import { letterNetworks, SUMMARY } from "./letter-groups.ts"
 import { MAY_MISS_LATER_LIFE } from "./match-search.ts"
 import { TO_ACTIONS } from "./outbox.ts"
 import { putReceipts } from "./receipts.ts"
+import { addEvents } from "./unconfirmed.ts"
 
 export interface DeadLetterOperations {
   /** A page of dead letters, ordered by `died`. */
@@ -115,7 +115,7 @@ const RETRACTION = rowOf({
     "unsent" | "sent" | null
   >(sql`(SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l ${indexedBy("deliveries_journal")}
       WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
-      AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead', 'silenced') ${FENCE})
+      AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead', 'silenced', 'unconfirmed') ${FENCE})
     THEN 'unsent' ELSE 'sent' END ${LATER_LIFE} LIMIT 1)`),
   mayBePruned: computed<number>(`CAST(${MAY_MISS_LATER_LIFE} AS integer)`),
 }).map(({ later, mayBePruned, ...row }): DeadRetraction => ({
@@ -293,7 +293,7 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
       if (terms !== undefined) {
         const [letter] = yield* TO_ACTIONS.all(letterSql.letterToActions, seq, id)
         if (letter === undefined) return false
-        yield* bulk("addEvents", [letter.event], terms, now)
+        yield* addEvents([letter.event], terms, now)
       }
       const changed =
         state === "delivered"

@@ -195,6 +195,15 @@ export const deliverySql = {
     WHERE network = $1 AND sink = $2 AND settled_at IS NULL AND seq > $3 ORDER BY seq LIMIT $4) n`,
 }
 
+/** Reads those of a sink's rows that are undelivered, in any order. */
+export function* readUndelivered(
+  network: string,
+  sink: string,
+  seqs: ReadonlyArray<number>,
+): Queries<ReadonlyArray<DeliveryRow>> {
+  return (yield* DELIVERY.all(deliverySql.undeliveredAmong, seqs)).map(toDeliveryRow(network, sink))
+}
+
 /** The part of `settle` that both databases share. Null if there is none, as for most sinks. */
 export const restOfSettle = (network: string, { outcomes, unsent = [] }: SettleInput): Queries<void> | null =>
   unsent.length === 0 && outcomes.every(({ receipt }) => receipt === undefined)
@@ -209,9 +218,7 @@ function* storeRest(network: string, outcomes: ReadonlyArray<Outcome>, unsent: R
 export const deliveryOperations = ({ read }: Database): Omit<DeliveryOperations, "settle"> => ({
   owed: (network, sink, { kind, afterSeq, limit, among }) =>
     read("owed", function* () {
-      if (among !== undefined) {
-        return (yield* DELIVERY.all(deliverySql.undeliveredAmong, among)).map(toDeliveryRow(network, sink))
-      }
+      if (among !== undefined) return yield* readUndelivered(network, sink, among)
       const found =
         kind === undefined
           ? yield* DELIVERY.all(deliverySql.owed, network, sink, afterSeq, limit)

@@ -157,6 +157,8 @@ export const lookupSql = {
 const progressOf = ({ state, attempts, reason, settledAt }: Delivery): DeliveryProgress => {
   const progress = { attempts, reason: null, settledAt }
   if (state === "pending" || state === "offered") return { ...progress, state: "WAITING" }
+  if (state === "unconfirmed")
+    return { attempts: 0, settledAt: null, state: "WAITING", reason: "its block is not confirmed yet" }
   if (state === "delivered") return { ...progress, state: "DELIVERED" }
   if (state === "silenced") return { ...progress, state: "SILENCED" }
   if (state === "dead") return { ...progress, state: "DEAD", reason }

@@ -1,4 +1,5 @@
 import { type Stream, Struct } from "effect"
+import type { DeclaredConfirmations } from "../../model/confirmations.ts"
 import { deliveryId } from "../../model/sink-event.ts"
 import { bulk } from "../bulk.ts"
 import { columnsOf, rowOf } from "../columns.ts"
@@ -9,10 +10,16 @@ import type { Owner } from "../network-row.ts"
 import { all, type Database, type Read, run, type Write, type Writes } from "../queries.ts"
 import { anyOf, indexedBy, JOIN, sql, unindexed } from "../sql.ts"
 import { type Outcome, UNDELIVERED } from "./deliveries.ts"
+import { addEvents } from "./unconfirmed.ts"
 
 /** A sink whose deliveries commit with the match, as events. No worker sends them. */
 export interface Outbox {
   readonly sink: string
+  /** The program's actions by name, each with the monitors whose matches it gets. */
+  readonly actions: ReadonlyMap<
+    string,
+    { readonly monitors: ReadonlyArray<string>; readonly confirmations?: DeclaredConfirmations | undefined }
+  >
   /** Counts an action among the subscribers of a monitor, but only for retractions. */
   readonly alsoRetractTo: (action: string, monitor: string) => void
   /** Delivers up to `limit` rows that a process without an outbox left undelivered. Returns their number. */
@@ -95,7 +102,7 @@ export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperatio
       const events = found.filter(({ kind }) => kind === "match").map(({ event }) => event)
       const ended = found.filter(({ kind }) => kind === "retracted").map(({ event }) => event.pk)
       const seqs = found.map(({ seq }) => seq)
-      yield* bulk("addEvents", events, terms, now)
+      yield* addEvents(events, terms, now)
       yield* retractEvents(ended, terms, now)
       yield* run(outboxSql.emitted, now, seqs)
       return found.length

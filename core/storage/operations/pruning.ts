@@ -13,6 +13,7 @@ import { receiptSql, type SweptReceipt, unneededReceipts, SWEPT_RECEIPT } from "
 import { heldFrom, runningRereads } from "./rereads.ts"
 import { type IsCritical, releaseSpared, spare } from "./spared-matches.ts"
 import { makeSweep, type Swept, sweptAt } from "./sweep.ts"
+import { readOldestUnconfirmed } from "./unconfirmed.ts"
 
 export interface PruneInput {
   /** The length of the journal, in primaries. */
@@ -219,7 +220,8 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     const jobs = yield* runningRereads(id)
     const { deferralKey, keepFrom = Infinity, isCritical = () => false } = input
     const deferred = deferralKey === undefined ? [] : yield* all<[number]>(pruneSql.oldestRecord, id, deferralKey)
-    const held = [keepFrom, ...jobs.map(heldFrom), ...deferred.map(([primary]) => primary)]
+    const unconfirmed = (yield* readOldestUnconfirmed(id)).map(({ primary }) => primary)
+    const held = [keepFrom, ...jobs.map(heldFrom), ...deferred.map(([primary]) => primary), ...unconfirmed]
     const bound = Math.min(checkpoint.primary - input.journalDepth, ...held)
     const removal = new MatchRemoval(network, jobs, bound)
     const swept = yield* sweepMatches(id, removal, bound, input.limit, now, isCritical)

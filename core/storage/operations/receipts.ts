@@ -76,7 +76,7 @@ export const SWEPT_RECEIPT = rowOf({
     [stored.primaryPos, stored.matchPk, stored.seq],
     sql`(SELECT 1 FROM deliveries d ${indexedBy("deliveries_journal")}
     WHERE d.network = $1 AND d.primary_pos = r.primary_pos AND d.match_pk = r.match_pk AND d.sink = r.sink
-    AND (d.state IN ('pending', 'offered', 'dead') OR (d.state = 'silenced' AND r.status = '${HELD}')) ORDER BY d.seq LIMIT 1) IS NULL`,
+    AND (d.state IN ('unconfirmed', 'pending', 'offered', 'dead') OR (d.state = 'silenced' AND r.status = '${HELD}')) ORDER BY d.seq LIMIT 1) IS NULL`,
   ),
   ...Struct.omit(FIELDS, ["life", "value"]),
   ...Struct.pick(stored, ["monitor", "lastsUntil"]),

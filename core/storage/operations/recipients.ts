@@ -11,7 +11,7 @@ import { sql } from "../sql.ts"
 const d = columnsOf(DeliveryEntity)
 const RECIPIENT = rowOf({
   pk: d.matchPk,
-  ...Struct.pick(d, ["seq", "sink", "state"]),
+  ...Struct.pick(d, ["seq", "sink", "state", "attempts"]),
   kind: d.kind.narrow<Recipient["kind"]>(),
   isUnattempted: computed("CAST(attempts = 0 AND reason IS NOT NULL AS integer)").map(Boolean),
 })
@@ -33,6 +33,7 @@ export interface Recipient {
   readonly seq: number
   readonly sink: string
   readonly state: string
+  readonly attempts: number
   readonly kind: "match" | "retracted"
   /** Whether it died without an attempt, as when the predicate fails. */
   readonly isUnattempted: boolean
@@ -56,7 +57,16 @@ export function* recipientsOf(
   return (pk) => byMatch.get(pk) ?? []
 }
 
-export const mayHaveArrived = ({ state }: Recipient): boolean => !["pending", "cancelled", "silenced"].includes(state)
+/** Whether a sink may have got a delivery. An unconfirmed one has attempts only after a restore. */
+export const mayHaveArrived = ({ state, attempts }: Recipient): boolean =>
+  state === "unconfirmed" ? attempts > 0 : !["pending", "cancelled", "silenced"].includes(state)
+
+/** The state of an unfinished delivery that is dropped: `discarded` if it may have arrived, and otherwise `cancelled`. */
+export const DROPPED_STATE = `CASE WHEN state = 'pending' OR (state = 'unconfirmed' AND attempts = 0) THEN 'cancelled' ELSE 'discarded' END`
+
+/** Whether a sink has got a delivery, or will get it without anybody's help. */
+export const isServed = ({ state }: Recipient): boolean =>
+  ["unconfirmed", "pending", "offered", "delivered"].includes(state)
 
 export const hasFailed = ({ state }: Recipient): boolean => state === "dead" || state === "discarded"
 

@@ -15,6 +15,7 @@ import type {
 } from "../stored.ts"
 import { deadLetterCountSql } from "./dead-letters.ts"
 import { UNDELIVERED } from "./deliveries.ts"
+import { UNCONFIRMED_MATCHES } from "./unconfirmed.ts"
 
 export interface ResourceOperations {
   readonly resources: Read<StoredResources>
@@ -37,9 +38,10 @@ export interface ResourceOperations {
   /** Applies changes of resources in one transaction, and returns the new version. */
   readonly change: (changes: ResourceChanges) => Effect.Effect<number, StorageError | StaleResources>
   readonly seeds: Read<ReadonlyArray<SeedRecord>>
-  /** Counts what a deletion would drop: undelivered rows, dead letters and unfinished deliveries to actions. */
+  /** Counts what a deletion would drop: undelivered and unconfirmed rows, dead letters and unfinished deliveries to actions. */
   readonly debts: (by: { readonly network?: string; readonly monitor?: string; readonly sink?: string }) => Read<{
     readonly owed: number
+    readonly unconfirmed: number
     readonly dead: number
     readonly actions: number
   }>
@@ -80,14 +82,13 @@ export const resourceSql = {
   monitorProgressPage: sql`${OF_NETWORKS} AND id > $2 ORDER BY id LIMIT $3`,
 }
 
-/** Counts undelivered rows. Optional parameters, in order: network, sink, monitor. */
-export const undeliveredCountSql = (by: {
-  readonly network: boolean
-  readonly sink: boolean
-  readonly monitor: boolean
-}): Sql => {
+/** Counts undelivered rows, or else those that `rows` selects. Optional parameters, in order: network, sink, monitor. */
+export const undeliveredCountSql = (
+  by: { readonly network: boolean; readonly sink: boolean; readonly monitor: boolean },
+  rows = UNDELIVERED,
+): Sql => {
   const filter = equalities(1, { "p.network": by.network, "d.sink": by.sink, "m.monitor": by.monitor })
-  return sql`SELECT coalesce(sum((SELECT count(*) FROM ${UNDELIVERED} AND d.network = p.network ${filter})), 0)
+  return sql`SELECT coalesce(sum((SELECT count(*) FROM ${rows} AND d.network = p.network ${filter})), 0)
     FROM pipelines p ${by.network ? "WHERE p.network = $1" : ""}`
 }
 
@@ -134,10 +135,11 @@ export const resourceOperations = ({ read }: Database): Omit<ResourceOperations,
     read("debts", function* () {
       const by = { network: network !== undefined, sink: sink !== undefined, monitor: monitor !== undefined }
       const owed = yield* readNumber(undeliveredCountSql(by), network, sink, monitor)
+      const unconfirmed = yield* readNumber(undeliveredCountSql(by, UNCONFIRMED_MATCHES), network, sink, monitor)
       const dead = yield* readNumber(deadLetterCountSql(by), network, sink, monitor)
-      if (by.sink && sink !== OUTBOX_SINK) return { owed, dead, actions: 0 }
+      if (by.sink && sink !== OUTBOX_SINK) return { owed, unconfirmed, dead, actions: 0 }
       const type = monitor === undefined ? undefined : matchType(monitor)
       const actions = yield* readNumber(openActionsSql({ network: by.network, type: by.monitor }), network, type)
-      return { owed, dead, actions }
+      return { owed, unconfirmed, dead, actions }
     }),
 })

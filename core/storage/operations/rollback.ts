@@ -5,7 +5,7 @@ import { columnsOf, cursorIn, rowOf, type RowOf } from "../columns.ts"
 import { InvalidationEntity, MatchEntity } from "../entities/rows.ts"
 import { rollBackReminders, rollBackStates } from "./alerts.ts"
 import { StorageError } from "../error.ts"
-import { type EventTerms, goesToOutbox } from "../events.ts"
+import { actionOf, type EventTerms, goesToOutbox } from "../events.ts"
 import type { NetworkRow, Owner, RolledBack } from "../network-row.ts"
 import { all, type Database, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
 import { among, anyOf, indexedBy, sql } from "../sql.ts"
@@ -17,7 +17,8 @@ import { rollBackValues } from "./monitor-values.ts"
 import { retractEvents } from "./outbox.ts"
 import { covers, readPrunedHistory } from "./pruned-ranges.ts"
 import { pruneSql } from "./pruning.ts"
-import { liveSinksOf, mayHaveArrived, recipientsOf } from "./recipients.ts"
+import { DROPPED_STATE, liveSinksOf, mayHaveArrived, recipientsOf } from "./recipients.ts"
+import { presumeReceived } from "./unconfirmed.ts"
 
 /** A pending invalidation. It is stored from the first step of the rollback to the last. */
 export interface Invalidation {
@@ -56,7 +57,7 @@ export interface RollbackOperations {
    * Rollback step 2: retracts up to `limit` matches after `from`, in cursor order, in one transaction. Repeat it until
    * `done`.
    *
-   * Pending deliveries are cancelled and offered ones are discarded. Each sink that may have received the match
+   * Pending and unconfirmed deliveries are cancelled and offered ones are discarded. Each sink that may have received the match
    * (offered, delivered, dead or discarded) gets a pending retraction, which does not delay the checkpoint. A match in
    * the feed gets a retraction there. An emission is retracted as a whole if its newest member is after `from`.
    *
@@ -116,7 +117,7 @@ export const rollbackSql = {
     postgres: `UPDATE matches m SET ended = 1, ended_position = u.position
       FROM unnest($1::bigint[], $2::bigint[]) u(pk, position) WHERE m.pk = u.pk`,
   },
-  cancelOrDiscard: sql`UPDATE deliveries SET state = CASE state WHEN 'pending' THEN 'cancelled' ELSE 'discarded' END,
+  cancelOrDiscard: sql`UPDATE deliveries SET state = ${DROPPED_STATE},
     settled_at = $1 WHERE seq ${anyOf("$2")}`,
   endLetters: sql`UPDATE deliveries SET dead_kind = 'ended' WHERE seq ${anyOf("$1")}`,
 
@@ -194,14 +195,20 @@ function* endMatches(
   const recipients = yield* recipientsOf(network.id, places)
   const seqsOf = (...states: ReadonlyArray<string>) =>
     pks.flatMap(recipients).flatMap(({ seq, state }) => (states.includes(state) ? [seq] : []))
-  yield* run(rollbackSql.cancelOrDiscard, now, seqsOf("pending", "offered"))
+  yield* run(rollbackSql.cancelOrDiscard, now, seqsOf("unconfirmed", "pending", "offered"))
   yield* run(rollbackSql.endLetters, seqsOf("dead"))
+
+  for (const { sink, pk } of pks.flatMap(recipients).filter(mayHaveArrived)) {
+    const action = actionOf(sink)
+    if (action !== null) yield* presumeReceived(action, pk, now)
+  }
 
   const presumed = yield* presumedSinks(network, matches)
   const retractions = pks.flatMap((pk) => {
     const own = recipients(pk)
     const unrecorded = presumed.get(pk)?.filter((sink) => !own.some((one) => one.sink === sink)) ?? []
-    const sinks = new Set([...own.filter(mayHaveArrived).map(({ sink }) => sink), ...unrecorded])
+    const holders = own.filter((one) => mayHaveArrived(one) && actionOf(one.sink) === null)
+    const sinks = new Set([...holders.map(({ sink }) => sink), ...unrecorded])
     return Array.from(sinks, (sink): NewRetraction => ({
       sink,
       pk,

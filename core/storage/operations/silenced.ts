@@ -7,7 +7,7 @@ import { type HeldNote, type HeldPlace, insertNotes } from "./held-matches.ts"
 import { matchRemovalSql } from "./match-removal.ts"
 import { newestLives } from "./newest-lives.ts"
 import { receiptSql } from "./receipts.ts"
-import { recipientsOf } from "./recipients.ts"
+import { isServed, recipientsOf } from "./recipients.ts"
 
 /** What the end of a silence stores, besides the deliveries of the matches that it sends. */
 export interface Release {
@@ -62,7 +62,7 @@ export function* unsilence(
   const unsilenced = matches.map((match) => {
     const row = rows.get(match)
     if (row === undefined) return emissionOf([{ match, life: network.highestLife }], false)
-    const served = recipients(row.pk).filter(({ state }) => ["pending", "offered", "delivered"].includes(state))
+    const served = recipients(row.pk).filter(isServed)
     const sinks = match.sinks.filter((sink) => !served.some((delivery) => delivery.sink === sink))
     return emissionOf([{ match: { ...match, sinks }, ...row }], false)
   })

@@ -30,6 +30,7 @@ class Follower<Selector> {
   }
 
   readonly step: Effect.Effect<Step, SourceError> = Effect.gen({ self: this }, function* () {
+    const isDepthWanted = (this.#run.waits?.() ?? []).length > 0
     this.#chain.noteEmitted?.(this.#anchors.at(-1))
     const head = yield* this.#chain.head
     yield* this.#run.head(endOf(head.latest))
@@ -50,6 +51,7 @@ class Follower<Selector> {
       const awaited = yield* this.#run.awaited ?? Effect.succeed([])
       if (interests.interests.some(({ id }) => awaited.includes(id)))
         yield* this.#run.emit({ events: [], upTo: this.#cursor, resume: [], interests: interests.version })
+      if (isDepthWanted) yield* this.#reportDepth(head)
       return "idle"
     }
     if (last === undefined) yield* this.#confirmChain
@@ -58,8 +60,17 @@ class Follower<Selector> {
     yield* this.#run.emit(batch)
     this.#cursor = batch.upTo
     this.#anchors = [...this.#anchors, ...blocks.map(anchorOf)].slice(-this.#run.resume.depth - 1)
+    if (isDepthWanted) yield* this.#reportDepth(head)
     return batch.upTo.primary < head.confirmed ? "more" : "idle"
   }).pipe(Effect.tapError(() => Effect.sync(() => (this.#checkedHead = undefined))))
+
+  /** Tells the runtime how deep the emitted blocks are, after they were compared with the chain of this head. */
+  #reportDepth({ latest, confirmed }: ChainHead): Effect.Effect<void> {
+    const last = nextOf(this.#cursor) - 1
+    const final = this.#chain.isOrphaned === undefined ? confirmed : null
+    const depth = { latest: Math.min(latest, last + latest - confirmed), safe: final, finalized: final }
+    return this.#run.confirm?.(depth) ?? Effect.void
+  }
 
   /** Emits the events of missed blocks late, and returns the other blocks. */
   readonly #read = Effect.fnUntraced(function* (

@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { PluginRefused, type Secrets } from "../../../core/plugin/index.ts"
+import { Confirmations, PluginRefused, type Secrets } from "../../../core/plugin/index.ts"
 import {
   between,
   type Endpoint,
@@ -14,13 +14,6 @@ import {
   urlOrReference,
   WEB_SOCKET,
 } from "../../shared/json-rpc/index.ts"
-
-const expectedConfirmations = { message: 'expected a number of blocks up to 100000, "safe" or "finalized"' }
-
-const Confirmations = Schema.Union([
-  Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 100_000 }, expectedConfirmations)),
-  Schema.Literals(["safe", "finalized"]).annotate(expectedConfirmations),
-])
 
 /** Where inspections look ABIs up. Without a URL, the public service is asked. */
 const AbiServices = Schema.Union([

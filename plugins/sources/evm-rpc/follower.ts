@@ -37,6 +37,7 @@ import { ForkDetector } from "./forks/detector.ts"
 import { HashWindow } from "./forks/hash-window.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { Confirmations, KNOWN_TAGS } from "./head/confirmations.ts"
+import { DepthReports } from "./head/depth-reports.ts"
 import { earlyReads } from "./head/early-reads.ts"
 import { FirstSeen } from "./head/first-seen.ts"
 import { chooseGapEnd } from "./head/gap-end.ts"
@@ -105,6 +106,7 @@ export class Follower {
   readonly #routing: Effect.Effect<Routing>
   readonly #known: HashWindow
   readonly #confirmations: Confirmations
+  readonly #depths: DepthReports
   readonly #poller: HeadPoller
   readonly #sampler: Sampler
   readonly #firstSeen: FirstSeen
@@ -149,7 +151,8 @@ export class Follower {
       this.#record(id),
     )
     const recent = new RecentHeaders(chain)
-    this.#poller = new HeadPoller(chain, recent, config, announcements, this.#confirmations)
+    this.#depths = new DepthReports(chain, run, this.#known)
+    this.#poller = new HeadPoller(chain, recent, config, announcements, this.#confirmations, this.#depths)
     this.#sampler = new Sampler(chain, null, run.report)
     this.#firstSeen = new FirstSeen(chain, recent, config.poll_interval_ms, [
       earlyTraces(chain),
@@ -241,6 +244,8 @@ export class Follower {
       (read) => this.#headFirst.limit(read, Effect.as(this.#abandonRead, advanced)),
     )
     if (taken._tag === "Idle") this.#headFirst.rest()
+    if (taken._tag !== "Invalidated")
+      yield* this.#depths.report(poll, this.#next - 1, deepEnd === null && this.#next > blocks.next)
     this.#isCaughtUp = this.#next > target && this.#next <= latest.number + 1 && this.#past.isKnown
     const lowerHead = yield* this.#waiting.check(by, latest, this.#next, target)
     const step = taken._tag === "Idle" ? { ...taken, error: lowerHead ?? taken.error } : taken
@@ -407,7 +412,7 @@ export class Follower {
   }
 
   #emitRange(read: ReadRange, isNear: boolean): Effect.Effect<null, RpcFailure | SourceRefused> {
-    const keptFrom = this.#highest - this.#run.resume.depth
+    const keptFrom = (this.#depths.lowestTagged?.number ?? this.#highest) - this.#run.resume.depth
     const { begin, end } = read.contents
     const deferred = this.deferrals.forBatch({ from: this.#next, to: end.number }, read.routing, isNear)
     // A rollback reaches back only to the oldest anchor, so the network's first block needs one.

@@ -139,6 +139,12 @@ export const SinkType = builder.objectRef<SinkView>("Sink").implement({
       description: "Whether it gets a `reset` after a restore.",
       resolve: (sink) => sink.resets === true,
     }),
+    confirmations: t.field({
+      type: "JSON",
+      nullable: true,
+      description: "How deep a match's block must be before it is sent; null if it is sent at once.",
+      resolve: (sink) => sink.confirmations ?? null,
+    }),
     input: t.field({
       type: "JSON",
       description: "Its definition as a `SinkInput`, to be changed and put again. It is masked as `config` is.",
@@ -199,6 +205,12 @@ const SinkInput = builder.inputType("SinkInput", {
       resets: t.boolean({
         required: false,
         description: "Sends a `reset` after a restore. The receiver must understand it.",
+      }),
+      confirmations: t.field({
+        type: "JSON",
+        required: false,
+        description:
+          'Sends a match only once its block is this deep: a number of blocks, "safe" or "finalized", or an object with one of those for the id of each network.',
       }),
       ifRevision: t.string({
         required: false,

@@ -18,11 +18,13 @@ import { statements as acknowledged } from "../../../core/storage/migrations/002
 import { statements as watches } from "../../../core/storage/migrations/0024-watches.ts"
 import { statements as revisions } from "../../../core/storage/migrations/0025-revisions.ts"
 import { statements as seedBases } from "../../../core/storage/migrations/0026-seed-bases.ts"
+import { statements as unconfirmed } from "../../../core/storage/migrations/0028-unconfirmed.ts"
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
 /** The statements that turn a current database into one with the tables of the last release. */
-export const downgradeOnce = (_database: Dialect["database"]): Array<string> => [
+export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+  ...undo(unconfirmed(dialects[database])),
   "delete from mikro_orm_migrations where name > '0026-seed-bases'",
 ]
 

@@ -7,6 +7,7 @@ import {
   lettersBetweenSql,
 } from "../../../core/storage/operations/dead-letters.ts"
 import { openActionsSql, undeliveredCountSql } from "../../../core/storage/operations/resources.ts"
+import { UNCONFIRMED_MATCHES } from "../../../core/storage/operations/unconfirmed.ts"
 import type { Sql } from "../../../core/storage/sql.ts"
 
 const either = [false, true]
@@ -43,6 +44,10 @@ for (const sink of either) {
     for (const network of either) {
       statements[`deadLetterCount network=${network} ${filter}`] = deadLetterCountSql({ network, sink, monitor })
       statements[`undeliveredCount network=${network} ${filter}`] = undeliveredCountSql({ network, sink, monitor })
+      statements[`unconfirmedCount network=${network} ${filter}`] = undeliveredCountSql(
+        { network, sink, monitor },
+        UNCONFIRMED_MATCHES,
+      )
     }
   }
 }

@@ -50,8 +50,10 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
 /** Resolves the alerts of the series that have ended, for a network without a pipeline. It only stores the matches. */
 export const resolveWithoutPipeline = Effect.fnUntraced(function* (monitors: NetworkMonitors["Service"]) {
   const { network, owner, storage, onShown } = yield* OwnedNetwork
+  const waiting = new Set((yield* storage.oldestUnconfirmed(network)).map(({ recipient }) => recipient))
+  const mustWait = (sink: string) => waiting.has(sink) || Boolean(monitors.confirmationsOf?.(sink))
   yield* resolveEndedSeries(new Fold(network, monitors, yield* Clock.Clock), (input) =>
-    Effect.flatMap(storage.mintLate(owner, input), ({ shown, feedPosition }) =>
+    Effect.flatMap(storage.mintLate(owner, { ...input, mustWait }), ({ shown, feedPosition }) =>
       shown > 0 ? onShown(feedPosition) : Effect.void,
     ),
   )

@@ -1,3 +1,4 @@
+import type { SourcePoll } from "../../../plugin/contract/source.ts"
 import type { SourceReports } from "./reports.ts"
 
 /** How many times the usual wait a block may take to become final. If 15 minutes are usual, 45 are a stall. */
@@ -14,6 +15,9 @@ const LOCAL_DEPTH = 72
 
 const CREEPING_STEPS = 3
 
+/** The newest final primary of a poll that has `finality`. */
+export const finalOf = ({ finality, confirmed }: SourcePoll): number => finality?.primary ?? confirmed
+
 /** Judges whether blocks wait too long to become final. It goes by their times, so a restart hides nothing. */
 export class Finality {
   #last: { readonly confirmed: number; readonly ageMs: number } | null = null
@@ -28,8 +32,9 @@ export class Finality {
   /** Returns how long the first block that is not final has waited, or null if that is normal. */
   judge({ poll, timedHead, isLocal, firstUnconfirmed }: SourceReports, now: number): number | null {
     this.isSuspect = false
-    if (poll?.finality == null || timedHead === null || poll.confirmed >= poll.latest) return this.#verdict(null)
-    const { confirmed, latest, finality } = poll
+    if (poll?.finality == null || timedHead === null || finalOf(poll) >= poll.latest) return this.#verdict(null)
+    const { latest, finality } = poll
+    const confirmed = finalOf(poll)
     const chainNow = timedHead.time + (isLocal ? 0 : now - timedHead.seenAt)
     const ageMs = chainNow - finality.time
     if (this.#last !== null && confirmed > this.#last.confirmed) {

@@ -1,6 +1,6 @@
 import { counted, formatCount, formatDuration } from "../../../base/format.ts"
 import type { TroubleCause } from "../../../plugin/trouble.ts"
-import { Finality } from "./finality.ts"
+import { Finality, finalOf } from "./finality.ts"
 import { HeadAge } from "./head-age.ts"
 import { ReadingPace } from "./reading-pace.ts"
 import type { SourceReports } from "./reports.ts"
@@ -87,9 +87,9 @@ export class LagJudge {
   #ofFinality(reports: SourceReports, now: number): Lateness | null {
     const waitedMs = this.finality.judge(reports, now)
     if (waitedMs === null) return null
-    const { confirmed, latest, finality } = reports.poll!
+    const { latest, finality } = reports.poll!
     const usual = finality?.usualMs == null ? "" : `; up to ${duration(finality.usualMs)} is usual`
-    const detail = `block ${confirmed + 1} has waited for ${duration(waitedMs)}, and the head is ${latest}${usual}`
+    const detail = `block ${finalOf(reports.poll!) + 1} has waited for ${duration(waitedMs)}, and the head is ${latest}${usual}`
     return { cause: "finality_stalled", detail }
   }
 

@@ -1,5 +1,6 @@
 import { Clock, Effect } from "effect"
 import type { Source } from "../../../plugin/contract/source.ts"
+import { finalOf } from "./finality.ts"
 import type { LagJudge } from "./judge.ts"
 import type { SourceReports } from "./reports.ts"
 
@@ -55,8 +56,8 @@ export const lookUp = Effect.fnUntraced(function* (
   }
   if (finality.isSuspect || headAge.isSuspect) reports.isLocal ??= yield* askIsLocal(source)
   const { poll } = reports
-  if (finality.isSuspect && poll?.finality != null && reports.firstUnconfirmed?.primary !== poll.confirmed + 1) {
-    const primary = poll.confirmed + 1
+  if (finality.isSuspect && poll?.finality != null && reports.firstUnconfirmed?.primary !== finalOf(poll) + 1) {
+    const primary = finalOf(poll) + 1
     const time = source.blockAt === undefined ? poll.finality.time : yield* timeOf(source, primary)
     if (time !== null) reports.firstUnconfirmed = { primary, time }
   }

@@ -86,6 +86,11 @@ export const insertsOf = (group: Group): Remote<BulkInserts> => ({
     ])
   },
 
+  wakeActions: () =>
+    Effect.sync(() => {
+      group.wroteEvents = true
+    }),
+
   retractEvents: (pks, { traceparent = null }, now) => {
     if (pks.length === 0) return Effect.void
     group.wroteEvents = true

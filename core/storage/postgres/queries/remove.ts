@@ -1,7 +1,14 @@
 import { type EntityManager, LockMode } from "@mikro-orm/postgresql"
 import { letterKinds } from "../../dead-letter.ts"
 import { execute, select } from "../../orm.ts"
-import { cancelActions, CHUNK, type DeletedResource, removeNetwork, removeReceipts } from "../../removal.ts"
+import {
+  cancelActions,
+  cancelUnconfirmed,
+  CHUNK,
+  type DeletedResource,
+  removeNetwork,
+  removeReceipts,
+} from "../../removal.ts"
 import { type RowChanges, versionIn } from "../../resources.ts"
 import type { ResourceChanges } from "../../stored.ts"
 
@@ -116,6 +123,7 @@ const releaseRows = async (
       await cancelOrDiscard(em, "died", `d.network = ?${dead} AND d.dead_kind = ?`, [network, ...own, kind], now)
     }
   }
+  await cancelUnconfirmed(em, "postgres", by)
   await cancelActions(em, "postgres", by, now)
 }
 

@@ -28,7 +28,7 @@ const rowsFrom = (first: number, types: string): string => {
 const deliveriesFrom = (first: number): string =>
   `INSERT INTO deliveries (${deliveryColumns})
     SELECT u.seq, $1, u.sink, u.pk, $3, u.p, u.s, u.state, 0, u.slot, u.digest, $2,
-      CASE WHEN u.state IN ('dead', 'delivered', 'silenced') THEN $2::bigint END, u.died, u.dead_monitor,
+      CASE WHEN u.state NOT IN ('pending', 'offered') THEN $2::bigint END, u.died, u.dead_monitor,
       CASE u.state WHEN 'dead' THEN $3 END, u.reason, CASE u.state WHEN 'dead' THEN 'permanent' END
     FROM ${rowsFrom(first, "bigint text bigint bigint bigint text integer text bigint text text")}
       u(seq, sink, pk, p, s, state, slot, digest, died, dead_monitor, reason)`

@@ -137,6 +137,10 @@ export const makeInserts = (native: Native) => {
         insertDelivery.flush()
       },
 
+      wakeActions: () => {
+        group.wroteEvents = true
+      },
+
       retractEvents: (pks, { traceparent = null }, now) => {
         let seq: number | null = null
         for (const pk of pks) {

@@ -1,6 +1,7 @@
 import type { EntityManager } from "@mikro-orm/sqlite"
 import {
   cancelActions,
+  cancelUnconfirmed,
   CHUNK,
   deleteChunk,
   type DeletedResource,
@@ -29,6 +30,7 @@ const releaseRows = async (em: EntityManager, by: DeletedResource, now: number):
       value,
     )
   }
+  await cancelUnconfirmed(em, "sqlite", by)
   await cancelActions(em, "sqlite", by, now)
 }
 

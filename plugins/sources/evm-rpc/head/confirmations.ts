@@ -14,7 +14,7 @@ import { proveHead } from "./proven-head.ts"
 const DEPTH_OF = { safe: 32, finalized: 64 } as const
 
 /** How many answers in a row must lack a tag before it counts as missing. One such answer proves nothing. */
-const OMISSIONS = 10
+export const OMISSIONS = 10
 
 /** For how many polls, about two minutes, a node may accept a tag and have no block for it, as after a restart. */
 const EMPTY_ANSWERS = 240

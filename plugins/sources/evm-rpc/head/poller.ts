@@ -10,6 +10,7 @@ import type { RpcFailure } from "../rpc/errors.ts"
 import type { Header } from "../wire/header.ts"
 import type { HeadAnnouncements } from "./announcements.ts"
 import type { Confirmations } from "./confirmations.ts"
+import type { DepthReports } from "./depth-reports.ts"
 import { usualFinalityMs } from "./known-chains.ts"
 import { LONGEST, PollSchedule } from "./poll-schedule.ts"
 import { RECENT_BLOCKS, type RecentHeaders } from "./recent-headers.ts"
@@ -33,6 +34,7 @@ export class HeadPoller {
   readonly #config: Config
   readonly #announcements: HeadAnnouncements
   readonly #confirmations: Confirmations
+  readonly #depths: DepthReports
   readonly #schedule: PollSchedule
   readonly #recent: RecentHeaders
   #last: Pick<Poll, "latest" | "target"> | null = null
@@ -46,7 +48,9 @@ export class HeadPoller {
     config: Config,
     announcements: HeadAnnouncements,
     confirmations: Confirmations,
+    depths: DepthReports,
   ) {
+    this.#depths = depths
     this.#chain = chain
     this.#recent = recent
     this.#config = config
@@ -63,7 +67,9 @@ export class HeadPoller {
   ): Effect.fn.Return<Poll, RpcFailure | SourceRefused> {
     const now = yield* Clock.currentTimeMillis
     this.#announcements.polling()
-    const head = yield* this.#chain.tagged(this.#confirmations.tags, this.#expected(next, routing, now))
+    const tags = [...new Set([...this.#confirmations.tags, ...this.#depths.tagsToAsk()])]
+    const head = yield* this.#chain.tagged(tags, this.#expected(next, routing, now))
+    this.#depths.polled((tag) => head.others[tags.indexOf(tag)] ?? null)
     const { latest } = head
     const target = yield* this.#confirmations.newest(head)
     const before = this.#last
@@ -89,14 +95,18 @@ export class HeadPoller {
 
   /** What the runtime is told about a poll. Blocks that wait for the next one are no backlog. */
   factsOf({ latest, last }: Poll, rhythm: SourcePoll["rhythm"]): SourcePoll {
-    const time = this.#confirmations.taggedTime
+    // Finality is judged by the tag that lags most, whether the network waits for it or a sink.
+    const { lowestTagged } = this.#depths
+    const ofSink = lowestTagged !== null && lowestTagged.number < last ? lowestTagged : undefined
+    const time = ofSink === undefined ? this.#confirmations.taggedTime : blockTimeOf(ofSink).time
+    const usualMs = usualFinalityMs(this.#config.chain_id)
     return {
       latest: latest.number,
       confirmed: last,
       time: blockTimeOf(latest).time,
       intervalMs: LONGEST * this.#config.poll_interval_ms,
       clock: "exact",
-      finality: time === null ? undefined : { time, usualMs: usualFinalityMs(this.#config.chain_id) },
+      finality: time === null ? undefined : { time, usualMs, primary: ofSink?.number },
       standstillMs: HALT_MS,
       rhythm,
     }

@@ -21,7 +21,7 @@ export const takenBack = (test: Test): void => {
     Effect.gen(function* () {
       const { storage, owner, rows } = yield* withOneTakenBack()
       assert.deepStrictEqual(yield* storage.owed("net", "log", all), rows.slice(0, 2))
-      assert.deepStrictEqual(yield* storage.debts({ network: "net" }), { owed: 2, dead: 0, actions: 0 })
+      assert.deepStrictEqual(yield* storage.debts({ network: "net" }), { owed: 2, unconfirmed: 0, dead: 0, actions: 0 })
       assert.deepStrictEqual(yield* storage.openSlots("net"), [
         { cursor: at(1), rows: 1 },
         { cursor: at(2), rows: 1 },

@@ -1,0 +1,79 @@
+/*
+ * Releases the deliveries that have waited for the confirmations of their sink or action. It runs in the processor's fiber,
+ * between commits.
+ *
+ * Invariants:
+ * - A commit stores every delivery for such a recipient as unconfirmed. Only this file releases one.
+ * - A depth counts only for the blocks that were committed when the source reported it, because the source has compared only
+ *   those with the chain. A rollback closes the pipeline, and so forgets the depth.
+ * - If the confirmations of a recipient are unknown, its deliveries stay unconfirmed.
+ * - After the confirmations of a sink are removed, its new deliveries do not overtake those that still wait.
+ */
+import { Effect } from "effect"
+import { type ChainDepth, newestConfirmed } from "../../model/confirmations.ts"
+import { type Cursor, nextOf } from "../../model/cursor.ts"
+import type { WorkItem } from "../delivery/work-item.ts"
+import { OwnedNetwork } from "../ownership/owned-network.ts"
+import { NetworkMonitors } from "./monitors.ts"
+
+/** Deliveries that one transaction releases, which keeps it to a few ms. */
+const PAGE = 500
+
+export const makeConfirmer = Effect.fnUntraced(function* (
+  dispatch: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>,
+) {
+  const { network, owner, storage, status } = yield* OwnedNetwork
+  const { confirmationsOf = () => 0 } = yield* NetworkMonitors
+  /** The source's last report, and the last whole primary that was committed then. */
+  let known: { readonly depth: ChainDepth; readonly committed: number } | null = null
+  /** The recipients that may have unconfirmed deliveries. */
+  let waiting = new Set<string>()
+  let isDue = true
+
+  /** The newest primary whose deliveries a recipient may get now. */
+  const limitOf = (recipient: string): number => {
+    const confirmations = confirmationsOf(recipient)
+    if (confirmations === 0) return Number.MAX_SAFE_INTEGER
+    if (confirmations === null || known === null) return -Infinity
+    return Math.min(known.committed, newestConfirmed(known.depth, confirmations) ?? -Infinity)
+  }
+
+  const release = Effect.gen(function* () {
+    isDue = false
+    while (true) {
+      status.unconfirmed = yield* storage.oldestUnconfirmed(network)
+      waiting = new Set(status.unconfirmed.map(({ recipient }) => recipient))
+      let hasReleased = false
+      for (const { recipient, primary } of status.unconfirmed) {
+        const upTo = limitOf(recipient)
+        if (primary > upTo) continue
+        const rows = yield* storage.releaseConfirmed(owner, { recipient, upTo, limit: PAGE })
+        yield* dispatch(rows.map((row) => ({ row, slot: null, span: null })))
+        hasReleased = true
+      }
+      if (!hasReleased) return
+      yield* Effect.yieldNow
+    }
+  })
+
+  return {
+    /** Whether a commit must store the deliveries for a sink as unconfirmed. */
+    mustWait: (sink: string): boolean => {
+      if (confirmationsOf(sink) !== 0) waiting.add(sink)
+      return waiting.has(sink)
+    },
+    /** Takes a report of the source, after all batches before it are committed. */
+    noteDepth: (depth: ChainDepth, committed: Cursor): void => {
+      known = { depth, committed: nextOf(committed) - 1 }
+      isDue = true
+    },
+    /** Notes that deliveries may be confirmed without a new block, as after a late commit or the edit of a sink. */
+    noteChange: (): boolean => (isDue ||= known !== null || waiting.size > 0 || storage.outbox !== undefined),
+    /** Whether `release` may have work. It does not ask the database. */
+    isDue: (): boolean => isDue,
+    /** Releases all deliveries that are confirmed, and passes them to their workers. */
+    release,
+  }
+})
+
+export type Confirmer = Effect.Success<ReturnType<typeof makeConfirmer>>

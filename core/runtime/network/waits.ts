@@ -1,0 +1,99 @@
+/* The confirmations that the sinks and actions of a network wait for, and the fault that one cannot get them. */
+import { Effect } from "effect"
+import type { Catalog } from "../../definitions/catalog.ts"
+import type { SinkRegistry } from "../../definitions/sink-registry.ts"
+import { type Confirmations, confirmationsOn, newestConfirmed } from "../../model/confirmations.ts"
+import { backgroundJob } from "../../plugin/background-job.ts"
+import { makeTrouble } from "../../plugin/trouble.ts"
+import { actionOf, OUTBOX_SINK, recipientOfAction } from "../../storage/events.ts"
+import type { Outbox } from "../../storage/storage.ts"
+import type { NetworkCondition } from "./network-condition.ts"
+
+/** A network's id, with the definitions that this process has. */
+interface Definitions {
+  readonly network: string
+  readonly catalog: Catalog
+  readonly sinks: SinkRegistry
+}
+
+/** Tells how long the sinks and actions of one network wait. It reads their current definitions for each answer. */
+export class NetworkWaits {
+  readonly #options: Definitions
+  readonly #condition: NetworkCondition
+  readonly #actions: Outbox["actions"]
+
+  constructor(options: Definitions, condition: NetworkCondition, outbox: Outbox | undefined) {
+    this.#options = options
+    this.#condition = condition
+    this.#actions = outbox?.actions ?? new Map()
+  }
+
+  /** The confirmations of a sink or an action. Null if its map lacks the network, or if this process does not know it. */
+  of(recipient: string): Confirmations | null {
+    const declaring = this.#declaring(recipient)
+    return declaring === undefined ? null : confirmationsOn(declaring.confirmations, this.#options.network)
+  }
+
+  #declaring(recipient: string) {
+    const action = actionOf(recipient)
+    return action === null ? this.#options.sinks.get(recipient)?.definition : this.#actions.get(action)
+  }
+
+  /** The recipients that get the network's matches or have unconfirmed ones, and that wait for more than 0 confirmations. */
+  get #recipients(): ReadonlyArray<string> {
+    const { network, catalog } = this.#options
+    const reached = catalog.totals.get(network)?.sinks
+    const sinks = [...(reached?.keys() ?? [])].filter((sink) => this.#declaring(sink) !== undefined)
+    const actions = [...this.#actions].flatMap(([name, { monitors }]) =>
+      monitors.some((monitor) => catalog.sinksOf(network, monitor)?.includes(OUTBOX_SINK))
+        ? recipientOfAction(name)
+        : [],
+    )
+    const others = this.#condition.status.unconfirmed.map(({ recipient }) => recipient)
+    return [...new Set([...sinks, ...actions, ...others])].filter((recipient) => this.of(recipient) !== 0)
+  }
+
+  /** The confirmations that the source must be able to tell, each once. */
+  get wanted(): ReadonlyArray<Confirmations> {
+    return [...new Set(this.#recipients.flatMap((recipient) => this.of(recipient) ?? []))]
+  }
+
+  /**
+   * The longest wait in primaries, by which the journal grows. With a `journal_depth` of 1,024 and a wait of 5,000, a fork of
+   * 6,000 blocks still retracts what the sink has got.
+   */
+  get longest(): number {
+    const depth = this.#condition.depth ?? { latest: 0 }
+    return Math.max(0, ...this.wanted.map((one) => depth.latest - (newestConfirmed(depth, one) ?? depth.latest)))
+  }
+
+  /** Why a recipient will never get its matches as things are, or null if it will. */
+  #problemOf(recipient: string): string | null {
+    const { source, status, depth } = this.#condition
+    const action = actionOf(recipient)
+    const name = action === null ? `sink ${recipient}` : `action ${action}`
+    const confirmations = this.of(recipient)
+    if (this.#declaring(recipient) === undefined) return `matches wait for ${name}, which this program does not have`
+    if (confirmations === null) return `the confirmations of ${name} have no value for ${this.#options.network}`
+    if (source?.knowsDepth === false && status.reading)
+      return `${name} has confirmations, but the network's source cannot tell how deep a block is`
+    if (typeof confirmations === "string" && depth?.[confirmations] === null)
+      return `${name} waits for ${confirmations} blocks, but no node reports which those are`
+    return null
+  }
+
+  /**
+   * Reports a trouble while a recipient cannot get its confirmations. It also wakes the pipeline while deliveries wait,
+   * because the edit of a sink refreshes only the networks whose monitors still reach it. Never ends.
+   */
+  readonly watch = Effect.gen({ self: this }, function* () {
+    const setTrouble = yield* makeTrouble({ network: this.#options.network })
+    const check = Effect.sync(() => {
+      const { status, pipeline } = this.#condition
+      if (status.unconfirmed.length > 0) pipeline?.releaseConfirmed()
+      const problems = this.#recipients.flatMap((recipient) => this.#problemOf(recipient) ?? [])
+      setTrouble(problems.length === 0 ? null : "confirmations_unknown", problems.join("; "))
+    })
+    return yield* backgroundJob("check the confirmations of sinks", check, { before: "5 seconds" })
+  }).pipe(Effect.scoped)
+}

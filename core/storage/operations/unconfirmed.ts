@@ -1,0 +1,156 @@
+/*
+ * The deliveries that wait until their block has the confirmations of their sink or action. They have the state
+ * `unconfirmed` and a `settled_at`, so no worker, backlog or checkpoint sees them, and a rollback cancels them.
+ *
+ * Invariants:
+ * - A released delivery gets a new `seq`. So it follows all earlier retractions, and the rows that its worker has read.
+ * - The members of an emission are released together.
+ * - One with `attempts` may have been sent by a database that a restore has replaced. A rollback retracts it.
+ * - Pruning keeps the journal from the oldest of them on, so a reorganisation is noticed there however long they wait.
+ */
+import { Struct } from "effect"
+import { bulk } from "../bulk.ts"
+import { columnsOf, type RowOf, rowOf } from "../columns.ts"
+import type { NewDelivery } from "../committed-rows.ts"
+import { DeliveryEntity } from "../entities/rows.ts"
+import { actionOf, type EventTerms, type NewEvent, recipientOfAction } from "../events.ts"
+import type { Owner } from "../network-row.ts"
+import { type Database, ONCE, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
+import { indexedBy, JOIN, MATCH_OF, sql } from "../sql.ts"
+import { type DeliveryRow, readUndelivered } from "./deliveries.ts"
+import { matchRemovalSql } from "./match-removal.ts"
+
+/** The first unconfirmed delivery of a network for one recipient. */
+export interface OldestUnconfirmed {
+  /** The id of a sink, or `recipientOfAction` of an action. */
+  readonly recipient: string
+  readonly primary: number
+  /** When it was stored, in ms since 1970. */
+  readonly since: number
+}
+
+export interface UnconfirmedOperations {
+  /** The oldest unconfirmed delivery of each recipient that has any. It costs one lookup for each recipient. */
+  readonly oldestUnconfirmed: (network: string) => Read<ReadonlyArray<OldestUnconfirmed>>
+  /**
+   * Releases about `limit` of a recipient's unconfirmed deliveries up to a primary, oldest block first. Those of a sink
+   * join its backlog, and are returned in order. Those of an action become its deliveries.
+   */
+  readonly releaseConfirmed: (
+    owner: Owner,
+    page: { readonly recipient: string; readonly upTo: number; readonly limit: number },
+  ) => Write<ReadonlyArray<DeliveryRow>>
+}
+
+const d = columnsOf(DeliveryEntity, "d")
+const OLDEST = rowOf({ recipient: d.sink, primary: d.primaryPos, since: d.createdAt })
+const CONFIRMED = rowOf({ ...Struct.pick(d, ["seq", "digest"]), pk: d.matchPk })
+
+/** The unconfirmed deliveries `d`. More conditions may follow. */
+const UNCONFIRMED = sql`deliveries d ${indexedBy("deliveries_unconfirmed")} WHERE d.state = 'unconfirmed'`
+
+/** The same, with their matches `m`. */
+export const UNCONFIRMED_MATCHES = sql`deliveries d ${indexedBy("deliveries_unconfirmed")} ${MATCH_OF}
+  WHERE d.state = 'unconfirmed'`
+
+const RELEASED = `state = CASE attempts WHEN 0 THEN 'pending' ELSE 'offered' END, attempts = 0, settled_at = NULL, created_at = $1`
+
+const ACTION_DELIVERY = `INSERT INTO blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at, settled_at)`
+const OF_MATCH_EVENT = "e.match_id = m.id AND e.life = m.life AND e.kind = 'match'"
+
+export const unconfirmedSql = {
+  nextUnconfirmed: sql`SELECT ${OLDEST} FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink > $2
+    ORDER BY d.sink, d.primary_pos, d.seq LIMIT 1`,
+  confirmedPage: sql`SELECT ${CONFIRMED} FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink = $2 AND d.primary_pos <= $3
+    ORDER BY d.primary_pos, d.seq LIMIT $4`,
+  releaseToSink: {
+    sqlite: `UPDATE deliveries SET seq = $3, ${RELEASED} WHERE seq = $2`,
+    postgres: `UPDATE deliveries d SET seq = u.next, ${RELEASED}
+      FROM unnest($2::bigint[], $3::bigint[]) u(seq, next) WHERE d.seq = u.seq`,
+  },
+  releaseToAction: {
+    sqlite: `${ACTION_DELIVERY} SELECT e.seq, $2, e.match_id, $3, 0, $4, $4, $5
+      FROM matches m ${JOIN.sqlite} blockwatcher_events e INDEXED BY blockwatcher_events_match ON ${OF_MATCH_EVENT}
+      WHERE m.pk = $1 ON CONFLICT DO NOTHING`,
+    postgres: `${ACTION_DELIVERY} SELECT e.seq, $2::text, e.match_id, $3::text, 0, $4::bigint, $4::bigint, $5::bigint
+      FROM unnest($1::bigint[]) WITH ORDINALITY u(pk, place)
+      CROSS JOIN LATERAL (SELECT id, life FROM matches WHERE pk = u.pk OFFSET 0) m
+      CROSS JOIN LATERAL (SELECT seq, match_id FROM blockwatcher_events e WHERE ${OF_MATCH_EVENT} OFFSET 0) e
+      ORDER BY u.place ON CONFLICT DO NOTHING`,
+  },
+}
+
+export function* readOldestUnconfirmed(network: string): Queries<ReadonlyArray<OldestUnconfirmed>> {
+  const found: Array<OldestUnconfirmed> = []
+  while (true) {
+    const [next] = yield* OLDEST.all(unconfirmedSql.nextUnconfirmed, network, found.at(-1)?.recipient ?? "")
+    if (next === undefined) return found
+    found.push(next)
+  }
+}
+
+/** Writes the events of matches, with a delivery for each subscribed action. One with confirmations gets an unconfirmed one. */
+export function* addEvents(events: ReadonlyArray<NewEvent>, terms: Partial<EventTerms>, now: number): Writes<void> {
+  yield* bulk("addEvents", events, terms, now)
+  const waiting = events.flatMap((event) =>
+    (terms.waitingActions?.get(event.monitor) ?? []).map((action) => ({ ...event, action })),
+  )
+  if (waiting.length === 0) return
+  const nextSeq = yield* bulk("takeNumbers", "delivery", waiting.length)
+  const deliveries = waiting.map(({ action, pk, primary }): NewDelivery => ({
+    seq: nextSeq(),
+    sink: recipientOfAction(action),
+    pk,
+    cursor: { primary, secondary: 0 },
+    state: "unconfirmed",
+    slot: false,
+    digest: null,
+    dead: null,
+  }))
+  yield* bulk("addMatches", { matches: [], deliveries }, 0, now)
+}
+
+/** Notes that an action may have had a match, without running it. The match's retraction then goes to that action too. */
+export const presumeReceived = (action: string, pk: number, now: number): Queries<number> =>
+  run(unconfirmedSql.releaseToAction, [pk], action, "cancelled", now, now)
+
+/** Reads about `limit` deliveries up to a primary, and never a part of an emission. */
+function* readConfirmed(
+  network: string,
+  recipient: string,
+  upTo: number,
+  limit: number,
+): Queries<ReadonlyArray<RowOf<typeof CONFIRMED>>> {
+  const rows = yield* CONFIRMED.all(unconfirmedSql.confirmedPage, network, recipient, upTo, limit)
+  const lastEmission = rows[limit - 1]?.digest ?? null
+  if (lastEmission === null) return rows
+  const whole = rows.findIndex(({ digest }) => digest === lastEmission)
+  return whole > 0 ? rows.slice(0, whole) : yield* readConfirmed(network, recipient, upTo, 2 * limit)
+}
+
+export const unconfirmedOperations = ({ read, write }: Database): UnconfirmedOperations => ({
+  oldestUnconfirmed: (network) => read("oldestUnconfirmed", () => readOldestUnconfirmed(network)),
+
+  releaseConfirmed: (owner, { recipient, upTo, limit }) =>
+    write(
+      "releaseConfirmed",
+      owner,
+      function* ({ id }, now) {
+        const rows = yield* readConfirmed(id, recipient, upTo, limit)
+        const seqs = rows.map(({ seq }) => seq)
+        const action = actionOf(recipient)
+        if (action !== null) {
+          const pks = rows.map(({ pk }) => pk)
+          yield* run(unconfirmedSql.releaseToAction, pks, action, "waiting", now, null)
+          yield* run(matchRemovalSql.deleteDeliveries, seqs)
+          yield* bulk("wakeActions")
+          return []
+        }
+        const nextSeq = yield* bulk("takeNumbers", "delivery", rows.length)
+        const released = rows.map(() => nextSeq())
+        yield* run(unconfirmedSql.releaseToSink, now, seqs, released)
+        return (yield* readUndelivered(id, recipient, released)).toSorted((a, b) => a.seq - b.seq)
+      },
+      ONCE,
+    ),
+})
