@@ -12,7 +12,9 @@ type Answer = (now: number, sent: number) => { readonly status?: number; readonl
 /** Reads five Safes on Ethereum and five on Polygon as often as allowed. Nothing is sent: the `Egress` itself answers. */
 const requestsIn = Effect.fnUntraced(function* (ms: number, key: string | undefined, answer: Answer = () => ({})) {
   const sent: Array<{ readonly at: number; readonly url: URL }> = []
-  const egress = Layer.mock(Egress, {
+  // `Layer.mock` would invent a new `base` for each client, and so give each a quota of its own.
+  const egress = Layer.succeed(Egress, {
+    openSocket: () => Effect.die("the client opens no socket"),
     request: ({ url }) =>
       Effect.map(Clock.currentTimeMillis, (at) => {
         sent.push({ at, url })
