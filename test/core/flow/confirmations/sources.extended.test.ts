@@ -1,0 +1,148 @@
+import { assert, it } from "@effect/vitest"
+import { Effect, Metric } from "effect"
+import { TestClock } from "effect/testing"
+import { faults, type SinkEvent } from "../../../../core/index.ts"
+import type { DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
+import type { SourcePlugin } from "../../../../core/plugin/index.ts"
+import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
+import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import solanaRpc from "../../../../plugins/sources/solana-rpc/index.ts"
+import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
+import { payAlice, toAlice } from "../../../plugins/sources/solana-rpc/watch.ts"
+import { extended, startBitcoinNode } from "../../../support/bitcoin-node.ts"
+import { startRuntime } from "../../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { SolanaLedger } from "../../../support/solana-ledger.ts"
+import { solanaNode } from "../../../support/solana-node.ts"
+import { tickUntil } from "../../../support/test-clock.ts"
+
+const NOW = 1_790_000_000
+
+const ownMetrics = <A, E, R>(test: Effect.Effect<A, E, R>) =>
+  Effect.provideService(test, Metric.MetricRegistry, new Map())
+
+/** Runs one network on the test clock. Its matches go to `seen` at once, and to `ledger` after these confirmations. */
+const watching = Effect.fnUntraced(function* (
+  plugin: SourcePlugin<any, any>,
+  config: {},
+  selector: {},
+  confirmations: DeclaredConfirmations,
+) {
+  yield* TestClock.setTime(NOW * 1000)
+  const got = { seen: [] as Array<string>, ledger: [] as Array<string> }
+  const deliverTo = (sink: keyof typeof got) => (event: SinkEvent) =>
+    Effect.sync(() => got[sink].push(event.type === "match" ? event.id : event.type))
+  const runtime = yield* startRuntime({
+    plugins: [plugin],
+    resources: {
+      networks: [{ id: "net", module: plugin.name, config }],
+      sinks: [
+        { id: "seen", deliver: deliverTo("seen") },
+        { id: "ledger", deliver: deliverTo("ledger"), confirmations },
+      ],
+      monitors: [{ id: "all", network: "net", selector, sinks: ["seen", "ledger"] }],
+    },
+  })
+  const faultText = Effect.map(Effect.provideContext(faults, runtime), (all) =>
+    all.map(({ severity, cause, text }) => `${severity} ${cause}: ${text}`).join("\n"),
+  )
+  return {
+    got,
+    untilGot: (sink: keyof typeof got, count: number) =>
+      tickUntil(`${sink} has ${count} events`, () => got[sink].length >= count),
+    untilFault: (pattern: RegExp) =>
+      tickUntil(
+        `a fault matches ${pattern}`,
+        Effect.map(faultText, (text) => pattern.test(text)),
+      ),
+    untilNoFault: (cause: string) =>
+      tickUntil(
+        `${cause} is over`,
+        Effect.map(faultText, (text) => !text.includes(cause)),
+      ),
+  }
+})
+
+/** Ethereum with a transfer in its newest block, and a ledger that waits for finality. */
+const ethereum = Effect.fnUntraced(function* (finalized: number | null) {
+  const chain = new SimulatedChain({ timestampOf: (block) => NOW + (block - 2001) * 12 }).mine(2000)
+  chain.mine(1, [transfer(1, 2, 3, 4)])
+  chain.finalized = finalized
+  const { url } = yield* simulatedNode(chain)
+  const selector = { kind: "event", address: [addressOf(1)], event: TRANSFER }
+  const watched = yield* watching(evmRpc, { chain_id: 1, url, confirmations: 0, start: 2000 }, selector, "finalized")
+  return { chain, ...watched }
+})
+
+it.effect("finality that stands still for a sink is a fault, and the sink gets its match when that moves without a block", () =>
+  Effect.gen(function* () {
+    const { chain, got, untilGot, untilFault, untilNoFault } = yield* ethereum(200)
+    yield* untilGot("seen", 1)
+    yield* untilFault(/critical finality_stalled: .* block 201 has waited for 6 h/)
+    assert.isEmpty(got.ledger)
+    chain.finalized = 2001
+    yield* Effect.andThen(untilGot("ledger", 1), untilNoFault("finality_stalled"))
+  }).pipe(ownMetrics),
+)
+
+it.effect("a tag that no node reports is a fault, and no number of blocks replaces it", () =>
+  Effect.gen(function* () {
+    const { chain, got, untilGot, untilFault, untilNoFault } = yield* ethereum(null)
+    chain.mine(100)
+    yield* untilGot("seen", 1)
+    yield* untilFault(/critical confirmations_unknown: .*sink ledger waits for finalized blocks, but no node reports/)
+    assert.isEmpty(got.ledger)
+    chain.finalized = 2050
+    yield* Effect.andThen(untilGot("ledger", 1), untilNoFault("confirmations_unknown"))
+  }).pipe(ownMetrics),
+)
+
+const bitcoin = Effect.fnUntraced(function* (confirmations: DeclaredConfirmations) {
+  const base = extended([{ ...extended()[0]!, timestamp: NOW - 3000 }], [], [])
+  const node = yield* startBitcoinNode(extended(base, [], []))
+  const config = { chain: "bitcoin", urls: [node.url], start: 1, confirmations: 0, poll_interval_ms: 1000 }
+  return { base, node, ...(yield* watching(bitcoinRpc, config, { kind: "output", coinbase: true }, confirmations)) }
+})
+
+it.effect("on Bitcoin, a sink gets the blocks that are deep enough, and nothing of a shallower fork", () =>
+  Effect.gen(function* () {
+    const { base, node, got, untilGot } = yield* bitcoin({ net: 2 })
+    yield* Effect.andThen(untilGot("seen", 4), untilGot("ledger", 2))
+    node.state.chain = extended(base, [], [], [])
+    yield* Effect.andThen(untilGot("seen", 9), untilGot("ledger", 3))
+    // Blocks 3 and 4 were retracted at `seen`, and then came blocks 3 to 5 of the fork.
+    assert.deepStrictEqual(got.ledger, [got.seen[0], got.seen[1], got.seen[6]])
+  }).pipe(ownMetrics),
+)
+
+it.effect("on Bitcoin, finalized is a fault", () =>
+  Effect.gen(function* () {
+    const { got, untilGot, untilFault } = yield* bitcoin("finalized")
+    yield* Effect.andThen(untilGot("seen", 4), untilFault(/critical confirmations_unknown: .*waits for finalized blocks/))
+    assert.isEmpty(got.ledger)
+  }).pipe(ownMetrics),
+)
+
+it.effect("on Solana, every match is finalized", () =>
+  Effect.gen(function* () {
+    const ledger = new SolanaLedger()
+    const start = payAlice(ledger, 1)
+    const node = yield* solanaNode(ledger)
+    const { got, untilGot } = yield* watching(solanaRpc, { ...node.config, start }, toAlice, "finalized")
+    yield* Effect.andThen(untilGot("seen", 1), untilGot("ledger", 1))
+    assert.deepStrictEqual(got.ledger, got.seen)
+  }).pipe(ownMetrics),
+)
+
+it.effect("a source that says nothing of depth is a fault", () =>
+  Effect.gen(function* () {
+    const feed = new ScriptedFeed()
+    feed.append([{ name: "Transfer", value: 1n }], [], [])
+    const plugin = scriptedSource(feed)
+    const { got, untilGot, untilFault } = yield* watching(plugin, { start: 0 }, { name: "Transfer" }, 1)
+    yield* Effect.andThen(untilGot("seen", 1), untilFault(/critical confirmations_unknown: .*cannot tell how deep/))
+    assert.isEmpty(got.ledger)
+  }).pipe(ownMetrics),
+)
