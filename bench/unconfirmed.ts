@@ -30,7 +30,9 @@ const measure = Effect.gen(function* () {
   const { user, system } = process.cpuUsage(before)
   gc!()
   const [heapMb, blockMs] = [process.memoryUsage().heapUsed / 1e6, (user + system) / 1000 / NEW_BLOCKS]
-  console.log(`${waiting} waiting matches: ${heapMb.toFixed(1)} MB of live heap, ${blockMs.toFixed(1)} ms of CPU time per block`)
+  console.log(
+    `${waiting} waiting matches: ${heapMb.toFixed(1)} MB of live heap, ${blockMs.toFixed(1)} ms of CPU time per block`,
+  )
 })
 
 await Effect.runPromise(Effect.scoped(measure))

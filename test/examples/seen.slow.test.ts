@@ -60,7 +60,7 @@ it.live(
         .filter((code) => /^(cat|sed) /m.test(code))
         .join("")
         .replaceAll('"chain": "bitcoin"', '"chain": "litecoin-regtest"')
-        .replaceAll('"confirmations"', '"poll_interval_ms": 100, $&')
+        .replaceAll('"confirmations": 0', '"poll_interval_ms": 100, $&')
       execFileSync("sh", ["-e"], { cwd, input: input.replaceAll("openssl", programPath("openssl")) })
       const ledger = yield* startReceiver(cwd, "ledger", 9000)
       yield* startReceiver(cwd, "seen", 9001)
@@ -68,7 +68,7 @@ it.live(
       const ask = (query: string) => Effect.promise(() => graphqlData(url, query))
       const mine = (blocks: number) => Effect.all([Effect.promise(() => evm.mine(blocks)), litecoin.mine(blocks)])
       yield* ask(`mutation { changeList(id: "btc-deposits", add: ["${address}"]) { count } }`)
-      yield* waitFor("all four have started", ask("{ networks { head { primary } } }"), ({ networks }) =>
+      yield* waitFor("both have started", ask("{ networks { head { primary } } }"), ({ networks }) =>
         networks.every(({ head }: { head: unknown }) => head !== null),
       )
 

@@ -76,15 +76,17 @@ const ethereum = Effect.fnUntraced(function* (finalized: number | null) {
   return { chain, ...watched }
 })
 
-it.effect("finality that stands still for a sink is a fault, and the sink gets its match when that moves without a block", () =>
-  Effect.gen(function* () {
-    const { chain, got, untilGot, untilFault, untilNoFault } = yield* ethereum(200)
-    yield* untilGot("seen", 1)
-    yield* untilFault(/critical finality_stalled: .* block 201 has waited for 6 h/)
-    assert.isEmpty(got.ledger)
-    chain.finalized = 2001
-    yield* Effect.andThen(untilGot("ledger", 1), untilNoFault("finality_stalled"))
-  }).pipe(ownMetrics),
+it.effect(
+  "finality that stands still for a sink is a fault, and the sink gets its match when that moves without a block",
+  () =>
+    Effect.gen(function* () {
+      const { chain, got, untilGot, untilFault, untilNoFault } = yield* ethereum(200)
+      yield* untilGot("seen", 1)
+      yield* untilFault(/critical finality_stalled: .* block 201 has waited for 6 h/)
+      assert.isEmpty(got.ledger)
+      chain.finalized = 2001
+      yield* Effect.andThen(untilGot("ledger", 1), untilNoFault("finality_stalled"))
+    }).pipe(ownMetrics),
 )
 
 it.effect("a tag that no node reports is a fault, and no number of blocks replaces it", () =>
@@ -120,7 +122,10 @@ it.effect("on Bitcoin, a sink gets the blocks that are deep enough, and nothing 
 it.effect("on Bitcoin, finalized is a fault", () =>
   Effect.gen(function* () {
     const { got, untilGot, untilFault } = yield* bitcoin("finalized")
-    yield* Effect.andThen(untilGot("seen", 4), untilFault(/critical confirmations_unknown: .*waits for finalized blocks/))
+    yield* Effect.andThen(
+      untilGot("seen", 4),
+      untilFault(/critical confirmations_unknown: .*waits for finalized blocks/),
+    )
     assert.isEmpty(got.ledger)
   }).pipe(ownMetrics),
 )
