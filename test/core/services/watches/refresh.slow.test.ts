@@ -4,9 +4,10 @@ import { type Address, pad, parseEther, zeroAddress } from "viem"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
 import market from "../../../support/contracts/Market.json" with { type: "json" }
+import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { DAY, HOUR, startRefreshWorld, THIEF, usd, wait, WALLET } from "./refresh-world.ts"
-import { isInspection } from "./world.ts"
+import { idPart, isInspection } from "./world.ts"
 
 const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const PROXY_ADMIN = "0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103"
@@ -209,6 +210,12 @@ describe("a refresh follows control", () => {
       for (const owned of [one!, two!])
         yield* wait(() => world.chain.client.setStorageAt({ address: owned, index: 0, value: pad(WALLET) }))
       yield* told(new RegExp(`Now watched: the controller ${WALLET}`))
+      // The week begins for each address with its own inspection, and the notice may have come from the first alone.
+      yield* world.until("both have the new controller", () =>
+        Effect.map(resourcesOf(world.runtime()).watches, ([watch]) =>
+          watch!.addresses.every(({ monitors }) => JSON.stringify(monitors).includes(idPart(WALLET))),
+        ),
+      )
       yield* world.refreshAfter(6 * DAY)
       assert.isNotEmpty(yield* monitorsOf(owner))
       yield* world.refreshAfter(2 * DAY)
