@@ -557,6 +557,11 @@ const FINDINGS = {
     ifDerived: (about) =>
       `Remove the cause that the warning names. If that is the monitor itself, ${changePresets(about)}.`,
   },
+  service_unread: {
+    ...warning,
+    cause: "monitor_warning",
+    remedy: "Until this ends, look at the queue by hand, because nothing pages for what is not seen.",
+  },
   message_late: {
     ...warning,
     cause: "monitor_warning",

@@ -3,7 +3,7 @@ import type { Fields } from "../../model/fields.ts"
 import type { Decoding, Finding } from "../../plugin/contract/source.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 
-type Known = Pick<Finding, "level" | "problem" | "ifDerived" | "isWait">
+type Known = Pick<Finding, "level" | "problem" | "ifDerived" | "isWait" | "isOfService">
 
 /** The most subjects that are remembered. A monitor can have millions of addresses, and each can be a subject. */
 const KEPT_SUBJECTS = 1000
@@ -15,7 +15,7 @@ const STORED_SUBJECTS = 20
 /** The subject under which a monitor's first repetition is stored among its errors of decoding. */
 const REPETITION = "repetition"
 
-export interface Found extends Pick<Finding, "isWait"> {
+export interface Found extends Pick<Finding, "isWait" | "isOfService"> {
   readonly subject: string
   readonly text: string
   /** In ms since 1970, if it is known. */
@@ -118,7 +118,7 @@ export class Findings {
   /** The problems of a level, oldest first. */
   at(level: Finding["level"]): ReadonlyArray<Found> {
     return [...this.#problems].flatMap(([subject, one]) =>
-      one.level === level ? [{ subject, text: this.#textOf(one), since: one.since, isWait: one.isWait }] : [],
+      one.level === level ? [{ subject, text: this.#textOf(one), since: one.since, isWait: one.isWait, isOfService: one.isOfService }] : [],
     )
   }
 
@@ -141,10 +141,10 @@ interface Monitor {
 /** Records a finding, and logs it if it is new. */
 export const noteFinding = (
   { id, findings }: Monitor,
-  { subject, level, problem, ifDerived, isWait }: Omit<Finding, "interest">,
+  { subject, level, problem, ifDerived, isWait, isOfService }: Omit<Finding, "interest">,
 ) =>
   Effect.flatMap(Clock.currentTimeMillis, (now) =>
-    log(id, findings.note(subject, { level, problem, ifDerived, isWait }, now)),
+    log(id, findings.note(subject, { level, problem, ifDerived, isWait, isOfService }, now)),
   )
 
 /** Lists that were noted already: a source may repeat its list with each batch. */

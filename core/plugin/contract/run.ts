@@ -73,6 +73,8 @@ export interface Finding {
   readonly ifDerived?: string | undefined
   /** @internal Set if the events are not missed, but wait for their reads. */
   readonly isWait?: boolean | undefined
+  /** @internal Set for a warning that an outside service hides something, which no edit of the monitor would repair. */
+  readonly isOfService?: boolean | undefined
 }
 
 /** Where a run resumes, and what earlier runs stored. */
