@@ -89,6 +89,7 @@ const hasTransaction = Schema.is(
   Schema.Struct({ transaction: Schema.Struct({ hash: Schema.String.check(Schema.isPattern(/^[a-z\d]{1,90}$/i)) }) }),
 )
 const hasBlock = Schema.is(Schema.Struct({ block: Schema.Struct({ number: Schema.Int }) }))
+const hasHashAsKey = Schema.is(Schema.Struct({ key: Schema.String.check(Schema.isPattern(/^0x[\da-f]{64}$/)) }))
 
 /** The length to which a sentence is cut if a hash follows it, so that both fit into a field. */
 const SENTENCE_LENGTH = 290
@@ -96,6 +97,11 @@ const SENTENCE_LENGTH = 290
 /** A group's sentence in a combined card. Without links to an explorer, it says where to find the event. */
 const lineOf = ({ group: [{ matches }], card }: Entry): string => {
   const event: unknown = matches.at(-1)?.event
+  // A hash that a sentence spells out is there to be compared, so it must outlast the cut.
+  if (hasHashAsKey(event) && card.text.includes(event.key) && card.text.length > SENTENCE_LENGTH) {
+    const start = shorten(card.text, SENTENCE_LENGTH)
+    return start.includes(event.key) ? start : `${start} · ${event.key}`
+  }
   const place = hasTransaction(event)
     ? `transaction ${event.transaction.hash}`
     : hasBlock(event)

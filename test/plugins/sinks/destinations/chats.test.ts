@@ -283,14 +283,15 @@ describe.each(CHATS)("$name", (service) => {
     it.effect("names the transaction or block of each combined match if there is no explorer", () =>
       Effect.gen(function* () {
         const { chat, send } = yield* start(service)
-        const [hash, block] = [`0x${"ab".repeat(32)}`, { number: 77 }]
+        const [hash, key, block] = [`0x${"ab".repeat(32)}`, `0x${"cd".repeat(32)}`, { number: 77 }]
         const message = aMessage({ fields: [], links: [], text: "long ".repeat(99) })
         yield* send(
           { key: "a", message, event: { block, transaction: { hash } } },
           { key: "b", message, event: { block } },
+          { key: "c", message: { ...message, text: `${message.text} compare ${key}` }, event: { block, key } },
           ...many(30),
         )
-        for (const part of [`transaction ${hash}`, "block 77"]) assert.include(chat.messages[0]!.text, part)
+        for (const part of [`transaction ${hash}`, "block 77", key]) assert.include(chat.messages[0]!.text, part)
       }),
     )
 
