@@ -35,7 +35,12 @@ const FINDING_CODES = {
 
 const withCode =
   (code: FaultCode) =>
-  ({ subject, text, since, isOfService }: Found): MonitorProblem => ({ code: isOfService ? "service_unread" : code, subject, text, since })
+  ({ subject, text, since, isOfService }: Found): MonitorProblem => ({
+    code: isOfService ? "service_unread" : code,
+    subject,
+    text,
+    since,
+  })
 
 export const ofFindings = (level: Finding["level"], all: ReadonlyArray<Found>): ReadonlyArray<MonitorProblem> => {
   const [code, waitCode] = FINDING_CODES[level]

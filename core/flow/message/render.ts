@@ -134,12 +134,12 @@ const linksOf = ({ links = [] }: WordedEvent, own: ReadonlyArray<URL>): Readonly
 
 /**
  * The monitor's title, followed by the addresses whose controller it watches. The controller is not named after them,
- * because it may be a thief.
+ * because it may be a thief. A step of a plan, such as a proposal, need not affect their control.
  */
-const titleOf = ({ monitor, controlled = [] }: Origin, { label }: Words): string =>
+const titleOf = ({ monitor, controlled = [] }: Origin, { label }: Words, { isProgress }: WordedEvent): string =>
   controlled.length === 0 || monitor?.title === undefined
     ? (monitor?.title ?? "")
-    : `${monitor.title} (affects who controls ${firstFew(controlled, 3, label)})`
+    : `${monitor.title} (${isProgress ? "which" : "affects who"} controls ${firstFew(controlled, 3, label)})`
 
 /**
  * Whether `origin.monitor` can describe an alert. It cannot if it comes from the edit that ended the alert, because its
@@ -162,7 +162,7 @@ export const renderMessage = (matches: ReadonlyArray<Match>, origin: Origin, opt
   const testMark = test ? "Test: " : ""
   const links = linksOf(worded, ownUrlsIn(sentence, origin.monitor))
   return {
-    title: testMark + (oneLine(titleOf(origin, words), LIMITS.title) || id),
+    title: testMark + (oneLine(titleOf(origin, words, worded), LIMITS.title) || id),
     severity: alert?.severity ?? severityOf(origin.monitor),
     text: testMark + marksOf(match, time, retracted, lapsed) + (sentence || words.defang(worded.text, LIMITS.text)),
     fields: fieldsOf(worded, words),

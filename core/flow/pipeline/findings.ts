@@ -118,7 +118,9 @@ export class Findings {
   /** The problems of a level, oldest first. */
   at(level: Finding["level"]): ReadonlyArray<Found> {
     return [...this.#problems].flatMap(([subject, one]) =>
-      one.level === level ? [{ subject, text: this.#textOf(one), since: one.since, isWait: one.isWait, isOfService: one.isOfService }] : [],
+      one.level === level
+        ? [{ subject, text: this.#textOf(one), since: one.since, isWait: one.isWait, isOfService: one.isOfService }]
+        : [],
     )
   }
 

@@ -19,6 +19,7 @@ export const QUEUE_DETAILS = {
   "zodiac-delay": { may_have_run: MAY_HAVE_RUN },
   safe: {
     nonce: { kind: "int" },
+    safe_nonce: { kind: "int" },
     safe_tx_hash: { kind: "bytes" },
     domain_hash: { kind: "bytes" },
     message_hash: { kind: "bytes" },
@@ -71,6 +72,7 @@ export const waitingType = (queue: QueueName): RecordType => ({
     address: { kind: "address" },
     executor: { kind: "address" },
     sender: { kind: "address", optional: true },
+    relayer: { kind: "address", optional: true },
     stage: { kind: "string" },
     ended: { kind: "string", optional: true },
     runs_from: { kind: "number", optional: true },

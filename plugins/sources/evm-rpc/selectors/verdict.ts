@@ -9,9 +9,10 @@ export type Finding = {
    * - `value`: the read `name` of `address` would change. It would be `to` or `amount`, or gain the entry `to`.
    * - `event`: `address` would log the event `name`, whose argument `account` is `to`.
    * - `loss`: `address` would lose `amount` of `token`, or of its coin. `to` is set if it gets all of that.
+   * - `total`: like `loss`, but together with the other calls that wait in the same queue.
    * - `approval`: `to` could take `amount` of `token` from `address` later, and that loss would page.
    */
-  readonly kind: "control" | "upgrade" | "delegate" | "value" | "event" | "loss" | "approval"
+  readonly kind: "control" | "upgrade" | "delegate" | "value" | "event" | "loss" | "total" | "approval"
   readonly found_by: "decoding" | "running"
   /** Whether it would page. */
   readonly harmful: boolean

@@ -1,8 +1,7 @@
 import { Effect } from "effect"
-import { plainCall } from "../wire/calls/announced.ts"
+import { inputOf, plainCall } from "../wire/calls/announced.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import type { Log } from "../wire/logs.ts"
-import { inputOf } from "./governor.ts"
 import {
   announcedIn,
   type Found,

@@ -3,11 +3,15 @@ import { Effect } from "effect"
 import type { Chain } from "../reading/chain.ts"
 import { completeCalls } from "../reading/details/calls.ts"
 import { NO_TOKEN } from "../reading/details/tokens.ts"
+import { plainCall } from "../wire/calls/announced.ts"
+import { unpackPresumed } from "../wire/calls/batches.ts"
+import type { Transaction } from "../wire/transactions.ts"
 import type { MadeCall, Token } from "../wording/event.ts"
 import { type Guarded, judge, replaces } from "./judge.ts"
 import type { Entry, Judgement } from "./listing.ts"
 import { readTransactions } from "./logs.ts"
 import { TimeLimits } from "./time-limits.ts"
+import { withTotals } from "./totals.ts"
 import type { QueueBlock, WaitingCall } from "./waiting-call.ts"
 
 /** A call that is harmless today may not be so tomorrow, so one that could page is judged again after this time. */
@@ -50,6 +54,17 @@ const shownCalls = Effect.fnUntraced(function* (
   return shown.map((call): MadeCall => ({ ...call, value: `${call.value}`, token: call.token as Token }))
 })
 
+/**
+ * Finds who has asked a queue for a call: the sender of the transaction, or the Safe whose transaction that has only relayed.
+ * Behind any other contract, only the relayer is known.
+ */
+const sendersIn = ({ from, to, input }: Transaction, queue: string): Pick<WaitingCall, "sender" | "relayer"> => {
+  const calls = from === null || to === null ? [] : unpackPresumed([plainCall(to, 0n, input.toLowerCase())], from)
+  const asking = calls.find((call) => call.via === "call" && call.to === queue)
+  const sender = asking === undefined ? null : (asking.through ?? from)
+  return { sender, relayer: sender === from ? null : from }
+}
+
 /** A call, with its entry in the last listing if that was told and had not ended. */
 interface Pair {
   readonly call: WaitingCall
@@ -83,6 +98,8 @@ const dueForJudgement = (
 
 /** What `entriesOf` compares. */
 interface Listed {
+  /** The address of the queue. */
+  readonly address: string
   readonly calls: ReadonlyArray<WaitingCall>
   /** The ids of the calls that get no events. */
   readonly untold: ReadonlySet<string>
@@ -100,7 +117,7 @@ export const entriesOf = Effect.fnUntraced(function* (
   chain: Chain,
   block: QueueBlock,
   guardedNow: () => Guarded,
-  { calls, untold, earlier }: Listed,
+  { address, calls, untold, earlier }: Listed,
 ) {
   const listed = new Set(calls.map(({ id }) => id))
   const closing = earlier
@@ -128,10 +145,8 @@ export const entriesOf = Effect.fnUntraced(function* (
 
   const entryOf = Effect.fnUntraced(function* (pair: Pair): Effect.fn.Return<Entry> {
     const { before, isDifferent } = pair
-    const call = {
-      ...pair.call,
-      sender: pair.call.sender ?? transactions.get(pair.call.transaction ?? "")?.from ?? null,
-    }
+    const sent = pair.call.sender === null ? transactions.get(pair.call.transaction ?? "") : undefined
+    const call = { ...pair.call, ...(sent && sendersIn(sent, address)) }
     const same = before !== undefined && contentOf(call) === contentOf(before.call) ? before : undefined
     const isCheap = call.pages === "never" && call.ended === null && !due.has(pair)
     const [shown, verdict] = yield* Effect.all(
@@ -151,5 +166,7 @@ export const entriesOf = Effect.fnUntraced(function* (
     return { call, shown, judgement, pages, isNew: before === undefined, isChanged, isSilent: false }
   })
   const silent = calls.filter(({ id }) => untold.has(id)).map((call): Entry => ({ call, ...SILENT }))
-  return [...closing, ...(yield* Effect.forEach(pairs, entryOf, AT_ONCE)), ...silent]
+  const judged = yield* Effect.forEach(pairs, entryOf, AT_ONCE)
+  const hasNews = due.size > 0 || calls.some(({ ended }) => ended !== null)
+  return [...closing, ...(hasNews ? yield* withTotals(chain, block, guarded, judged) : judged), ...silent]
 })

@@ -1,8 +1,6 @@
 import { Effect } from "effect"
-import type { Hex } from "viem"
-import { keccak256 } from "viem/utils"
 import { headersOrNull } from "../reading/gaps.ts"
-import { plainCall } from "../wire/calls/announced.ts"
+import { inputOf, plainCall } from "../wire/calls/announced.ts"
 import type { Log } from "../wire/logs.ts"
 import {
   addressIn,
@@ -35,10 +33,6 @@ const ENDINGS = new Map<bigint, Ending>([
 
 /** How many bytes of a description are kept. A message shows only its start. */
 const TITLE_BYTES = 300
-
-/** The input of a call whose function Compound's contracts take as text, or else as a part of the data. Both are hex. */
-export const inputOf = (signature: string, data: string): string =>
-  signature === "0x" ? data : keccak256(signature as Hex).slice(0, 10) + data.slice(2)
 
 const proposalIn = (address: string, log: Log): ReadonlyArray<Found> => {
   const call = readLog(log, (args): WaitingCall => {

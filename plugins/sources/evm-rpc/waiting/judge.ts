@@ -11,6 +11,7 @@ import type { Chain } from "../reading/chain.ts"
 import { readState } from "../reading/state/reader.ts"
 import type { StateRequest } from "../selectors/reads/request.ts"
 import type { Finding, Verdict } from "../selectors/verdict.ts"
+import { scheduledBy, unpackPresumed } from "../wire/calls/batches.ts"
 import { wrappedCoinOf } from "../wording/major-tokens.ts"
 import { changesIn, lossesIn, spendersIn, spendingOf } from "./judging/decoded.ts"
 import type { Guarded } from "./judging/guarded.ts"
@@ -24,6 +25,9 @@ export { type Guarded, guardedBy } from "./judging/guarded.ts"
 
 const MAX_FINDINGS = 10
 
+/** The most timelocks in which one call's scheduled calls are run. */
+const MAX_TIMELOCKS = 3
+
 const Code = Schema.String.check(Schema.isPattern(/^0x[0-9a-fA-F]*$/))
 
 /** Reads the code at the head, because that is what a delegate call would run. */
@@ -31,7 +35,7 @@ const codeOf = ({ nodes }: Chain, address: string) =>
   nodes.use(({ client }) => client.get(Code, { method: "eth_getCode", params: [address, "latest"] }))
 
 /** Reads after a block, or at the head if the nodes have dropped the state of that block. */
-const balancesAt = Effect.fnUntraced(function* (
+export const balancesAt = Effect.fnUntraced(function* (
   { nodes }: Chain,
   block: QueueBlock,
   requests: ReadonlyArray<StateRequest>,
@@ -64,6 +68,35 @@ const decode = Effect.fnUntraced(function* (chain: Chain, block: QueueBlock, cal
   const answers: Answers = (yield* inTime(balancesAt(chain, block, requests))) ?? new Map()
   return { unpacked, spending, requests, answers, unreadCodes }
 }, Effect.scoped)
+
+/** Runs a call, and as their timelock also the calls that it schedules. It counts as run only if they all were. */
+const runWithScheduled = Effect.fnUntraced(function* (
+  chain: Chain,
+  block: QueueBlock,
+  call: WaitingCall,
+  guarded: Guarded,
+) {
+  const scheduling = unpackPresumed(call.calls ?? [], call.executor).filter((one) => scheduledBy(one).length > 0)
+  const scheduled = Array.from(
+    Map.groupBy(scheduling, ({ to }) => to),
+    ([executor, all]): WaitingCall => ({
+      ...call,
+      executor,
+      execution: { by: "itself" },
+      calls: all.flatMap(scheduledBy),
+    }),
+  )
+  const { judgeMs } = yield* TimeLimits
+  const runs = yield* Effect.forEach(
+    [call, ...scheduled.slice(0, MAX_TIMELOCKS)],
+    (one) => runAhead(chain, block, one, guarded, judgeMs),
+    { concurrency: "unbounded" },
+  )
+  const own = runs[0]!
+  if (own.not_run !== null) return own
+  const notRun = runs.find((one) => one.not_run !== null)?.not_run ?? null
+  return { ...own, findings: runs.flatMap(({ findings }) => findings), not_run: notRun }
+})
 
 /** The kinds of findings, from the one that tells most. */
 const KINDS: ReadonlyArray<Finding["kind"]> = ["value", "loss", "event", "upgrade", "control", "delegate", "approval"]
@@ -104,7 +137,7 @@ export const judge = Effect.fnUntraced(function* (
   guarded: Guarded,
 ): Effect.fn.Return<Verdict> {
   const [{ unpacked, spending, requests, answers, unreadCodes }, { before, ...run }] = yield* Effect.all(
-    [decode(chain, block, call, guarded), runAhead(chain, block, call, guarded, (yield* TimeLimits).judgeMs)],
+    [decode(chain, block, call, guarded), runWithScheduled(chain, block, call, guarded)],
     { concurrency: 2 },
   )
   const balances = { block, answers: new Map([...before, ...answers]), wrapped: wrappedCoinOf(chain.chainId) }

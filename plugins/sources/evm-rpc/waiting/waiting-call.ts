@@ -58,6 +58,8 @@ export interface WaitingCall {
   readonly calls: ReadonlyArray<ContractCall> | null
   /** Who scheduled or proposed it, if that is known. */
   readonly sender: string | null
+  /** Who sent the transaction that scheduled it, if that is not `sender`. */
+  readonly relayer?: string | null
   /** The hash of the transaction that scheduled it, if there is one. */
   readonly transaction: string | null
   readonly stage: Stage

@@ -200,3 +200,12 @@ export const wordCalls = (
   const parts = [...texts, ...(rest.length === 0 ? [] : [restText(rest, context)])]
   return { text: parts.join("; ") || "makes no call", addresses: shown.flatMap(({ addresses }) => addresses) }
 }
+
+/** Words the calls that a Safe's owners have signed. Safe{Wallet} rejects a proposal by an empty call to the Safe itself. */
+export const wordSafeTransaction: typeof wordCalls = (calls, safe, context) => {
+  const [call, ...others] = calls
+  const isEmpty = others.length === 0 && call?.via === "call" && call.input === "0x" && call.value === "0"
+  return isEmpty && call.to.toLowerCase() === safe.toLowerCase()
+    ? { text: "rejects the other proposals with its nonce, and does nothing else", addresses: [] }
+    : wordCalls(calls, safe, context)
+}

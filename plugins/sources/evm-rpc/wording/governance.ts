@@ -2,7 +2,7 @@ import { formatTime, harmless, type WordedEvent } from "../../../../core/plugin/
 import { addressValue, type Value } from "../../../shared/worded-values.ts"
 import { announcesCalls } from "../wire/calls/announced.ts"
 import { BY_MODULE, BY_OWNERS } from "../wire/calls/safe.ts"
-import { secondsText, wordCalls } from "./calls.ts"
+import { secondsText, wordCalls, wordSafeTransaction } from "./calls.ts"
 import type { Context } from "./context.ts"
 import type { Log } from "./event.ts"
 
@@ -56,7 +56,7 @@ export const wordGovernance = (log: Log, args: ReadonlyArray<Value>, context: Co
   if (calls === undefined || !(announcesCalls(signature) || [...BY_OWNERS, ...BY_MODULE].includes(signature)))
     return undefined
   const { made = [], refunds } = Object.groupBy(calls ?? [], ({ via }) => (via === "refund" ? "refunds" : "made"))
-  const deeds = calls && wordCalls(made, address, context)
+  const deeds = calls && (BY_OWNERS.includes(signature) ? wordSafeTransaction : wordCalls)(made, address, context)
   const refund = refunds && wordCalls(refunds, address, context)
   const contract = addressValue("Contract", address, context)
   const that = deeds === null ? "whose content is not known" : `that ${deeds.text}`

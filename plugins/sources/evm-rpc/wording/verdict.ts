@@ -1,4 +1,4 @@
-/* Says what a waiting call would do, and whether it was run ahead of time. */
+/* Says what a waiting call would do, and whether it was simulated. */
 import { counted, formatAmount, harmless } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { addressValue, type Value } from "../../../shared/worded-values.ts"
@@ -37,7 +37,7 @@ const valueText = ({ name, to, amount }: Finding, place: string, nameOf: Name): 
     : `change ${what} to ${nameOf("Address", to)}`
 }
 
-/** Words a finding so that it can follow "It would". */
+/** Words a finding so that it can follow "would". */
 const findingText = (one: Finding, nameOf: Name, context: Context): string => {
   const place = nameOf("Affected", one.address)
   switch (one.kind) {
@@ -55,27 +55,29 @@ const findingText = (one: Finding, nameOf: Name, context: Context): string => {
       return one.to === null
         ? `take ${amountText(one, context)} from ${place}`
         : `move ${amountText(one, context)} from ${place} to ${nameOf("Receiver", one.to)}`
+    case "total":
+      return `take ${amountText(one, context)} from ${place} together with other calls that wait`
     case "approval":
       return `let ${one.to === null ? "its spenders" : nameOf("Spender", one.to)} take ${amountText(one, context)} from ${place} at any later time`
   }
 }
 
 const runText = ({ harmful, not_run: notRun, not_compared: notCompared }: Verdict): string => {
-  if (notRun === "unknown") return `It was not run ahead of time, because ${REASONS.unknown}`
+  if (notRun === "unknown") return `It was not run in a simulation, because ${REASONS.unknown}`
   if (notRun !== null)
-    return `It was not run ahead of time, because ${REASONS[notRun]}, so only the decoded call was judged`
+    return `It was not run in a simulation, because ${REASONS[notRun]}, so only the decoded call was judged`
   const rest = notCompared === 0 ? "" : `. ${counted(notCompared, "reading")} of the watch could not be compared`
-  return `${harmful ? "It was run ahead of time" : "A run ahead of time showed nothing that pages, which is no proof"}${rest}`
+  return `${harmful ? "It was only simulated, and still waits" : "A simulation showed nothing that pages, which is no proof"}${rest}`
 }
 
 /**
- * Words the `verdict` of a waiting call's event, as sentences without their last full stop, with the whole addresses in
- * them. They follow the sentence that says what the decoded calls do.
+ * Words the `verdict` of a waiting call's event, and returns the whole addresses in that text. `effects` begins with "would",
+ * and is null without findings. `run` is a sentence without its full stop.
  */
 export const wordVerdict = (
   verdict: Verdict,
   context: Context,
-): { readonly sentences: ReadonlyArray<string>; readonly addresses: ReadonlyArray<Value> } => {
+): { readonly effects: string | null; readonly run: string; readonly addresses: ReadonlyArray<Value> } => {
   const addresses = new Map<string, Value>()
   const nameOf: Name = (role, address) => {
     const value = addressValue(role, evmAddress.format(address.toLowerCase()), context)
@@ -86,7 +88,8 @@ export const wordVerdict = (
   const texts = findings.slice(0, MAX_SHOWN).map((one) => findingText(one, nameOf, context))
   const rest = findings.length > MAX_SHOWN ? "; and do more" : ""
   return {
-    sentences: [...(findings.length === 0 ? [] : [`It would ${texts.join("; ")}${rest}`]), runText(verdict)],
+    effects: findings.length === 0 ? null : `would ${texts.join("; ")}${rest}`,
+    run: runText(verdict),
     addresses: [...addresses.values()],
   }
 }

@@ -3,6 +3,7 @@ import { formatCount, formatTime, harmless, type JsonObject, type WordedEvent } 
 import { addressValue, plainValue } from "../../../shared/worded-values.ts"
 import type { QueueName } from "../selectors/queue.ts"
 import type { Verdict } from "../selectors/verdict.ts"
+import { effectOf } from "../wire/calls/effects.ts"
 import { secondsText, wordCalls } from "./calls.ts"
 import type { Context } from "./context.ts"
 import type { Block, MadeCall } from "./event.ts"
@@ -17,6 +18,7 @@ export type WaitingEvent = {
     readonly address: string
     readonly executor: string
     readonly sender: string | null
+    readonly relayer: string | null
     readonly stage: string
     readonly ended: string | null
     readonly runs_from: number | null
@@ -80,23 +82,35 @@ const leadText = (
 export const wordWaiting = (event: WaitingEvent, context: Context): WordedEvent => {
   const { key, waiting, calls, verdict } = event
   const contract = addressValue("Contract", waiting.address, context)
-  const sender = waiting.sender === null ? [] : [addressValue("Sent by", waiting.sender, context)]
-  const deeds = calls && wordCalls(calls, waiting.executor, context)
   const isOpen = waiting.ended === null
-  const judged = isOpen && verdict !== null ? wordVerdict(verdict, context) : { sentences: [], addresses: [] }
+  const isProposal = waiting.queue === "governor"
+  const by = (role: string, address: string | null) => (address ? [addressValue(`${role} by`, address, context)] : [])
+  // Who has run or cancelled a call is not known, and must not be mistaken for who has sent it.
+  const senders = [
+    ...by(isProposal ? "Proposed" : isOpen ? "Sent" : "Scheduled", waiting.sender),
+    ...by("Relayed", isOpen ? waiting.relayer : null),
+  ]
+  const deeds = calls && wordCalls(calls, waiting.executor, context)
+  const judged = isOpen && verdict !== null ? wordVerdict(verdict, context) : null
   const { title } = waiting.details
-  const whole = new Map([...(deeds?.addresses ?? []), ...judged.addresses].map((one) => [one.value, one]))
-  for (const { value } of [contract, ...sender]) whole.delete(value)
-  // A message is cut at its end, so the time and the sender come before a verdict of any length.
+  const whole = new Map([...(deeds?.addresses ?? []), ...(judged?.addresses ?? [])].map((one) => [one.value, one]))
+  for (const { value } of [contract, ...senders]) whole.delete(value)
+  // A message is cut at its end, so the harm comes first. A lone change of control or code names it best by itself.
+  const kind = calls?.length === 1 && calls[0]!.via === "call" ? effectOf(calls[0]!.input)?.[1].kind : undefined
+  const [first, second] =
+    kind === "control" || kind === "upgrade" || !judged?.effects
+      ? [deeds?.text, judged?.effects]
+      : [judged.effects, deeds?.text]
   return {
     text: [
-      leadText(event, contract.short, deeds === null ? "whose content is not known" : `that ${deeds.text}`),
+      leadText(event, contract.short, first ? `that ${first}` : "whose content is not known"),
       ...(isOpen ? [dueText(event)] : []),
-      ...sender.map(({ short }) => `${waiting.queue === "governor" ? "Proposed" : "Sent"} by ${short}`),
-      ...judged.sentences,
+      ...senders.map(({ name, short }) => `${isOpen ? name : `It had been ${name.toLowerCase()}`} ${short}`),
+      ...(judged === null ? [] : [judged.run]),
+      ...(second ? [`It ${second}`] : []),
       ...(typeof title === "string" ? ownWords(title) : []),
     ].join(". "),
-    fields: [contract, plainValue("Id", harmless(key, 100)), ...sender, ...whole.values()],
+    fields: [contract, plainValue("Id", harmless(key, 100)), ...senders, ...whole.values()],
     isProgress: true,
   }
 }

@@ -17,7 +17,7 @@ const fieldsOf = (
   { block }: Sample,
   { call, shown, judgement, pages, isNew, isChanged }: Entry,
 ) => {
-  const { id, executor, sender, stage, ended, runsFrom, runsUntil, details, transaction } = call
+  const { id, executor, sender, relayer = null, stage, ended, runsFrom, runsUntil, details, transaction } = call
   const event: JsonObject = {
     kind: "state",
     key: id,
@@ -26,6 +26,7 @@ const fieldsOf = (
       address: queue.address,
       executor,
       sender,
+      relayer,
       stage,
       ended,
       runs_from: runsFrom,
@@ -37,7 +38,8 @@ const fieldsOf = (
     },
     calls: shown,
     verdict: judgement?.verdict ?? null,
-    transaction: transaction === null ? null : { hash: transaction },
+    // The transaction that scheduled a call must not pass for the one that has ended it.
+    transaction: transaction === null || (ended !== null && !isNew) ? null : { hash: transaction },
     block,
   }
   return valueOf(describeQueue(queue).fields, event) as Fields

@@ -178,7 +178,12 @@ export class QueueLister {
     })
     const surplus = queue.name === "governor" ? surplusProposals(calls, earlier) : []
     const untold = new Set([...toldElsewhere, ...surplus.map(({ id }) => id)])
-    const entries = yield* entriesOf(chain, block, () => guardedBy(routing, route.id), { calls, untold, earlier })
+    const entries = yield* entriesOf(chain, block, () => guardedBy(routing, route.id), {
+      address: queue.address,
+      calls,
+      untold,
+      earlier,
+    })
     const unknown = [...searches.map(searchText), ...surplusTexts(surplus)]
     yield* this.#show(routing, route, "each", null)
     yield* this.#show(routing, route, "each.address", unknown.length === 0 ? null : unknown.join("; "))
@@ -187,12 +192,13 @@ export class QueueLister {
 
   #show(
     { interests }: Routing,
-    { id }: StateRoute,
+    { id, watched }: StateRoute,
     subject: string,
     problem: string | null,
     level: Finding["level"] = "warning",
   ) {
     const interest = interests.get(id)
-    return (interest && this.#report?.({ interest, subject, level, problem })) ?? Effect.void
+    const isOfService = subject === "each.queue" && watched.queue?.name === "safe"
+    return (interest && this.#report?.({ interest, subject, level, problem, isOfService })) ?? Effect.void
   }
 }

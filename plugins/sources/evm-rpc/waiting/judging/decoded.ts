@@ -2,19 +2,17 @@
  * Judges a call by its decoded content alone. This is all that is known if it cannot be run, and a contract that behaves
  * well only while it is run ahead of time cannot lower it.
  */
-import { BigInt as BigInts } from "effect"
 import { COIN, keyOf } from "../../routing/holdings.ts"
 import type { ContractCall } from "../../wire/calls/announced.ts"
 import { type Arguments, byFunction, readArguments } from "../../wire/calls/arguments.ts"
 import { effectOf } from "../../wire/calls/effects.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
-import type { FundsGuard, Guarded, GuardedRead } from "./guarded.ts"
+import type { FundsGuard, Guarded } from "./guarded.ts"
 import {
   type Answers,
   arrivalOf,
   byPayer,
-  integerOf,
-  judgeFall,
+  judgePayment,
   makeSpared,
   type Payment,
   totalOf,
@@ -140,13 +138,8 @@ const lossesBy = (payments: ReadonlyArray<Payment>, guarded: Guarded, { block, a
     if (!own) return []
     const { lost, receivers } = sparedOf(guard, own)
     if (lost === 0n) return []
-    const balance = integerOf(guard.own, answers)
-    // A balance that cannot be read counts against the call: the payment may be all of it.
-    const before = (read: GuardedRead) => (read === guard.own ? (balance ?? lost) : integerOf(read, answers))
-    const after = (read: GuardedRead) => (read === guard.own ? BigInts.max(0n, before(read)! - lost) : before(read))
-    const loss = judgeFall(guard, { block, before, after, spared: 0n }, "decoding")
-    if (loss === null) return []
-    return [{ loss: balance === null ? { ...loss, percent: null } : loss, receivers }]
+    const loss = judgePayment(guard, lost, block, answers)
+    return loss === null ? [] : [{ loss, receivers }]
   })
 }
 

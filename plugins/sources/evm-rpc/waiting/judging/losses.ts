@@ -136,3 +136,12 @@ export const judgeFall = (guard: FundsGuard, fall: Fall, by: Finding["found_by"]
     percent: Number((amount * 100n) / before),
   }
 }
+
+/** Judges the loss of an amount from a holding. A balance that was not read counts against it: it may be all there is. */
+export const judgePayment = (guard: FundsGuard, lost: bigint, block: QueueBlock, answers: Answers): Finding | null => {
+  const balance = integerOf(guard.own, answers)
+  const before = (read: GuardedRead) => (read === guard.own ? (balance ?? lost) : integerOf(read, answers))
+  const after = (read: GuardedRead) => (read === guard.own ? BigInts.max(0n, before(read)! - lost) : before(read))
+  const loss = judgeFall(guard, { block, before, after, spared: 0n }, "decoding")
+  return loss !== null && balance === null ? { ...loss, percent: null } : loss
+}

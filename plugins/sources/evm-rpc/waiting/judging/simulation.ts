@@ -5,8 +5,8 @@
  * the call, the getters and balances, and the slots. Slots come last, because they are read by replacing their contracts'
  * code. The readings from before are those of the same request without the call, so what changes with time alone is equal.
  */
-import { Clock, Effect, Result, Schema } from "effect"
-import { encodeAbiParameters, keccak256, parseAbiParameters } from "viem/utils"
+import { BigInt as BigInts, Clock, Effect, Result, Schema } from "effect"
+import { encodeAbiParameters, keccak256, parseAbiParameters, toHex } from "viem/utils"
 import type { Hex } from "viem"
 import type { Chain } from "../../reading/chain.ts"
 import { SLOT_CODE } from "../../reading/state/calls.ts"
@@ -17,6 +17,7 @@ import type { RpcNode } from "../../rpc/nodes.ts"
 import type { StateRequest } from "../../selectors/reads/request.ts"
 import type { ContractCall } from "../../wire/calls/announced.ts"
 import { selectorOf } from "../../wire/calls/arguments.ts"
+import { unpackPresumed } from "../../wire/calls/batches.ts"
 import { FROM_MODULE } from "../../wire/calls/safe.ts"
 import { addressTopic } from "../../wire/token-transfer.ts"
 import { toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
@@ -96,6 +97,25 @@ const blockOfCall = ({ executor, execution, calls }: WaitingCall): SimulatedBloc
   }
 }
 
+/**
+ * The coin that the executor of a call pays. Whoever runs the call can send it along, so a missing wei must not hide the
+ * rest of a batch. It is 0 for a lone payment, which hides nothing, and for more coin than any chain has.
+ */
+const coinFor = ({ executor, calls }: WaitingCall): bigint => {
+  const own = unpackPresumed(calls!, executor).filter(({ via, through }) => via === "call" && through === null)
+  const total = BigInts.sumAll(own.map(({ value }) => value))
+  return total >= 2n ** 128n || (own.length === 1 && own[0]!.input === "0x") ? 0n : total
+}
+
+/** Puts a payment of `RUNNER` before the calls of a block. */
+const withPayment = ({ stateOverrides, calls }: SimulatedBlock, to: string, amount: bigint): SimulatedBlock => {
+  const value = `0x${amount.toString(16)}`
+  return {
+    stateOverrides: { ...stateOverrides, [RUNNER]: { balance: value } },
+    calls: [{ from: RUNNER, to, value, input: "0x" }, ...calls],
+  }
+}
+
 /** A block of reads, with the requests that each of its calls answers. */
 const blockOfReads = (requests: ReadonlyArray<StateRequest>) => {
   const groups = [...Map.groupBy(requests, (_, i) => Math.floor(i / READS_PER_CALL)).values()]
@@ -147,8 +167,15 @@ export type ChooseReads = <E>(logs: Effect.Effect<Run["logs"], E>) => Effect.Eff
 
 const runOn = Effect.fnUntraced(function* (node: RpcNode, parent: number, call: WaitingCall, choose: ChooseReads) {
   const block = blockOfCall(call)
-  const runWith = Effect.fnUntraced(function* (requests: ReadonlyArray<StateRequest>) {
-    const { results, answers } = yield* simulateOn(node, parent, block, requests)
+  const attempt = Effect.fnUntraced(function* (requests: ReadonlyArray<StateRequest>, supplied: bigint) {
+    const first = supplied === 0n ? block : withPayment(block, call.executor, supplied)
+    const { results: all, answers } = yield* simulateOn(node, parent, first, requests)
+    const results = supplied === 0n ? all : all.slice(1)
+    // What is left of the supplied coin is not the executor's, and would hide a loss of its own.
+    for (const { kind, address, key } of requests) {
+      const balance = kind === "balance" && address.toLowerCase() === call.executor && answers.get(key)
+      if (balance && supplied > 0n) answers.set(key, toHex(BigInts.max(0n, BigInt(balance) - supplied), { size: 32 }))
+    }
     const logs: Array<Run["logs"][number]> = []
     for (const result of results) {
       // A Safe tells its module by a boolean that the call has reverted.
@@ -163,6 +190,13 @@ const runOn = Effect.fnUntraced(function* (node: RpcNode, parent: number, call: 
     }
     return { logs, after: answers }
   })
+  const coin = coinFor(call)
+  const runWith = (requests: ReadonlyArray<StateRequest>) =>
+    Effect.catchIf(
+      attempt(requests, 0n),
+      (failure) => coin > 0n && whyNot(failure) === "reverts",
+      () => attempt(requests, coin),
+    )
   const requests = yield* choose(Effect.map(runWith([]), ({ logs }) => logs))
   const run = yield* runWith(requests)
   const { answers } = yield* simulateOn(node, parent, { calls: [] }, requests)

@@ -73,8 +73,8 @@ export interface SafeClient {
 }
 
 const ADVICE: Readonly<Record<number, string>> = {
-  401: "check safe_service.api_key",
-  403: "check safe_service.api_key",
+  401: "check safe_service.api_key, and renew the key if it has expired",
+  403: "check safe_service.api_key, and renew the key if it has expired",
   404: "check safe_service.url, which ends before /api/v2",
   429: "its quota is used up, so set safe_service.api_key to a key that nothing else uses",
 }

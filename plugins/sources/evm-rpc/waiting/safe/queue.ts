@@ -117,7 +117,7 @@ const list = Effect.fnUntraced(function* (request: QueueRequest) {
   // After a restart, a warning stays until the service has answered.
   if (reason !== null || look !== undefined)
     yield* warn(reason && `proposals to the Safe ${shortHex(evmAddress.format(safe))} may go unseen: ${reason}`)
-  return [...kept, ...added]
+  return [...kept, ...added].map((call) => ({ ...call, details: { ...call.details, safe_nonce: `${nonce}` } }))
 })
 
 export const safeQueue: Queue = { list }

@@ -25,7 +25,11 @@ export const unseenInQueues = ({ safe_service: service }: Pick<Config, "safe_ser
   if (service === undefined)
     return "What waits for a Safe's signatures is not watched; to have Safe's service asked, give the network safe_service: { api_key: KEY }."
   const gap = formatDuration(Math.ceil(publishedGapMs(service.api_key !== undefined) / 1000) * 1000)
-  return `A proposal that runs before its Safe's next turn is not told. All Safes take turns, and the free quota of Safe's service allows one every ${gap}.`
+  const pace =
+    service.url === undefined || service.url.startsWith(SAFE_ORIGIN)
+      ? `All Safes take turns, and the free quota of Safe's service allows one every ${gap}`
+      : "The service at safe_service.url is asked every 30 s for each Safe, unless it has a quota"
+  return `A proposal that runs before its Safe's next turn is not told. ${pace}.`
 }
 
 const countIn = (header: string | undefined): number | null =>

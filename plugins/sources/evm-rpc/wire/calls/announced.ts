@@ -1,3 +1,5 @@
+import type { Hex } from "viem"
+import { keccak256 } from "viem/utils"
 import type { FieldValue } from "../../../../../core/plugin/index.ts"
 import { selectorOf } from "./arguments.ts"
 
@@ -21,6 +23,10 @@ export const plainCall = (to: string, value: bigint, input: string): ContractCal
   input,
   through: null,
 })
+
+/** The input of a call whose function Compound's contracts take as text, or else as a part of the data. Both are hex. */
+export const inputOf = (signature: string, data: string): string =>
+  signature === "0x" ? data : keccak256(signature as Hex).slice(0, 10) + data.slice(2)
 
 /**
  * Builds a call from the arguments of a Compound contract, which takes the function as text, or else as a part of the

@@ -1,7 +1,7 @@
 import type { Hex } from "viem"
 import { keccak256 } from "viem/utils"
 import { ZERO_ADDRESS } from "../values.ts"
-import { type ContractCall, plainCall } from "./announced.ts"
+import { type ContractCall, inputOf, plainCall } from "./announced.ts"
 import { type Arguments, byFunction, readArguments } from "./arguments.ts"
 import { EXEC_TRANSACTION, FROM_MODULE, safeCall } from "./safe.ts"
 
@@ -81,14 +81,31 @@ const several: Forward = (args, { to }) => {
 
 const ofSafe: Forward = (args, { to }) => [{ ...safeCall(args), through: to }]
 
+const SCHEDULING = {
+  "schedule(address,uint256,bytes,bytes32,bytes32,uint256)": one,
+  "scheduleBatch(address[],uint256[],bytes[],bytes32,bytes32,uint256)": several,
+}
+
+const schedulerOf = byFunction<Forward>({
+  ...SCHEDULING,
+  "queueTransaction(address,uint256,string,bytes,uint256)": (args) => [
+    plainCall(args.address(0), args.integer(1), inputOf(args.bytes(2), args.bytes(3))),
+  ],
+})
+
+/** Returns the calls that a call schedules in the timelock at its `to`, as that would make them. */
+export const scheduledBy = (call: ContractCall): ReadonlyArray<ContractCall> => {
+  const forward = call.via === "call" ? schedulerOf(call.input)?.[1] : undefined
+  return innerCalls(call, forward).map((inner) => ({ ...inner, through: null }))
+}
+
 /** Finds the functions that ask a contract for further calls, now or later. */
 export const forwarderOf = byFunction<Forward>({
   ...Object.fromEntries([EXEC_TRANSACTION, ...FROM_MODULE].map((signature) => [signature, ofSafe])),
-  "schedule(address,uint256,bytes,bytes32,bytes32,uint256)": one,
+  ...SCHEDULING,
   "execute(address,uint256,bytes,bytes32,bytes32)": one,
   "execute(address,uint256,bytes)": one,
   "relay(address,uint256,bytes)": one,
-  "scheduleBatch(address[],uint256[],bytes[],bytes32,bytes32,uint256)": several,
   "executeBatch(address[],uint256[],bytes[],bytes32,bytes32)": several,
   "multicall(bytes[])": (args, { to }) =>
     args.list(0, (items, i) => ({ ...plainCall(to, 0n, items.bytes(i)), through: to })),
@@ -98,6 +115,12 @@ const MAX_DEPTH = 4
 
 /** Estimates the size of calls. Each takes at least a word besides its input. */
 const sizeOf = (calls: ReadonlyArray<ContractCall>) => calls.reduce((size, { input }) => size + 64 + input.length, 0)
+
+const innerCalls = (call: ContractCall, forward: Forward | undefined): ReadonlyArray<ContractCall> => {
+  const inner = (forward && readArguments(call.input.slice(10), (args) => forward(args, call))) ?? []
+  // Many offsets can point at the same bytes.
+  return sizeOf(inner) > call.input.length ? [] : inner
+}
 
 /**
  * Replaces each batch by its calls, and adds after a call those that it asks for. What is malformed or too deep stays
@@ -116,7 +139,9 @@ export const unpack = (
     const entries = looksLikeBatch(call) && multiSends.has(call.to) ? entriesOf(call, caller) : undefined
     if (entries !== undefined) return unpack(entries, caller, multiSends, depth + 1)
     const forward = call.via === "call" ? forwarderOf(call.input)?.[1] : undefined
-    const inner = (forward && readArguments(call.input.slice(10), (args) => forward(args, call))) ?? []
-    // Many offsets can point at the same bytes.
-    return sizeOf(inner) > call.input.length ? [call] : [call, ...unpack(inner, caller, multiSends, depth + 1)]
+    return [call, ...unpack(innerCalls(call, forward), caller, multiSends, depth + 1)]
   })
+
+/** Unpacks calls without reading any code, by taking the target of each outermost batch for a MultiSend. */
+export const unpackPresumed = (calls: ReadonlyArray<ContractCall>, caller: string): ReadonlyArray<ContractCall> =>
+  unpack(calls, caller, new Set([...MULTI_SENDS, ...unpack(calls, caller, new Set()).map(({ to }) => to)]))

@@ -74,7 +74,15 @@ const EFFECTS: Readonly<Record<string, CallEffect>> = {
 
 export const EFFECT_SIGNATURES = Object.keys(EFFECTS)
 
-export const effectOf = byFunction(EFFECTS)
+/** How queues cancel calls. These are not among `EFFECT_SIGNATURES`, because many honest contracts have their own `cancel`. */
+const CANCELLATIONS = ofKind("other", {
+  "cancel(bytes32)": "cancels the operation {0:hash} of {to}",
+  "cancelTransaction(address,uint256,string,bytes,uint256)": "cancels a call to {0} that waits in {to}",
+  "cancel(address[],uint256[],bytes[],bytes32)": "cancels a proposal to {to}",
+  "setTxNonce(uint256)": "cancels the calls before nonce {0:number} that wait in {to}",
+})
+
+export const effectOf = byFunction({ ...EFFECTS, ...CANCELLATIONS })
 
 /** The token whose amount a call names, if it does. Permit2 takes it as an argument. */
 export const tokenOfCall = ({ via, to, input }: { via: string; to: string; input: string }): string | null => {

@@ -185,8 +185,8 @@ export const startJudgeWorld = Effect.gen(function* () {
         const judging = judge(reading, block ?? (yield* nodes.use(fetchLatestHeader)), waiting, by)
         const verdict = yield* Effect.provideService(judging, Clock.Clock, isPatient ? patient : real)
         assert.deepStrictEqual(JSON.parse(JSON.stringify(verdict)), verdict)
-        const { sentences } = wordVerdict(verdict, context)
-        return { ...verdict, effects: sentences.at(-2) ?? null, run: sentences.at(-1)! }
+        const { effects, run } = wordVerdict(verdict, context)
+        return { ...verdict, effects, run }
       })
       return { proxies, nodes, verdictOn }
     },

@@ -83,6 +83,14 @@ const ACTS: Readonly<Record<string, Act>> = {
     },
     "!change who controls Vault",
   ],
+  "a hidden loss behind a payment that only its sender's coin covers": [
+    (w) => {
+      const burn = call(w.token, "burn(address,uint256)", w.treasury, usd(900))
+      return w.inSafe(w.treasury, w.batch(call(EXCHANGE, parseEther("101")), burn))
+    },
+    "!move 900 USD (90 %) from Treasury to the zero address",
+    "",
+  ],
   "a refund that takes the coin": [
     (w) => w.inSafe(w.treasury, call(employee(1), 0n), { ...call(THIEF, parseEther("99")), via: "refund" }),
     "!move 99 ETH (99 %) from Treasury to Thief",
@@ -127,7 +135,7 @@ const REVERTING = new Set([
 ])
 
 const summaryOf = ({ harmful, effects }: { harmful: boolean; effects: string | null }) =>
-  (harmful ? "!" : "") + (effects?.replace(/^It would /, "") ?? "")
+  (harmful ? "!" : "") + (effects?.replace(/^would /, "") ?? "")
 
 const withResults =
   (change: (call: any) => unknown): Simulator =>
@@ -160,7 +168,7 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
         proxies[0]!.simulator = lacking
         const read = yield* verdictOn(waiting(world))
         assert.strictEqual(summaryOf(read), decoded)
-        assert.match(read.run, /^It was not run ahead of time, because the node does not offer eth_simulateV1/)
+        assert.match(read.run, /^It was not run in a simulation, because the node does not offer eth_simulateV1/)
         assert.deepStrictEqual(
           [...proxies[0]!.methods].filter((method) => /send|sign/i.test(method)),
           [],
@@ -179,8 +187,22 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
       for (const waiting of calls) {
         const { harmful, run } = yield* verdictOn(waiting)
         assert.isTrue(harmful)
-        assert.match(run, /^It was not run ahead of time, because it would revert today/)
+        assert.match(run, /^It was not run in a simulation, because it would revert today/)
       }
+    }),
+  )
+
+  it.effect("lets the coin that it supplies hide no loss", () =>
+    Effect.gen(function* () {
+      const world = yield* JudgeWorld
+      const { verdictOn } = yield* world.startJudge()
+      const { findings } = yield* verdictOn(
+        world.inTimelock(call(THIEF, parseEther("60")), call(THIEF, parseEther("60"))),
+      )
+      assert.deepStrictEqual(
+        findings.map(({ found_by, amount }) => [found_by, amount]),
+        [["running", `${parseEther("100")}`]],
+      )
     }),
   )
 
@@ -206,7 +228,7 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
       const harmless = yield* writing(77)
       assert.deepStrictEqual(
         [summaryOf(harmless), harmless.run],
-        ["", "A run ahead of time showed nothing that pages, which is no proof"],
+        ["", "A simulation showed nothing that pages, which is no proof"],
       )
       assert.strictEqual(summaryOf(yield* writing(4)), "!change the threshold of Treasury to 2")
     }),
@@ -254,7 +276,7 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
         [true, false],
       )
       for (const { run } of [...verdicts, yield* verdictOn(handover(world))])
-        assert.match(run, /^It was not run ahead of time, because the node did not answer in time/)
+        assert.match(run, /^It was not run in a simulation, because the node did not answer in time/)
       assert.isAtMost(asked, 2)
       assert.strictEqual(nodes.list[0]!.health.failures, 0)
     }),
@@ -330,7 +352,10 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
       assert.strictEqual(summaryOf(verdict), "!change the owner of Vault to Thief")
       const { size } = new Set([...all, ...funds].flatMap(({ reads }) => reads.map(({ request }) => request.key)))
       assert.strictEqual(verdict.not_compared, size - 1000)
-      assert.match(verdict.run, /^It was run ahead of time\. 2,0\d\d readings of the watch could not be compared$/)
+      assert.match(
+        verdict.run,
+        /^It was only simulated, and still waits\. 2,0\d\d readings of the watch could not be compared$/,
+      )
     }),
   )
 

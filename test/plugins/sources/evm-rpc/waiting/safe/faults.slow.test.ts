@@ -42,6 +42,7 @@ it.live("a service that fails or lies is a warning, and neither ends nor repeats
     const failure = yield* fault("HTTP 503")
     assert.strictEqual(failure.severity, "warning")
     assert.notMatch(JSON.stringify(failure), /channel|k3y/)
+    assert.include(JSON.stringify(failure), "look at the queue by hand")
     const meanwhile = yield* propose(safe, { to: BOB.address, nonce: 1n })
     yield* world.restart
     yield* world.looks(safe, 2)
@@ -148,7 +149,7 @@ it.live(
 
       yield* world.configure(true)
       assert.match(yield* world.told(handover), /^critical: .*hands the ownership/)
-      assert.lengthOf(yield* linesAbout("one every 54 s"), 1)
+      assert.lengthOf(yield* linesAbout("asked every 30 s"), 1)
       assert.notInclude(JSON.stringify(yield* resources().networks), KEY)
     }),
 )
