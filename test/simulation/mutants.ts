@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto"
 import { Effect } from "effect"
 import type { DeliveryError, Delivery, SinkEvent, Storage } from "../../core/index.ts"
-import type { SourceRecord } from "../../core/plugin/contract/source.ts"
+import type { SourceRecord, SourceRun } from "../../core/plugin/contract/source.ts"
 import type { DeliveryRow, NewMatch, Owner } from "../../core/storage/storage.ts"
 import { BACKFILL_MUTANTS } from "./backfill/mutants.ts"
+import { CONFIRMATION_MUTANTS } from "./confirmations/mutants.ts"
 import type { Life } from "./life.ts"
 import { firstNodeDown, omittedPast, orphanedCreation } from "./provider-scripts.ts"
 import { REPAIR_MUTANTS } from "./repair/mutants.ts"
@@ -40,12 +41,18 @@ export interface Mutant {
   readonly needsMoreRules?: boolean
   /** Needs the function of `--functions` in a world with rules. */
   readonly needsFunctions?: boolean
+  /** Needs a world whose sinks wait for confirmations. */
+  readonly needsConfirmations?: boolean
   readonly script?: Options["script"]
   /** The search starts at this seed, which usually catches it quickly. */
   readonly firstSeed?: number
   /** Changes the node settings of the network's config. */
   readonly nodes?: (config: NodesConfig) => NodesConfig
   readonly storage?: (storage: Service, life: Life, world: World) => Partial<Service>
+  /** Breaks a rule within a transaction: the text of an SQLite trigger after its name. */
+  readonly trigger?: string
+  /** Changes what the source tells the runtime. */
+  readonly run?: (run: SourceRun<unknown>) => SourceRun<unknown>
   readonly sink?: (deliver: Deliver, sink: string, world: World) => Deliver
 }
 
@@ -314,4 +321,5 @@ export const MUTANTS: ReadonlyArray<Mutant> = [
   ...ROUTING_MUTANTS,
   ...BACKFILL_MUTANTS,
   ...REPAIR_MUTANTS,
+  ...CONFIRMATION_MUTANTS,
 ]

@@ -35,6 +35,8 @@ export interface Known {
   /** Whether the source put off the match's reads, or held its clock. It then keeps its order only within its monitor. */
   readonly wasDeferred: (member: Member) => boolean
   readonly mayBeTakenBack: (member: Member) => boolean
+  /** The generations that restores have started. In one, a retraction has its number as the life of any earlier match. */
+  readonly generations: ReadonlySet<number>
   readonly heard: (place: LogPlace) => void
 }
 
@@ -150,7 +152,7 @@ export class Receiver {
     const life = Number(text ?? 1)
     const present = this.#lives.get(match)
     if (present !== undefined && (!this.missedRetraction || life === present.life)) {
-      const isNew = present.ended && life > present.life
+      const isNew = life > present.life && (present.ended || (ended && this.#world.generations.has(life)))
       if (!isNew && life !== present.life)
         this.#violation(`${id} came in life ${present.life} (ended: ${present.ended})`)
       else if (!isNew && present.ended && !ended) this.#violation(`${id} came after its retraction`)

@@ -5,6 +5,8 @@ import { finishBackfills } from "./backfill/backfills.ts"
 import { checkChanging, checkFeed, checkHeld, checkTogether } from "./checks.ts"
 import { mine } from "./chain-events.ts"
 import { fastClock } from "./clock.ts"
+import { playConfirmations } from "./confirmations/rounds.ts"
+import { WAITING_SINKS } from "./confirmations/setup.ts"
 import { temporaryDatabase } from "./database.ts"
 import { Driver } from "./drive.ts"
 import { AUDIT_LAG, findLate, learn } from "./late-finds.ts"
@@ -35,6 +37,8 @@ export interface Options {
   readonly backfills?: boolean
   /** Adds an operator who makes mistakes and repairs them by backfill. The seed must allow routes. */
   readonly repairs?: boolean
+  /** Plays with sinks and an action that wait for confirmations. The seed must allow routes. */
+  readonly confirmations?: boolean
   /** Adds the monitors of `rules/more-rules.ts`, and the network that they read, to a seed with rules. */
   readonly moreRules?: boolean
   /** Adds the function of `rules/quotes.ts` to a seed with rules, in place of the monitors that no edit affects. */
@@ -129,6 +133,7 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
       phantom: () => false,
     })
   }
+  if (world.waiting !== null) for (const { id } of WAITING_SINKS) checkTogether(world, world.receivers.get(id)!)
   yield* checkLedger(world, driver.life)
   if (world.backfills !== null) yield* world.backfills.check(world, driver.life)
   if (world.routing !== null) yield* checkRouting(world, driver.life)
@@ -140,6 +145,7 @@ const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
 })
 
 const playRounds = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, about: Options["only"]) {
+  if (world.waiting !== null) return yield* playConfirmations(world, driver)
   yield* driver.start
   const schedule = about === undefined ? scheduleOf(world.seed) : scheduleAbout(world.seed, about)
   const { providers, rules, routing, backfills, repairs } = world
@@ -200,6 +206,7 @@ export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {
       hasRouting: options.routing === true || mutant?.needsRouting === true,
       hasBackfills: options.backfills === true || mutant?.needsBackfills === true,
       hasRepairs: options.repairs === true || mutant?.needsRepairs === true,
+      hasConfirmations: options.confirmations === true || mutant?.needsConfirmations === true,
       hasMoreRules: options.moreRules === true || mutant?.needsMoreRules === true,
       hasFunctions: options.functions === true || mutant?.needsFunctions === true,
       mutant: mutant ?? null,

@@ -16,7 +16,7 @@ import { playWatch } from "./watches/play.ts"
  * --mutant I breaks the rule of that mutant; --workers W uses W processes; --only A,B plays rounds of these
  * kinds only; --repeat R plays each of the --seeds R times; --rules plays only seeds with rules; --routing plays only
  * seeds that allow routes and silences, and adds them; --backfills adds backfills to the same seeds, and
- * --repairs an operator who makes mistakes and repairs them;
+ * --repairs an operator who makes mistakes and repairs them; --confirmations plays them with sinks that wait;
  * --more-rules plays only seeds with rules, and adds further monitors; --functions plays the same seeds with a
  * plugin's function; --postgres uses PostgreSQL.
  *
@@ -35,6 +35,7 @@ const { values } = parseArgs({
     routing: { type: "boolean", default: false },
     backfills: { type: "boolean", default: false },
     repairs: { type: "boolean", default: false },
+    confirmations: { type: "boolean", default: false },
     "more-rules": { type: "boolean", default: false },
     functions: { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
@@ -46,10 +47,10 @@ const { values } = parseArgs({
 const isWorker = process.env["SIMULATION_WORKER"] !== undefined
 
 const needsRules = values.rules || values["more-rules"] || values.functions
-const needsPlainSeed = values.routing || values.backfills || values.repairs
+const needsPlainSeed = values.routing || values.backfills || values.repairs || values.confirmations
 if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRouting(Number(values.seed)))))
   throw new Error(
-    "--routing, --backfills and --repairs need a seed with one node and no rules, such as 1, 6, 7, 8 or 12",
+    "--routing, --backfills, --repairs and --confirmations need a seed with one node and no rules, such as 1, 6, 7, 8 or 12",
   )
 
 if (values.watches && (needsRules || needsPlainSeed || values.postgres || (values.mutant ?? values.only) !== undefined))
@@ -59,6 +60,7 @@ const options = {
   routing: values.routing,
   backfills: values.backfills,
   repairs: values.repairs,
+  confirmations: values.confirmations,
   moreRules: values["more-rules"],
   functions: values.functions,
   postgres: values.postgres && (isWorker || values.seed !== undefined) ? await Postgres.start() : undefined,

@@ -18,6 +18,8 @@ import { Egress } from "../../core/plugin/egress.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import pagerduty from "../../plugins/sinks/pagerduty/index.ts"
 import { withTimeout } from "./clock.ts"
+import { ADDED, SHORT_JOURNAL } from "./confirmations/setup.ts"
+import { addTrigger } from "./database.ts"
 import { type Reaction, makeOutages, reactionOf } from "./faults.ts"
 import { creditLedger, keepLedger, ledgerStore } from "./ledger.ts"
 import { Life } from "./life.ts"
@@ -53,7 +55,7 @@ const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service
   withTimeout(egress, ({ port }) => (providers.isWrong(Number(port)) ? TIMEOUT_MS.faulty : TIMEOUT_MS.healthy))
 
 /** A source that stops reading once its runtime is dead, and emits nothing while it is frozen. */
-const mortal = (plugin: SourcePlugin, life: Life, { providers, rules, routing }: World): SourcePlugin => ({
+const mortal = (plugin: SourcePlugin, life: Life, { providers, rules, routing, mutant }: World): SourcePlugin => ({
   ...plugin,
   make: (config) =>
     plugin.make(config).pipe(
@@ -63,7 +65,7 @@ const mortal = (plugin: SourcePlugin, life: Life, { providers, rules, routing }:
         run: (run) => {
           providers?.runBegins(run.resume.anchors.map(({ primary }) => primary))
           return Effect.flatMap(
-            Effect.raceFirst(source.run((rules ?? routing)?.watchRun(run, life) ?? run), Effect.as(life.died, null)),
+            Effect.raceFirst(source.run((rules ?? routing)?.watchRun(run, life) ?? mutant?.run?.(run) ?? run), Effect.as(life.died, null)),
             (outcome) => (outcome === null ? Effect.never : Effect.as(life.proceeds, outcome)),
           )
         },
@@ -104,6 +106,7 @@ const attempt = (life: Life, world: World, sink: string, send?: Sink["deliver"])
     const isRetraction = event.type === "retracted"
     if (isRetraction) receiver.beginOrder()
     const content = readBody(body)
+    world.waiting?.checkSent(sink, content)
     if (content.kind !== "retracted" && nonce === null) world.checkCovered(receiver, content.members)
     const salt = `${world.seed} ${sink} ${id} ${life.number} ${delivery.attempt}`
     const { delayMs, accepts, error } = world.gone.has(sink)
@@ -166,14 +169,16 @@ export const startLife = (world: World): Effect.Effect<Life> =>
     world.lives.push(life)
     world.preferred = life
     world.log(`life ${life.number} starts`)
-    const real = Context.get(yield* Layer.build(world.database()).pipe(Scope.provide(life.storageScope)), Storage)
+    const real = Context.get(yield* Layer.build(world.database.open()).pipe(Scope.provide(life.storageScope)), Storage)
     life.storage = real
+    world.generations.add(real.generation)
+    if (world.mutant?.trigger !== undefined) addTrigger(world.database, world.mutant.trigger)
     const storage = { ...real, ...world.mutant?.storage?.(real, life, world) }
     const build = Layer.build(
       Blockwatcher.layer({
         storage: Layer.succeed(
           Storage,
-          simulatedStorage((world.rules ?? world.routing)?.watchStorage(storage, life) ?? storage, life, world),
+          simulatedStorage((world.rules ?? world.routing ?? world.waiting)?.watchStorage(storage, life) ?? storage, life, world),
         ),
         plugins: [
           mortal(evmRpc, life, world),
@@ -186,6 +191,7 @@ export const startLife = (world: World): Effect.Effect<Life> =>
         ...(world.hasLedger
           ? { actions: [world.repairs === null ? keepLedger(world) : creditLedger(world)], eventStore: ledgerStore }
           : {}),
+        ...(world.waiting && { actions: [world.waiting.action] }),
         settings: { drainTimeoutMs: DRAIN_MS, journalDepth: 1024, ...(world.repairs?.prunesMatches && SHORT_FEED) },
       }),
     ).pipe(
@@ -224,9 +230,12 @@ const nodesOf = ({ seed, nodes, providers, mutant }: World) => {
   return seed % 5 === 3 && providers?.lineup.audit !== false ? { ...config, trust_logs: true } : config
 }
 
+const journalDepthOf = ({ providers, waiting }: World): number =>
+  waiting !== null ? SHORT_JOURNAL : providers === null ? JOURNAL_DEPTH : PROVIDER_JOURNAL_DEPTH
+
 const definitions = (world: World, routed = world.routing?.definitions) => ({
   networks: [
-    networkDefinition(nodesOf(world), world.providers === null ? JOURNAL_DEPTH : PROVIDER_JOURNAL_DEPTH),
+    networkDefinition(nodesOf(world), journalDepthOf(world)),
     ...(world.other === null ? [] : [world.other.definition]),
   ],
   sinks: [
@@ -237,7 +246,7 @@ const definitions = (world: World, routed = world.routing?.definitions) => ({
   lists: world.rules === null ? [] : Object.entries(LISTS).map(([id, values]) => ({ id, values })),
   monitors: [
     ...[...world.monitors, CHANGING]
-      .filter(({ id }) => !ROUTED_MONITORS.includes(id))
+      .filter(({ id }) => !ROUTED_MONITORS.includes(id) && id !== ADDED.id)
       .map((monitor) => monitorDefinition(monitor)),
     ...(world.rules?.monitors ?? []).map((monitor) => ruleDefinition(monitor)),
     ...(routed?.monitors ?? []),

@@ -27,6 +27,7 @@ const WRITES = [
   "begin",
   "mint",
   "mintLate",
+  "releaseConfirmed",
   "settle",
   "checkpoint",
   "pause",
@@ -52,6 +53,7 @@ const REPEATED = new Set<string>([
   "retract",
   "rewind",
   "mintLate",
+  "releaseConfirmed",
   ...RULE_WRITES,
 ])
 

@@ -5,6 +5,8 @@ import { type SimulatedNode, simulatedNode } from "../../server/devnet/simulated
 import type { ChainView, SimulatedBlock } from "../../server/devnet/simulated/view.ts"
 import { startGuideReceiver } from "../support/guide-receiver.ts"
 import { Backfills } from "./backfill/backfills.ts"
+import { WaitingRecipients } from "./confirmations/recipients.ts"
+import { WAITING_MONITORS, WAITING_SINKS } from "./confirmations/setup.ts"
 import type { Database } from "./database.ts"
 import { rpcFault } from "./faults.ts"
 import type { Learned } from "./late-finds.ts"
@@ -59,6 +61,8 @@ export class World {
   readonly backfills: Backfills | null
   /** Null in a world without repairs. */
   readonly repairs: Repairs | null
+  /** Null in a world where no sink has `confirmations`. */
+  readonly waiting: WaitingRecipients | null
   /** Whether an action keeps a table of canonical matches. */
   readonly hasLedger: boolean
   /** Monitors that have a gate. */
@@ -72,6 +76,7 @@ export class World {
   /** The mutant was caught. */
   readonly shown: Effect.Effect<void> = Deferred.await(this.#shown)
   readonly lives: Array<Life> = []
+  readonly generations = new Set<number>()
   readonly holders = new Map<string, Life>()
   readonly forks: Array<ChainView> = []
   moods: Moods = calm
@@ -101,6 +106,7 @@ export class World {
     readonly routing: Routing | null
     readonly hasBackfills: boolean
     readonly hasFunctions: boolean
+    readonly hasConfirmations: boolean
     readonly repairs: Repairs | null
     readonly other: OtherNetwork | null
     readonly mutant: Mutant | null
@@ -127,8 +133,10 @@ export class World {
       ({ id }) => (this.rules === null && routing === null && this.backfills === null) || id === "burst",
     )
     const monitors = routing === null ? own : [...own, ...ROUTED_PLAIN]
-    this.hasLedger = hasLedger(seed) || this.repairs !== null
-    if (this.repairs === null) this.monitors = this.hasLedger ? withLedger(monitors) : monitors
+    this.waiting = options.hasConfirmations ? new WaitingRecipients(this) : null
+    this.hasLedger = (hasLedger(seed) && this.waiting === null) || this.repairs !== null
+    if (this.waiting !== null) this.monitors = WAITING_MONITORS
+    else if (this.repairs === null) this.monitors = this.hasLedger ? withLedger(monitors) : monitors
     else this.monitors = [DEPOSITS]
     const thresholds = this.rules?.monitors.filter(({ gate }) => gate?.type === "threshold") ?? []
     this.gated = new Set(
@@ -148,6 +156,7 @@ export class World {
         ...(routing === null ? [] : ROUTED_SINKS),
         ...(this.repairs === null ? [] : REPAIRED_SINKS),
         ...(this.backfills?.sinks ?? []),
+        ...(this.waiting === null ? [] : WAITING_SINKS),
       ].map((setup) => [setup.id, new Receiver(setup, this, (text) => this.violation(text))]),
     )
   }
@@ -159,7 +168,7 @@ export class World {
   /** The newest block that the network may read. */
   get confirmed(): SimulatedBlock {
     const { chain } = this
-    return chain.finalized === null ? chain.head : chain.at(chain.finalized)!
+    return this.providers?.lineup.finalized ? chain.at(chain.finalized!)! : chain.head
   }
 
   /** Whether some fork holds both blocks: one of the chain's, or one that a node invented. */
@@ -205,7 +214,7 @@ export class World {
 
   /** Records that a match of a log was delivered. */
   heard({ block, hash, index }: LogPlace): void {
-    if (block > (this.chain.finalized ?? block)) this.violation(`${block}:${index} is sent before it is finalized`)
+    if (this.providers?.lineup.finalized && block > this.confirmed.number) this.violation(`${block}:${index} is sent before it is finalized`)
     this.providers?.heard(hash, index)
   }
 
@@ -273,6 +282,7 @@ export const makeWorld = (options: {
   readonly hasBackfills: boolean
   readonly hasRepairs: boolean
   readonly hasMoreRules: boolean
+  readonly hasConfirmations: boolean
   readonly hasFunctions: boolean
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null

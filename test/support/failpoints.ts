@@ -64,6 +64,8 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   silencedSinks: [],
   silencedKeys: [],
   heldMatches: [],
+  oldestUnconfirmed: [],
+  releaseConfirmed: ["releaseConfirmed"],
   settle: ["offer", "settle"],
   checkpoint: ["checkpoint"],
   pause: ["pause"],
@@ -152,7 +154,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   monitorCounts: [],
 }
 
-/** Steps that only an operator, a route of faults, a program with actions or a monitor of state, lists or alerts causes. */
+/** Steps that only an operator, a route of faults, a sink with confirmations, a program with actions or a monitor of state, lists or alerts causes. */
 export const onRequest: ReadonlySet<string> = new Set([
   "putAuditRow",
   "pruneAudit",
@@ -166,6 +168,7 @@ export const onRequest: ReadonlySet<string> = new Set([
   "discard",
   "offerRetractions",
   "emitOwed",
+  "releaseConfirmed",
   "changeStart",
   "putAnswers",
   "putSkipped",

@@ -100,7 +100,7 @@ export class Server implements Told {
     const { database, node } = this.#options
     this.#callsLeft = Infinity
     this.#metrics = new Map()
-    const opened = await this.#run(Scope.provide(Layer.build(database()), life.storageScope))
+    const opened = await this.#run(Scope.provide(Layer.build(database.open()), life.storageScope))
     const runtime = Blockwatcher.layer({
       storage: Layer.succeed(Storage, this.#mortal(Context.get(opened, Storage), life)),
       plugins: [this.#source(life), this.#pagerPlugin(life), this.#chatPlugin(life)],
