@@ -122,10 +122,11 @@ const judgeRun = Effect.fnUntraced(function* (letters: ReadonlyArray<Unjudged>, 
 
 /** Ends a monitor's error about events that it has failed on, once none of their dead letters is left. */
 const endError = Effect.fnUntraced(function* (monitor: string) {
-  const { network, catalog, sinks, interests } = yield* SupervisedNetwork
+  const supervised = yield* SupervisedNetwork
+  const { network } = supervised
   const groups = yield* (yield* OwnedNetwork).storage.letterGroups({ network, monitor, ended: false }, GROUPS)
   if (groups.some(({ summary }) => isUnjudgedReason(summary))) return
-  catalogMonitors(catalog, sinks, network, interests).onPredicateFailure(monitor, null)
+  catalogMonitors(supervised).onPredicateFailure(monitor, null)
 })
 
 const judgeMonitor = Effect.fnUntraced(function* (
