@@ -99,7 +99,11 @@ export const makeSupervisor = Effect.fnUntraced(function* (
 
   const waits = new NetworkWaits(options, condition, storage.outbox)
   const journalDepth = () => options.journalDepth() + waits.longest
-  const retention = Effect.map(options.retention, (kept) => ({ ...kept, journalDepth: journalDepth() }))
+  const retention = Effect.map(options.retention, (kept) => ({
+    ...kept,
+    journalDepth: journalDepth(),
+    keepFrom: Math.min(kept.keepFrom ?? Infinity, waits.lowestTagged - kept.journalDepth),
+  }))
   const shared = { condition, mailbox, metrics, interests, publishInterests, waits, journalDepth, retention }
   const supervised = SupervisedNetwork.of({ ...options, ...shared })
   const lifecycle = yield* Effect.provideService(makeLifecycle, SupervisedNetwork, supervised)

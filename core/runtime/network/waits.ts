@@ -67,6 +67,14 @@ export class NetworkWaits {
     return Math.max(0, ...this.wanted.map((one) => depth.latest - (newestConfirmed(depth, one) ?? depth.latest)))
   }
 
+  /**
+   * The lowest primary with a tag that a recipient waits for, or Infinity if none waits for a tag. It is 0 while the source
+   * has not told it, as after a start, because a fork may then begin anywhere in the journal.
+   */
+  get lowestTagged(): number {
+    return Math.min(...this.wanted.map((one) => (typeof one === "string" ? (this.#condition.depth?.[one] ?? 0) : Infinity)))
+  }
+
   /** Why a recipient will never get its matches as things are, or null if it will. */
   #problemOf(recipient: string): string | null {
     const { source, status, depth } = this.#condition
