@@ -22,8 +22,10 @@ export interface NewDelivery {
   readonly state: "pending" | "offered" | "delivered" | "dead" | "silenced" | "unconfirmed"
   readonly slot: boolean
   readonly digest: string | null
-  /** Set for a dead letter: its sequence number, the match's monitor, and the reason. */
-  readonly dead: { readonly died: number; readonly monitor: string; readonly reason: string } | null
+  /** Set for a dead letter: its sequence number and the match's monitor. */
+  readonly dead: { readonly died: number; readonly monitor: string } | null
+  /** Why the event could not be judged. An unconfirmed delivery with a reason becomes a dead letter when it is released. */
+  readonly reason?: string | undefined
 }
 
 /** How many numbers of each kind the rows need. */
@@ -114,18 +116,29 @@ export const rowsOf = (
         const pk = members[i]!.pk ?? matches[first + i]!.pk
         const seq = next.delivery()
         const cursor = kept ?? match.cursor
-        if (match.failure !== undefined) {
-          const dead = { died: next.died(), monitor: match.monitor, reason: match.failure }
-          deliveries.push({ seq, sink, pk, cursor, state: "dead", slot: false, digest: emission, dead })
+        const reason = match.failure
+        if (mustWait && !isOutbox) {
+          deliveries.push({
+            seq,
+            sink,
+            pk,
+            cursor,
+            state: "unconfirmed",
+            slot: false,
+            digest: emission,
+            dead: null,
+            reason,
+          })
+          continue
+        }
+        if (reason !== undefined) {
+          const dead = { died: next.died(), monitor: match.monitor }
+          deliveries.push({ seq, sink, pk, cursor, state: "dead", slot: false, digest: emission, dead, reason })
           continue
         }
         if (isOutbox) {
           deliveries.push({ seq, sink, pk, cursor, state: "delivered", slot: false, digest: emission, dead: null })
           events.push({ monitor: match.monitor, pk, matchId: match.id, life, primary: cursor.primary, emission })
-          continue
-        }
-        if (mustWait) {
-          deliveries.push({ seq, sink, pk, cursor, state: "unconfirmed", slot: false, digest: emission, dead: null })
           continue
         }
         const left = offers.get(sink) ?? 0

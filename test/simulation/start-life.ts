@@ -65,7 +65,10 @@ const mortal = (plugin: SourcePlugin, life: Life, { providers, rules, routing, m
         run: (run) => {
           providers?.runBegins(run.resume.anchors.map(({ primary }) => primary))
           return Effect.flatMap(
-            Effect.raceFirst(source.run((rules ?? routing)?.watchRun(run, life) ?? mutant?.run?.(run) ?? run), Effect.as(life.died, null)),
+            Effect.raceFirst(
+              source.run((rules ?? routing)?.watchRun(run, life) ?? mutant?.run?.(run) ?? run),
+              Effect.as(life.died, null),
+            ),
             (outcome) => (outcome === null ? Effect.never : Effect.as(life.proceeds, outcome)),
           )
         },
@@ -178,7 +181,11 @@ export const startLife = (world: World): Effect.Effect<Life> =>
       Blockwatcher.layer({
         storage: Layer.succeed(
           Storage,
-          simulatedStorage((world.rules ?? world.routing ?? world.waiting)?.watchStorage(storage, life) ?? storage, life, world),
+          simulatedStorage(
+            (world.rules ?? world.routing ?? world.waiting)?.watchStorage(storage, life) ?? storage,
+            life,
+            world,
+          ),
         ),
         plugins: [
           mortal(evmRpc, life, world),

@@ -214,7 +214,8 @@ export class World {
 
   /** Records that a match of a log was delivered. */
   heard({ block, hash, index }: LogPlace): void {
-    if (this.providers?.lineup.finalized && block > this.confirmed.number) this.violation(`${block}:${index} is sent before it is finalized`)
+    if (this.providers?.lineup.finalized && block > this.confirmed.number)
+      this.violation(`${block}:${index} is sent before it is finalized`)
     this.providers?.heard(hash, index)
   }
 

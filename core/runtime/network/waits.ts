@@ -72,7 +72,9 @@ export class NetworkWaits {
    * has not told it, as after a start, because a fork may then begin anywhere in the journal.
    */
   get lowestTagged(): number {
-    return Math.min(...this.wanted.map((one) => (typeof one === "string" ? (this.#condition.depth?.[one] ?? 0) : Infinity)))
+    return Math.min(
+      ...this.wanted.map((one) => (typeof one === "string" ? (this.#condition.depth?.[one] ?? 0) : Infinity)),
+    )
   }
 
   /** Why a recipient will never get its matches as things are, or null if it will. */

@@ -13,7 +13,9 @@ const RECIPIENT = rowOf({
   pk: d.matchPk,
   ...Struct.pick(d, ["seq", "sink", "state", "attempts"]),
   kind: d.kind.narrow<Recipient["kind"]>(),
-  isUnattempted: computed("CAST(attempts = 0 AND reason IS NOT NULL AS integer)").map(Boolean),
+  isUnattempted: computed("CAST((attempts = 0 OR state = 'unconfirmed') AND reason IS NOT NULL AS integer)").map(
+    Boolean,
+  ),
 })
 
 export const recipientSql = {
@@ -65,10 +67,14 @@ export const mayHaveArrived = ({ state, attempts }: Recipient): boolean =>
 export const DROPPED_STATE = `CASE WHEN state = 'pending' OR (state = 'unconfirmed' AND attempts = 0) THEN 'cancelled' ELSE 'discarded' END`
 
 /** Whether a sink has got a delivery, or will get it without anybody's help. */
-export const isServed = ({ state }: Recipient): boolean =>
-  ["unconfirmed", "pending", "offered", "delivered"].includes(state)
+export const isServed = (one: Recipient): boolean =>
+  ["unconfirmed", "pending", "offered", "delivered"].includes(one.state) && !isLetter(one)
 
-export const hasFailed = ({ state }: Recipient): boolean => state === "dead" || state === "discarded"
+/** Whether a delivery is a dead letter, or becomes one when its block is confirmed. */
+export const isLetter = ({ state, isUnattempted }: Recipient): boolean =>
+  state === "dead" || (state === "unconfirmed" && isUnattempted)
+
+export const hasFailed = (one: Recipient): boolean => isLetter(one) || one.state === "discarded"
 
 /** For a match outside the feed: whether nobody has seen it, because its predicate failed. */
 export const isUnseen = (recipients: ReadonlyArray<Recipient>): boolean =>

@@ -6,6 +6,8 @@
  * - A released delivery gets a new `seq`. So it follows all earlier retractions, and the rows that its worker has read.
  * - The members of an emission are released together.
  * - One with `attempts` may have been sent by a database that a restore has replaced. A rollback retracts it.
+ * - One with a `reason` is of an event that could not be judged. It becomes a dead letter only when it is released, so no
+ *   replay sends it early.
  * - Pruning keeps the journal from the oldest of them on, so a reorganisation is noticed there however long they wait.
  */
 import { Struct } from "effect"
@@ -44,7 +46,7 @@ export interface UnconfirmedOperations {
 
 const d = columnsOf(DeliveryEntity, "d")
 const OLDEST = rowOf({ recipient: d.sink, primary: d.primaryPos, since: d.createdAt })
-const CONFIRMED = rowOf({ ...Struct.pick(d, ["seq", "digest"]), pk: d.matchPk })
+const CONFIRMED = rowOf({ ...Struct.pick(d, ["seq", "digest", "reason"]), pk: d.matchPk })
 
 /** The unconfirmed deliveries `d`. More conditions may follow. */
 const UNCONFIRMED = sql`deliveries d ${indexedBy("deliveries_unconfirmed")} WHERE d.state = 'unconfirmed'`
@@ -54,6 +56,9 @@ export const UNCONFIRMED_MATCHES = sql`deliveries d ${indexedBy("deliveries_unco
   WHERE d.state = 'unconfirmed'`
 
 const RELEASED = `state = CASE attempts WHEN 0 THEN 'pending' ELSE 'offered' END, attempts = 0, settled_at = NULL, created_at = $1`
+
+const AS_LETTER = `state = 'dead', attempts = 0, settled_at = $1, dead_kind = 'match', cause = 'permanent',
+  dead_monitor = (SELECT monitor FROM matches WHERE pk = d.match_pk)`
 
 const ACTION_DELIVERY = `INSERT INTO blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at, settled_at)`
 const OF_MATCH_EVENT = "e.match_id = m.id AND e.life = m.life AND e.kind = 'match'"
@@ -67,6 +72,11 @@ export const unconfirmedSql = {
     sqlite: `UPDATE deliveries SET seq = $3, ${RELEASED} WHERE seq = $2`,
     postgres: `UPDATE deliveries d SET seq = u.next, ${RELEASED}
       FROM unnest($2::bigint[], $3::bigint[]) u(seq, next) WHERE d.seq = u.seq`,
+  },
+  releaseAsLetter: {
+    sqlite: `UPDATE deliveries AS d SET died = $3, ${AS_LETTER} WHERE seq = $2`,
+    postgres: `UPDATE deliveries d SET died = u.died, ${AS_LETTER}
+      FROM unnest($2::bigint[], $3::bigint[]) u(seq, died) WHERE d.seq = u.seq`,
   },
   releaseToAction: {
     sqlite: `${ACTION_DELIVERY} SELECT e.seq, $2, e.match_id, $3, 0, $4, $4, $5
@@ -137,7 +147,7 @@ export const unconfirmedOperations = ({ read, write }: Database): UnconfirmedOpe
       owner,
       function* ({ id }, now) {
         const rows = yield* readConfirmed(id, recipient, upTo, limit)
-        const seqs = rows.map(({ seq }) => seq)
+        const seqs = rows.flatMap(({ seq, reason }) => (reason === null ? seq : []))
         const action = actionOf(recipient)
         if (action !== null) {
           const pks = rows.map(({ pk }) => pk)
@@ -146,8 +156,18 @@ export const unconfirmedOperations = ({ read, write }: Database): UnconfirmedOpe
           yield* bulk("wakeActions")
           return []
         }
-        const nextSeq = yield* bulk("takeNumbers", "delivery", rows.length)
-        const released = rows.map(() => nextSeq())
+        const unjudged = rows.flatMap(({ seq, reason }) => (reason === null ? [] : seq))
+        if (unjudged.length > 0) {
+          const nextDied = yield* bulk("takeNumbers", "died", unjudged.length)
+          yield* run(
+            unconfirmedSql.releaseAsLetter,
+            now,
+            unjudged,
+            unjudged.map(() => nextDied()),
+          )
+        }
+        const nextSeq = yield* bulk("takeNumbers", "delivery", seqs.length)
+        const released = seqs.map(() => nextSeq())
         yield* run(unconfirmedSql.releaseToSink, now, seqs, released)
         return (yield* readUndelivered(id, recipient, released)).toSorted((a, b) => a.seq - b.seq)
       },

@@ -49,10 +49,22 @@ export const WAITING_SINKS: ReadonlyArray<SinkSetup> = [
 export const ACTION_WAIT = 5
 
 /** The operator adds this monitor while matches wait, and backfills it from the first block. */
-export const ADDED: MonitorSetup = { id: "added", tokens: [TOKENS.other], above: 500, gate: null, sinks: [BACKFILLED.id] }
+export const ADDED: MonitorSetup = {
+  id: "added",
+  tokens: [TOKENS.other],
+  above: 500,
+  gate: null,
+  sinks: [BACKFILLED.id],
+}
 
 export const WAITING_MONITORS: ReadonlyArray<MonitorSetup> = [
-  { id: "all", tokens: [TOKENS.plain], above: null, gate: null, sinks: [plain.id, ...WAITING_SINKS.map(({ id }) => id)] },
+  {
+    id: "all",
+    tokens: [TOKENS.plain],
+    above: null,
+    gate: null,
+    sinks: [plain.id, ...WAITING_SINKS.map(({ id }) => id)],
+  },
   { id: "large", tokens: [TOKENS.plain, TOKENS.other], above: 600, gate: null, sinks: [ACTIONS] },
   {
     id: "burst",

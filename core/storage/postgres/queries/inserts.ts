@@ -19,7 +19,7 @@ const deliveryValues = (rows: ReadonlyArray<NewDelivery>): ReadonlyArray<Value> 
   rows.map(({ digest }) => digest),
   rows.map(({ dead }) => dead?.died ?? null),
   rows.map(({ dead }) => dead?.monitor ?? null),
-  rows.map(({ dead }) => (dead === null ? null : storable(dead.reason))),
+  rows.map(({ reason }) => (reason === undefined ? null : storable(reason))),
 ]
 
 export const insertsOf = (group: Group): Remote<BulkInserts> => ({

@@ -29,7 +29,7 @@ export const makeInserts = (native: Native) => {
   return (group: Group, network: string): BulkInserts => {
     const addDeliveries = (kind: "match" | "retracted", deliveries: ReadonlyArray<NewDelivery>, now: number): void => {
       const insert = deliveryRows()
-      for (const { seq, sink, pk, cursor, state, slot, digest, dead } of deliveries) {
+      for (const { seq, sink, pk, cursor, state, slot, digest, dead, reason } of deliveries) {
         insert.add(
           seq,
           network,
@@ -47,7 +47,7 @@ export const makeInserts = (native: Native) => {
           dead === null ? null : dead.died,
           dead === null ? null : dead.monitor,
           dead === null ? null : kind,
-          dead === null ? null : dead.reason,
+          reason ?? null,
           dead === null ? null : "permanent",
         )
       }

@@ -1,6 +1,6 @@
 /* A runtime on anvil that reads each block at once, with sinks and actions that note what they get and at which head. */
 import { Context, Effect, Exit, Layer, Scope } from "effect"
-import { Action, Blockwatcher, Resources } from "../../../../core/index.ts"
+import { Action, Blockwatcher, DeadLetters, Resources } from "../../../../core/index.ts"
 import type { DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
 import type { SinkEvent } from "../../../../core/model/sink-event.ts"
 import evmRpc, { evmNativeTransfer } from "../../../../plugins/sources/evm-rpc/index.ts"
@@ -10,7 +10,7 @@ import type { TestDatabase } from "../../storage/backup/databases.ts"
 
 const CUSTOMER = "0x1111111111111111111111111111111111111111"
 
-const deposits = evmNativeTransfer({ id: "deposits", network: "net", depth: "transaction", to: CUSTOMER })
+export const deposits = evmNativeTransfer({ id: "deposits", network: "net", depth: "transaction", to: CUSTOMER })
 
 /** What a sink or an action has got, as words such as "+5" for a payment of 5 wei and "-5" for its retraction. */
 export class Recipient {
@@ -88,6 +88,7 @@ export const start = Effect.fnUntraced(function* (node: Anvil, database: TestDat
   return {
     resources,
     troubles,
+    letters: Context.get(services, DeadLetters),
     stop: Scope.close(scope, Exit.void),
   }
 })
