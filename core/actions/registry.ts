@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { matchType } from "../storage/events.ts"
+import { matchType, WAITS_FOR_CONFIRMATIONS } from "../storage/events.ts"
 import type { Action, Subscription } from "./action.ts"
 import { DefinitionInvalid } from "./error.ts"
 import type { FormerMonitor } from "./former-monitors.ts"
@@ -76,6 +76,7 @@ export const makeRegistry = Effect.fnUntraced(function* (
   }
   const typesOf = (action: string) =>
     Array.from(read.get(action)!, ([type, { onlyRetractions }]) => (onlyRetractions ? retractionsOf(type) : type))
+  const marksOf = (action: string) => (actions.get(action)!.confirmations ? [WAITS_FOR_CONFIRMATIONS] : [])
   const subscribers = new Map<string, Array<string>>()
   for (const { name, on } of all) {
     for (const subscription of on) {
@@ -85,7 +86,7 @@ export const makeRegistry = Effect.fnUntraced(function* (
   return {
     actions,
     known: [...actions.keys()].toSorted().flatMap((action) =>
-      typesOf(action)
+      [...typesOf(action), ...marksOf(action)]
         .toSorted()
         .map((type) => ({ action, type })),
     ),

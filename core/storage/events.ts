@@ -13,6 +13,9 @@ export const recipientOfAction = (action: string): string => OF_ACTION + action
 export const actionOf = (recipient: string): string | null =>
   recipient.startsWith(OF_ACTION) ? recipient.slice(OF_ACTION.length) : null
 
+/** The type under which a process announces that an action has `confirmations`, so that a downgrade knows it. */
+export const WAITS_FOR_CONFIRMATIONS = "waits for confirmations"
+
 /** Whether a delivery is stored as delivered, together with its event. */
 export const goesToOutbox = (sink: string, terms: Partial<EventTerms> | undefined): boolean =>
   sink === OUTBOX_SINK && terms?.actions !== undefined

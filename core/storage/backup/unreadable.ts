@@ -1,14 +1,16 @@
 /*
  * The definitions that keep an earlier release from starting, because it decodes them all before it runs anything.
  * A downgrade refuses them. Dropping a key instead would hide events without a word, and change the revision that the
- * stored alerts belong to. unsupported.ts lists what an earlier release starts with, but cannot run.
+ * stored alerts belong to. unsupported.ts lists what an earlier release can store, but not run. That keeps it
+ * from starting only if a seed has it.
  */
 import { Effect } from "effect"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import type { Derivation, WatchDefinition } from "../../model/watch.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
-import { jsonIn, useFile } from "./sqlite-file.ts"
-import { monitorsKeptAt, unsupportedFeaturesOf } from "./unsupported.ts"
+import { column, jsonIn, useFile } from "./sqlite-file.ts"
+import { findUnsupported, monitorsKeptAt, unsupportedFeaturesOf } from "./unsupported.ts"
+import { refuseWaits } from "./waits.ts"
 
 interface Edits {
   readonly monitor?: (monitor: MonitorDefinition) => ReadonlyArray<string>
@@ -48,11 +50,15 @@ const EDITS: Readonly<Record<string, Edits>> = {
   },
 }
 
+/** The resources that a seed file or a program has defined. */
+const SEEDED = "SELECT kind || ' ' || id FROM seeds WHERE path <> ''"
+
 /**
  * Fails if the release with this last migration would not start with the definitions in a copy of the database, or could
  * not run a derived monitor. Nobody can edit such a monitor, and it would stop its whole network.
  */
 export const refuseUnreadable = Effect.fnUntraced(function* (database: string, migration: string, copy: string) {
+  if (migration === "0026-seed-bases") yield* refuseWaits(database, copy)
   const { native } = yield* useFile(copy)
   const read = <Row>(table: string, field?: string) =>
     attempt(`read the copy of ${database}`, () => jsonIn<Row>(native, table, field))
@@ -71,7 +77,13 @@ export const refuseUnreadable = Effect.fnUntraced(function* (database: string, m
     derivations.filter((one) => one.monitors.some((id) => cannotRun.has(id))).map(({ watch }) => watch),
   )
   const derived = new Set(derivations.flatMap((one) => one.monitors))
+  const seeded = new Set(yield* attempt(`read the copy of ${database}`, () => column<string>(native, SEEDED)))
+  // Going back further, a resource without a seed only gets a warning, as it did from those releases' own command.
+  const unsupported = (yield* findUnsupported(migration, copy)).filter(
+    ({ kind, id }) => migration === "0026-seed-bases" || seeded.has(`${kind} ${id}`),
+  )
   const ownEdits = [
+    ...unsupported.map(({ kind, id, features }) => `remove ${features} from the ${kind} "${id}"`),
     ...monitors.filter(({ id }) => !derived.has(id)).flatMap((monitor) => edits?.monitor?.(monitor) ?? []),
     ...sinks.flatMap((sink) => edits?.sink?.(sink) ?? []),
     ...declaredWatches.flatMap((watch) => edits?.watch?.(watch) ?? []),

@@ -1,6 +1,6 @@
 /* What earlier releases can store, but not run. If one would not even start with it, list it in unreadable.ts too. */
 import { Effect, Predicate } from "effect"
-import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
+import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition } from "../../model/resource.ts"
 import type { RouteDefinition } from "../../model/routing.ts"
 import type { Derivation, PresetChoices, WatchDefinition } from "../../model/watch.ts"
 import { LATER_PRESETS, removalsIn } from "../migrations/0027-waiting-calls.ts"
@@ -214,11 +214,11 @@ export const monitorsKeptAt = (
   return monitors.filter((monitor) => !removed.has(monitor))
 }
 
-const lineOf = (name: string, found: ReadonlyArray<string>) =>
-  found.length === 0 ? [] : [`${name}: ${[...new Set(found)].join(", ")}`]
+const usesOf = (kind: ResourceKind, id: string, found: ReadonlyArray<string>) =>
+  found.length === 0 ? [] : [{ kind, id, features: [...new Set(found)].join(", ") }]
 
-/** A line for each network, monitor, sink, watch and route of a backup that does not run after a downgrade to this migration. */
-export const unsupportedAt = Effect.fnUntraced(function* (migration: string, file: string) {
+/** Each network, monitor, sink, watch and route of a backup that does not run after a downgrade to this migration. */
+export const findUnsupported = Effect.fnUntraced(function* (migration: string, file: string) {
   const lacks = RELEASES[migration]
   if (lacks === undefined) return []
   const { native } = yield* useFile(file)
@@ -231,15 +231,19 @@ export const unsupportedAt = Effect.fnUntraced(function* (migration: string, fil
   const routes = migration < "0026-seed-bases" ? yield* read<RouteDefinition>("routes") : []
   const modules = new Map(networks.map(({ id, module }) => [id, module]))
   return [
-    ...networks.flatMap((network) => lineOf(`network "${network.id}"`, lacks.inNetwork(network))),
+    ...networks.flatMap((network) => usesOf("network", network.id, lacks.inNetwork(network))),
     ...monitors.flatMap((monitor) =>
-      lineOf(`monitor "${monitor.id}"`, unsupportedFeaturesOf(migration, monitor, modules.get(monitor.network))),
+      usesOf("monitor", monitor.id, unsupportedFeaturesOf(migration, monitor, modules.get(monitor.network))),
     ),
-    ...sinks.flatMap((sink) => lineOf(`sink "${sink.id}"`, lacks.inSink?.(sink) ?? [])),
-    ...watches.flatMap((watch) => lineOf(`watch "${watch.id}"`, lacks.inWatch?.(watch) ?? [])),
-    ...routes.flatMap(({ id, faultSeverity }) => lineOf(`route "${id}"`, faultSeverity ? ["fault_severity"] : [])),
+    ...sinks.flatMap((sink) => usesOf("sink", sink.id, lacks.inSink?.(sink) ?? [])),
+    ...watches.flatMap((watch) => usesOf("watch", watch.id, lacks.inWatch?.(watch) ?? [])),
+    ...routes.flatMap(({ id, faultSeverity }) => usesOf("route", id, faultSeverity ? ["fault_severity"] : [])),
   ]
 }, Effect.scoped)
+
+/** A line for each resource that `findUnsupported` finds. */
+export const unsupportedAt = (migration: string, file: string) =>
+  Effect.map(findUnsupported(migration, file), (all) => all.map(({ kind, id, features }) => `${kind} "${id}": ${features}`))
 
 const silencesWith = Effect.fnUntraced(function* (file: string, paths: ReadonlyArray<string>) {
   const { native } = yield* useFile(file)

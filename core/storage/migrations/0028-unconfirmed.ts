@@ -13,7 +13,9 @@ export class Unconfirmed extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
+  /** Deletes the dropped deliveries of waiting actions too. Release 0.5.0 would take each action for a sink, and owe it retractions. */
   override down(): void {
+    this.addSql("delete from deliveries where sink like 'actions/%'")
     for (const statement of undo(statements(dialectOf(this.driver)))) this.addSql(statement)
   }
 }
