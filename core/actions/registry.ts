@@ -85,11 +85,9 @@ export const makeRegistry = Effect.fnUntraced(function* (
   }
   return {
     actions,
-    known: [...actions.keys()].toSorted().flatMap((action) =>
-      [...typesOf(action), ...marksOf(action)]
-        .toSorted()
-        .map((type) => ({ action, type })),
-    ),
+    known: [...actions.keys()]
+      .toSorted()
+      .flatMap((action) => [...typesOf(action), ...marksOf(action)].toSorted().map((type) => ({ action, type }))),
     subscribers: (type) => subscribers.get(type) ?? [],
     subscribed: (action, type) => read.get(action)?.get(type),
   }

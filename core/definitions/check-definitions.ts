@@ -1,4 +1,4 @@
-import { Clock, Effect, Predicate, Result } from "effect"
+import { Clock, Effect, Predicate, Result, Struct } from "effect"
 import { actionsProblems } from "../actions/sink.ts"
 import { forEachYielding } from "../base/for-each-yielding.ts"
 import { MonitorLists } from "../flow/lists/monitor-lists.ts"
@@ -38,6 +38,7 @@ import {
   monitorProblems,
   withSharedSelector,
 } from "./compile-monitor.ts"
+import { withMisplacedConfirmations } from "./confirmations.ts"
 import { decodeDefinition } from "./decode-definition.ts"
 import { extensionsOfMonitor, missingSecrets } from "./extensions.ts"
 import { type NetworkSource, pluginOfNetwork } from "./network-plugin.ts"
@@ -157,11 +158,20 @@ const checkNetwork = Effect.fnUntraced(function* (context: CheckContext, input: 
 
 const checkSink = Effect.fnUntraced(function* (context: CheckContext, input: unknown) {
   const { sinks, plugins } = context
-  const { definition, fields, problems: wrong } = decodeDefinition(SinkDefinition, input)
+  // In a seed file, null is refused: `confirmations:` without a value is more likely a slip than a wish for no wait.
+  const isNone = context.isStrict && Predicate.isObject(input) && input["confirmations"] === null
+  const {
+    definition,
+    fields,
+    problems: wrong,
+  } = decodeDefinition(SinkDefinition, isNone ? Struct.omit(input, ["confirmations"]) : input)
   const problems = [...wrong, ...actionsProblems(plugins, fields)]
   const config = yield* checkPlugin(context, "sink", fields, sinks.get(fields.id ?? "")?.definition.config)
   if (definition === null || Result.isFailure(config) || problems.length > 0) {
-    return Result.fail([...problems, ...(Result.isFailure(config) ? config.failure : [])])
+    return Result.fail([
+      ...problems,
+      ...(Result.isFailure(config) ? config.failure.map(withMisplacedConfirmations) : []),
+    ])
   }
   const isDurable = isDurableByDefault(plugins.sink(definition.module)) && fieldOf(input, "buffer") === undefined
   const complete = { ...definition, config: config.success, buffer: isDurable ? "DURABLE" : definition.buffer }

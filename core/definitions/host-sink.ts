@@ -86,5 +86,7 @@ export const hostPlugin = (sink: HostSink): SinkPlugin =>
 
 export const hostDefinition = (sink: HostSink): unknown => {
   const definition = Struct.omit(sink, ["deliver", "reset", "deliverMany", "ready", "refresh", "timeoutMs"])
-  return { ...definition, module: moduleOf(sink), config: {} }
+  // A `config` is ignored, but a wait that is written there must be refused.
+  const { confirmations } = (sink as { readonly config?: Policies | null }).config ?? {}
+  return { ...definition, module: moduleOf(sink), config: confirmations === undefined ? {} : { confirmations } }
 }

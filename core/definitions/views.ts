@@ -1,3 +1,4 @@
+import type { WaitsView } from "../model/confirmations.ts"
 import type { Cursor } from "../model/cursor.ts"
 import type { JsonObject } from "../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
@@ -28,6 +29,8 @@ export interface NetworkView extends NetworkDefinition {
   readonly lagSeconds?: number | null
   /** Whether a fault says that events are not seen in time, although there may be no `error`. */
   readonly isLate?: boolean
+  /** @internal Set if a sink or an action waits for confirmations. */
+  readonly waits?: WaitsView
   readonly inFlightEvents: number
   readonly deadLetterCount: number
 }
@@ -65,6 +68,8 @@ export interface SinkView extends SinkDefinition {
   readonly revision: string
   readonly state: SinkState
   readonly error: string | null
+  /** Set if its `confirmations` lack a network that reaches it, or name an unknown one. */
+  readonly warning?: string
 }
 
 /** What a route or a silence shows besides its definition. */

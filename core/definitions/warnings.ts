@@ -6,6 +6,7 @@ import { endOf } from "../model/routing.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import type { CheckedSet } from "./check-definitions.ts"
+import { confirmationsWarnings } from "./confirmations.ts"
 import { errorsWithoutWaits, joined, type MonitorProblem, ofFindings } from "./monitor-errors.ts"
 import { decodedConfigOf, pluginOfNetwork } from "./network-plugin.ts"
 import { isUnrouted, ruleWarnings, silenceWarnings, unroutedWarning } from "./rule-warnings.ts"
@@ -180,5 +181,7 @@ export const logWarnings = Effect.fnUntraced(function* (
   const reached = set.monitors.flatMap(({ stored }) => catalog.effectiveSinks(stored.definition))
   for (const id of new Set([...ids, ...reached, ...routes.flatMap((route) => route.sinks)])) {
     for (const text of digestWarning(around, id, monitors)) yield* Effect.logWarning(text)
+    const sink = sinks.get(id)?.definition
+    for (const text of sink ? confirmationsWarnings(catalog, sink) : []) yield* Effect.logWarning(`sink ${id}: ${text}`)
   }
 })

@@ -1,16 +1,26 @@
 import { Schema } from "effect"
+import { counted } from "../base/format.ts"
 
 const expected = { message: 'expected a number of blocks up to 100000, "safe" or "finalized"' }
 
 /** How deep a block must be: the number of blocks after it, or the tag that the chain must have given it. */
 export const Confirmations = Schema.Union([
   Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 100_000 }, expected)),
-  Schema.Literals(["safe", "finalized"]).annotate(expected),
+  Schema.Literals(["safe", "finalized"]).annotate({
+    message: `${expected.message}; write a number without quotes, and a word in lower case`,
+  }),
 ])
 export type Confirmations = typeof Confirmations.Type
 
 /** The confirmations that a sink or an action waits for: one value for all networks, or one for each network's id. */
-export const DeclaredConfirmations = Schema.Union([Confirmations, Schema.Record(Schema.String, Confirmations)])
+export const DeclaredConfirmations = Schema.Union([
+  Confirmations,
+  Schema.Record(Schema.String, Confirmations).check(
+    Schema.isMinProperties(1, {
+      message: "is an empty map; give a value for the id of each network, or remove the key",
+    }),
+  ),
+])
 export type DeclaredConfirmations = typeof DeclaredConfirmations.Type
 
 /** The confirmations that apply on one network. Returns 0 if none are declared, and null if the map lacks the network. */
@@ -33,3 +43,21 @@ export interface ChainDepth {
 /** The newest primary that has these confirmations, or null if that is unknown. At head 112, block 100 has 12. */
 export const newestConfirmed = (depth: ChainDepth, confirmations: Confirmations): number | null =>
   typeof confirmations === "number" ? depth.latest - confirmations : (depth[confirmations] ?? null)
+
+/** What the sinks and actions of a network wait for, as its owner knows it. */
+export interface WaitsView {
+  /** By the id of each sink that waits, and by `actions/NAME` for each such action. */
+  readonly confirmations: Readonly<Record<string, Confirmations>>
+  readonly depth: ChainDepth | null
+}
+
+/** Says what a match in a primary waits for at a recipient. The words follow "waits for". */
+export const waitText = (waits: WaitsView | undefined, recipient: string, primary: number): string => {
+  const confirmations = confirmationsOn(waits?.confirmations ?? {}, recipient)
+  if (confirmations === null) return `confirmations of block ${primary}`
+  const newest = waits?.depth ? newestConfirmed(waits.depth, confirmations) : null
+  if (typeof confirmations === "string")
+    return `block ${primary} to be ${confirmations}${newest === null ? "" : `, which block ${newest} is now`}`
+  const whole = `${counted(confirmations, "confirmation")} of block ${primary}`
+  return newest === null || newest >= primary ? whole : `${counted(primary - newest, "more block")}, for ${whole}`
+}

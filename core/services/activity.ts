@@ -4,9 +4,10 @@ import type { CountRange, MatchCount, MatchCountsRequest } from "../history/feed
 import type { StorageError } from "../storage/error.ts"
 import type { MonitorActivity } from "../storage/operations/monitor-activity.ts"
 import type { SinkActivity } from "../storage/operations/sink-activity.ts"
+import type { UnconfirmedMatches } from "../storage/operations/unconfirmed.ts"
 import type { Storage } from "../storage/storage.ts"
 
-export type { CountRange, MatchCount, MatchCountsRequest, MonitorActivity, SinkActivity }
+export type { CountRange, MatchCount, MatchCountsRequest, MonitorActivity, SinkActivity, UnconfirmedMatches }
 
 /**
  * What sinks and monitors have been doing. It reads only the database, so every server of a cluster answers for all. Lists
@@ -17,6 +18,10 @@ export class Activity extends Context.Service<
   {
     readonly sinks: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<SinkActivity>, StorageError>
     readonly monitors: (ids: ReadonlyArray<string>) => Effect.Effect<ReadonlyArray<MonitorActivity>, StorageError>
+    /** Counts the matches of these networks that wait for confirmations, for each sink and action that has any. */
+    readonly unconfirmed: (
+      networks: ReadonlyArray<string>,
+    ) => Effect.Effect<ReadonlyArray<UnconfirmedMatches>, StorageError>
     /** Counts the matches in every step of a range, oldest first: for one monitor, one network or all. */
     readonly matchCounts: (
       request: MatchCountsRequest,

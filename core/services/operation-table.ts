@@ -201,7 +201,7 @@ const OPERATIONS = {
     matchCountsBySeverity: local,
     silences: local,
   },
-  activity: { sinks: local, monitors: local, matchCounts: local, matchCountsOf: local },
+  activity: { sinks: local, monitors: local, unconfirmed: local, matchCounts: local, matchCountsOf: local },
   seeds: { apply: local, check: local },
   auditLog: { entries: local, record: { ...local, effectOnly: true }, recordRefusal: { ...local, effectOnly: true } },
 } satisfies { [S in keyof Services]: { [Name in keyof Services[S]]-?: Declaration<Services[S][Name]> & Offer } }

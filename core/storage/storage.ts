@@ -53,6 +53,7 @@ export type * from "./operations/receipts.ts"
 export type * from "./operations/rereads.ts"
 export type * from "./operations/rollback.ts"
 export type { SinkNote } from "./operations/sink-activity.ts"
+export type { Unconfirmed } from "./operations/lookups.ts"
 export type { OldestUnconfirmed } from "./operations/unconfirmed.ts"
 
 /**

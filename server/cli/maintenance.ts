@@ -124,7 +124,8 @@ export const downgrade = Command.make(
 ).pipe(
   withHelp({
     summary: "Returns the database to the previous release's format.",
-    details: "It writes a backup before that, and refuses if that release would not start, or while a sink or an action has confirmations. Stop the server first.",
+    details:
+      "It writes a backup before that, and refuses if that release would not start, or while a sink or an action has confirmations. Stop the server first.",
     examples: ["downgrade before-downgrade.db"],
   }),
 )

@@ -1,5 +1,7 @@
 import { join } from "node:path"
 import { ConfigProvider, Console, Context, Effect, FileSystem, Layer, Option } from "effect"
+import { decodeDefinition } from "../../core/definitions/decode-definition.ts"
+import { SinkDefinition } from "../../core/model/resource.ts"
 import { fileOf } from "../../core/definitions/seeds/origins.ts"
 import { readSeedFiles, type Seed } from "../../core/definitions/seeds/read.ts"
 import { pluralOf } from "../../core/model/resource.ts"
@@ -126,3 +128,7 @@ export const resourcesWith = Effect.fnUntraced(function* (
   }
   return resources
 })
+
+/** The valid sinks among the seeds. */
+export const sinksIn = (seeds: ReadSeeds): ReadonlyArray<SinkDefinition> =>
+  seeds.all("sink").flatMap(({ input }) => decodeDefinition(SinkDefinition, input).definition ?? [])

@@ -1,4 +1,4 @@
-import { Predicate } from "effect"
+import { Predicate, Record } from "effect"
 import type { Problem } from "../../model/problem.ts"
 import { NetworkDefinition } from "../../model/resource.ts"
 
@@ -56,12 +56,19 @@ const inSnakeCase = (value: object, names: Names): Record<string, unknown> =>
 /** Converts a definition to a seed. */
 export const toSeed = (definition: object): Record<string, unknown> => inSnakeCase(definition, NAMES)
 
-/** Seed files may write the buffer and gate types in upper or lower case. */
+const inLowerCase = (value: unknown): unknown => (typeof value === "string" ? value.toLowerCase() : value)
+
+/** Seed files may write the buffer, the gate type and a sink's confirmations in upper or lower case. */
 const normaliseCase = (input: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> => {
-  const { buffer, gate } = input
+  const { buffer, gate, confirmations } = input
   return {
     ...input,
     ...(typeof buffer === "string" ? { buffer: buffer.toUpperCase() } : {}),
+    ...(confirmations !== undefined && {
+      confirmations: Predicate.isObject(confirmations)
+        ? Record.map(confirmations, inLowerCase)
+        : inLowerCase(confirmations),
+    }),
     ...(Predicate.isObject(gate) && typeof gate["type"] === "string"
       ? { gate: { ...gate, type: gate["type"].toLowerCase() } }
       : {}),

@@ -23,6 +23,7 @@ import { Storage } from "../../storage/storage.ts"
 import type { SeedRecord, Stored } from "../../storage/stored.ts"
 import { checkConflicts } from "../check-conflicts.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check-definitions.ts"
+import { confirmationsWarnings } from "../confirmations.ts"
 import { lostSinks } from "../lost-sinks.ts"
 import { droppedEvents } from "../waiting-events.ts"
 import { DEFINED_KINDS, type DefinedKind, type Definition, storedOf } from "../stored-definitions.ts"
@@ -290,6 +291,9 @@ export const planSeeds = Effect.fnUntraced(function* (
   const lost = lostSinks(catalog, set, deleted)
   const dropped = yield* droppedEvents({ catalog, storage: yield* Storage, plugins: yield* Plugins }, set)
   const renames = findRenames(catalog, set, seeds, deleted.monitor)
+  const sinks = new Map([...current.sinks.all(), ...set.sinks].map(({ definition }) => [definition.id, definition]))
+  for (const sink of sinks.values().filter(({ id }) => !deleted.sink.has(id)))
+    warnings.push(...confirmationsWarnings(catalog, sink, set).map((text) => `sink ${sink.id}: ${text}`))
   const plan: SeedPlan = {
     id: revisionOf(steps),
     changes,

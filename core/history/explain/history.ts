@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { backfillRemedy } from "../../model/causes.ts"
+import type { WaitsView } from "../../model/confirmations.ts"
 import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { CompiledMonitor } from "../../flow/pipeline/matcher.ts"
@@ -16,6 +17,7 @@ export interface Explained {
   readonly sinks: ReadonlyArray<string>
   /** The state of a sink that is not running, as `paused`; otherwise null. */
   readonly sinkTrouble: (sink: string) => string | null
+  readonly waits?: WaitsView | undefined
   readonly journalDepth: number
 }
 

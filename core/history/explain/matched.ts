@@ -1,4 +1,6 @@
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
+import { formatDuration } from "../../base/format.ts"
+import { waitText } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { type MatchDelivery, Storage, type StoredMatch } from "../../storage/storage.ts"
@@ -13,7 +15,12 @@ export const PRUNED = "It matched, but its rows are pruned, so its deliveries ar
 
 const FAILURES: ReadonlySet<LetterCode> = new Set(["predicate", "unread_state"])
 
-const deliveryText = ({ sinkTrouble }: Explained, { sink, state, attempts, reason }: MatchDelivery): string => {
+const deliveryText = ({ sinkTrouble, waits }: Explained, delivery: MatchDelivery, now: number): string => {
+  const { sink, state, attempts, reason, unconfirmed } = delivery
+  if (unconfirmed !== undefined) {
+    const waited = formatDuration(Math.max(1_000, now - unconfirmed.since), 1)
+    return `Unconfirmed at "${sink}" for ${waited}: it waits for ${waitText(waits, sink, unconfirmed.primary)}.`
+  }
   const why = reason === null ? "" : ` (${reasonText(reason)})`
   const tries = attempts === 0 ? "" : ` after ${attempts} ${attempts === 1 ? "attempt" : "attempts"}`
   switch (state) {
@@ -50,6 +57,7 @@ export const explainStored = Effect.fnUntraced(function* (
 ) {
   const { definition, compiled, sinks } = monitor
   const [deliveries = []] = yield* (yield* Storage).matchDeliveries([{ network: definition.network, cursor, id, life }])
+  const now = yield* Clock.currentTimeMillis
   const match: Match = JSON.parse(payload)
   // An event on which the monitor failed is stored like a match, with dead deliveries.
   const hasFailed = isKnownToFail || deliveries.some(({ reason }) => FAILURES.has(codeOfReason(reason ?? "")))
@@ -73,7 +81,7 @@ export const explainStored = Effect.fnUntraced(function* (
     hasFailed ? "The monitor failed on it, which made it a dead letter." : whatItDid(match),
     revision !== compiled.matchRevision && "That was before the monitor was edited.",
     isRetracted && `Then it was retracted: a reorganisation or a rewind took back block ${cursor.primary}.`,
-    ...deliveries.map((delivery) => deliveryText(monitor, delivery)),
+    ...deliveries.map((delivery) => deliveryText(monitor, delivery, now)),
     !isRetracted && missing(),
     deliveries.some(({ state, deadLetter }) => state === "DEAD" && deadLetter !== null) &&
       (hasFailed

@@ -3,7 +3,7 @@ import { Signal } from "../../base/signal.ts"
 import type { SecretFiles } from "../../definitions/secret-files.ts"
 import type { CheckpointView, NetworkState } from "../../definitions/views.ts"
 import { because, type Condition } from "../../model/condition.ts"
-import type { ChainDepth } from "../../model/confirmations.ts"
+import type { ChainDepth, WaitsView } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { NetworkStatus } from "../../flow/ownership/status.ts"
 import type { Pipeline } from "../../flow/pipeline/pipeline.ts"
@@ -30,6 +30,7 @@ export interface NetworkActivity extends LagActivity {
   readonly backlogs: ReadonlyArray<SinkBacklog>
   readonly orphans: ReadonlyArray<Orphans>
   readonly gaps?: ReadonlyArray<NetworkGap>
+  readonly waits?: WaitsView
 }
 
 /** Whether a network only waits for a monitor, which is not an error. */

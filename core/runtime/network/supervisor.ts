@@ -170,8 +170,9 @@ export const makeSupervisor = Effect.fnUntraced(function* (
   return {
     activity: () => {
       const now = clock.currentTimeMillisUnsafe()
-      const gaps = gapsAt(now)
-      return { ...condition.activity(readinessOf(catalog, sinks, network), now), ...(gaps.length > 0 && { gaps }) }
+      const [gaps, { view }] = [gapsAt(now), waits]
+      const activity = condition.activity(readinessOf(catalog, sinks, network), now)
+      return { ...activity, ...(gaps.length > 0 && { gaps }), ...(view && { waits: view }) }
     },
     source: () => condition.source,
     waitingEvents: () => condition.pipeline && condition.status.waitingEvents,

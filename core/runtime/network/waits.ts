@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
 import type { SinkRegistry } from "../../definitions/sink-registry.ts"
-import { type Confirmations, confirmationsOn, newestConfirmed } from "../../model/confirmations.ts"
+import { type Confirmations, confirmationsOn, newestConfirmed, type WaitsView } from "../../model/confirmations.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import { actionOf, OUTBOX_SINK, recipientOfAction } from "../../storage/events.ts"
@@ -51,6 +51,15 @@ export class NetworkWaits {
     )
     const others = this.#condition.status.unconfirmed.map(({ recipient }) => recipient)
     return [...new Set([...sinks, ...actions, ...others])].filter((recipient) => this.of(recipient) !== 0)
+  }
+
+  /** What views need to say how long a match still waits. Undefined if no recipient waits. */
+  get view(): WaitsView | undefined {
+    const known = this.#recipients.flatMap((recipient) => {
+      const confirmations = this.of(recipient)
+      return confirmations === null ? [] : [[recipient, confirmations] as const]
+    })
+    return known.length === 0 ? undefined : { confirmations: Object.fromEntries(known), depth: this.#condition.depth }
   }
 
   /** The confirmations that the source must be able to tell, each once. */

@@ -11,6 +11,11 @@ export const layerActivity = Layer.effect(
     sinks: (ids) => Effect.map(storage.sinkActivity(), (found) => ids.map((id) => found.get(id) ?? IDLE_SINK)),
     monitors: (ids) =>
       Effect.map(storage.monitorActivity(ids), (found) => ids.map((id) => found.get(id) ?? IDLE_MONITOR)),
+    unconfirmed: (networks) =>
+      Effect.map(
+        Effect.forEach(networks, (id) => storage.countUnconfirmed(id)),
+        (all) => all.flat(),
+      ),
 
     matchCounts: Effect.fnUntraced(function* (request) {
       return yield* totalsOf(storage, request, yield* stepsOf(request))

@@ -1,6 +1,7 @@
 import { Schema } from "effect"
 import { deliveryStates } from "../../actions/store/views.ts"
 import { InvalidPosition, NotFound, NotReplayable, Refused } from "../../definitions/error.ts"
+import { Confirmations } from "../../model/confirmations.ts"
 import { Cursor } from "../../model/cursor.ts"
 
 /**
@@ -24,6 +25,13 @@ const optional = <S extends Schema.Top>(schema: S) => Schema.optional(schema) as
 
 const Text = Schema.NullOr(Schema.String)
 
+const Tagged = optional(Schema.NullOr(Schema.Int))
+
+const Waits = Schema.Struct({
+  confirmations: Schema.Record(Schema.String, Confirmations),
+  depth: Schema.NullOr(Schema.Struct({ latest: Schema.Int, safe: Tagged, finalized: Tagged })),
+})
+
 const activity = {
   state: Schema.Literals(["STARTING", "RUNNING", "DRAINING", "INVALIDATING", "PAUSED", "FAILED", "STANDBY"]),
   error: Text,
@@ -34,6 +42,7 @@ const activity = {
   inFlightEvents: Schema.Int,
   lagSeconds: optional(Schema.NullOr(Schema.Finite)),
   isLate: optional(Schema.Boolean),
+  waits: optional(Waits),
 }
 
 const Network = Schema.Struct({

@@ -123,9 +123,7 @@ export const makeWatchChanges = Effect.fnUntraced(function* (
         completeNetworks(
           Array.from(catalog.networks, ([id, stored]) => networkView(plugins, stored, engine.activity(id), 0)),
         ),
-        completeSinks(
-          engine.sinks.all().map((stored) => sinkView(plugins, stored, engine.sinks.handle(stored.definition.id))),
-        ),
+        completeSinks(engine.sinks.all().map((stored) => sinkView(engine, stored))),
         monitorsWithProblems,
       ],
       { concurrency: "unbounded" },

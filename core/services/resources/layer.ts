@@ -63,7 +63,7 @@ const make = Effect.gen(function* () {
     })
   })
   const networkOf = (stored: Stored<NetworkDefinition>) => Effect.map(networksOf([stored]), ([view]) => view!)
-  const sinkOf = (stored: Stored<SinkDefinition>) => sinkView(plugins, stored, sinks.handle(stored.definition.id))
+  const sinkOf = (stored: Stored<SinkDefinition>) => sinkView(engine, stored)
 
   const known = (id: string): Effect.Effect<Stored<NetworkDefinition>, NotFound> => {
     const stored = catalog.networks.get(id)

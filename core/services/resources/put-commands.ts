@@ -145,7 +145,7 @@ export const makePutCommands = Effect.fnUntraced(function* (
         (id) => sinks.get(id)?.revision,
         ({ sinks: [sink] }) => sink && { id: sink.definition.id, revision: sink.revision, view: sink },
       )
-      return sinkView(plugins, stored, sinks.handle(stored.definition.id))
+      return sinkView(engine, stored)
     }),
     putRoute: Effect.fn("Resources.putRoute")(function* (input, options = {}) {
       const stored = yield* put(

@@ -5,6 +5,7 @@ import { unshared } from "../../model/shared-json.ts"
 import { shownConfig } from "../../plugin/secrets/mask.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { Stored } from "../../storage/stored.ts"
+import { confirmationsWarnings } from "../../definitions/confirmations.ts"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
 import { errorOf, joined, onlyWaits } from "../../definitions/monitor-errors.ts"
 import type { Rule } from "../../definitions/routing.ts"
@@ -91,15 +92,18 @@ export const ruleViews = <D extends Rule>(
 }
 
 export const sinkView = (
-  plugins: Plugins["Service"],
+  { catalog, plugins, sinks }: Surroundings,
   { definition, revision }: Stored<SinkDefinition>,
-  handle: SinkHandle,
-): SinkView => ({
-  ...definition,
-  config: shownConfig(definition.config, plugins.sink(definition.module)?.sensitive),
-  revision,
-  ...sinkState(sinkConditions(handle)),
-})
+): SinkView => {
+  const warning = joined(confirmationsWarnings(catalog, definition))
+  return {
+    ...definition,
+    config: shownConfig(definition.config, plugins.sink(definition.module)?.sensitive),
+    revision,
+    ...sinkState(sinkConditions(sinks.handle(definition.id))),
+    ...(warning !== null && { warning }),
+  }
+}
 
 /**
  * The condition of a sink, if it has one. A failure takes precedence over a pause, because resuming alone would not fix

@@ -43,7 +43,7 @@ const tooSlow = () =>
   })
 
 export const makeExplain = Effect.fnUntraced(function* ({ prepare }: Backtests) {
-  const { catalog, messages, sinks, journalDepth } = yield* Engine
+  const { catalog, messages, sinks, journalDepth, activity } = yield* Engine
   const storage = yield* Storage
   const permits = yield* Semaphore.make(MAX_RUNNING)
   const sinkTrouble = (sink: string) => {
@@ -64,6 +64,7 @@ export const makeExplain = Effect.fnUntraced(function* ({ prepare }: Backtests) 
         definition,
         sinks: catalog.effectiveSinks(definition),
         sinkTrouble,
+        waits: activity(definition.network)?.waits,
         journalDepth: journalDepth(definition.network),
       }
       return yield* explain(monitor, subject, yield* source, messages)

@@ -243,7 +243,9 @@ export const findUnsupported = Effect.fnUntraced(function* (migration: string, f
 
 /** A line for each resource that `findUnsupported` finds. */
 export const unsupportedAt = (migration: string, file: string) =>
-  Effect.map(findUnsupported(migration, file), (all) => all.map(({ kind, id, features }) => `${kind} "${id}": ${features}`))
+  Effect.map(findUnsupported(migration, file), (all) =>
+    all.map(({ kind, id, features }) => `${kind} "${id}": ${features}`),
+  )
 
 const silencesWith = Effect.fnUntraced(function* (file: string, paths: ReadonlyArray<string>) {
   const { native } = yield* useFile(file)

@@ -46,9 +46,23 @@ export interface DeliveryProgress {
   readonly settledAt: number | null
 }
 
+/** A delivery that waits for confirmations. */
+export interface Unconfirmed {
+  readonly network: string
+  /** The id of a sink, or `actions/NAME` for an action. */
+  readonly sink: string
+  /** The primary that must be confirmed. */
+  readonly primary: number
+  /** When the wait began, in ms since 1970. */
+  readonly since: number
+}
+
 /** What became of a match at one sink. */
 export interface MatchDelivery extends DeliveryProgress {
+  /** The id of a sink, or `actions/NAME` for an action that waits or has waited in vain for confirmations. */
   readonly sink: string
+  /** Set while it waits for confirmations. */
+  readonly unconfirmed?: Unconfirmed
   /** The id of its dead letter, while it is one. */
   readonly deadLetter: string | null
   /** What became of the match's retraction. Null unless it is retracted and the sink may have got it. */
@@ -116,7 +130,17 @@ const OF_PAGE = rowOf({
 /** The rows of one page. The matches of all monitors count, which bounds the time of a page. */
 const PAGE = 500
 
-const OF_DELIVERY = Struct.pick(d, ["sink", "kind", "state", "attempts", "reason", "settledAt", "seq"])
+const OF_DELIVERY = Struct.pick(d, [
+  "sink",
+  "kind",
+  "state",
+  "attempts",
+  "reason",
+  "settledAt",
+  "seq",
+  "primaryPos",
+  "createdAt",
+])
 const DELIVERY = rowOf({
   index: computed<number>({ sqlite: "$7", postgres: "u.index" }),
   ended: columnsOf(MatchEntity, "m").ended,
@@ -174,6 +198,8 @@ const deliveryOf = (network: string, rows: ReadonlyArray<Delivery>): MatchDelive
   const { ended, sink, state: stored, seq } = row
   const deadLetter = stored === "dead" ? deadLetterId({ network, seq }) : null
   const delivery = { sink, ...progressOf(row), deadLetter, retraction: null }
+  if (stored === "unconfirmed")
+    return { ...delivery, unconfirmed: { network, sink, primary: row.primaryPos, since: row.createdAt } }
   if (ended === 0 || delivery.state === "SILENCED") return delivery
   const retracted = rows.findLast(({ kind }) => kind === "retracted")
   if (retracted === undefined)

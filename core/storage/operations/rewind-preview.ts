@@ -3,6 +3,7 @@ import { Struct } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { MatchEntity } from "../entities/rows.ts"
+import { actionOf } from "../events.ts"
 import { all, type Database, type Read } from "../queries.ts"
 import { indexedBy, sql } from "../sql.ts"
 import { isUnseen, recipientsOf } from "./recipients.ts"
@@ -51,7 +52,9 @@ export const rewindPreviewOperations = ({ read }: Database): RewindPreviewOperat
       const rows = yield* MATCH.all(rewindPreviewSql.matchesToRetract, network, ...place, limit)
       const recipients = yield* recipientsOf(network, rows)
       return rows.map(({ pk, cursor, monitor, revision, position }) => {
-        const own = recipients(pk).filter(({ state }) => state !== "cancelled" && state !== "silenced")
+        const own = recipients(pk).filter(
+          ({ state, sink }) => state !== "cancelled" && state !== "silenced" && actionOf(sink) === null,
+        )
         const sinks = position === null && isUnseen(own) ? null : [...new Set(own.map(({ sink }) => sink))]
         return { pk, cursor, monitor, revision, sinks }
       })

@@ -17,9 +17,10 @@ import type { NewDelivery } from "../committed-rows.ts"
 import { DeliveryEntity } from "../entities/rows.ts"
 import { actionOf, type EventTerms, type NewEvent, recipientOfAction } from "../events.ts"
 import type { Owner } from "../network-row.ts"
-import { type Database, ONCE, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
+import { all, type Database, ONCE, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
 import { indexedBy, JOIN, MATCH_OF, sql } from "../sql.ts"
 import { type DeliveryRow, readUndelivered } from "./deliveries.ts"
+import type { Unconfirmed } from "./lookups.ts"
 import { matchRemovalSql } from "./match-removal.ts"
 
 /** The first unconfirmed delivery of a network for one recipient. */
@@ -31,7 +32,14 @@ export interface OldestUnconfirmed {
   readonly since: number
 }
 
+/** The unconfirmed deliveries of a network for one recipient: the first of them, and their number. */
+export interface UnconfirmedMatches extends Unconfirmed {
+  readonly count: number
+}
+
 export interface UnconfirmedOperations {
+  /** Counts the unconfirmed deliveries of each recipient. It reads an index entry for each, so it is only for views. */
+  readonly countUnconfirmed: (network: string) => Read<ReadonlyArray<UnconfirmedMatches>>
   /** The oldest unconfirmed delivery of each recipient that has any. It costs one lookup for each recipient. */
   readonly oldestUnconfirmed: (network: string) => Read<ReadonlyArray<OldestUnconfirmed>>
   /**
@@ -66,6 +74,7 @@ const OF_MATCH_EVENT = "e.match_id = m.id AND e.life = m.life AND e.kind = 'matc
 export const unconfirmedSql = {
   nextUnconfirmed: sql`SELECT ${OLDEST} FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink > $2
     ORDER BY d.sink, d.primary_pos, d.seq LIMIT 1`,
+  countUnconfirmed: sql`SELECT count(*) FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink = $2`,
   confirmedPage: sql`SELECT ${CONFIRMED} FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink = $2 AND d.primary_pos <= $3
     ORDER BY d.primary_pos, d.seq LIMIT $4`,
   releaseToSink: {
@@ -140,6 +149,16 @@ function* readConfirmed(
 
 export const unconfirmedOperations = ({ read, write }: Database): UnconfirmedOperations => ({
   oldestUnconfirmed: (network) => read("oldestUnconfirmed", () => readOldestUnconfirmed(network)),
+
+  countUnconfirmed: (network) =>
+    read("countUnconfirmed", function* () {
+      const found: Array<UnconfirmedMatches> = []
+      for (const { recipient: sink, ...first } of yield* readOldestUnconfirmed(network)) {
+        const count = (yield* all<[number]>(unconfirmedSql.countUnconfirmed, network, sink))[0]![0]
+        if (count > 0) found.push({ network, sink, ...first, count })
+      }
+      return found
+    }),
 
   releaseConfirmed: (owner, { recipient, upTo, limit }) =>
     write(

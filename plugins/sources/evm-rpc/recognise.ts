@@ -99,13 +99,15 @@ const WAITS: Readonly<Record<NetworkPurpose | "local", Wait>> = {
   alerts: {
     confirmations: 0,
     summary: "Blocks are read at once, and a reorganisation retracts their messages.",
-    comment: "Alarms come at once, and are retracted if their block is replaced. To credit deposits, use finalized.",
+    comment:
+      "Alarms come at once, and are retracted if their block is replaced. To credit deposits, give the sink that does so confirmations: finalized, and remove any head_first and trust_logs here.",
   },
   deposits: {
     confirmations: "finalized",
     summary:
       "Blocks are read when they are finalized, and audited with eth_getBlockReceipts. Before you go live, list three independent nodes, one of them with call traces.",
-    comment: "A deposit is reported when its block can no longer be replaced. That is too late for alarms.",
+    comment:
+      "A deposit is reported when its block can no longer be replaced. That is too late for alarms. To have both, first give each sink that credits deposits confirmations: finalized, and then set this to 0.",
   },
 }
 
@@ -115,7 +117,7 @@ const usualWait = (blockMs: number): Wait => {
   return {
     confirmations,
     summary: `Blocks are read after ${confirmations} confirmations${delay}.`,
-    comment: `How deep a block must be${delay}. With fewer, messages come sooner and are retracted more often. To credit deposits, use finalized.`,
+    comment: `How deep a block must be${delay}. With fewer, messages come sooner and are retracted more often. To credit deposits, use finalized, here or in the sink that does so.`,
   }
 }
 

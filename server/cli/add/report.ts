@@ -6,7 +6,7 @@ import { hasLevels } from "../../../core/services/presets/offers/former-limits.t
 import { isDue, type Offer, type Subject, valuesText } from "../../../core/services/presets/offers/offers.ts"
 import { outlookOf } from "../../../core/services/presets/offers/outlook.ts"
 import { oneLine } from "../client/table.ts"
-import { idOf, type ReadSeeds } from "../offline.ts"
+import { idOf, type ReadSeeds, sinksIn } from "../offline.ts"
 
 /* What `add` says, as paragraphs. */
 
@@ -73,7 +73,12 @@ const omission = ({ preset, missing, monitors, leftOut }: Offer, taken: Readonly
 }
 
 /** What is watched, what is not, and what that costs. */
-export const coverage = Effect.fnUntraced(function* (subject: Subject, chosen: Chosen, command: string) {
+export const coverage = Effect.fnUntraced(function* (
+  subject: Subject,
+  seeds: ReadSeeds,
+  chosen: Chosen,
+  command: string,
+) {
   const { resources, inspection, existing } = subject
   const all = [
     ...chosen.monitors.map((one) => ({
@@ -88,6 +93,7 @@ export const coverage = Effect.fnUntraced(function* (subject: Subject, chosen: C
     inspection.network,
     running.map(({ preset }) => preset),
     running.map(({ definition }) => definition["selector"]),
+    sinksIn(seeds),
   )
   const ids = new Set(chosen.monitors.map(({ definition }) => definition.id))
   const written = chosen.offers.filter(({ monitors }) =>

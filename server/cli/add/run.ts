@@ -85,7 +85,7 @@ export const runAdd = Effect.fnUntraced(
       ...(Option.isSome(options.network) ? [`--network ${network}`] : []),
       ...(Option.isSome(options.seeds) ? [`--seeds ${shellWord(directory)}`] : []),
     ].join(" ")
-    const summary = yield* coverage(choice, chosen, command)
+    const summary = yield* coverage(choice, seeds, chosen, command)
     const due = chosen.monitors.filter(isDue)
     const why = chosen.monitors.length === 0 ? "no new preset was chosen" : `these monitors are already in ${directory}`
     const paragraphs = [

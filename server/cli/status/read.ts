@@ -25,6 +25,8 @@ const WATCH = operation(`{
     searchMonitors(enabled: true, first: 1) { totalCount }
   }`)
 
+const UNCONFIRMED = operation(`{ unconfirmed { sink network count since waitingFor } }`)
+
 type Resources = ResultOf<typeof RESOURCES>
 
 export type Fault = ResultOf<typeof FAULTS>["faults"][number]
@@ -36,6 +38,8 @@ export interface Status {
   readonly faults: ReadonlyArray<Fault>
   readonly networks: ReadonlyArray<Network>
   readonly sinks: ReadonlyArray<Sink>
+  /** What waits for confirmations. Null if the server did not tell, as one before 0.6.0 does not. */
+  readonly unconfirmed: ResultOf<typeof UNCONFIRMED>["unconfirmed"] | null
   readonly silences: Resources["silences"]
   /** The first open alerts, of `alertCount` in all. */
   readonly alerts: ReadonlyArray<Alert>
@@ -93,10 +97,13 @@ export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string
   if (Result.isSuccess(rest)) {
     // A server that cannot send faults refuses this query, and needs no hint.
     const hints = yield* Effect.match(inTime(send(url, ROUTING, {})), { onSuccess: hintsOf, onFailure: () => [] })
-    return { faults, ...rest.success, ...(yield* readWatch(url)), hints, unread: null } satisfies Status
+    const { unconfirmed } = yield* Effect.orElseSucceed(inTime(send(url, UNCONFIRMED, {})), () => ({
+      unconfirmed: null,
+    }))
+    return { faults, ...rest.success, unconfirmed, ...(yield* readWatch(url)), hints, unread: null } satisfies Status
   }
   if (faults.length === 0) return yield* Effect.fail(rest.failure)
-  const nothing = { networks: [], sinks: [], silences: [], alerts: [], alertCount: 0, hints: [] }
+  const nothing = { networks: [], sinks: [], unconfirmed: null, silences: [], alerts: [], alertCount: 0, hints: [] }
   return { faults, ...nothing, ...UNTOLD, unread: rest.failure.message } satisfies Status
 })
 

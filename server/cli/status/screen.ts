@@ -104,6 +104,7 @@ export const screenOf = (status: Status, now: number): string => {
   )
 
   const { networks, sinks, silences, alerts, faults, unread } = status
+  const unconfirmed = status.unconfirmed ?? []
   const unseen = status.unacknowledged?.groups ?? []
   const isEmpty = unread === null && networks.length === 0
   const parts = [
@@ -116,6 +117,11 @@ export const screenOf = (status: Status, now: number): string => {
       ),
     sinks.length > 0 &&
       limited(["SINK", "STATE", "MODULE", "BACKLOG", "DELIVERED"], faultyFirst("SINK", sinks).map(sinkRow)),
+    unconfirmed.length > 0 &&
+      limited(
+        ["UNCONFIRMED AT", "NETWORK", "MATCHES", "FOR", "THE FIRST WAITS FOR"],
+        unconfirmed.map((one) => [one.sink, one.network, formatCount(one.count), age(one.since), one.waitingFor]),
+      ),
     silences.length > 0 &&
       limited(
         ["SILENCE", "UNTIL", "COMMENT"],

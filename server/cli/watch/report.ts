@@ -10,6 +10,7 @@ import type { InspectionView } from "../../../core/services/presets/presets.ts"
 import { section } from "../add/report.ts"
 import { saidOnce } from "../client/said-once.ts"
 import { oneLine, table } from "../client/table.ts"
+import { type ReadSeeds, sinksIn } from "../offline.ts"
 
 /* What `watch` says: a line for each address, and paragraphs that say each other text once. */
 
@@ -93,7 +94,11 @@ const warningTokens = (all: ReadonlyArray<Surveyed>): ReadonlyArray<string> => {
   return section("The loss of these tokens only warns, because anyone may have sent them", lines)
 }
 
-export const report = Effect.fnUntraced(function* (resources: Resources["Service"], all: ReadonlyArray<Surveyed>) {
+export const report = Effect.fnUntraced(function* (
+  resources: Resources["Service"],
+  seeds: ReadSeeds,
+  all: ReadonlyArray<Surveyed>,
+) {
   if (all.length === 0) return []
   const networks = yield* Effect.forEach(
     Map.groupBy(all, ({ entry }) => entry.network),
@@ -102,7 +107,9 @@ export const report = Effect.fnUntraced(function* (resources: Resources["Service
       const presets = monitors.map(({ origin }) => origin.preset)
       const selectors = monitors.map(({ definition }) => definition.selector)
       const { calls, warnings } =
-        monitors.length === 0 ? { calls: null, warnings: [] } : yield* outlookOf(resources, network, presets, selectors)
+        monitors.length === 0
+          ? { calls: null, warnings: [] }
+          : yield* outlookOf(resources, network, presets, selectors, sinksIn(seeds))
       return { network, addresses: own.length, monitors: monitors.length, calls, warnings }
     }),
     { concurrency: "unbounded" },

@@ -103,7 +103,7 @@ export const runWatch = Effect.fnUntraced(
         return { inspection, plan, presets, ...(yield* previewMonitors(subject, watch ?? {}, { presets })) }
       }),
     )
-    const findings = yield* report(resources, surveyed)
+    const findings = yield* report(resources, seeds, surveyed)
 
     const plans = surveyed.flatMap(({ result }) => (Result.isSuccess(result) ? [result.success.plan] : []))
     const ids = new Set(plans.flatMap(({ taken }) => taken))

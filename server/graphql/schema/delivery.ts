@@ -1,5 +1,6 @@
 import type { DeliveryProgress, MatchDelivery } from "../../../core/storage/storage.ts"
 import { builder } from "../builder.ts"
+import { UnconfirmedType } from "./unconfirmed.ts"
 
 const DeliveryState = builder.enumType("DeliveryState", {
   description: "What became of a match at one sink.",
@@ -25,10 +26,21 @@ const RetractionType = builder.objectRef<DeliveryProgress>("Retraction").impleme
 export const DeliveryType = builder.objectRef<MatchDelivery>("Delivery").implement({
   description: "One match for one sink.",
   fields: (t) => ({
-    sink: t.exposeID("sink", { description: "The sink's id." }),
+    sink: t.exposeID("sink", {
+      description: "The sink's id, or `actions/NAME` for an action that has not got it because of its `confirmations`.",
+    }),
+    unconfirmed: t.field({
+      type: UnconfirmedType,
+      nullable: true,
+      description: "Null unless it is WAITING for confirmations.",
+      resolve: ({ unconfirmed }) => unconfirmed ?? null,
+    }),
     state: t.expose("state", { type: DeliveryState, description: "What became of it." }),
     attempts: t.exposeInt("attempts", { description: "How many attempts are stored. It may lag while it waits." }),
-    reason: t.exposeString("reason", { nullable: true, description: "Why it is dead, or how far its retraction is." }),
+    reason: t.exposeString("reason", {
+      nullable: true,
+      description: "Why it is dead or waits, or how far its retraction is.",
+    }),
     settledAt: t.expose("settledAt", { type: "DateTime", nullable: true, description: "When it got its outcome." }),
     deadLetter: t.exposeID("deadLetter", {
       nullable: true,

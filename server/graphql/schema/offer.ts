@@ -146,7 +146,9 @@ builder.queryField("monitorOutlook", (t) =>
       requireCount("selectors", selectors, MAX_SELECTORS)
       return run(
         context,
-        Resources.use((resources) => outlookOf(resources, network, presets, selectors)),
+        Resources.use((resources) =>
+          Effect.flatMap(resources.sinks, (sinks) => outlookOf(resources, network, presets, selectors, sinks)),
+        ),
       )
     },
   }),

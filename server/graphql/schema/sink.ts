@@ -155,6 +155,11 @@ export const SinkType = builder.objectRef<SinkView>("Sink").implement({
       nullable: true,
       description: "Why it is FAILED or PAUSED, or why a RUNNING sink cannot deliver.",
     }),
+    warning: t.string({
+      nullable: true,
+      description: "Why it may not do what was meant, such as a network that its `confirmations` lack.",
+      resolve: (sink) => sink.warning ?? null,
+    }),
     revision: t.string(revisionField(SinkDefinition)),
   }),
 })

@@ -12,6 +12,7 @@ import { Notice } from "../../ui/notice.tsx"
 import { Table } from "../../ui/table.tsx"
 import { toast } from "../../ui/toast.tsx"
 import { visible } from "../../ui/values.tsx"
+import { sinkOf } from "../sinks/unconfirmed.tsx"
 import { POLL_MS } from "./live-matches.ts"
 import { type Match, type Outcome, outcomesOf, SURROUNDINGS } from "./outcomes.tsx"
 
@@ -74,7 +75,7 @@ export const Deliveries = ({ match }: { readonly match: Match }) => {
               rows={outcomes}
               keyOf={({ sink }) => sink}
               columns={[
-                { title: "Sink", cell: ({ sink }) => <Link href={paths.sink(sink)}>{sink}</Link> },
+                { title: "Sink", cell: ({ sink }) => <Link href={paths.sink(sinkOf(sink))}>{sink}</Link> },
                 { title: "Outcome", cell: ({ tone, state }) => <Status tone={tone}>{state}</Status> },
                 { title: "Why", cell: ({ why }) => why },
                 mayReplay && { title: "Actions", kind: "actions", cell: replayButton },

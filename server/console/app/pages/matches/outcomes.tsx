@@ -4,7 +4,7 @@ import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { paths } from "../../shell/paths.ts"
 import type { Tone } from "../../ui/badge.tsx"
-import { counted, formatDuration, Time, visible } from "../../ui/values.tsx"
+import { Age, counted, formatDuration, Time, visible } from "../../ui/values.tsx"
 
 export const MatchDeliveries = graphql(`
   fragment MatchDeliveries on Match {
@@ -21,6 +21,10 @@ export const MatchDeliveries = graphql(`
       reason
       settledAt
       deadLetter
+      unconfirmed {
+        since
+        waitingFor
+      }
       retraction {
         state
         reason
@@ -128,7 +132,15 @@ const retracted = ({ sink, retraction, reason }: Delivery, around: Surroundings)
 }
 
 const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit<Outcome, "sink"> => {
-  const { sink, state, attempts, reason, settledAt, deadLetter } = delivery
+  const { sink, state, attempts, reason, settledAt, deadLetter, unconfirmed } = delivery
+  if (unconfirmed !== null) {
+    const why = (
+      <>
+        It waits for {unconfirmed.waitingFor}. It has waited for <Age since={unconfirmed.since} />.
+      </>
+    )
+    return { tone: "neutral", state: "Unconfirmed", why }
+  }
   switch (state) {
     case "DELIVERED": {
       const why = (

@@ -10,13 +10,16 @@ import { DefinitionSection } from "../../ui/definition.tsx"
 import { Faults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { NextStep } from "../../ui/next-step.tsx"
+import { Notice } from "../../ui/notice.tsx"
 import { Facts, Page, Section } from "../../ui/page.tsx"
 import { DeleteButton, PauseButton } from "../../ui/resource-actions.tsx"
 import { configFacts } from "../../ui/schema-form/config-facts.tsx"
+import { isObject } from "../../ui/schema-form/schema.ts"
 import { counted, formatDuration, formatInteger, Time, visible } from "../../ui/values.tsx"
 import { Senders, WhyQuiet } from "./senders.tsx"
 import { NoSuchSink, SINKS, useSinkState } from "./state.tsx"
 import { useTrials } from "./trials.tsx"
+import { Unconfirmed } from "./unconfirmed.tsx"
 
 const SINK = graphql(`
   query SinkPage($id: ID!) {
@@ -28,6 +31,8 @@ const SINK = graphql(`
       buffer
       concurrency
       resets
+      confirmations
+      warning
       retry {
         maxAttempts
         maxBackoffMs
@@ -114,12 +119,32 @@ const Deliveries = ({ sink }: { readonly sink: Sink }) => (
   />
 )
 
-const Settings = ({ module, seed, config, buffer, retry, throttle, aggregate, concurrency, resets }: Sink) => (
+/** Words a sink's `confirmations`, as in "12" or "btc: 5, ethereum: finalized". */
+const confirmationsText = (value: unknown): string =>
+  isObject(value)
+    ? Object.entries(value)
+        .map(([network, one]) => `${network}: ${one}`)
+        .join(", ")
+    : String(value)
+
+const Settings = ({
+  module,
+  seed,
+  config,
+  buffer,
+  retry,
+  throttle,
+  aggregate,
+  concurrency,
+  resets,
+  confirmations,
+}: Sink) => (
   <Facts
     items={[
       ["Plugin", module],
       ["Seed", seed && <code key="seed">{seed}</code>],
       ...configFacts(config),
+      ["Confirmations", confirmations !== null && confirmationsText(confirmations)],
       ["Buffer", buffer === "DURABLE" ? "Durable, in the database" : "In memory"],
       ["Retry", `${counted(retry.maxAttempts, "attempt")}, at most ${formatDuration(retry.maxBackoffMs)} apart`],
       ["Throttle", throttle && `${formatInteger(throttle.maxDeliveries)} per ${formatDuration(throttle.windowMs)}`],
@@ -181,6 +206,11 @@ export default function SinkPage({ id }: { readonly id: string }) {
               {trials.outcome}
               <NextStep sink={id} />
               <Faults kind="SINK" resource={id} />
+              {sink.warning !== null && (
+                <Notice tone="warning" title="Check its confirmations">
+                  {visible(sink.warning)}
+                </Notice>
+              )}
               <WhyQuiet id={id} isDestination={isDestination} />
               <div className="columns">
                 <Section title="Deliveries">
@@ -192,6 +222,7 @@ export default function SinkPage({ id }: { readonly id: string }) {
                   <Settings {...sink} />
                 </DefinitionSection>
               </div>
+              <Unconfirmed id={id} />
               <Senders id={id} />
             </>
           )

@@ -76,7 +76,7 @@ export const SinkForm = ({ module, plugin, stored, onReload }: Props) => {
         onChange={setConfig}
         problems={problemsUnder(problems, "config")}
       />
-      <Fold title="Buffer, retry, throttle and digest" isNeeded={ofPolicies.length > 0}>
+      <Fold title="Buffer, retry, throttle, digest and confirmations" isNeeded={ofPolicies.length > 0}>
         <SchemaFields
           schema={policiesSchema}
           common={POLICIES}

@@ -12,6 +12,7 @@ import { Page } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
 import { formatInteger, Time } from "../../ui/values.tsx"
 import { useSinkState } from "./state.tsx"
+import { Unconfirmed } from "./unconfirmed.tsx"
 
 const SINKS = graphql(`
   query SinkList {
@@ -71,6 +72,7 @@ export default function SinksPage() {
           )
         }
       </Loaded>
+      <Unconfirmed />
       <Faults kind="SINK" />
     </Page>
   )

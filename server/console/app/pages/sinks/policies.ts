@@ -14,6 +14,8 @@ const group = (title: string, description: string, properties: JsonSchema["prope
   properties,
 })
 
+const CONFIRMATIONS: ReadonlyArray<JsonSchema> = [{ type: "integer" }, { type: "string", enum: ["safe", "finalized"] }]
+
 /** The keys of `SinkInput` that say how matches are delivered. */
 export const policiesSchema = {
   type: "object",
@@ -44,6 +46,14 @@ export const policiesSchema = {
       type: "boolean",
       default: false,
       description: "Whether it gets a reset after a restore. The receiver must understand it.",
+    },
+    confirmations: {
+      anyOf: [
+        ...CONFIRMATIONS,
+        { type: "object", propertyNames: { title: "Network" }, additionalProperties: { anyOf: CONFIRMATIONS } },
+      ],
+      description:
+        "It gets a match only when the block is this deep: a number of blocks, safe or finalized. Empty for no wait.",
     },
   },
 }

@@ -1,0 +1,48 @@
+/* The probable mistakes in the `confirmations` of a sink. */
+import type { Problem } from "../model/problem.ts"
+import type { NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import { nearest } from "../plugin/config/decode-config.ts"
+import type { Stored } from "../storage/stored.ts"
+import type { Catalog, MonitorEntry } from "./catalog.ts"
+
+/** The networks and monitors that are about to be stored with a sink. */
+interface Planned {
+  readonly networks: ReadonlyArray<Stored<NetworkDefinition>>
+  readonly monitors: ReadonlyArray<MonitorEntry>
+}
+
+/** Warns of a map of confirmations that lacks a network whose monitors reach the sink, or that names an unknown one. */
+export const confirmationsWarnings = (
+  catalog: Catalog,
+  { id: sink, confirmations }: SinkDefinition,
+  planned: Planned = { networks: [], monitors: [] },
+): ReadonlyArray<string> => {
+  if (typeof confirmations !== "object") return []
+  const networks = new Set([...catalog.networks.keys(), ...planned.networks.map(({ definition }) => definition.id)])
+  const reaches = (network: string) =>
+    catalog.totals.get(network)?.sinks.has(sink) === true ||
+    planned.monitors.some(
+      ({ stored: { definition } }) =>
+        definition.network === network && catalog.effectiveSinks(definition).includes(sink),
+    )
+  const unnamed = [...networks].filter((id) => !Object.hasOwn(confirmations, id))
+  const lacking = unnamed.filter(reaches)
+  const unknown = Object.keys(confirmations).filter((id) => !networks.has(id))
+  return [
+    ...lacking.map(
+      (id) =>
+        `its confirmations have no value for the network "${id}", so it gets no match from there; add one, or 0 for no wait`,
+    ),
+    ...unknown.map((id) => {
+      const meant = nearest(id, unnamed)
+      const advice = meant === undefined ? "" : `; did you mean "${meant}"?`
+      return `its confirmations name the network ${JSON.stringify(id)}, which does not exist${advice}`
+    }),
+  ]
+}
+
+/** Rewords the refusal of `confirmations` inside a sink's `config`. A network has the key there, so it is an easy slip. */
+export const withMisplacedConfirmations = (problem: Problem): Problem =>
+  problem.path === "config.confirmations"
+    ? { ...problem, message: `${problem.message}. To let the sink wait, write confirmations beside config` }
+    : problem
