@@ -179,6 +179,36 @@ describe("the console's networks and sinks", () => {
     await eventually(() => assert.deepEqual(built.at(-1), { ...expected, limit: 2 }))
   })
 
+  it("set a sink's confirmations, and keep them when another field is edited", async () => {
+    await ensureNetwork()
+    await put("Sink", { id: "waiting", module: "log", config: {} })
+    const page = await app.open("/sinks/waiting/edit")
+    const saveAndRead = async () => {
+      await press(page, "button", "Save")
+      await heading(page, "waiting")
+      return stored("sink", "waiting", "confirmations concurrency")
+    }
+    for (const confirmations of [12, "finalized"]) {
+      await unfold(page, "Buffer, retry")
+      await fill(page, "Confirmations", `${confirmations}`)
+      assert.deepEqual(await saveAndRead(), { confirmations, concurrency: 1 })
+      await press(page, "link", "Edit")
+    }
+    await page.close()
+
+    const confirmations = { local: 12, base: "safe" }
+    await put("Sink", { id: "waiting", module: "log", config: {}, confirmations })
+    const other = await app.open("/sinks/waiting/edit")
+    await unfold(other, "Buffer, retry")
+    await fill(other, "Concurrency", "2")
+    await assertUsable(other)
+    await press(other, "button", "Save")
+    await other.getByText(/local: 12, base: safe|base: safe, local: 12/).waitFor()
+    await other.getByText('its confirmations name the network "base", which does not exist').waitFor()
+    assert.deepEqual(await stored("sink", "waiting", "confirmations concurrency"), { confirmations, concurrency: 2 })
+    await app.api('mutation { deleteSink(id: "waiting") }')
+  })
+
   it("name a seed, and never overwrite a concurrent edit", async () => {
     const definition = { id: "seeded", module: "log", config: {} }
     await app.run(
