@@ -31,12 +31,11 @@ import { ReceiptAudit } from "./audit/audit.ts"
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./config.ts"
 import { Deferrals } from "./deferred/deferrals.ts"
 import { DeferralReader } from "./deferred/reader.ts"
-import { DEFERRED } from "./deferred/stored.ts"
 import { Agreement } from "./forks/agreement.ts"
 import { ForkDetector } from "./forks/detector.ts"
 import { HashWindow } from "./forks/hash-window.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
-import { Confirmations, KNOWN_TAGS } from "./head/confirmations.ts"
+import { Confirmations } from "./head/confirmations.ts"
 import { DepthReports } from "./head/depth-reports.ts"
 import { earlyReads } from "./head/early-reads.ts"
 import { FirstSeen } from "./head/first-seen.ts"
@@ -138,7 +137,7 @@ export class Follower {
     this.#config = config
     this.#announcements = announcements
     this.#run = run
-    this.#factories = new Factories(run.resume.records.filter(({ key }) => key !== KNOWN_TAGS && key !== DEFERRED))
+    this.#factories = new Factories(run.resume.records)
     const start = run.resume.start ?? startOf(0)
     this.#past = new FactoryPast(chain, this.#factories, start)
     this.#routing = Effect.map(routingOf(run.interests, this.#factories), (routing) => {

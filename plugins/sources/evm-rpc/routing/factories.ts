@@ -1,5 +1,5 @@
 import { type Cursor, endOf, isAfter, type RecordId, type SourceRecord } from "../../../../core/plugin/index.ts"
-import type { WatchedFactory } from "../selectors/factory.ts"
+import { FACTORY_KEY_PREFIX, type WatchedFactory } from "../selectors/factory.ts"
 import { cursorOfLog, isBefore, type LogPosition, positionOf } from "../wire/logs.ts"
 import { addTo } from "./multimap.ts"
 
@@ -81,9 +81,10 @@ export class Factories {
   #records: Array<SourceRecord> = []
   #forget: Array<RecordId> = []
 
-  /** Restores the factories and their children from what earlier runs recorded. */
+  /** Restores the factories and their children from what earlier runs recorded. It ignores all other records. */
   constructor(records: ReadonlyArray<SourceRecord> = []) {
     for (const { key, value, cursor } of records) {
+      if (!key.startsWith(FACTORY_KEY_PREFIX)) continue
       const children = this.#of(key)
       if (value === FOLLOWED) children.followed = true
       else if (value === SCANNED) children.scanned = cursor.primary

@@ -55,6 +55,9 @@ export interface WatchedFactory {
 /** What a selector needs from a factory. */
 export type Announced = "contracts" | "keys"
 
+/** The start of each factory's key. It tells the records of factories from a network's other records. */
+export const FACTORY_KEY_PREFIX = "factory "
+
 const keyOf = ({ addresses, lists, event, param, start }: Omit<WatchedFactory, "key">): string => {
   const parts = [
     addresses.toSorted(),
@@ -66,7 +69,7 @@ const keyOf = ({ addresses, lists, event, param, start }: Omit<WatchedFactory, "
     // The records of its children hold the values that lists test.
     ...(lists.length === 0 ? [] : [event.lists.map(({ position }) => position)]),
   ]
-  return `factory ${keccak256(stringToHex(JSON.stringify(parts)))}`
+  return FACTORY_KEY_PREFIX + keccak256(stringToHex(JSON.stringify(parts)))
 }
 
 const paramProblem = ({ name, parameters }: WatchedEvent, param: string, needs: Announced): string | null => {
