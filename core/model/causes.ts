@@ -15,6 +15,8 @@ export interface About {
   readonly count?: number
   readonly blocks?: { readonly from: number; readonly to?: number }
   readonly sinks?: ReadonlyArray<string>
+  /** Whether a backfill also repeats what its sinks have got. */
+  readonly again?: boolean
   /** The watch that derives a monitor. */
   readonly watch?: string
 }
@@ -71,11 +73,12 @@ const replay = ({ instance = "", count = 0 }: About): string =>
 const recheck = ({ network, resource, blocks }: About): string =>
   `\`blockwatcher recheck --network ${network ?? resource} --from ${blocks?.from} --to ${blocks?.to}\``
 
-export const backfillRemedy = ({ resource, blocks, sinks = [] }: About): string => {
+export const backfillRemedy = ({ resource, blocks, sinks = [], again }: About): string => {
   const flags = [
     `--from ${blocks?.from}`,
     ...(blocks?.to === undefined ? [] : [`--to ${blocks.to}`]),
     ...sinks.map((sink) => `--sink ${sink}`),
+    ...(again ? ["--again"] : []),
   ]
   return `\`blockwatcher backfill ${resource} ${flags.join(" ")}\``
 }

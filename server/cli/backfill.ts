@@ -1,7 +1,7 @@
-import { Effect, Option } from "effect"
+import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { blockFlag } from "./block-flag.ts"
 import { counted, formatCount } from "../../core/base/format.ts"
+import { boundVariables, readRange } from "./backtest/bound.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
@@ -10,13 +10,16 @@ import { oneLine, table } from "./client/table.ts"
 import { withHelp } from "./help.ts"
 
 const FIELDS = `network { state }
-  backfill { state sinks from to next matches waitingFor error skipped { from to reason } problems
+  backfill { state sinks from to next matches again retractions waitingFor error skipped { from to reason } problems
     unknown { id block sink reason } unknownCount notes }`
 
-const START =
-  operation(`mutation ($id: ID!, $from: BigInt!, $to: BigInt, $sinks: [ID!], $sendUnknown: Boolean, $sendMatches: [ID!]) {
+const START = operation(`mutation (
+    $id: ID!, $from: BigInt, $to: BigInt, $since: DateTime, $until: DateTime, $last: String,
+    $sinks: [ID!], $again: Boolean, $sendUnknown: Boolean, $sendMatches: [ID!]
+  ) {
     monitor: backfillMonitor(
-      id: $id, from: $from, to: $to, sinks: $sinks, sendUnknown: $sendUnknown, sendMatches: $sendMatches
+      id: $id, from: $from, to: $to, since: $since, until: $until, last: $last,
+      sinks: $sinks, again: $again, sendUnknown: $sendUnknown, sendMatches: $sendMatches
     ) { ${FIELDS} }
   }`)
 const CANCEL = operation(`mutation ($id: ID!) { monitor: cancelBackfill(id: $id) { ${FIELDS} } }`)
@@ -44,8 +47,11 @@ const summaryOf = (job: Backfill): string => {
   const remarks = [...job.problems, ...job.notes]
   const reach = state === "DONE" ? `blocks ${from} to ${to}` : `${state.toLowerCase()} before block ${next}`
   const rows = skipped.map((range) => [`${range.from} to ${range.to}`, range.reason])
+  const sent = job.again
+    ? ` and ${counted(job.retractions, "retraction", "retractions")} for ${sinks.join(", ")}`
+    : ` for the feed${sinks.length === 0 ? "" : ` and for ${sinks.join(", ")}`}`
   return [
-    `${reach}: ${counted(matches, "match", "matches")} for the feed${sinks.length === 0 ? "" : ` and for ${sinks.join(", ")}`}`,
+    `${reach}: ${counted(matches, "match", "matches")}${sent}`,
     ...unknownOf(job),
     ...(remarks.length === 0 ? [] : [remarks.map(oneLine).join("\n")]),
     ...(rows.length === 0 ? [] : [table(["NOT READ", "REASON"], rows)]),
@@ -78,17 +84,29 @@ export const backfill = Command.make(
   "backfill",
   {
     id: Argument.String("MONITOR").pipe(Argument.withDescription("The monitor's id.")),
-    from: blockFlag("from").pipe(
-      Flag.withDescription("The first block. Without it, the command shows the monitor's last backfill."),
+    last: Flag.String("last").pipe(
+      Flag.withDescription("The newest confirmed blocks: a time (1w, 3d, 12h, 30m) or a number (5000)."),
       Flag.optional,
     ),
-    to: blockFlag("to").pipe(
-      Flag.withDescription("The last block. By default the last that the network has read."),
+    from: Flag.String("from").pipe(
+      Flag.withDescription("Instead of --last: the first block, day (2026-01-31) or time, in UTC."),
+      Flag.optional,
+    ),
+    to: Flag.String("to").pipe(
+      Flag.withDescription(
+        "With --from: the last block, day or time. By default the last block that the network has read.",
+      ),
       Flag.optional,
     ),
     sinks: Flag.String("sink").pipe(
       Flag.withDescription("A sink that gets the matches. Repeat it for more. Without any, only the feed does."),
       Flag.atLeast(0),
+    ),
+    again: Flag.Boolean("again").pipe(
+      Flag.withDescription(
+        "Also sends the matches and retractions that the sinks have already got, for a receiver that has lost them.",
+      ),
+      Flag.withDefault(false),
     ),
     cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running backfill."), Flag.withDefault(false)),
     sendUnknown: Flag.Boolean("send-unknown").pipe(
@@ -103,27 +121,39 @@ export const backfill = Command.make(
     ),
     ...common,
   },
-  Effect.fnUntraced(function* ({ url, json, id, from, to, sinks, sendUnknown, sendMatches, cancel }) {
-    if (cancel && Option.isSome(from)) return yield* new CommandFailed({ reason: "give either --from or --cancel" })
+  Effect.fnUntraced(function* ({ url, json, id, last, from, to, sinks, again, sendUnknown, sendMatches, cancel }) {
+    const starts = Option.isSome(from) || Option.isSome(last)
+    if (cancel && starts) {
+      return yield* new CommandFailed({
+        reason: `give either ${Option.isSome(from) ? "--from" : "--last"} or --cancel`,
+      })
+    }
     const given = {
       "--sink": sinks.length > 0,
       "--to": Option.isSome(to),
+      "--again": again,
       "--send-unknown": sendUnknown,
       "--send-match": sendMatches.length > 0,
     }
     for (const [flag, isGiven] of Object.entries(given)) {
-      if (isGiven && Option.isNone(from)) return yield* new CommandFailed({ reason: `${flag} needs --from` })
+      if (isGiven && !starts)
+        return yield* new CommandFailed({ reason: `${flag} needs --from${flag === "--to" ? "" : " or --last"}` })
     }
-    const first = yield* Option.isSome(from)
+    const range = starts ? yield* readRange({ last, from, to }) : null
+    const first = yield* range !== null
       ? send(url, START, {
           id: Option.some(id),
-          from,
-          to,
+          last,
+          ...boundVariables(range),
+          again: Option.some(again),
           sinks: Option.some(sinks),
           sendUnknown: Option.some(sendUnknown),
           sendMatches: Option.some(sendMatches),
         })
       : send(url, cancel ? CANCEL : SHOW, { id: Option.some(id) })
+    // A backfill can take hours, and its summary names the blocks only at the end.
+    if (range !== null && range.from === undefined)
+      yield* Console.error(`The period begins at block ${first.monitor?.backfill?.from}.`)
     const ended = yield* follow(url, id, first)
     yield* print(json, ended, summaryOf(ended))
     const reason = failureOf(ended)
@@ -132,7 +162,8 @@ export const backfill = Command.make(
 ).pipe(
   withHelp({
     summary: "Sends sinks the past matches of a monitor that they lack.",
-    details: "The server goes on if this command is interrupted.",
-    examples: ["backfill deposits --from 19000000 --sink ledger"],
+    details:
+      "The server goes on if this command is interrupted. Without --from or --last, it shows the monitor's last backfill.",
+    examples: ["backfill deposits --from 19000000 --sink ledger", "backfill deposits --last 2d --sink ledger --again"],
   }),
 )

@@ -1,6 +1,6 @@
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { readBound } from "./backtest/bound.ts"
+import { readRange } from "./backtest/bound.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common } from "./client/command.ts"
 import { withHelp } from "./help.ts"
@@ -24,19 +24,9 @@ export const backtest = Command.make(
     json: Flag.Boolean("json").pipe(Flag.withDescription("Prints one match per line."), Flag.withDefault(false)),
   },
   Effect.fnUntraced(function* ({ monitor, seeds, url, json, saveTest, ...blocks }) {
-    const { last, from, to } = blocks
-    if (Option.isSome(last) ? Option.isSome(from) || Option.isSome(to) : Option.isNone(from)) {
-      return yield* new CommandFailed({
-        reason: "give either --last (such as 7d or 5000), or --from with an optional --to",
-      })
-    }
+    const range = yield* readRange(blocks)
     if (Option.isSome(seeds) && Option.isSome(url)) {
       return yield* new CommandFailed({ reason: "give either --seeds, which needs no server, or --url" })
-    }
-    const range = {
-      ...(Option.isSome(last) && { last: last.value }),
-      ...(Option.isSome(from) && (yield* readBound("from", from.value))),
-      ...(Option.isSome(to) && (yield* readBound("to", to.value))),
     }
     // Loaded lazily to keep --help fast.
     const { runCommand } = yield* Effect.promise(() => import("./backtest/run.ts"))

@@ -11,7 +11,7 @@ export const blockOf = (written: string): Option.Option<number> => {
   return text !== "" && Number.isSafeInteger(block) ? Option.some(block) : Option.none()
 }
 
-export const BLOCKS_OF_PERIOD = `\`${PROGRAM} backtest MONITOR\` takes dates and durations, and prints their blocks`
+const BLOCKS_OF_PERIOD = `\`${PROGRAM} backtest MONITOR\` takes dates and durations, and prints their blocks`
 
 export const blockFlag = (name: string): Flag.Flag<number> =>
   Flag.String(name).pipe(

@@ -1,7 +1,7 @@
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { counted } from "../../core/base/format.ts"
-import { blockFlag, BLOCKS_OF_PERIOD } from "./block-flag.ts"
+import { boundVariables, readRange } from "./backtest/bound.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, print, send } from "./client/command.ts"
@@ -9,8 +9,9 @@ import { operation } from "./client/operation.ts"
 import { table } from "./client/table.ts"
 import { withHelp } from "./help.ts"
 
-const RECHECK = operation(`mutation ($id: ID!, $last: Int, $from: BigInt, $to: BigInt) {
-    recheckNetwork(id: $id, last: $last, from: $from, to: $to) {
+const RECHECK =
+  operation(`mutation ($id: ID!, $last: String, $from: BigInt, $to: BigInt, $since: DateTime, $until: DateTime) {
+    recheckNetwork(id: $id, duration: $last, from: $from, to: $to, since: $since, until: $until) {
       from to checked found unchecked { from to monitor reason } monitors { id checkedFrom }
     }
   }`)
@@ -41,24 +42,16 @@ const BEFORE_EFFECT =
 const BEFORE_JOINING =
   "Lists counted as they were at each block. To find what an address got before it joined its list, backfill its monitor."
 
-const lastFlag = Flag.String("last").pipe(
-  Flag.withMetavar("integer"),
-  Flag.filterMap(
-    (text) => (/^\d+$/.test(text) ? Option.some(Number(text)) : Option.none()),
-    () => `a number of blocks. ${BLOCKS_OF_PERIOD}`,
-  ),
-)
-
-const optional = (flag: Flag.Flag<number>, description: string) =>
+const optional = (flag: Flag.Flag<string>, description: string) =>
   flag.pipe(Flag.withDescription(description), Flag.optional)
 
 export const recheck = Command.make(
   "recheck",
   {
     network: Flag.String("network").pipe(Flag.withDescription("The network to check.")),
-    last: optional(lastFlag, "How many of the most recently read blocks to check."),
-    from: optional(blockFlag("from"), "Instead of --last: the first block."),
-    to: optional(blockFlag("to"), "With --from: the last block. By default the last one read."),
+    last: optional(Flag.String("last"), "The most recently read blocks: a time (1w, 3d, 12h, 30m) or a number (5000)."),
+    from: optional(Flag.String("from"), "Instead of --last: the first block, day (2026-01-31) or time, in UTC."),
+    to: optional(Flag.String("to"), "With --from: the last block, day or time. By default the last block read."),
     cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running recheck."), Flag.withDefault(false)),
     ...common,
   },
@@ -72,7 +65,7 @@ export const recheck = Command.make(
       const text = `${job.state.toLowerCase()} before block ${job.next}: ${counted(job.matches, "missed match", "missed matches")} found`
       return yield* print(json, job, job.error === null ? text : `${text}\n${job.error}`)
     }
-    const recheckRange = send(url, RECHECK, { id, ...blocks })
+    const recheckRange = send(url, RECHECK, { id, last: blocks.last, ...boundVariables(yield* readRange(blocks)) })
     const { recheckNetwork: report } = yield* Effect.raceFirst(recheckRange, showProgress(url, id))
     const summary = `blocks ${report.from} to ${report.to}: ${report.checked} checked, ${counted(report.found, "missed match", "missed matches")} found${report.found > 0 ? " and queued for delivery" : ""}`
     const later = report.monitors
@@ -97,6 +90,6 @@ export const recheck = Command.make(
   withHelp({
     summary: "Reads blocks again, and delivers the matches that were missed.",
     details: "The server reads them with their receipts, and goes on if this command is interrupted.",
-    examples: ["recheck --network ethereum --last 1000"],
+    examples: ["recheck --network ethereum --last 1000", "recheck --network ethereum --last 2h"],
   }),
 )

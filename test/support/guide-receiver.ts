@@ -1,3 +1,4 @@
+import { copyFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Effect } from "effect"
@@ -48,6 +49,13 @@ export const startGuideReceiver = Effect.gen(function* () {
       const rows = db.prepare("select id, amount from deposits").all()
       return rows.map(({ id, amount }) => ({ id: String(id), amount: String(amount) }))
     }),
+    backUp: Effect.sync(() => {
+      using db = new DatabaseSync(join(cwd, "ledger.db"), { readOnly: true, timeout: 60_000 })
+      rmSync(join(cwd, "backup.db"), { force: true })
+      db.prepare("vacuum into ?").run(join(cwd, "backup.db"))
+    }),
+    /** Sets the database back to its backup. No request may be in flight. */
+    restore: Effect.sync(() => copyFileSync(join(cwd, "backup.db"), join(cwd, "ledger.db"))),
     /** How many matches it holds, and its balances by `ADDRESS TOKEN`. The token of the chain's coin is `null`. */
     totals: Effect.sync(() => {
       using db = new DatabaseSync(join(cwd, "ledger.db"), { readOnly: true, timeout: 60_000 })

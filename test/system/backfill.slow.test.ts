@@ -5,7 +5,7 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { pruned } from "../../server/devnet/simulated/faults/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { networkOf, transfers } from "../core/history/backtest/support.ts"
-import { numbers, paying } from "../core/runtime/backfill/support.ts"
+import { numbers, paying, timeOf } from "../core/runtime/backfill/support.ts"
 import { news } from "../support/failpoints.ts"
 import { graphqlData } from "../support/graphql.ts"
 import { waitForCheckpoint } from "../support/network.ts"
@@ -20,7 +20,8 @@ const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 /** Block N has a transfer of N, and the network starts at block 201. */
 const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
   const folder = yield* temporaryFolder
-  const node = yield* simulatedNode(new SimulatedChain().mine(205, paying))
+  const chain = new SimulatedChain().mine(205, paying)
+  const node = yield* simulatedNode(chain)
   const receiver = yield* startReceiver()
   yield* writeFiles(folder, {
     "networks/net.json": networkOf({ url: node.url, start: 201, poll_interval_ms: 200 }),
@@ -36,7 +37,7 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
     const program = yield* launchNode([BIN, "backfill", ...args, "--url", at], { cwd: folder, env: {} })
     return { code: yield* program.ended, ...program.output }
   })
-  return { node, receiver, setting, server, url, command }
+  return { chain, node, receiver, setting, server, url, command }
 })
 
 describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
@@ -102,9 +103,9 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
       }),
   )
 
-  it.live("is named by a recheck on a server with lists, and both say how to get the blocks of a period", () =>
+  it.live("is named by a recheck on a server with lists, and both take a period", () =>
     Effect.gen(function* () {
-      const { setting, url, command } = yield* setUp()
+      const { chain, setting, url, command } = yield* setUp()
       const recheck = Effect.fnUntraced(function* (last: string) {
         const args = [BIN, "recheck", "--network", "net", "--last", last, "--url", url]
         const { ended, output } = yield* launchNode(args, { cwd: setting.folder, env: {} })
@@ -113,9 +114,21 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
       assert.strictEqual((yield* recheck("2")).stdout, "blocks 204 to 205: 2 checked, 0 missed matches found\n")
       yield* Effect.promise(() => graphqlData(url, `mutation { putList(input: { id: "l", values: [] }) { id } }`))
       assert.match((yield* recheck("2")).stdout, /joined its list.*backfill/)
-      for (const { code, stderr } of [yield* recheck("1d"), yield* command(url, "m", "--from", "2026-01-31")]) {
-        assert.notStrictEqual(code, 0)
-        assert.include(stderr, "blockwatcher backtest")
+      // Blocks are 12 seconds apart.
+      assert.match((yield* recheck("36s")).stdout, /^blocks 203 to 205: 3 checked/)
+      const [from, to] = [100, 109].map((block) => new Date(timeOf(chain, block)).toISOString())
+      const dated = yield* command(url, "m", "--from", from!, "--to", to!)
+      assert.strictEqual(dated.stdout, "blocks 100 to 109: 10 matches for the feed\n")
+      assert.include(dated.stderr, "The period begins at block 100.")
+      for (const [args, message] of [
+        [["--from", "yesterday"], "expected a block's number, a day such as"],
+        [["--last", "soon"], "expected a number of blocks, such as 5000, or a duration"],
+        [["--last", "1d", "--from", "1"], "give either --last"],
+        [["--again"], "--again needs --from or --last"],
+      ] as const) {
+        const { code, stderr } = yield* command(url, "m", ...args)
+        assert.strictEqual(code, 1)
+        assert.include(stderr, message)
       }
     }),
   )

@@ -148,11 +148,12 @@ function* apartFromLists({ catalog, sinks, plugins }: Resources, changes: Resour
   for (const { monitor, from, sinks: named, recheck, request } of changes.startRereads ?? []) {
     // The caller of a recheck waits for it, so its start is not yet its outcome.
     if (recheck !== null) continue
-    const { to = null, sendUnknown = false, sendMatches = [] } = request ?? {}
+    const { to = null, sendUnknown = false, sendMatches = [], again } = request ?? {}
     const args = {
       from,
       sinks: named,
       ...(to !== null && { to }),
+      ...(again && { again }),
       ...(sendUnknown && { sendUnknown }),
       ...(sendMatches.length > 0 && { sendMatches }),
     }

@@ -14,13 +14,13 @@ import { RANGE } from "./items.ts"
  * included. `to` defaults to the newest confirmed one.
  */
 export interface BacktestRange {
-  readonly last?: number | string
-  readonly from?: number
-  readonly to?: number
+  readonly last?: number | string | undefined
+  readonly from?: number | undefined
+  readonly to?: number | undefined
   /** In place of `from`: the first primary of this time or later, in ms since 1970. */
-  readonly since?: number
+  readonly since?: number | undefined
   /** In place of `to`: the last confirmed one of this time or earlier. */
-  readonly until?: number
+  readonly until?: number | undefined
 }
 
 export interface ResolvedRange {
@@ -37,7 +37,8 @@ const refuse = (...problems: ReadonlyArray<Problem>) => new Refused({ resource: 
 const isAtLeast = (value: number, minimum: number): boolean => Number.isSafeInteger(value) && value >= minimum
 
 /** Reads `last` as a number of primaries, which may be written as text. Returns NaN for a duration. */
-const countOf = (last: number | string): number => (typeof last === "number" || /^\d+$/.test(last) ? Number(last) : NaN)
+export const countOf = (last: number | string): number =>
+  typeof last === "number" || /^\d+$/.test(last) ? Number(last) : NaN
 
 /** Refuses a range that is wrong on any chain. */
 export const checkRange = ({ last, from, to, since, until }: BacktestRange): Effect.Effect<void, Refused> => {

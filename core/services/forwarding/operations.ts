@@ -243,7 +243,13 @@ export const rewindNetwork = {
 export const recheckNetwork = {
   ...atomic,
   name: "recheckNetwork",
-  input: Schema.Struct({ last: optional(Schema.Number), from: optional(Schema.Number), to: optional(Schema.Number) }),
+  input: Schema.Struct({
+    last: optional(Schema.Union([Schema.Number, Schema.String])),
+    from: optional(Schema.Number),
+    to: optional(Schema.Number),
+    since: optional(Schema.Number),
+    until: optional(Schema.Number),
+  }),
   output: Schema.Struct({
     from: Schema.Int,
     to: Schema.Int,

@@ -1,24 +1,42 @@
 import { Effect, Result } from "effect"
+import { formatTime } from "../../base/format.ts"
 import type { MonitorEntry } from "../../definitions/catalog.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { type Problem, problemsText } from "../../model/problem.ts"
 import type { StorageError } from "../../storage/error.ts"
+import { OUTBOX_SINK } from "../../storage/events.ts"
+import { generationsOf, restoredAt } from "../../storage/generation.ts"
 import { type Backfill, Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
+import { blocksOfPeriod } from "./periods.ts"
 import { type RereadView, viewOfReread } from "./reread-view.ts"
 
 export interface BackfillOptions {
   /** The first primary (block). It may be before the network's start. */
-  readonly from: number
+  readonly from?: number | undefined
   /** The last primary. By default it is the last that the network has read. */
   readonly to?: number | undefined
+  /** In place of `from`: the first primary of this time or later, in ms since 1970. */
+  readonly since?: number | undefined
+  /** In place of `to`: the last primary of this time or earlier. */
+  readonly until?: number | undefined
+  /** In place of `from` and `to`: the newest confirmed primaries, as a number or a duration such as `"7d"`. */
+  readonly last?: number | string | undefined
   /** The only sinks that get its matches. Without any, they appear only in the feed. */
   readonly sinks?: ReadonlyArray<string>
+  /**
+   * Also sends the standing matches that the sinks have already got, under their own delivery ids, and the retractions
+   * of the range. It is for a receiver that has lost them, and ignores what it has.
+   */
+  readonly again?: boolean | undefined
   /** Also sends the matches that a sink may have under the same id. Only for receivers that recognise a match by its `id`. */
   readonly sendUnknown?: boolean | undefined
   /** The ids of unknown matches that the receiver's records lack. These are sent whatever their reason. */
   readonly sendMatches?: ReadonlyArray<string> | undefined
 }
+
+/** The options of a backfill whose first block is known. */
+type ResolvedOptions = BackfillOptions & { readonly from: number }
 
 export interface BackfillCommands {
   readonly backfills: Effect.Effect<ReadonlyArray<RereadView>, StorageError>
@@ -48,10 +66,21 @@ export const makeBackfillCommands = Effect.gen(function* () {
   const storage = yield* Storage
   const { catalog, plugins } = engine
 
-  const viewOf = (job: Backfill): RereadView => ({
-    ...viewOfReread(job),
-    waitingFor: waitOf(job, catalog.monitors.get(job.monitor)),
-  })
+  /** Warns that `again` cannot repeat what a restore of this database has forgotten. */
+  const restoreNotes = (): ReadonlyArray<string> => {
+    const { generation } = generationsOf(storage)
+    if (generation === 0) return []
+    return [
+      `the reset of blockwatcher's own restore at ${formatTime(restoredAt(generation))} is not sent again; if the ` +
+        "receiver's backup is older than that, compare its records of that time with a backtest",
+    ]
+  }
+
+  const viewOf = (job: Backfill): RereadView => {
+    const view = viewOfReread(job)
+    const notes = [...view.notes, ...(view.again ? restoreNotes() : [])]
+    return { ...view, notes, waitingFor: waitOf(job, catalog.monitors.get(job.monitor)) }
+  }
 
   const known = (id: string) =>
     Effect.suspend(() => {
@@ -74,13 +103,30 @@ export const makeBackfillCommands = Effect.gen(function* () {
       job === undefined ? Effect.fail(new NotFound({ resource: `monitor "${id}"` })) : Effect.succeed(viewOf(job)),
     )
 
+  /** Says why a sink cannot get this backfill, or returns null. */
+  const whyUnfit = (sink: string, again: boolean): string | null => {
+    if (engine.sinks.get(sink) === undefined) return `sink "${sink}" does not exist`
+    if (!again) return null
+    if (sink === OUTBOX_SINK) return "actions handle each match once, so nothing is sent to them again; leave out again"
+    return catalog.isDestination(sink)
+      ? `sink "${sink}" is a destination, which would notify people of old matches again; leave out again, or this sink`
+      : null
+  }
+
   const problemsOf = (
-    { from, to, sinks = [], sendMatches = [] }: BackfillOptions,
+    { from, to, sinks = [], sendMatches = [], again = false }: ResolvedOptions,
     last: number,
   ): ReadonlyArray<Problem> => {
-    const problems = sinks.flatMap((sink, i) =>
-      engine.sinks.get(sink) === undefined ? [{ path: `sinks[${i}]`, message: `sink "${sink}" does not exist` }] : [],
-    )
+    const problems = sinks.flatMap((sink, i) => {
+      const message = whyUnfit(sink, again)
+      return message === null ? [] : [{ path: `sinks[${i}]`, message }]
+    })
+    if (again && sinks.length === 0) {
+      problems.push({
+        path: "again",
+        message: "needs a sink, because the feed shows each match once; name the receiver's",
+      })
+    }
     const check = (path: string, block: number, least: number) => {
       if (!Number.isSafeInteger(block) || block < least) {
         problems.push({ path, message: `is ${block}; expected a whole number of at least ${least}` })
@@ -103,7 +149,16 @@ export const makeBackfillCommands = Effect.gen(function* () {
     return problems
   }
 
-  const start = Effect.fnUntraced(function* (id: string, options: BackfillOptions) {
+  /** Turns dates and durations into blocks. That asks the nodes, so it must not hold up other changes. */
+  const resolve = Effect.fnUntraced(function* (id: string, options: BackfillOptions) {
+    const { from, since, until, last } = options
+    if (from !== undefined && (since ?? until ?? last) === undefined) return { ...options, from }
+    const { network } = (yield* known(id)).stored.definition
+    const lastRead = (yield* storage.pipeline(network))?.minted?.primary ?? null
+    return { ...options, ...(yield* blocksOfPeriod(engine, network, options, lastRead)) }
+  })
+
+  const start = Effect.fnUntraced(function* (id: string, options: ResolvedOptions) {
     const { stored: monitor, active } = yield* known(id)
     const { network, enabled } = monitor.definition
     const refuse = (why: string) => new Conflict({ reason: `monitor "${id}" cannot be backfilled: ${why}` })
@@ -122,7 +177,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
     const { from, to = null, sendUnknown = false, sendMatches = [] } = options
     const sinks = [...new Set(options.sinks)]
     const leftOver = catalog.seeds.left.flatMap((one) => (one.kind === "monitor" && one.id !== id ? [one.id] : []))
-    const request = { to, position, sendUnknown, sendMatches, leftOver }
+    const request = { to, position, sendUnknown, sendMatches, leftOver, ...(options.again && { again: true as const }) }
     const job = { network, monitor: id, revision: monitor.matchRevision, sinks, from, to: null, recheck: null, request }
     yield* engine.changeRereads(network, { startRereads: [job] })
     const receivers = sinks.length === 0 ? "the feed only" : sinks.join(", ")
@@ -143,7 +198,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
   return {
     backfills: Effect.suspend(() => Effect.map(jobsOf([...catalog.networks.keys()]), (jobs) => jobs.map(viewOf))),
     backfillMonitor: Effect.fn("Resources.backfillMonitor")((id: string, options: BackfillOptions) =>
-      engine.exclusively(start(id, options)),
+      Effect.flatMap(resolve(id, options), (resolved) => engine.exclusively(start(id, resolved))),
     ),
     cancelBackfill: Effect.fn("Resources.cancelBackfill")((id: string) => engine.exclusively(cancel(id))),
   } satisfies BackfillCommands

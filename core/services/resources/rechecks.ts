@@ -1,6 +1,7 @@
 import { Effect, Latch, Scope } from "effect"
 import { backoff } from "../../base/backoff.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
+import { checkRange, countOf } from "../../history/backtest/range.ts"
 import { endOf, nextOf } from "../../model/cursor.ts"
 import type { Problem } from "../../model/problem.ts"
 import { watchedFromOf } from "../../runtime/network/rereads/recheck/reach.ts"
@@ -10,14 +11,41 @@ import type { NotOwner, StorageError } from "../../storage/error.ts"
 import type { SpareRecheck } from "../../storage/operations/rereads.ts"
 import { type Recheck, Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
+import { blocksOfPeriod } from "./periods.ts"
 import { recheckGaps } from "./recheck-gaps.ts"
 import { type RereadView, viewOfReread } from "./reread-view.ts"
 
 /** Either the `last` primaries (blocks) that were read, or `from` to `to`, both included. `to` defaults to the last one read. */
 export interface RecheckRange {
-  readonly last?: number
+  /** A number of primaries, or a duration such as `"7d"`. */
+  readonly last?: number | string
   readonly from?: number
   readonly to?: number
+  /** In place of `from`: the first primary of this time or later, in ms since 1970. */
+  readonly since?: number
+  /** In place of `to`: the last primary of this time or earlier. */
+  readonly until?: number
+}
+
+/** A range that is given in primaries. */
+interface BlockRange {
+  readonly last?: number | undefined
+  readonly from?: number | undefined
+  readonly to?: number | undefined
+}
+
+/** Returns a range in primaries, or null if it has a date or a duration. */
+const inBlocks = ({ last, from, to, since, until }: RecheckRange): BlockRange | null => {
+  const count = typeof last === "string" ? countOf(last) : last
+  const isDuration = typeof last === "string" && Number.isNaN(count)
+  return isDuration || (since ?? until) !== undefined ? null : { last: count, from, to }
+}
+
+/** Identifies a request as it was given, so that the same dates or duration join its job, whatever their blocks are now. */
+const requestOf = (range: RecheckRange, isSpare = false): string => {
+  const { last, from, to } = inBlocks(range) ?? range
+  const times = (range.since ?? range.until) === undefined ? [] : [range.since, range.until]
+  return JSON.stringify([last, from, to, ...times, ...(isSpare ? ["spare"] : [])])
 }
 
 const below = (path: string, value: number | undefined, minimum: number): ReadonlyArray<Problem> =>
@@ -25,7 +53,7 @@ const below = (path: string, value: number | undefined, minimum: number): Readon
     ? []
     : [{ path, message: `is ${value}; expected a whole number of at least ${minimum}` }]
 
-const rangeProblems = ({ last, from, to }: RecheckRange): ReadonlyArray<Problem> => {
+const rangeProblems = ({ last, from, to }: BlockRange): ReadonlyArray<Problem> => {
   const isOneForm = last === undefined ? from !== undefined : from === undefined && to === undefined
   return [
     ...(isOneForm ? [] : [{ path: "", message: "give either last, or from with an optional to" }]),
@@ -102,12 +130,12 @@ export const makeRecheckCommands = Effect.gen(function* () {
    */
   const startOrJoin = Effect.fnUntraced(function* (
     id: string,
-    range: RecheckRange,
+    request: string,
+    range: BlockRange,
     last: number,
     automatic?: { readonly spare: SpareRecheck | undefined },
   ) {
     const spare = automatic?.spare
-    const request = JSON.stringify([range.last, range.from, range.to, ...(spare ? ["spare"] : [])])
     const [other] = yield* jobsOf([id])
     // A spare recheck gives way to any other, and starts again afterwards.
     if (other?.state === "running" && (spare !== undefined || other.recheck.spare === undefined)) {
@@ -157,7 +185,9 @@ export const makeRecheckCommands = Effect.gen(function* () {
   })
 
   yield* Effect.forkIn(
-    recheckGaps(engine, (id, range, last, spare) => engine.exclusively(startOrJoin(id, range, last, { spare }))),
+    recheckGaps(engine, (id, range, last, spare) =>
+      engine.exclusively(startOrJoin(id, requestOf(range, spare !== undefined), range, last, { spare })),
+    ),
     engine.scope,
   )
 
@@ -174,14 +204,17 @@ export const makeRecheckCommands = Effect.gen(function* () {
     rechecks: Effect.suspend(() => Effect.map(jobsOf([...catalog.networks.keys()]), (jobs) => jobs.map(shownOf))),
     recheckNetwork: Effect.fn("Resources.recheckNetwork")(function* (id: string, range: RecheckRange) {
       yield* known(id)
-      const problems = rangeProblems(range)
+      const given = inBlocks(range)
+      if (given === null) yield* checkRange(range)
+      const problems = given === null ? [] : rangeProblems(given)
       if (problems.length > 0) return yield* new Refused({ resource: "the range", problems })
       const supervisor = yield* engine.claimed(id)
       const running = yield* awaitSource(supervisor)
       yield* supervisor.ownership
       if (running === null) return yield* refuse(id, whyStopped(supervisor))
       if (running.source.recheck === undefined) return yield* refuse(id, "its source plugin does not support that")
-      const job = yield* engine.exclusively(startOrJoin(id, range, lastRead(running)))
+      const blocks = given ?? (yield* blocksOfPeriod(engine, id, range, lastRead(running)))
+      const job = yield* engine.exclusively(startOrJoin(id, requestOf(range), blocks, lastRead(running)))
       const closed = new Conflict({ reason: `this process stops; the recheck of network "${id}" goes on after that` })
       return yield* Effect.raceFirst(awaitReport(job), Effect.andThen(stopped.await, closed))
     }),

@@ -14,8 +14,12 @@ export interface RereadView extends RereadFindings {
   readonly to: number | null
   /** The next primary to read. All matches before it are stored. */
   readonly next: number
-  /** How many matches it has added to the feed, or given to a sink that lacked them. */
+  /** How many matches it has added to the feed, given to a sink that lacked them, or sent again. */
   readonly matches: number
+  /** Whether it is a backfill that also repeats what its sinks have already got. */
+  readonly again: boolean
+  /** How many retractions it has sent again. One counts once for each sink. */
+  readonly retractions: number
   /** Why it failed, or that it could not read some primaries. */
   readonly error: string | null
   /** The first 1,000 matches that a backfill did not send to a sink, because the sink may have them already. */
@@ -65,6 +69,43 @@ const problemsOf = ({ unknown, unknownCount, obstacles }: Withheld): ReadonlyArr
   ),
 ]
 
+/** What a backfill with `again` could not repeat, although the receiver may need it. */
+const repeatProblemsOf = ({ withheld: { obstacles }, request }: Reread): ReadonlyArray<string> => [
+  ...inBlock(
+    request?.sendUnknown ? undefined : obstacles.prunedMatch,
+    "matches that the sink has got are pruned, so they cannot be sent again under their own delivery ids",
+    "if the receiver ignores a match whose id it already has, add --send-unknown (sendUnknown), which sends those that the monitor still finds",
+  ),
+  ...inBlock(
+    obstacles.prunedRetraction,
+    "retractions were not sent again because their records are pruned",
+    "the receiver may hold matches that the chain has dropped, so compare its records with a backtest from that block",
+  ),
+  ...inBlock(
+    obstacles.deadRetraction,
+    "retractions were not sent again where the sink has a dead letter of them",
+    "send those with `blockwatcher dead-letters offer-retractions` (offerRetractions)",
+  ),
+  ...inBlock(
+    obstacles.returningMatch,
+    "retractions were not sent again where the match has returned, but has not reached the sink yet",
+    "run this backfill again once it is delivered or retracted",
+  ),
+]
+
+const notesOf = ({ obstacles }: Withheld): ReadonlyArray<string> => [
+  ...inBlock(
+    obstacles.earlierRevision,
+    "matches of an earlier definition that the monitor no longer finds were not sent",
+    "to send them, put that definition back and backfill again",
+  ),
+  ...inBlock(
+    obstacles.returnedMatch,
+    "retractions were not sent again where the match has returned",
+    "a receiver that knows duplicates only by the delivery id may now hold such a match twice",
+  ),
+]
+
 export const viewOfReread = (job: Reread): RereadView => ({
   id: job.recheck === null ? job.monitor : job.network,
   state: STATES[job.state],
@@ -73,15 +114,13 @@ export const viewOfReread = (job: Reread): RereadView => ({
   to: job.to?.primary ?? null,
   next: job.next,
   matches: job.matches,
+  again: job.request?.again === true,
+  retractions: job.repeats?.retractions ?? 0,
   error: errorOf(job),
   skipped: job.findings.skipped,
-  problems: [...problemsOf(job.withheld), ...job.findings.problems],
+  problems: [...problemsOf(job.withheld), ...repeatProblemsOf(job), ...job.findings.problems],
   unknown: job.withheld.unknown,
   unknownCount: job.withheld.unknownCount,
-  notes: inBlock(
-    job.withheld.obstacles.earlierRevision,
-    "matches of an earlier definition that the monitor no longer finds were not sent",
-    "to send them, put that definition back and backfill again",
-  ),
+  notes: notesOf(job.withheld),
   waitingFor: job.state === "running" ? job.findings.waitingFor : null,
 })

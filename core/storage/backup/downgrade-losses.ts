@@ -14,11 +14,12 @@ const ifAny = (table: string, text: string): Loss => [
   `SELECT '${text}: ' || count(*) FROM ${table} HAVING count(*) > 0`,
 ]
 
-const backfills = (fate: string, to: string, where: string): Loss => [
+const backfills = (fate: string, to: string, where: string, flag = ""): Loss => [
   "rereads",
   `SELECT 'the backfill of monitor "' || monitor || '" ${fate} at block ' || next_primary || '. After the next upgrade, run ' ||
     '\`blockwatcher backfill ' || monitor || ' --from ' || from_primary || coalesce(' --to ' || (${to}), '') ||
-    coalesce((SELECT group_concat(' --sink ' || value, '') FROM json_each(sinks)), '') || '\`'
+    coalesce((SELECT group_concat(' --sink ' || value, '') FROM json_each(sinks)), '') ||
+    '${flag && ` ${flag}`}\`'
     FROM rereads WHERE state = 'running' AND recheck IS NULL AND ${where} ORDER BY monitor`,
 ]
 
@@ -34,6 +35,7 @@ const ACKNOWLEDGED = `SELECT 'acknowledgements that are dropped: ' || sum(n) FRO
 /** The losses of each downgrade, by the migration that it returns to. */
 const LOSSES: Readonly<Record<string, ReadonlyArray<Loss>>> = {
   "0026-seed-bases": [
+    backfills("has failed", "request ->> 'to'", "request ->> 'again'", "--again"),
     [
       "derivations",
       `SELECT 'address ' || (derivation ->> 'address') || ' of watch "' || (derivation ->> 'watch') ||

@@ -120,6 +120,9 @@ export class WaitingCalls extends Migration {
       }
     }
     await this.#forgetRepetitions()
+    // Release 0.5.0 would finish a backfill with `again` without repeating anything, and call it done.
+    await this.execute(`update rereads set state = 'failed', reason = 'a downgrade has ended it, and only 0.6.0 can send again'
+      where state = 'running' and request like '%"again":true%'`)
   }
 
   /** Deletes a monitor as a server does: its matches keep their wording, and the next start resolves its alerts. */

@@ -67,7 +67,7 @@ interface Life {
   readonly recipients: ReadonlyArray<Recipient>
 }
 
-function* storedLives(network: string, matches: ReadonlyArray<MatchKey>): Queries<Map<string, Life>> {
+export function* storedLives(network: string, matches: ReadonlyArray<MatchKey>): Queries<Map<string, Life>> {
   const keys = [...new Map(matches.map((match) => [match.id, match])).values()]
   const rows = yield* STORED.all(
     backfillRecipientSql.storedMatches,
@@ -152,7 +152,7 @@ interface Addressed extends OpenedMatch {
 }
 
 /** Addresses a canonical match to further sinks. It keeps its row, its life and its place in the feed. */
-const readdressed = (match: NewMatch, { pk, life, kept, payload }: Life): Addressed => ({
+export const readdressed = (match: NewMatch, { pk, life, kept, payload }: Life): Addressed => ({
   match: { ...match, payload, isUnsilenced: true },
   life,
   pk,
@@ -163,7 +163,7 @@ const readdressed = (match: NewMatch, { pk, life, kept, payload }: Life): Addres
  * Splits members into emissions. Those that are stored under different cursors, or that different sinks lack, cannot
  * stay together.
  */
-const toEmissions = (members: ReadonlyArray<Addressed>): ReadonlyArray<Emission> => {
+export const toEmissions = (members: ReadonlyArray<Addressed>): ReadonlyArray<Emission> => {
   const groups = Map.groupBy(members, ({ kept, pk, match }) => JSON.stringify([kept ?? pk, match.sinks]))
   return Array.from(groups.values(), (group) => {
     const { kept } = group[0]!
@@ -199,7 +199,10 @@ export function* addressMatches(
 
   const chosen = new Set(request?.sendMatches)
   const isRequested = (id: string, doubt: Doubt): boolean =>
-    chosen.has(id) || (request?.sendUnknown === true && !mayHaveOtherId(doubt))
+    chosen.has(id) ||
+    (request?.sendUnknown === true && !mayHaveOtherId(doubt)) ||
+    // A discarded delivery still has its row, and so its delivery id.
+    (request?.again === true && doubt === "DISCARDED")
 
   const goesTo = (match: BackfilledMatch, sink: string): boolean => {
     const judge = ({ id, cursor }: MatchKey) => verdictOf(sink, cursor, lives.get(id), pruned)

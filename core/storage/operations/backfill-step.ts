@@ -2,15 +2,17 @@ import { type Emission, newestOf } from "../../rules/gates/emission.ts"
 import { compareCursors, type Cursor, isAfter, maxCursor } from "../../model/cursor.ts"
 import type { Anchor } from "../../plugin/contract/source.ts"
 import { cursorOf, type NetworkRow } from "../network-row.ts"
-import { all, type Queries, run } from "../queries.ts"
+import { all, type Queries, run, type Writes } from "../queries.ts"
 import { anyOf, insertedRows, sql } from "../sql.ts"
 import { addSeries, newestStates, readSeries, storeStates } from "./alerts.ts"
 import type { KeyState } from "../../rules/gates/alert-state.ts"
 import { addressMatches, type BackfilledMatch } from "./backfill-recipients.ts"
+import { repeatPage } from "./backfill-repeats.ts"
+import type { DeliveryRow } from "./deliveries.ts"
 import { type Backfill, type RereadFindings, runningBackfills, updateReread } from "./rereads.ts"
 import { addWithheld } from "./withheld-matches.ts"
 
-/** What a backfill stores in one transaction. Storing it again changes nothing. */
+/** What a backfill stores in one transaction. Storing it again doubles nothing. */
 export interface BackfillStep extends Pick<Backfill, "monitor" | "run" | "next" | "reason"> {
   readonly state: Exclude<Backfill["state"], "cancelled">
   /** The `effectiveFrom` that the run was started for. */
@@ -22,6 +24,14 @@ export interface BackfillStep extends Pick<Backfill, "monitor" | "run" | "next" 
   /** The hashes of what it has read within the journal. They must agree with the stored ones, and are stored too. */
   readonly anchors: ReadonlyArray<Anchor>
   readonly findings: RereadFindings
+  /** In place of emissions, for a backfill with `again`: repeats the deliveries of so many further stored lives. */
+  readonly repeat?: number
+}
+
+/** What a step sends: matches that the caller must store, and repeated retractions that are stored. */
+export interface BackfillSends {
+  readonly emissions: ReadonlyArray<Emission>
+  readonly retractions: ReadonlyArray<DeliveryRow>
 }
 
 export const backfillStepSql = {
@@ -82,13 +92,22 @@ function* trackAlerts(
   return series
 }
 
+const countMatches = (emissions: ReadonlyArray<Emission>): number =>
+  emissions.reduce((sum, { members }) => sum + members.length, 0)
+
 /** Stores a step, except for the emissions, which it returns. Null if the step is outdated or of another fork. */
-export function* advanceBackfill(network: NetworkRow, step: BackfillStep): Queries<ReadonlyArray<Emission> | null> {
+export function* advanceBackfill(network: NetworkRow, step: BackfillStep, now: number): Writes<BackfillSends | null> {
   const job = (yield* runningBackfills(network.id)).find(({ monitor }) => monitor === step.monitor)
   if (job?.run !== step.run || !(yield* isCurrent(job, step))) return null
   const { anchors, state, reason, to, findings } = step
   // A rollback came before its first step. The network would skip what it stored there.
   if (job.to === null && isAfter(to, maxCursor(network.minted ?? to, step.effectiveFrom))) return null
+  if (step.repeat !== undefined) {
+    const { progress, emissions, retractions, ...page } = yield* repeatPage(job, to, step.repeat, now)
+    const [matches, withheld] = [job.matches + countMatches(emissions), addWithheld(job.withheld, page.withheld)]
+    yield* updateReread({ ...job, to, matches, findings, withheld, repeats: progress })
+    return { emissions, retractions }
+  }
   const primaries = anchors.map(({ primary }) => primary)
   const hashes = anchors.map(({ hash }) => hash)
   yield* run(backfillStepSql.addHashes, network.id, primaries, hashes)
@@ -102,7 +121,7 @@ export function* advanceBackfill(network: NetworkRow, step: BackfillStep): Queri
   const series = yield* trackAlerts(job, told, emissions)
   const withheld = addWithheld(job.withheld, unsent)
   const next = Math.max(job.next, step.next)
-  const matches = emissions.reduce((sum, { members }) => sum + members.length, job.matches)
+  const matches = job.matches + countMatches(emissions)
   yield* updateReread({ ...job, state, reason, to, next, matches, series, findings, withheld })
-  return emissions
+  return { emissions, retractions: [] }
 }

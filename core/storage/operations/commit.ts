@@ -171,14 +171,15 @@ function* commitLate(network: NetworkRow, input: LateMintInput, now: number): Wr
   const proven = matches.filter(isProven)
   const completed = yield* completeBackfilled(network.id, proven)
   const emissions = yield* toCommit(network, [...proven, ...judged.matches, ...others], terms)
-  const backfilled = input.backfill === undefined ? [] : yield* advanceBackfill(network, input.backfill)
+  const backfilled = input.backfill === undefined ? undefined : yield* advanceBackfill(network, input.backfill, now)
   const committed = yield* insert(
     network,
-    [...unsilenced, ...completed, ...judged.emissions, ...emissions, ...(backfilled ?? [])],
+    [...unsilenced, ...completed, ...judged.emissions, ...emissions, ...(backfilled?.emissions ?? [])],
     terms,
     now,
   )
-  return backfilled === null ? { ...committed, isRefused: true } : committed
+  if (backfilled === null) return { ...committed, isRefused: true }
+  return backfilled === undefined ? committed : { ...committed, rows: [...backfilled.retractions, ...committed.rows] }
 }
 
 export const commitOperations = ({ write }: Database): Pick<CommitOperations, "mint" | "mintLate"> => ({

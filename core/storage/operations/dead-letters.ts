@@ -16,7 +16,7 @@ import { causeOfLetter } from "../letter-reason.ts"
 import { type EventTerms, OUTBOX_SINK } from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write } from "../queries.ts"
-import { among, anyOf, equalities, FENCE, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
+import { among, anyOf, equalities, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
 import { DELIVERY_FIELDS, type DeliveryRow, type Outcome, SENT_PAYLOAD, toDeliveryRow } from "./deliveries.ts"
 import { letterNetworks, SUMMARY } from "./letter-groups.ts"
 import { MAY_MISS_LATER_LIFE } from "./match-search.ts"
@@ -110,12 +110,14 @@ const LETTER = rowOf({
 const RETRACTION = rowOf({
   ...OF_ANY_LETTER,
   payload: computed<string>(SENT_PAYLOAD),
-  // Null without a canonical later life.
+  // Null without a canonical later life. One that was delivered counts as sent, even while a repeat of it waits.
   later: computed<
     "unsent" | "sent" | null
-  >(sql`(SELECT CASE WHEN EXISTS (SELECT 1 FROM deliveries l ${indexedBy("deliveries_journal")}
+  >(sql`(SELECT CASE WHEN (SELECT min(CASE l.state WHEN 'delivered' THEN 0 ELSE 1 END)
+      FROM deliveries l ${indexedBy("deliveries_journal")}
       WHERE l.network = later.network AND l.primary_pos = coalesce(later.kept_primary, later.primary_pos)
-      AND l.match_pk = later.pk AND l.sink = d.sink AND l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead', 'silenced', 'unconfirmed') ${FENCE})
+      AND l.match_pk = later.pk AND l.sink = d.sink AND (l.state = 'delivered'
+        OR l.attempts = 0 AND l.state IN ('pending', 'offered', 'dead', 'silenced', 'unconfirmed'))) = 1
     THEN 'unsent' ELSE 'sent' END ${LATER_LIFE} LIMIT 1)`),
   mayBePruned: computed<number>(`CAST(${MAY_MISS_LATER_LIFE} AS integer)`),
 }).map(({ later, mayBePruned, ...row }): DeadRetraction => ({

@@ -70,6 +70,9 @@ export const DROPPED_STATE = `CASE WHEN state = 'pending' OR (state = 'unconfirm
 export const isServed = (one: Recipient): boolean =>
   ["unconfirmed", "pending", "offered", "delivered"].includes(one.state) && !isLetter(one)
 
+/** Whether a sink will get a delivery without anybody's help, and has not yet. */
+export const isOnItsWay = (one: Recipient): boolean => isServed(one) && one.state !== "delivered"
+
 /** Whether a delivery is a dead letter, or becomes one when its block is confirmed. */
 export const isLetter = ({ state, isUnattempted }: Recipient): boolean =>
   state === "dead" || (state === "unconfirmed" && isUnattempted)

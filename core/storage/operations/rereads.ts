@@ -11,6 +11,7 @@ import { cursorOf, type Owner } from "../network-row.ts"
 import { execute, select } from "../orm.ts"
 import { type Database, type Queries, type Read, run, type Write } from "../queries.ts"
 import { amongJson, sql } from "../sql.ts"
+import type { MatchPlace } from "./lookups.ts"
 import { type PrimaryRange, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
 import { NOTHING_WITHHELD, type Withheld } from "./withheld-matches.ts"
 
@@ -68,8 +69,19 @@ export interface BackfillRequest {
   readonly position: Cursor | null
   readonly sendUnknown: boolean
   readonly sendMatches?: ReadonlyArray<string>
+  /** Set if it first repeats what its sinks have already got. */
+  readonly again?: true
   /** The other monitors that their seeds or program no longer defined. */
   readonly leftOver?: ReadonlyArray<string>
+}
+
+/** How far a backfill with `again` has repeated what its sinks had got. */
+export interface RepeatProgress {
+  readonly stage: "retractions" | "matches" | "done"
+  /** The last stored life that this stage has passed. */
+  readonly after: MatchPlace
+  /** How many retractions it has repeated. One counts once for each sink. */
+  readonly retractions: number
 }
 
 export interface NewReread extends RereadId {
@@ -105,6 +117,8 @@ interface StoredReread extends NewReread {
   readonly series: number | null
   readonly findings: RereadFindings
   readonly withheld: Withheld
+  /** Set once a backfill with `again` has begun. It shares the column `findings`. */
+  readonly repeats?: RepeatProgress | undefined
   /** The sinks of the backfills that it has replaced. */
   readonly earlierSinks: ReadonlyArray<string>
 }
@@ -129,6 +143,11 @@ export interface RereadOperations {
 
 const NO_FINDINGS: RereadFindings = { skipped: [], problems: [], waitingFor: null }
 
+const parseFindings = (text: string): Pick<Reread, "findings" | "repeats"> => {
+  const { repeats, ...findings } = JSON.parse(text)
+  return { findings, ...(repeats !== undefined && { repeats }) }
+}
+
 const REREAD = rowOf(columnsOf(RereadEntity)).map((row): Reread => ({
   ...Struct.pick(row, ["network", "monitor", "revision", "run", "reason", "matches", "series"]),
   state: row.state as Reread["state"],
@@ -136,7 +155,7 @@ const REREAD = rowOf(columnsOf(RereadEntity)).map((row): Reread => ({
   next: row.nextPrimary,
   to: cursorOf(row.toPrimary, row.toSecondary),
   sinks: JSON.parse(row.sinks),
-  findings: JSON.parse(row.findings),
+  ...parseFindings(row.findings),
   recheck: row.recheck && JSON.parse(row.recheck),
   earlierSinks: JSON.parse(row.earlierSinks),
   withheld: row.withheld === null ? NOTHING_WITHHELD : JSON.parse(row.withheld),
@@ -161,9 +180,13 @@ export function* runningBackfills(network: string): Queries<ReadonlyArray<Backfi
   return (yield* runningRereads(network)).filter((job) => job.recheck === null)
 }
 
-export function* updateReread({ network, monitor, to, findings, recheck, ...job }: Reread): Queries<void> {
+export function* updateReread({ network, monitor, to, findings, repeats, recheck, ...job }: Reread): Queries<void> {
   const progress = [job.run, job.state, job.reason, job.next, to?.primary ?? null, to?.secondary ?? null, job.matches]
-  const texts = [JSON.stringify(findings), recheck && JSON.stringify(recheck), JSON.stringify(job.withheld)]
+  const texts = [
+    JSON.stringify({ ...findings, repeats }),
+    recheck && JSON.stringify(recheck),
+    JSON.stringify(job.withheld),
+  ]
   yield* run(rereadSql.updateReread, network, monitor, ...progress, job.series, ...texts)
 }
 

@@ -5,8 +5,11 @@ const DOUBTS = ["PRUNED", "RESTORED", "NETWORK_DELETED", "DISCARDED", "EDITED", 
 /** Why it is unknown whether a sink has a match. */
 export type Doubt = (typeof DOUBTS)[number]
 
+/** Why a backfill with `again` cannot repeat a match or a retraction. */
+type RepeatObstacle = "prunedMatch" | "prunedRetraction" | "deadRetraction" | "returnedMatch" | "returningMatch"
+
 /** Why a match is not sent even on request. */
-export type Obstacle = "deadLetter" | "openAlert" | "earlierRevision"
+export type Obstacle = "deadLetter" | "openAlert" | "earlierRevision" | RepeatObstacle
 
 export const isDoubt = (reason: string): reason is Doubt => DOUBTS.some((doubt) => doubt === reason)
 

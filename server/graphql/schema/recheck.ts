@@ -5,6 +5,7 @@ import type {
 } from "../../../core/runtime/network/rereads/recheck/report.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
+import { invalid } from "../errors.ts"
 import { defined } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 
@@ -70,9 +71,17 @@ mutation("recheckNetwork", {
     }),
     from: arg({ type: "BigInt", required: false, description: "The first block." }),
     to: arg({ type: "BigInt", required: false, description: "The last block; by default the last one read." }),
+    since: arg({ type: "DateTime", required: false, description: "Instead of `from`: the earliest block time." }),
+    until: arg({ type: "DateTime", required: false, description: "Instead of `to`: the latest block time." }),
+    duration: arg.string({
+      required: false,
+      description: 'Instead of `last`: a time ("7d"), or a number of blocks as text.',
+    }),
   },
-  resolve: ({ id, last, from, to }) => {
-    const range = defined({ last, from: toNumber(from), to: toNumber(to) })
+  resolve: ({ id, last, duration, from, to, since, until }) => {
+    if (last != null && duration != null) throw invalid([{ path: "", message: "give either last or duration" }])
+    const times = { since: since?.getTime(), until: until?.getTime() }
+    const range = defined({ last: last ?? duration, from: toNumber(from), to: toNumber(to), ...times })
     return Resources.use((resources) => resources.recheckNetwork(id, range))
   },
 })

@@ -3,6 +3,7 @@ import { NotFound } from "../../../core/definitions/error.ts"
 import type { RereadView } from "../../../core/services/resources/reread-view.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
+import { defined } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
 
@@ -63,7 +64,11 @@ const RereadType = builder.objectRef<RereadView>("Reread").implement({
     }),
     next: t.expose("next", { type: "BigInt", description: "All matches before this block are stored." }),
     matches: t.exposeInt("matches", {
-      description: "How many matches it has added to the feed, or given to a sink that lacked them.",
+      description: "How many matches it has added to the feed, given to a sink that lacked them, or sent again.",
+    }),
+    again: t.exposeBoolean("again", { description: "Whether it also repeats what its sinks have already got." }),
+    retractions: t.exposeInt("retractions", {
+      description: "How many retractions it has sent again. One counts once for each sink.",
     }),
     waitingFor: t.exposeString("waitingFor", {
       nullable: true,
@@ -123,19 +128,34 @@ mutation("backfillMonitor", {
   type: MonitorType,
   description:
     "Starts a durable job that sends sinks the matches of a monitor that they provably lack, with their normal ids. " +
-    "Running it again sends nothing. CONFLICT while one runs.",
+    "Without `again`, a second run sends nothing. CONFLICT while one runs.",
   args: {
     id: arg.id({ description: "The monitor's id." }),
-    from: arg({ type: "BigInt", description: "The first block. It may be before the network's start." }),
+    from: arg({
+      type: "BigInt",
+      required: false,
+      description: "The first block. It may be before the network's start.",
+    }),
     to: arg({
       type: "BigInt",
       required: false,
       description: "The last block; by default the last that the network has read.",
     }),
+    since: arg({ type: "DateTime", required: false, description: "Instead of `from`: the earliest block time." }),
+    until: arg({ type: "DateTime", required: false, description: "Instead of `to`: the latest block time." }),
+    last: arg.string({
+      required: false,
+      description: 'Instead of `from` and `to`: the newest confirmed blocks, as a number ("5000") or a time ("7d").',
+    }),
     sinks: arg.idList({
       required: false,
       defaultValue: [],
       description: "The only sinks that get the matches: the monitor's own and those of routes do not.",
+    }),
+    again: arg.boolean({
+      required: false,
+      description:
+        "Also sends the standing matches that the sinks have already got, under their own delivery ids, and the range's retractions. For a receiver that has lost them.",
     }),
     sendUnknown: arg.boolean({
       required: false,
@@ -147,9 +167,10 @@ mutation("backfillMonitor", {
       description: "The ids of unknown matches that the receiver's records lack. These are sent whatever their reason.",
     }),
   },
-  resolve: ({ id, from, to, sinks, sendUnknown, sendMatches }) => {
-    const range = { from: Number(from), to: to == null ? undefined : Number(to) }
-    const options = { ...range, sinks: sinks ?? [], sendUnknown: sendUnknown ?? false, sendMatches: sendMatches ?? [] }
+  resolve: ({ id, from, to, since, until, last, sinks, again, sendUnknown, sendMatches }) => {
+    const blocks = { from: from == null ? null : Number(from), to: to == null ? null : Number(to) }
+    const period = { since: since?.getTime(), until: until?.getTime(), last }
+    const options = defined({ ...blocks, ...period, sinks, again, sendUnknown, sendMatches })
     return Resources.use((resources) => resources.backfillMonitor(id, options)).pipe(Effect.flatMap(monitorOf))
   },
 })

@@ -16,7 +16,7 @@ const NO_EXCUSE = { missing: () => false, phantom: () => false }
 const repair = Effect.fnUntraced(function* (
   world: World,
   driver: Driver,
-  input: { readonly sinks: ReadonlyArray<string>; readonly sendUnknown?: boolean },
+  input: { readonly sinks: ReadonlyArray<string>; readonly sendUnknown?: boolean; readonly again?: boolean },
 ) {
   yield* startRepair(driver, { from: 0, ...input })
   const [job] = yield* finishBackfills(world, driver.life)
@@ -34,6 +34,17 @@ const readGuide = ({ repairs, receivers }: World) =>
       held: new Map(rows.map(({ id, amount }) => [id, { key: known.get(id)?.key ?? id, value: amount }])),
     }
   })
+
+/** Sets the guide's ledger back to its last backup. A backfill with `again` must make it equal to the chain. */
+const restoreGuide = Effect.fnUntraced(function* (world: World, driver: Driver) {
+  const { guide, prunesMatches } = world.repairs!
+  // Pruned retractions cannot be repeated.
+  if (prunesMatches) return
+  yield* guide.restore
+  const { retractions } = yield* repair(world, driver, { sinks: [GUIDE], again: true })
+  world.log(`the restored ledger got ${retractions} retractions again`)
+  checkHeld(world, yield* readGuide(world), NO_EXCUSE)
+})
 
 /** The operator corrects everything long afterwards, and follows the guide. Each ledger must then have each payment once. */
 export const repairAndCheck = Effect.fnUntraced(function* (world: World, driver: Driver) {
@@ -70,5 +81,6 @@ export const repairAndCheck = Effect.fnUntraced(function* (world: World, driver:
   }
   yield* releaseHeld
   checkHeld(world, yield* readGuide(world), NO_EXCUSE)
+  yield* restoreGuide(world, driver)
   world.log(`the ledgers should hold ${dueTo(world, GUIDE).length} payments`)
 })

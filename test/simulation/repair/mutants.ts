@@ -1,3 +1,4 @@
+import { Effect, Struct } from "effect"
 import type { Mutant } from "../mutants.ts"
 
 export const REPAIR_MUTANTS: ReadonlyArray<Mutant> = [
@@ -12,6 +13,19 @@ export const REPAIR_MUTANTS: ReadonlyArray<Mutant> = [
           ...input,
           ...(backfill && { backfill: { ...backfill, emissions: backfill.emissions.slice(1) } }),
         }),
+    }),
+  },
+  {
+    name: "a backfill with again repeats nothing",
+    needsRepairs: true,
+    firstSeed: 6,
+    about: new Set(["Chain"]),
+    shows: /^guide: lost: deposits/,
+    storage: ({ rereads }) => ({
+      rereads: (networks) =>
+        Effect.map(rereads(networks), (jobs) =>
+          jobs.map((job) => (job.request ? { ...job, request: Struct.omit(job.request, ["again"]) } : job)),
+        ),
     }),
   },
 ]

@@ -46,15 +46,18 @@ export const leaveJournal = Effect.fnUntraced(function* (world: World, driver: D
 
 /** Rewinds beyond the journal. Old matches get a second life, or stay retracted if the monitor is wrong just now. */
 export const rewindFar = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  const { random, prunesMatches } = world.repairs!
+  const { random, prunesMatches, guide } = world.repairs!
   yield* leaveJournal(world, driver)
+  yield* guide.backUp
   // Pruned matches cannot be retracted, and the operator heeds that.
   if (!prunesMatches) yield* driver.rewind(JOURNAL_DEPTH + random.between(10, 80))
 })
 
 /** Makes a mistake, or corrects all and starts a repair. Returns the round, which then strikes within the repair. */
 export const operate = Effect.fnUntraced(function* (world: World, driver: Driver, round: Round) {
-  const { random, releaseHeld } = world.repairs!
+  const { random, releaseHeld, guide } = world.repairs!
+  // A fork may then retract what the backup holds.
+  if (round.event._tag === "Chain") yield* guide.backUp
   if (random.chance(0.3)) yield* releaseHeld
   if (world.minted < 1 || random.chance(0.6)) {
     const [what, edit] = random.pick(MISTAKES)

@@ -21,7 +21,7 @@ import type { GuideReceiver } from "../../support/guide-receiver.ts"
  *
  * One seed in three has a feed so short that matches are pruned, and no rewind beyond the journal. A payment may then be
  * missing only where the backfill lists unknown matches. After `sendUnknown`, the guide's receiver and the action must be
- * complete.
+ * complete. In the other seeds, the guide's ledger is last set back to an earlier backup, and repaired with `again`.
  */
 
 /** The state of a world whose operator makes mistakes and repairs them. */

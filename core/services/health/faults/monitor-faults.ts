@@ -22,13 +22,14 @@ export const monitorFaults = (
   }),
   ...backfills
     .filter(({ state }) => state === "FAILED")
-    .map(({ id, error, from, to, sinks }) =>
+    .map(({ id, error, from, to, sinks, again }) =>
       faultOf("backfill_failed", {
         kind: "monitor",
         resource: id,
         text: `its backfill failed: ${error}`,
         blocks: { from, ...(to !== null && { to }) },
         sinks,
+        ...(again && { again }),
       }),
     ),
 ]

@@ -1,5 +1,12 @@
 import { Context, Effect, Exit, Latch, Layer, Scope } from "effect"
-import { type Action, type BackfillOptions, Blockwatcher, type HostSink, Storage } from "../../../../core/index.ts"
+import {
+  type Action,
+  type BackfillOptions,
+  Blockwatcher,
+  type HostSink,
+  type Plugin,
+  Storage,
+} from "../../../../core/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
@@ -16,6 +23,9 @@ export const numbers = (from: number, to: number) => Array.from({ length: to - f
 export const plus = (from: number, to: number) => numbers(from, to).map((value) => `+${value}`)
 
 export const paying = (value: number) => [transfer(1, 2, 3, value)]
+
+/** The time of a block, in ms since 1970. */
+export const timeOf = (chain: SimulatedChain, block: number) => 1000 * chain.fromGenesis[block]!.timestamp
 
 /** A sink that stops before its n-th delivery until `open` is called. */
 export const stopping = (id: string, at: number) => {
@@ -54,6 +64,7 @@ export const makeWorld = Effect.fnUntraced(function* (
     readonly chain?: SimulatedChain
     readonly config?: object
     readonly sinks: ReadonlyArray<HostSink>
+    readonly plugins?: ReadonlyArray<Plugin>
     readonly actions?: ReadonlyArray<Action<unknown, never>>
   },
 ) {
@@ -72,7 +83,7 @@ export const makeWorld = Effect.fnUntraced(function* (
     const runtime = yield* Layer.build(
       Blockwatcher.layer({
         storage: Layer.succeed(Storage, { ...storage, claim }),
-        plugins: [evmRpc],
+        plugins: [evmRpc, ...(options.plugins ?? [])],
         ...(options.actions && { actions: options.actions }),
         settings: { drainTimeoutMs: 50 },
         resources: { sinks, ...(isFirst && resources) },
@@ -99,6 +110,7 @@ export const makeWorld = Effect.fnUntraced(function* (
     resources,
     job,
     isCurrent,
+    delivered,
     ended,
     storage: () => running.storage,
     stop: Effect.suspend(() => Scope.close(running.scope, Exit.void)),

@@ -21,6 +21,7 @@ import { PROGRESS_MS } from "../steps.ts"
 import { ForkProof } from "./fork-proof.ts"
 import { Pieces, withOwnResolutions } from "./pieces.ts"
 import { forgetBackfilled } from "./repaired.ts"
+import { repeatDeliveries } from "./repeats.ts"
 import { makeStepper, type Reach, type Stepper, untilRunning } from "./stepper.ts"
 import { emitLive, isLeftOut, withStored } from "./stored-matches.ts"
 
@@ -145,6 +146,7 @@ const read = Effect.fnUntraced(function* (job: Backfill, reach: Reach, stepper: 
 const readRest = Effect.fnUntraced(function* (job: Backfill, reach: Reach, stepper: Stepper) {
   const { to } = reach
   if (job.to === null) yield* stepper.store({})
+  if (job.request?.again) yield* repeatDeliveries(job, stepper)
   if (job.next <= to.primary) {
     yield* Effect.logInfo(`backfilling blocks ${job.next} to ${formatCursor(to)}`)
     yield* read(job, reach, stepper)

@@ -12,6 +12,16 @@ type Emissions = BackfillStep["emissions"]
 /** Pieces grow while the sinks take one within this time, and shrink otherwise. */
 const PIECE_MS = 250
 
+export const FIRST_PIECE = 4
+
+/**
+ * Doubles or halves the size of a piece.
+ *
+ * @param waitedMs how long the sinks needed to take the last piece
+ */
+export const nextPieceSize = (size: number, waitedMs: number): number =>
+  waitedMs < PIECE_MS ? Math.min(COMMIT_SIZE, 2 * size) : Math.ceil(size / 2)
+
 /** The most ranges of unread blocks. Beyond it, the last range includes the readable blocks in between. */
 const MAX_SKIPPED = 100
 
@@ -21,7 +31,7 @@ const MAX_PROBLEMS = 10
 export class Pieces {
   readonly #job: Backfill
   readonly #to: Cursor
-  #size = 4
+  #size = FIRST_PIECE
   #ready: Array<ReadonlyArray<BackfilledMatch>> = []
   #count = 0
   /** The last emission, which may get more members. */
@@ -82,13 +92,9 @@ export class Pieces {
     return piece
   }
 
-  /**
-   * Doubles or halves the size of the next piece.
-   *
-   * @param waitedMs how long the sinks needed to take the last piece
-   */
+  /** Adapts the size of the next piece to how long the sinks needed to take the last one. */
   adapt(waitedMs: number): void {
-    this.#size = waitedMs < PIECE_MS ? Math.min(COMMIT_SIZE, 2 * this.#size) : Math.ceil(this.#size / 2)
+    this.#size = nextPieceSize(this.#size, waitedMs)
   }
 
   #close(mayCut: boolean): number | null {

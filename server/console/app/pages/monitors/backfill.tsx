@@ -12,8 +12,8 @@ import { formatInteger, visible } from "../../ui/values.tsx"
 import type { Monitor, OfMonitor } from "./monitor.ts"
 
 const START = graphql(`
-  mutation StartBackfill($id: ID!, $from: BigInt!, $to: BigInt, $sinks: [ID!], $sendUnknown: Boolean) {
-    backfillMonitor(id: $id, from: $from, to: $to, sinks: $sinks, sendUnknown: $sendUnknown) {
+  mutation StartBackfill($id: ID!, $from: BigInt!, $to: BigInt, $sinks: [ID!], $again: Boolean, $sendUnknown: Boolean) {
+    backfillMonitor(id: $id, from: $from, to: $to, sinks: $sinks, again: $again, sendUnknown: $sendUnknown) {
       id
     }
   }
@@ -80,6 +80,7 @@ const StartDialog = ({ monitor: { id, effectiveSinks }, onClose }: OfMonitor & {
   const [text, setText] = useState("")
   const [sinks, setSinks] = useState<ReadonlyArray<string>>([])
   const [lastText, setLastText] = useState("")
+  const [again, setAgain] = useState(false)
   const [sendUnknown, setSendUnknown] = useState(false)
   const [isSubmitted, setSubmitted] = useState(false)
   const [from, to] = [blockOf(text), lastText.trim() === "" ? null : blockOf(lastText)]
@@ -87,7 +88,10 @@ const StartDialog = ({ monitor: { id, effectiveSinks }, onClose }: OfMonitor & {
   const submit = () => {
     setSubmitted(true)
     if (from === undefined || to === undefined) return
-    start.mutate({ id, from, to, sinks: [...sinks], sendUnknown }, { onSuccess: onClose })
+    start.mutate(
+      { id, from, to, sinks: [...sinks], again: again && sinks.length > 0, sendUnknown },
+      { onSuccess: onClose },
+    )
   }
   return (
     <Dialog title="Backfill past blocks" onClose={onClose}>
@@ -118,6 +122,11 @@ const StartDialog = ({ monitor: { id, effectiveSinks }, onClose }: OfMonitor & {
         {sinks.length > 0 && (
           <Checkbox isSelected={sendUnknown} onChange={setSendUnknown}>
             Also send matches that may have arrived before. The receiver ignores a match whose id it already has.
+          </Checkbox>
+        )}
+        {sinks.length > 0 && (
+          <Checkbox isSelected={again} onChange={setAgain}>
+            Send again what was already delivered, with its retractions. The receiver has lost it, as after a restore.
           </Checkbox>
         )}
         {start.error && <Notice tone="bad">{start.error.message}</Notice>}
