@@ -7,6 +7,8 @@ import { seedYaml } from "../../core/definitions/seeds/write.ts"
 import { Action, functionSink } from "../../core/index.ts"
 import webhook from "../../plugins/sinks/webhook/index.ts"
 import evmRpc, { evmNativeTransfer } from "../../plugins/sources/evm-rpc/index.ts"
+import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { GraphqlServer } from "../../server/http.ts"
 import { anvil } from "../support/anvil.ts"
 import { graphql, graphqlData } from "../support/graphql.ts"
@@ -99,7 +101,7 @@ describe("what waits for confirmations", () => {
 })
 
 describe("the confirmations of a sink", () => {
-  // No network starts, so nothing is sent to these addresses.
+  // Nothing is sent to these addresses.
   const network = networkAt("http://127.0.0.1:1")
   const ledger = { id: "ledger", module: "webhook", config: { url: "http://127.0.0.1:1" } }
   const monitor = { id: "deposits", network: "ethereum", selector: deposits.selector, sinks: ["ledger"] }
@@ -158,6 +160,24 @@ describe("the confirmations of a sink", () => {
       const misplaced = { id: "own", deliver: async () => {}, config: { confirmations: 12 } }
       const refusal = yield* Effect.flip(serve({ resources: { sinks: [misplaced as never] } }))
       assert.include(refusal.message, "write confirmations beside config")
+    }),
+  )
+
+  it.live("change the advice for deposits on a network without confirmations", () =>
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(new SimulatedChain().mine(30))
+      const networks = [{ ...network, config: { chain_id: 1, urls: [node.url], confirmations: 0 } }]
+      const { ask } = yield* serve({ resources: { networks, sinks: [ledger] } })
+      const OUTLOOK = `query ($selectors: [JSON!]!) {
+        monitorOutlook(network: "ethereum", presets: ["deposits"], selectors: $selectors) { warnings }
+      }`
+      for (const [confirmations, advice] of [
+        [{ base: 12 }, "give the sink or action that credits them its own confirmations"],
+        [{ ethereum: 12 }, "only in a sink that waits for confirmations: ledger."],
+      ] as const) {
+        yield* ask(PUT, { input: { ...ledger, confirmations } })
+        assert.include((yield* ask(OUTLOOK, { selectors: [deposits.selector] })).monitorOutlook.warnings.join(), advice)
+      }
     }),
   )
 
