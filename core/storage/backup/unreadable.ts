@@ -8,7 +8,7 @@ import { Effect } from "effect"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import type { Derivation, WatchDefinition } from "../../model/watch.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
-import { column, jsonIn, useFile } from "./sqlite-file.ts"
+import { jsonIn, useFile } from "./sqlite-file.ts"
 import { findUnsupported, monitorsKeptAt, unsupportedFeaturesOf } from "./unsupported.ts"
 import { refuseWaits } from "./waits.ts"
 
@@ -50,9 +50,6 @@ const EDITS: Readonly<Record<string, Edits>> = {
   },
 }
 
-/** The resources that a seed file or a program has defined. */
-const SEEDED = "SELECT kind || ' ' || id FROM seeds WHERE path <> ''"
-
 /**
  * Fails if the release with this last migration would not start with the definitions in a copy of the database, or could
  * not run a derived monitor. Nobody can edit such a monitor, and it would stop its whole network.
@@ -77,11 +74,8 @@ export const refuseUnreadable = Effect.fnUntraced(function* (database: string, m
     derivations.filter((one) => one.monitors.some((id) => cannotRun.has(id))).map(({ watch }) => watch),
   )
   const derived = new Set(derivations.flatMap((one) => one.monitors))
-  const seeded = new Set(yield* attempt(`read the copy of ${database}`, () => column<string>(native, SEEDED)))
-  // Going back further, a resource without a seed only gets a warning, as it did from those releases' own command.
-  const unsupported = (yield* findUnsupported(migration, copy)).filter(
-    ({ kind, id }) => migration === "0026-seed-bases" || seeded.has(`${kind} ${id}`),
-  )
+  // Going back further only warns of these, as the command of 0.5.0 does.
+  const unsupported = migration === "0026-seed-bases" ? yield* findUnsupported(migration, copy) : []
   const ownEdits = [
     ...unsupported.map(({ kind, id, features }) => `remove ${features} from the ${kind} "${id}"`),
     ...monitors.filter(({ id }) => !derived.has(id)).flatMap((monitor) => edits?.monitor?.(monitor) ?? []),

@@ -75,7 +75,7 @@ describe.each(DATABASES)("a downgrade of %s", (name) => {
     }),
   )
 
-  it.live("refuses a network that the older release would not start with", () =>
+  it.live("refuses a network that 0.5.0 would not start with", () =>
     Effect.gen(function* () {
       const [node, database] = [yield* anvil(), yield* newDatabase]
       const configure = Effect.fnUntraced(function* (more: object) {
@@ -83,11 +83,10 @@ describe.each(DATABASES)("a downgrade of %s", (name) => {
         const config = { chain_id: 31337, urls: [node.url], ...more }
         yield* Effect.andThen(resources.putNetwork({ id: "net", module: "evm-rpc", config }), stop)
       })
-      yield* configure({ safe_service: { url: node.url }, head_first: true })
+      yield* configure({ safe_service: { url: node.url } })
       assert.include(yield* refusalOf(database), 'do this first: remove config.safe_service from the network "net". ')
-      yield* configure({ head_first: true })
+      yield* configure({})
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0026-seed-bases")
-      assert.include(yield* refusalOf(database), 'remove config.head_first from the network "net"')
     }),
   )
 })

@@ -4,7 +4,6 @@ import { Effect } from "effect"
 import type { MonitorDefinition } from "../../../../core/model/resource.ts"
 import { lossesAt } from "../../../../core/storage/backup/downgrade-losses.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
-import { unsupportedAt } from "../../../../core/storage/backup/unsupported.ts"
 import { startQueueWorld } from "../../../plugins/sources/evm-rpc/waiting/queue-world.ts"
 import { deployTimelock } from "../../../plugins/sources/evm-rpc/waiting/queues.ts"
 import { startSafeService } from "../../../support/safe-service.ts"
@@ -29,6 +28,10 @@ describe.each(DATABASES)("a downgrade of %s to 0.5.0", (name) => {
       yield* world.stop
 
       const own = onSqlite(world.path)
+      assert.include((yield* Effect.flip(own.downgrade(yield* newPath))).message, "remove config.safe_service")
+      // As if the key was removed just before the stop, so that the watch still has the monitor of the Safe's queue.
+      const { definition: network } = sql(world.path, "SELECT definition FROM networks")[0]!
+      sql(world.path, "UPDATE networks SET definition = json_remove(definition, '$.config.safe_service')")
       const database = name === "SQLite" ? own : yield* onNewPostgres
       if (database !== own) yield* restore(database, yield* backUp(own), "move")
       const file = yield* newPath
@@ -46,9 +49,9 @@ describe.each(DATABASES)("a downgrade of %s to 0.5.0", (name) => {
       const losses = (yield* lossesAt("0026-seed-bases", file)).join("\n")
       assert.match(losses, new RegExp(`"${ofSafe}" .* is deleted`))
       assert.match(losses, new RegExp(`"${ofTimelock}" .* never pages. Its alerts are resolved`))
-      assert.deepStrictEqual(yield* unsupportedAt("0026-seed-bases", file), ['network "n": config.safe_service'])
 
       if (database !== own) yield* restore(own, downgraded, "new-generation")
+      sql(world.path, `UPDATE networks SET definition = '${network}'`)
       const next = yield* wait(() => timelock.schedule({ to: world.token, data: callData("decimals()") }))
       yield* world.restart
       yield* world.until("the queues are followed again", () =>
