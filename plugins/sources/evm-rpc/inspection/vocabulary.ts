@@ -4,7 +4,7 @@ import type { AbiParameter } from "viem"
 import type { SourceError } from "../../../../core/plugin/index.ts"
 import { selectorOf } from "../wire/calls/arguments.ts"
 import { forwarderOf } from "../wire/calls/batches.ts"
-import { effectOf } from "../wire/calls/effects.ts"
+import { EFFECT_SIGNATURES, effectOf } from "../wire/calls/effects.ts"
 import type { Vocabulary } from "../wording/vocabulary.ts"
 import type { AbiEntry } from "./abi.ts"
 import type { Contract } from "./contract.ts"
@@ -46,7 +46,8 @@ const functionsIn = (abi: ReadonlyArray<AbiEntry>): ReadonlyArray<readonly [sele
   return [...Map.groupBy(functions, ({ signature }) => selectorOf(signature))].flatMap(([selector, [entry, other]]) => {
     if (other !== undefined || isView(entry!) || EMPTY_TYPE.test(entry!.signature)) return []
     const text = entry!.item.name + parametersText(entry!.item.inputs)
-    return text.length > MAX_FUNCTION_LENGTH || (effectOf(selector) ?? forwarderOf(selector)) ? [] : [[selector, text]]
+    const isWellKnown = EFFECT_SIGNATURES.includes(effectOf(selector)?.[0] ?? "") || forwarderOf(selector) !== undefined
+    return text.length > MAX_FUNCTION_LENGTH || isWellKnown ? [] : [[selector, text]]
   })
 }
 

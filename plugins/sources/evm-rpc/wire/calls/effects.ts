@@ -74,7 +74,7 @@ const EFFECTS: Readonly<Record<string, CallEffect>> = {
 
 export const EFFECT_SIGNATURES = Object.keys(EFFECTS)
 
-/** How queues cancel calls. These are not among `EFFECT_SIGNATURES`, because many honest contracts have their own `cancel`. */
+/** How queues cancel calls. These are not among `EFFECT_SIGNATURES`, so the ABI of a contract with its own `cancel` comes first. */
 const CANCELLATIONS = ofKind("other", {
   "cancel(bytes32)": "cancels the operation {0:hash} of {to}",
   "cancelTransaction(address,uint256,string,bytes,uint256)": "cancels a call to {0} that waits in {to}",
