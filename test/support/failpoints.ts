@@ -65,6 +65,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   silencedKeys: [],
   heldMatches: [],
   oldestUnconfirmed: [],
+  countUnconfirmed: [],
   releaseConfirmed: ["releaseConfirmed"],
   settle: ["offer", "settle"],
   checkpoint: ["checkpoint"],
