@@ -61,6 +61,9 @@ describe.each(DATABASES)("a downgrade of %s to 0.5.0", (name) => {
         Effect.sync(() => world.storyOf({ id }).some((message) => message.status === status))
       yield* world.until("the new call is followed", isTold("firing", next.id))
       if (database === own) yield* world.story(call, "critical", "resolved", "critical")
+      yield* world.until("each monitor has its first sample", () =>
+        Effect.map(world.monitors, (all) => all.every(({ isWaiting }) => isWaiting !== true)),
+      )
       for (const { id, error } of yield* world.monitors) assert.isNull(error, id)
     }),
   )
