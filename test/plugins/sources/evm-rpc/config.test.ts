@@ -54,7 +54,7 @@ describe("the config", () => {
     )
 
   it("marks URLs as sensitive and the chain as fixed", () => {
-    assert.deepStrictEqual(evmRpc.sensitive, ["url", "urls.*", "ws_url", "abi_services.*"])
+    assert.deepStrictEqual(evmRpc.sensitive, ["url", "urls.*", "ws_url", "abi_services.*", "safe_service.*"])
     assert.deepStrictEqual(evmRpc.fixed, ["chain_id"])
   })
 })
