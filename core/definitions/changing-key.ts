@@ -21,7 +21,7 @@ const isMeasured = (by: string, shape: EventShape): boolean => {
   return "problems" in compileKey(by, { ...shape, fields, listScope: { use: () => () => false } })
 }
 
-/** Whether the key is the only field that the predicate tests. A list can change, so it counts as another. */
+/** Whether a gate's key `by` is the only field that the predicate tests. A list can change, so it counts as another. */
 const decides = (by: string, predicate: string, shape: EventShape): boolean =>
   /^[\w.]+$/.test(by) &&
   predicate.includes(by) &&

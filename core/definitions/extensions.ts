@@ -10,7 +10,7 @@ import { type Secrets, SkipsSecrets } from "../plugin/secrets.ts"
 import { readSelector } from "./compile-monitor.ts"
 import type { MonitorEntry } from "./monitor-table.ts"
 
-/** The names that a source looks up for a selector, also for one that it refuses. */
+/** The names of the extensions that a source looks up for a selector, also for one that it refuses. */
 export const extensionsAskedFor = (
   plugin: ExtendedSource,
   selector: MonitorDefinition["selector"],

@@ -23,8 +23,8 @@ export type SilenceInput = Input<typeof SilenceDefinition.Encoded>
 export type WatchInput = Input<typeof WatchDefinition.Encoded>
 
 /**
- * Also accepts a definition that was first stored in a variable, where TypeScript widens `"DURABLE"` to `string`. The
- * values, and the keys of a plugin's JSON, are checked at start-up.
+ * Widens the literal types of a definition, so that it also accepts one that was first stored in a variable, where
+ * TypeScript turns `"DURABLE"` into `string`. The values, and the keys of a plugin's JSON, are checked at start-up.
  */
 type Widened<T> = T extends string
   ? T | (string & {})

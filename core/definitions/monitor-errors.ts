@@ -9,7 +9,7 @@ import type { MonitorEntry } from "./catalog.ts"
 
 export interface MonitorProblem {
   readonly code: FaultCode
-  /** Tells it from the monitor's other problems with this code. It stays the same while the text changes. */
+  /** Tells this problem from the monitor's others with the same code. It stays the same while the text changes. */
   readonly subject: string
   readonly text: string
   /** In ms since 1970, if it is known. */
@@ -89,7 +89,7 @@ export const problemsOf = (entry: MonitorEntry): ReadonlyArray<MonitorProblem> =
   ]
 }
 
-/** The texts of its problems, each cause once. */
+/** The texts of a monitor's errors, each cause once, without its normal waits. */
 export const errorsWithoutWaits = ({ active, suspended, error }: MonitorEntry): ReadonlyArray<string> => {
   if (Result.isFailure(active)) return active.failure.map(problemText).concat(suspended?.skipped.error ?? [])
   const { findings, skipped, lists } = active.success.compiled

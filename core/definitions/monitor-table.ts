@@ -34,7 +34,7 @@ interface Order {
 
 export const idOf = ({ stored }: MonitorEntry): string => stored.definition.id
 
-/** What holds the skipped ranges of a monitor. */
+/** The compiled or suspended form of a monitor, which holds its skipped ranges. Undefined if it has neither. */
 export const trackedOf = ({ active, suspended }: MonitorEntry): TrackedMonitor | undefined =>
   Result.isSuccess(active) ? active.success.compiled : suspended
 

@@ -155,7 +155,10 @@ export const differenceOf = Effect.fnUntraced(function* (local: Local, update: R
   }
 })
 
-/** Where monitors took effect and what was skipped for them, as the owners of their networks recorded it. */
+/**
+ * Copies into the catalog where monitors took effect and what was skipped for them, as the owners of their networks
+ * recorded it. Only the networks that pass `isOf` are updated.
+ */
 export const applyProgress = (
   catalog: Catalog,
   progress: ReadonlyArray<MonitorProgress>,

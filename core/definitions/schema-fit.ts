@@ -9,7 +9,7 @@ type Problems = ReadonlyArray<Problem>
 
 const TEXTS: ReadonlyArray<Kind> = ["string", "int", "bytes", "address"]
 
-/** The kinds whose JSON a schema may accept, by its tag or by the type of its literal. */
+/** The kinds of event fields whose JSON a schema may accept, by the schema's tag or by the type of its literal. */
 const ACCEPTED: Readonly<Record<string, ReadonlyArray<Kind>>> = {
   string: TEXTS,
   templateliteral: TEXTS,

@@ -39,7 +39,9 @@ export const compileExpressions = ({ predicate, gate }: WrittenExpressions, shap
 /** The shared shapes of each address format. The format is no JSON, so it cannot be part of their key. */
 const shapesOf = oncePerObject(() => new SharedValues<EventShape>())
 
-/** The one shape, without lists, of all that equal this one. It lives as long as one of its users. */
+/**
+ * Returns the copy of an event shape, without lists, that all equal shapes share. It lives as long as one of its users.
+ */
 export const sharedShape = ({ fields, identity, hints, samples, address }: EventShape, user: object): EventShape =>
   // A copy, because the plugin may change its own objects.
   shapesOf(address).get(
@@ -73,6 +75,9 @@ export const sharedExpressions = (
 
 const mayMatchOf = oncePerObject(() => new SharedValues<ReturnType<typeof compileMayMatch>>())
 
-/** `compileMayMatch` for a shared shape, to which lists are unknown. */
+/**
+ * Compiles the test of whether an event may still pass a predicate, once for each shared shape. Lists are unknown to
+ * it.
+ */
 export const sharedMayMatch = (predicate: string, shape: EventShape) =>
   mayMatchOf(shape).get([predicate], () => compileMayMatch(predicate, shape))

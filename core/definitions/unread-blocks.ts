@@ -15,7 +15,10 @@ export const unreadRanges = (entry: MonitorEntry): ReadonlyArray<SkippedRange> =
         (range) => range.code === UNREAD.code || automaticRecheckOf(range) === "spare",
       )
 
-/** The ranges that a monitor keeps when it starts afresh. Disabling and enabling gives up those that were told as a fault. */
+/**
+ * The unread ranges that a monitor keeps when an edit makes it start afresh. Disabling and enabling it gives up those
+ * that were reported as a fault.
+ */
 export const keptUnread = (before: MonitorEntry, next: MonitorDefinition): ReadonlyArray<SkippedRange> => {
   const { network, enabled } = before.stored.definition
   if (network !== next.network) return []

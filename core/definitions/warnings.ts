@@ -29,7 +29,9 @@ const sinkWarnings = (sinks: SinkRegistry, id: string): ReadonlyArray<string> =>
 
 const makesDigests = ({ gate, enabled }: MonitorDefinition): boolean => enabled && gate?.type === "threshold"
 
-/** For a sink that cannot send digests correctly, but will get them from its `aggregate` or from these monitors. */
+/**
+ * Warns of a sink that cannot send digests correctly, but will get them from its `aggregate` or from these monitors.
+ */
 const digestWarning = (
   { catalog, sinks }: Surroundings,
   id: string,
@@ -76,7 +78,7 @@ const selectorWarnings = (around: Surroundings, entry: MonitorEntry, selector: u
   return Result.isSuccess(config) ? plugin.warnings(selector, config.success, about) : []
 }
 
-/** What a monitor's definition shows, without a look at the chain. */
+/** The warnings that follow from a compiled monitor's definition and lists, without a look at the chain. */
 const monitorWarnings = (around: Surroundings, entry: MonitorEntry): ReadonlyArray<string> => {
   const { stored, active } = entry
   if (Result.isFailure(active)) return []

@@ -160,7 +160,10 @@ export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never
   >
 }
 
-/** Without entities there are no tables to prepare, so `PrepareFailed` cannot happen. */
+/**
+ * The event store for a program that gives none. It has no entities and so no tables to prepare, so `PrepareFailed`
+ * cannot happen.
+ */
 const noEntities = EventStore.layerRuntime({
   entities: [],
   discovery: { warnWhenNoEntities: false },

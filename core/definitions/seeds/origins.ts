@@ -54,7 +54,7 @@ export class SeedOrigins {
     this.#left.set(keyOf(record.kind, record.id), record)
   }
 
-  /** Whether it was noted as left over, and was neither deleted nor defined again since. */
+  /** Whether a resource was noted as left over, and was neither deleted nor defined again since. */
   isLeft(kind: ResourceKind, id: string): boolean {
     const [left, now] = [this.#left.get(keyOf(kind, id)), this.recordOf(kind, id)]
     return left !== undefined && left.path === now?.path && left.hash === now.hash && !this.followed(kind, id)

@@ -67,7 +67,7 @@ function* tokensOf(text: string): Generator<CST.Token> {
 
 interface Anchored {
   readonly value: unknown
-  /** The aliases that one use of it expands. */
+  /** How many aliases one use of this anchor expands, including its own. */
   readonly expansions: number
   bytes?: number
 }

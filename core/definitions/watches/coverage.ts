@@ -42,7 +42,10 @@ export const coverageChangesOf = (
     }),
   )
 
-/** The derivation of an address, with the start of what a change asks for. Of several edits that wait, the first counts. */
+/**
+ * Returns an address's derivation with the primary after which a change of its watch must be covered. Of several edits
+ * that wait, the first counts.
+ */
 export const withCoverageStart = (
   table: WatchTable,
   change: CoverageChange,

@@ -11,7 +11,9 @@ const isWorking = (entry: MonitorEntry | undefined): boolean =>
   entry?.stored.definition.enabled === true &&
   problemsOf(entry).every(({ code }) => CAUSES[code].severity === "warning")
 
-/** Whether an address may still get keepers that a source does not know yet. */
+/**
+ * Whether an address may still get keepers (monitors that page if its holdings leave) that a source does not know yet.
+ */
 const isAwaited = ({ watches, monitors }: Catalog, key: string): boolean => {
   const { inspectedAt = null, keepers = [] } = watches.derivations.get(key) ?? {}
   return inspectedAt === null || keepers.some((id) => monitors.get(id)?.effectiveFrom === null)

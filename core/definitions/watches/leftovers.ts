@@ -11,8 +11,8 @@ import type { Seed } from "../seeds/read.ts"
 import { entriesOf } from "./watch-table.ts"
 
 /**
- * Lets watches take addresses from those that are left over, as when an id was renamed while no server ran. Returns
- * what remains of those, and the ids of those of which nothing remains.
+ * Removes from left-over watches the addresses that `takers` have, as when an id was renamed while no server ran.
+ * Returns the watches that have lost some addresses, and the ids of those that have lost all.
  */
 export const handOver = (catalog: Catalog, takers: ReadonlyArray<StoredWatch>, leftovers: Iterable<string>) => {
   const taken = new Set(takers.flatMap(entriesOf).map(addressKey))

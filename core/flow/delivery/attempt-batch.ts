@@ -112,7 +112,7 @@ export const receiptText = (receipt: Json): Effect.Effect<string | null> =>
 
 /** What is known of the current attempt. */
 interface Attempt {
-  /** What the sink has kept, as JSON. */
+  /** The receipt that the sink has kept for each row in this attempt, as JSON. */
   readonly kept: Map<Row, string>
   /** The rows of each alert, in order, among the first `indexed` envelopes. */
   readonly ofAlert: Map<string, Array<Pick<AcceptedRow, "row" | "reopens">>>

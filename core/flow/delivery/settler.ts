@@ -57,7 +57,7 @@ export const makeSettler = Effect.fnUntraced(function* (
   const senders = yield* Senders
   const queue = yield* Queue.bounded<ReadonlyArray<Settlement>, Cause.Done>(2 * GROUP)
   const taken = Latch.makeUnsafe(true)
-  /** Closed while all queued outcomes may wait. */
+  /** A latch that opens when an outcome must be written at once. It is closed while all queued outcomes may wait. */
   const due = Latch.makeUnsafe(false)
   const tried: Array<Tried> = []
   const unsent: Array<number> = []
@@ -87,7 +87,7 @@ export const makeSettler = Effect.fnUntraced(function* (
     metrics.settled(group, yield* Clock.currentTimeMillis)
     onWritten(group.map(({ item }) => item.slot).filter((slot) => slot !== null))
   })
-  /** Outcomes that follow each other without a wait go into one write. */
+  /** Takes the next group of outcomes from the queue. Those that follow each other without a wait go into one write. */
   const gather = Effect.gen(function* () {
     const group = [...(yield* Queue.take(queue))]
     if (!due.isOpen()) yield* Effect.raceFirst(due.await, holdEnded)

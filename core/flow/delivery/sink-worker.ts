@@ -39,7 +39,10 @@ export interface SinkWorker {
   /** Completes when new rows can be enqueued without overtaking the stored backlog. */
   readonly readBack: Effect.Effect<void>
   readonly isIdle: () => boolean
-  /** How many rows it would start on at once, so that they can be committed as offered; null if it never does. */
+  /**
+   * How many rows the worker would start on at once, so that they can be committed as offered. It is 0 while the worker
+   * is busy, and null if rows must not be committed that way, as for a paused or throttled sink.
+   */
   readonly room: () => number | null
   readonly offering: UnitRunner["offering"]
   /** Works until interrupted; after `end`, until its rows are done or an attempt fails. */

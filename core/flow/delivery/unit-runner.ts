@@ -265,7 +265,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
     )
   })
 
-  /** Returns false if a drain begins before the wait ends. */
+  /** Waits for `until` or for a drain, whichever comes first. Returns false if a drain has begun. */
   const waitUnlessDraining = (until: Effect.Effect<void>) =>
     Effect.raceFirst(Effect.as(until, true), Effect.as(draining.begun, false)).pipe(
       Effect.map((continues) => continues && !draining.isBegun),

@@ -29,7 +29,10 @@ export class MonitorLists implements ListScope {
   #primary = 0
   #current: Timeline
 
-  /** @param network null to follow `timeline`, which by default has the current members in every primary */
+  /**
+   * Takes the members of lists as they count in each primary of a network.
+   * @param network null to follow `timeline`, which by default has the current members in every primary
+   */
   constructor(lists: Lists, network: string | null, timeline = PRESENT) {
     this.#lists = lists
     this.marks = network === null ? null : lists.marksOf(network)

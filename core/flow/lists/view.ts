@@ -6,7 +6,10 @@ import type { List, Timeline } from "./list.ts"
 type Encode = NonNullable<ListUse["encode"]>
 type Check = NonNullable<ListUse["check"]>
 
-/** Keeps a summary of a list for each function. Values are only ever appended, so each is visited once. */
+/**
+ * Makes a function that folds a list's values into a summary, which is cached for each list and `fn`. Values are only
+ * ever appended, so each is visited once.
+ */
 const summaries = <Fn extends object, A>(
   empty: () => A,
   add: (summary: A, fn: Fn, value: string, index: number) => void,
@@ -22,7 +25,10 @@ const summaries = <Fn extends object, A>(
   }
 }
 
-/** The values whose encoded text differs from them, by that text. */
+/**
+ * Maps an encoded text to the indexes of the list's values that have it. Values that encoding leaves unchanged are left
+ * out.
+ */
 const aliasesOf = summaries(
   () => new Map<string, ReadonlyArray<number>>(),
   (aliases, encode: Encode, value, index) => {
@@ -45,7 +51,7 @@ export const firstMisfit = (list: List, check: Check): string | undefined => {
   return index === undefined ? undefined : list.values.at(index)
 }
 
-/** Whether a value with this text passes the test. */
+/** Whether `test` holds for the index of any value of a list that is `text`, as it is or once it is encoded. */
 export const someValue = (list: List, text: string, encode: Encode | undefined, test: (index: number) => boolean) =>
   test(list.values.indexOf(text)) || (encode !== undefined && (aliasesOf(list, encode).get(text)?.some(test) ?? false))
 

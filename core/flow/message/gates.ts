@@ -38,7 +38,7 @@ const valueAt = (event: JsonObject, path: string | null | undefined): string | u
 /** The last name of an expression that is only the path of a field. */
 const fieldIn = (expression: string): string | undefined => /^(?:\w+\.)*(\w+)$/.exec(expression.trim())?.[1]
 
-/** Whose hits were counted and where: `from Treasury on Vault`. */
+/** Words whose hits a gate has counted and where, such as `from Treasury on Vault`. */
 const scopeOf = (key: string | undefined, by: string | null | undefined, place: string | undefined, words: Words) => {
   const label = key ? words.label(key) : undefined
   if (label === undefined || place?.includes(label) === true) return place

@@ -46,7 +46,10 @@ export const messageProblemOf = (monitor: MonitorDefinition): string | null => {
   return problem ?? delay?.text ?? null
 }
 
-/** The default message for a template. Its text lacks the mark of a resolution or reminder, which the result gets anyway. */
+/**
+ * The default message of some matches, as a variable for a monitor's template. Its text lacks the mark of a resolution
+ * or reminder, which the result gets anyway.
+ */
 const defaultOf = (matches: ReadonlyArray<Match>, origin: Origin) => {
   const message = renderMessage(matches, origin)
   const marks = message.status !== "match" ? renderMessage(matches, origin, { sentence: "." }).text.length - 1 : 0

@@ -35,7 +35,10 @@ const KEPT_LENGTH = 65_536
 
 const WHILE_RESTING = `for ${REST_MS / 60_000} min`
 
-/** The reason may quote an event. */
+/**
+ * Words why a monitor's template gives way to the default sentence. The reason is cut to one line, because it may quote
+ * an event.
+ */
 const problemText = (reason: string, when: string): string =>
   `message: ${oneLine(reason, 500)}; the default sentence is used ${when}`
 
@@ -76,7 +79,9 @@ export class SentenceTemplate {
     )
   }
 
-  /** The last job's sentence, or none if that job is overdue. */
+  /**
+   * Waits for the last rendering of the template, and returns its sentence. Returns none if that rendering is overdue.
+   */
   #awaitLast(): Effect.Effect<Option.Option<string | null>> {
     return Effect.gen({ self: this }, function* () {
       if (this.#last === null) return Option.some(null)

@@ -89,7 +89,7 @@ export class WaitingEvents {
     return { count, from }
   }
 
-  /** How far a checkpoint may go towards a cursor. */
+  /** Limits a checkpoint's cursor, so that it stays before the primary of the oldest event that waits for a read. */
   limit(cursor: Cursor): Cursor {
     const { from } = this.of()
     return from === Infinity ? cursor : minCursor(cursor, startOf(from))

@@ -18,7 +18,7 @@ const REPETITION = "repetition"
 export interface Found extends Pick<Finding, "isWait" | "isOfService"> {
   readonly subject: string
   readonly text: string
-  /** In ms since 1970, if it is known. */
+  /** When the problem was first found, in ms since 1970, if that is known. */
   readonly since: number | null
 }
 
@@ -70,7 +70,7 @@ export class Findings {
     return this.#firstRepetition === null ? this.#undecodable : [...this.#undecodable, this.#firstRepetition]
   }
 
-  /** The reverse of `stored`. */
+  /** Restores the findings that `stored` has listed: the errors of decoding, and the first repetition. */
   load(all: ReadonlyArray<SkippedRange>): void {
     const repetition = all.find(({ subject }) => subject === REPETITION) ?? null
     if (repetition !== this.#firstRepetition) this.onChange?.()

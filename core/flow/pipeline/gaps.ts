@@ -14,7 +14,7 @@ const REASON = "the network went on at the head, and now rechecks them with its 
 
 export const isCurrent = ({ at }: Pick<SkippedRange, "at">, now: number): boolean => now - (at ?? now) < CURRENT_MS
 
-/** What a batch's gap adds to the skipped ranges of its monitors. */
+/** One skipped range for each monitor, if a batch reports a gap of blocks that its source did not read. */
 export const skippedInGap = (
   { gap }: SourceBatch,
   monitors: Iterable<string>,

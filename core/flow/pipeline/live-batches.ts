@@ -77,7 +77,10 @@ export const makeLiveBatches = Effect.fnUntraced(function* (
     return atHead || pending.isLarge ? committer.flush : Effect.void
   }
 
-  /** Returns the last write for the caller to run, so that the events can be garbage-collected meanwhile. */
+  /**
+   * Matches a live batch, and commits all but its last part. It returns the last write for the caller to run, so that
+   * the events can be garbage-collected meanwhile.
+   */
   const process = Effect.fnUntraced(function* (batch: SourceBatch) {
     const before = pending.position ?? committed()
     if (before !== null && compareCursors(batch.upTo, before) < 0) {

@@ -33,7 +33,10 @@ export interface Processor {
   readonly late: (batch: LateBatch, onFound?: OnFound) => Effect.Effect<void>
   /** Stores a step of a backfill between two batches. Returns whether storage took it. Never ends if `run` ends first. */
   readonly backfill: (step: BackfillStep) => Effect.Effect<boolean>
-  /** Stores the verdict on an event that has dead letters, in the same way. */
+  /**
+   * Stores the verdict on an event that has dead letters, between two batches. Returns whether storage took it. Never
+   * ends if `run` ends first.
+   */
   readonly judge: (reevaluation: Reevaluation) => Effect.Effect<boolean>
   /** Sets the source that is asked for the times of blocks. */
   readonly useSource: (source: BlockTimes["source"]) => void

@@ -8,7 +8,7 @@ import type { SkippedRange } from "../../storage/stored.ts"
 import { automaticRecheckOf, REASONS, type TrackedMonitor } from "./skipped.ts"
 
 export interface SuspendedMonitor extends TrackedMonitor {
-  /** The names that its selector asks for. */
+  /** The names of the extensions that the monitor's selector asks for. */
   readonly extensions: ReadonlyArray<string>
 }
 
@@ -17,7 +17,10 @@ const GAP = { code: "plugin_missing", reason: REASONS.plugin_missing } as const
 export const gapOf = ({ skipped }: TrackedMonitor): SkippedRange | undefined =>
   skipped.ranges.find(({ code }) => code === GAP.code)
 
-/** What a batch adds to the gaps. A gap also grows while the source prepares for a monitor that is back. */
+/**
+ * The ranges of a batch that suspended monitors miss. A monitor that is back also misses them while the source prepares
+ * for it.
+ */
 export const gapsIn = (
   { upTo, pending, abandoned }: SourceBatch,
   before: Cursor,

@@ -6,10 +6,13 @@
 import type { Skipped } from "../../plugin/contract/source.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 
-/** How long the range may wait for its recheck before it is a fault. */
+/** How long the blocks before a watch's new monitor may wait for their recheck before they are a fault. */
 const OVERDUE_MS = 300_000
 
-/** How long it is a fault. It must end by itself, because no node may have these primaries, and nobody can edit the monitor. */
+/**
+ * How long the unread blocks before a watch's new monitor are a fault. It must end by itself, because no node may have
+ * these blocks, and nobody can edit the monitor.
+ */
 const SHOWN_MS = 86_400_000
 
 const REASON = "they came before the monitor was derived, and still wait for their recheck"
@@ -27,11 +30,16 @@ export const rangeToCatchUp = (interest: string, since: number, to: number): Ski
 
 export const isCatchingUp = ({ code }: SkippedRange): boolean => code === "catching_up"
 
-/** Turns what a recheck has left of such a range into a fault. Any other range stays as it is. */
+/**
+ * Turns what a recheck has left of a `catching_up` range into the fault `start_unread`. Any other range stays as it is.
+ */
 export const asUnread = (range: SkippedRange): SkippedRange =>
   isCatchingUp(range) ? { ...range, code: "start_unread" } : range
 
-/** What time has made of a range: itself, a fault, or nothing. */
+/**
+ * Ages a range of unread blocks before a watch's new monitor. It becomes a fault after `OVERDUE_MS`, and that fault
+ * ends (null) after `SHOWN_MS`.
+ */
 export const agedAt = (range: SkippedRange, now: number): SkippedRange | null => {
   const ageMs = now - (range.at ?? now)
   if (range.code === "start_unread" || range.code === "start_unsampled") return ageMs < SHOWN_MS ? range : null

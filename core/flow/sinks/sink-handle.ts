@@ -17,10 +17,10 @@ export interface SinkRuntime {
   readonly aggregate: Aggregate | null
   /** The maximum number of concurrent deliveries per network. */
   readonly concurrency: number
-  /** Only if the sink has `file:` secrets. */
+  /** Tracks how the receiver responds to the sink's `file:` secrets. It is absent if the sink has none. */
   readonly secret?: SinkSecret
   readonly metrics: SinkMetrics
-  /** The attempts of all networks take them if the sink has `ready`. */
+  /** Makes the attempts of all networks take turns, if the sink has `ready`. */
   readonly turns: Turns
 }
 

@@ -4,7 +4,7 @@ import { Effect, Latch } from "effect"
 export class Turns {
   readonly #queue = new Set<Latch.Latch>()
 
-  /** `use` gets the wait for its turn, which lasts until `use` ends. */
+  /** Joins the queue and runs `use`, passing it an effect that waits for its turn. The turn lasts until `use` ends. */
   take<A, E>(use: (turn: Effect.Effect<void>) => Effect.Effect<A, E>): Effect.Effect<A, E> {
     const join = Effect.sync(() => {
       const place = Latch.makeUnsafe(this.#queue.size === 0)

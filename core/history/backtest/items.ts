@@ -30,7 +30,7 @@ export interface BacktestMatch extends Scanned {
 /** Primaries whose events could not be read, so that matches may be missing. */
 export interface BacktestSkipped extends Scanned {
   readonly _tag: "BacktestSkipped"
-  /** Null for all monitors. */
+  /** The monitor that lacks these primaries, or null if all monitors do. */
   readonly monitor: string | null
   readonly from: number
   readonly to: number

@@ -93,7 +93,10 @@ export const scanAll = Effect.fnUntraced(function* <E>(
     return false
   })
 
-  /** The end of the unreadable primaries that begin with `next`. They are taken to be consecutive, as pruned ones are. */
+  /**
+   * Finds the last of the unreadable primaries that begin with `next`. They are taken to be consecutive, as pruned ones
+   * are.
+   */
   const lastUnreadable = Effect.gen(function* () {
     let [bad, good] = [next, to + 1]
     for (let step = 1; good - bad > 1; step *= GROWTH) {

@@ -50,7 +50,7 @@ const locate = Effect.fnUntraced(function* (
   return yield* refuse("transaction", `is ${JSON.stringify(defang(written, 80))}; expected ${located.expected}`)
 })
 
-/** Why there is no event to explain. */
+/** Explains a block or transaction in which the monitor's selector selects nothing. */
 const explainNothing = Effect.fnUntraced(function* (
   place: Place,
   subject: Subject,

@@ -37,7 +37,10 @@ export const withoutNetwork = (positions: Positions, network: string): Map<strin
 const lowest = (cursors: ReadonlyArray<Cursor | null>): Cursor | null =>
   cursors.reduce((a, b) => (a && b ? minCursor(a, b) : (a ?? b)), null)
 
-/** The cursor of a rollback to before a subscriber's reset. The lost database may have shown it other forks there. */
+/**
+ * The cursor of a further reset that a subscriber needs, because the network has rolled back to before its last one;
+ * null if it has not. The lost database may have shown it other forks there.
+ */
 const deeperReset = (mark: Mark | null, restore: FeedRestore | undefined): Cursor | null =>
   mark && restore?.after && isAfter(mark.after, restore.after) ? restore.after : null
 
@@ -88,7 +91,9 @@ export const crossingOf = (
   return earlier >= 0 ? through(earlier, inBackup, mark.after) : null
 }
 
-/** The positions of a subscriber that has crossed in one network. */
+/**
+ * A subscriber's positions once it has moved past a restore of one network. They include the mark of its reset, if any.
+ */
 export const crossed = (
   positions: Positions,
   { network, firstPosition = 0, restores = [] }: FeedState,

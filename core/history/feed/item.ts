@@ -88,7 +88,7 @@ export interface MatchFilter {
 export interface MatchesRequest extends MatchFilter {
   /** The size of a page of the oldest matches, clamped to 1 to 1000. The default is 50. */
   readonly first?: number
-  /** The same for a page of the newest matches. It overrides `first`. */
+  /** The size of a page of the newest matches, clamped to 1 to 1000. It overrides `first`. */
   readonly last?: number
   /** Where to start: null or `"0"` for the oldest retained match, a page's cursor, or an item's `position`. */
   readonly after?: string | null

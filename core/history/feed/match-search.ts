@@ -36,7 +36,10 @@ export class MatchSearch {
   /** The matches that are found but not taken, in reverse order. */
   #found: Array<MatchKey> = []
 
-  /** @param expected how many matches will probably be taken */
+  /**
+   * Prepares a search of one range of a network's feed. Nothing is read until `seek`.
+   * @param expected how many matches will probably be taken
+   */
   constructor(range: PositionRange, filter: MatchFilter, monitors: MonitorTable, expected: number) {
     this.network = range.network
     this.#filter = filter

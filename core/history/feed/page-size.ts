@@ -15,7 +15,10 @@ const FIRST_PAGE = 16
 
 export const sizeOf = (item: StoredFeedItem): number => (item.kind === "match" ? item.payload.length : 0)
 
-/** The number of items for a reader's next page. It follows their size, because calldata can make them very large. */
+/**
+ * Chooses how many items a reader's next page has, from the size of those on its last. Calldata can make them very
+ * large.
+ */
 export class PageSize<A> {
   readonly #sizeOf: (item: A) => number
   readonly #max: number

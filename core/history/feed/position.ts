@@ -192,7 +192,10 @@ export const itemFilter = (
  */
 export const waiverOf = (network: string): string => `@@${network}`
 
-/** The position after which a trim is a gap for a reader, if there is one. */
+/**
+ * The position after which a reader must get every item of a network, so that a later trim is a gap. Undefined if no
+ * trim there is a gap for this reader.
+ */
 export const owedAfter = (positions: Positions, { strict }: ItemFilter, network: string): number | undefined =>
   positions.get(network) ?? (strict ? (positions.get(waiverOf(network)) ?? 0) : undefined)
 

@@ -34,7 +34,10 @@ interface Searched {
   readonly candidates: Map<string, Array<number>>
 }
 
-/** Drops candidates from the end until more than `MAX_COUNT` there are confirmed, or all. */
+/**
+ * Removes from `pks` the matches that no longer need an acknowledgement. It checks the newest first, and stops once
+ * more than `MAX_COUNT` are known to need one.
+ */
 const confirm = Effect.fnUntraced(function* (pks: Array<number>) {
   const storage = yield* Storage
   for (let end = pks.length; end > 0 && pks.length - end <= MAX_COUNT;) {

@@ -42,7 +42,10 @@ const writtenIn = (entry: TestEntry) => {
   return entry.event === undefined && Object.keys(fields).length === 0 ? null : { ...fields, ...entry.event }
 }
 
-/** Makes each field that is left out, and that must be in a list, the first member of that list. */
+/**
+ * Makes defaults for a test's event: a field that is left out, and that must be in a list, gets the first member of
+ * that list.
+ */
 const memberDefaults = (lists: MonitorLists | undefined, written: object) =>
   Effect.forEach(lists?.uses ?? [], (use): Effect.Effect<Fields, Problems> => {
     if (use.field === undefined || valueAt(written, use.field) !== undefined) return Effect.succeed({})

@@ -7,9 +7,9 @@ import type { Work } from "./load.ts"
 export const FITNESS = {
   /** A plugin is missing, or a monitor does not compile. */
   broken: 0,
-  /** Its source was FAILED there, or it waits for a FAILED sink. */
+  /** The network's source was FAILED on this server, or the network waits for a FAILED sink. */
   failed: 1,
-  /** It runs, but one of its sinks is FAILED, or one of its monitors is suspended. */
+  /** The network runs, but one of its sinks is FAILED, or one of its monitors is suspended. */
   degraded: 2,
   full: 3,
 }
@@ -19,7 +19,7 @@ export interface LocalNetwork {
   readonly isOwned: () => boolean
   /** Whether the server is stopping or the network is being deleted. */
   readonly isEnding: () => boolean
-  /** Why it cannot run properly on this server, as far as that is known without running it. */
+  /** Why the network cannot run properly on this server, as far as that is known without running it. */
   readonly obstacle: () => string | null
   readonly fitness: () => number
   readonly work: () => Work
@@ -33,7 +33,10 @@ export interface Advice {
   readonly leaveTo: () => string | null
   /** Waits until the advice or the network's stored progress differs from that at the last `leaveTo`. */
   readonly changed: Effect.Effect<void>
-  /** As read with the leases, which saves each standby a statement per checkpoint. Null if the network never ran. */
+  /**
+   * The network's stored progress, or null if it never ran. It is read with the leases, which saves each standby a
+   * statement per checkpoint.
+   */
   readonly progress: () => StandbyProgress | null
   /** Whether another server can take the network over. */
   readonly hasSuccessor: () => boolean

@@ -9,9 +9,9 @@ export interface Placeable {
 
 /** The share of its load by which a move must relieve a server. */
 export const TOLERANCE = {
-  /** After servers or networks came or went, or `steady` was exceeded. */
+  /** The tolerance after servers or networks came or went, or after `steady` was exceeded. */
   rebalancing: 0.05,
-  /** Otherwise. It is wide, so that varying loads move nothing. */
+  /** The tolerance while the servers and networks stay the same. It is wide, so that varying loads move nothing. */
   steady: 0.25,
 }
 

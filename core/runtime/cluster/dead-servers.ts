@@ -11,7 +11,7 @@ import { revocations } from "./metrics.ts"
 
 const RETRY = "500 millis"
 
-/** After this many tries, a session that outlives its address is reported. */
+/** After this many tries to end the leases of a server that its address no longer leads to, a warning is logged. */
 const WARN_AFTER = 40
 
 /** Returns a check that ends the leases of dead servers. Every server runs it. */
@@ -34,7 +34,10 @@ export const makeDeadServerCheck = Effect.gen(function* () {
     yield* Effect.logWarning(`${describeHolder(holder)} is dead; its networks are taken over before their leases end`)
   })
 
-  /** For a process on this host that has exited. Its leases are ended, because the leader may be on another host. */
+  /**
+   * Ends the leases of a process on this host that has exited. They are ended in the database, because the leader may
+   * be on another host.
+   */
   const revokeExited = (holder: string) => Effect.flatMap(leases.revoke(holder), (count) => onRevoked(holder, count))
 
   const revokeAbsent = Effect.fnUntraced(function* (holder: string) {

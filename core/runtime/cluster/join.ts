@@ -26,7 +26,10 @@ const JOIN_WAIT = "1 second"
 const valid = <A>(option: keyof ClusterOptions, result: Result.Result<A, string>) =>
   Effect.fromResult(Result.mapError(result, (expected) => refusedOption(option, expected)))
 
-/** Returns the current secret. A new one in a file applies to new connections. */
+/**
+ * Reads the cluster's secret, and returns a function that gives its current value. A secret in a file is read again
+ * until the scope closes, and a new one applies to new connections.
+ */
 const followSecret = Effect.fnUntraced(function* (setting: ClusterOptions["secret"]) {
   const secrets = yield* Secrets
   const text = typeof setting === "string" ? setting : Redacted.value(setting)

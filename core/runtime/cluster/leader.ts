@@ -21,8 +21,8 @@ const MAX_INCOMING = 8
 const AVOID_MS = 3_000
 
 /**
- * The oldest server that answers and has the database. While links are cut there may be several. That is safe, because
- * owners and leases check every move.
+ * Chooses the cluster's leader: the oldest server that answers, has the database and knows a network. While links are
+ * cut there may be several. That is safe, because owners and leases check every move.
  */
 const leaderOf = (members: ReadonlyArray<Member>): Member | undefined =>
   members

@@ -69,12 +69,12 @@ export const watchLeases = Effect.fnUntraced(function* (storage: ClusterStorage,
   return {
     presence: { session, confirmed } satisfies Presence,
     isPresent: () => session() !== null,
-    /** As last read. A network that never ran has no row. */
+    /** The leases as last read, by network. A network that never ran has no row. */
     rows: () => rows,
     holderOf: (network: string) => rows.get(network)?.holder ?? null,
-    /** Reads them again, unless the database does not answer. */
+    /** Reads the leases again, unless the database does not answer. */
     refresh,
-    /** Like `refresh`, but waits for the next regular read. A read for each claim would slow a take-over down. */
+    /** Waits for the next regular read of the leases. A `refresh` for each claim would slow a take-over down. */
     untilNextRead: Effect.suspend(() => untilDone(nextRead)),
     refreshSoon: readNow.notify,
     revoke: (holder: string) => Effect.flatMap(confirmed, (sql) => revoke(sql, holder)),

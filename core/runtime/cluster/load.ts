@@ -7,10 +7,13 @@ export interface Work {
 
 export const IDLE_LOAD = 1
 
-/** How much adds 1 to the load. Events and matches are per second. */
+/** How much of each kind of work adds 1 to a network's load. Events and matches are per second. */
 const UNIT: Work = { events: 200, matches: 50, waiting: 1_000 }
 
-/** The backlog of a sink that is down grows without causing more work. */
+/**
+ * The most waiting deliveries that count towards a load. The backlog of a sink that is down grows without causing more
+ * work.
+ */
 const MAX_WAITING = 5_000
 
 const SMOOTHING_MS = 30_000

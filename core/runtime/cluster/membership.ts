@@ -11,7 +11,10 @@ import { reconnecting } from "./reconnecting.ts"
 
 const HEARTBEAT = "2 seconds"
 
-/** The expiration also applies to heartbeats. No shards are used: leases decide who runs a network. */
+/**
+ * The settings of effect/cluster, which only registers the servers: leases, and not shards, decide who runs a network.
+ * The expiration of shard locks also applies to the servers' heartbeats.
+ */
 const config = ShardingConfig.layer({ shardLockExpiration: "15 seconds", shardLockDisableAdvisory: true })
 
 /** Keeps this server registered as a runner of effect/cluster, and reports the addresses of all runners. */

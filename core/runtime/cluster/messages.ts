@@ -13,7 +13,7 @@ export interface Message<Request, Answer> {
 const NetworkReport = Schema.Struct({
   id: Schema.String,
   load: Schema.Finite,
-  /** See `FITNESS`. */
+  /** How well the server can run this network, as one of the numbers in `FITNESS`. */
   fitness: Schema.Finite,
   /** Whether it must not be moved for its load. */
   pinned: Schema.Boolean,

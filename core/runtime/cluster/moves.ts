@@ -3,7 +3,10 @@ import { candidatesFor, type Entry, Parts } from "./local-server.ts"
 import { BETWEEN_OWNERS, Claim, Drain, Move, Prepare } from "./messages.ts"
 import { moves } from "./metrics.ts"
 
-/** Polls until the condition holds. It counts steps, so a pause of the process does not use up the time. */
+/**
+ * Lets a move or a drain wait about `ms` at most for a condition, and returns whether the condition holds. It counts
+ * its polls, so a pause of the process does not use up the time.
+ */
 const eventually = (ms: number, condition: () => boolean): Effect.Effect<boolean> =>
   Effect.sync(condition).pipe(
     Effect.repeat({ until: (holds) => holds, schedule: Schedule.spaced(20), times: ms / 20 }),

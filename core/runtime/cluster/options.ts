@@ -35,7 +35,7 @@ export const parseAddress = (text: string): Result.Result<HostPort, string> =>
 
 export const formatAddress = ({ host, port }: HostPort): string => `${host.includes(":") ? `[${host}]` : host}:${port}`
 
-/** A recorded handshake allows guessing the secret offline, so it must not be a short password. */
+/** Refuses a cluster secret of fewer than 32 characters, because a recorded handshake allows guessing it offline. */
 export const checkSecret = (secret: Redacted.Redacted): Result.Result<Redacted.Redacted, string> =>
   Redacted.value(secret).trim().length >= 32
     ? Result.succeed(secret)

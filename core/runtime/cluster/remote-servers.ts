@@ -25,7 +25,7 @@ export interface RemoteServer {
   since: number
   /** Null while it does not answer. */
   member: Member | null
-  /** Why it does not. */
+  /** Why the server does not answer, if that is known. */
   problem: string | null
   /** Whether nothing listens at its address. */
   refuses: boolean

@@ -15,7 +15,10 @@ const IDENTITY = "blockwatcher-cluster"
 // OpenSSL binds a pre-shared key to SHA-256.
 const PROTOCOL = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const
 
-/** Shared, because making one takes milliseconds, and a server that is gone is dialled four times a second. */
+/**
+ * The TLS context that outgoing connections share. Making one takes milliseconds, and a server that is gone is dialled
+ * four times a second.
+ */
 const secureContext = createSecureContext(PROTOCOL)
 
 const keyOf = (secret: Redacted.Redacted) =>

@@ -8,7 +8,7 @@ import type { Message } from "./messages.ts"
 import type { HostPort } from "./options.ts"
 import { dial, listen, SILENCE_MS } from "./tls.ts"
 
-/** Bodies are JSON text, so this envelope stays the same in every release. */
+/** The one RPC that carries every request between servers. Bodies are JSON text, so it is the same in every release. */
 const Envelope = RpcGroup.make(
   Rpc.make("Request", {
     payload: { topic: Schema.String, body: Schema.String },

@@ -27,9 +27,9 @@ export interface NetworkCheck {
 
 /** Deletes resources and their backlogs, making sure that no running pipeline still uses the deleted rows. */
 export interface Deletions {
-  /** Call it within `exclusively`. */
+  /** Deletes a monitor. It fails if there is a backlog, unless `discard` drops that. Call it within `exclusively`. */
   readonly deleteMonitor: (id: string, discard: boolean) => Effect.Effect<void, DeletionError>
-  /** Call it within `exclusively`. */
+  /** Deletes a sink. It fails if there is a backlog, unless `discard` drops that. Call it within `exclusively`. */
   readonly deleteSink: (id: string, discard: boolean) => Effect.Effect<void, DeletionError>
   /** Deletes routes or silences. Call it within `exclusively`. */
   readonly deleteRules: (ids: RuleIds) => Effect.Effect<void, StaleResources | StorageError>
@@ -68,7 +68,7 @@ const unfinished = (id: string) =>
     }),
   )
 
-/** The log has the only copy of the checkpoint, so a quieter level must not hide it. */
+/** Logs the last checkpoint of a deleted network. The log has the only copy, so a quieter level must not hide it. */
 const logCheckpoint = (id: string, checkpoint: string) =>
   Effect.logInfo(`network ${id} is deleted; its last checkpoint was ${checkpoint}`).pipe(
     Effect.updateService(References.MinimumLogLevel, (level) => (level === "None" ? level : "Info")),

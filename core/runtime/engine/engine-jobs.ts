@@ -20,7 +20,10 @@ export const engineJobs = (parts: EngineParts, writer: Writer, deletions: Deleti
   const { isHeldByOther } = supervisors
 
   let progressAfter = ""
-  /** The owner records progress without changing the version, so the others poll it, a page at a time. */
+  /**
+   * Reads the next page of progress of the monitors whose networks other processes run. An owner records progress
+   * without changing the version of the resources, so the others must poll it.
+   */
   const pollProgress = Effect.gen(function* () {
     const networks = [...catalog.networks.keys()].filter(isHeldByOther)
     if (networks.length === 0) return
@@ -37,7 +40,10 @@ export const engineJobs = (parts: EngineParts, writer: Writer, deletions: Deleti
   )
   const watchSecrets = backgroundJob("check the secret files of sinks", rotateSecrets, { before: CHECK_SECRETS_EVERY })
 
-  /** A sink whose networks all run elsewhere makes no more attempts here, so its alert would never end. */
+  /**
+   * Clears the trouble of each sink whose networks all run elsewhere. Such a sink makes no more attempts here, so its
+   * alert would never end.
+   */
   const clearTroubleOfMovedSinks = () => {
     if (!supervisors.networks().some(isHeldByOther)) return
     const here = new Set<string>()

@@ -41,7 +41,7 @@ export const followPlugins = Effect.fnUntraced(function* (parts: EngineParts, wr
     return monitorEntry(catalog, plugins, { ...stored, effectiveFrom, skipped })
   }
 
-  /** A network builds its source when it runs again, so only its monitors are rebuilt. */
+  /** Rebuilds the sinks and monitors that use a changed plugin. A network builds its source when it runs again. */
   const rebuildUsers = Effect.fnUntraced(function* (plugin: AnyPlugin) {
     const stored = plugin.kind === "sink" ? usersOf(plugin).map((id) => sinks.get(id)!) : []
     // An iterator, so that each monitor's progress is copied at the moment when it is replaced.

@@ -49,7 +49,10 @@ export const put = Effect.fnUntraced(function* <E>(
   const deletes = Object.values(deleted).some(({ size }) => size > 0)
   if (!deletes && [...Object.values(set), seeds].every(({ length }) => length === 0)) return
   const toReopen = yield* reopenedBy(parts, set.sinks)
-  /** The networks of disabled monitors. A batch that is still being committed must not set their new effectiveFrom. */
+  /**
+   * The networks of the monitors in this set that were disabled until now. A batch that is still being committed must
+   * not set the new `effectiveFrom` of such a monitor.
+   */
   const reenabled = set.monitors.flatMap(({ stored: { definition } }) =>
     catalog.monitors.get(definition.id)?.stored.definition.enabled === false ? [definition.network] : [],
   )

@@ -140,7 +140,7 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
   /** Like `exclusively`, for a change that nobody requested. */
   const asServer = <A, E, R>(change: Effect.Effect<A, E, R>) => exclusivelyFor(THE_SERVER, change)
 
-  /** Takes the same lock for a change that stores nothing. */
+  /** Runs a change that stores nothing under the writer lock. */
   const withLock = <A, E, R>(change: Effect.Effect<A, E, R>) => lock.withPermit(Effect.uninterruptible(change))
 
   const sync = storage.resourcesVersion.pipe(
@@ -148,7 +148,9 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
     Effect.flatMap(() => (catalog.lists.all.size > 0 ? syncLists : Effect.void)),
   )
 
-  /** A restore can change the definitions and leave the number of their version. */
+  /**
+   * Reloads the definitions if the database was restored, which can change them and leave the number of their version.
+   */
   const reloadIfRestored = Effect.gen(function* () {
     const { version, stamp } = known
     if ((yield* storage.resourcesStamp(version)) !== stamp) yield* exclusively(reload)

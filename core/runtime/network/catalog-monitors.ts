@@ -11,7 +11,10 @@ import type { SupervisedNetwork } from "./supervised-network.ts"
 
 /** Connects a network's pipeline to its monitors in the catalog. */
 export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: SupervisedNetwork["Service"]) => {
-  /** Undefined if the monitor was edited or deleted since it was compiled. */
+  /**
+   * Finds a compiled monitor's entry in the catalog. Undefined if the monitor was edited or deleted since it was
+   * compiled.
+   */
   const entryOf = (monitor: TrackedMonitor): MonitorEntry | undefined => {
     const entry = catalog.monitors.get(monitor.id)
     return entry && trackedOf(entry) === monitor ? entry : undefined

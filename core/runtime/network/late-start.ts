@@ -18,17 +18,23 @@ import { SupervisedNetwork } from "./supervised-network.ts"
 /** Callers wait this long for a start. One that takes longer is late. */
 export const PROMPT_START_MS = 5000
 
-/** On a chain whose clock is further ahead, old blocks would pass for new ones. */
+/**
+ * How far a chain's clock may be ahead of ours for its times to be used. Beyond that, old blocks would pass for new
+ * ones.
+ */
 const AHEAD_MS = 5000
 
-/** The head of a chain with a correct clock is often this old, so within this time, the blocks in doubt are read too. */
+/**
+ * The age that the head of a chain with a correct clock often has. If the head is no older, a late start goes back by
+ * the head's age too, and so reads the blocks in doubt.
+ */
 const USUAL_AGE_MS = 30_000
 
 const KEY = "blockwatcher:due"
 
 export const isDueRecord = ({ key }: SourceRecord): boolean => key === KEY
 
-/** A network without a start has only the few records of the runtime. */
+/** Reads the records of a network without a start. One page is enough, because it has only the few of the runtime. */
 const readRecords = OwnedNetwork.use(({ network, storage }) => storage.records(network, { after: null, limit: 100 }))
 
 export const readDue = Effect.map(readRecords, (records) => records.find(isDueRecord))
@@ -61,7 +67,10 @@ const firstBlockSince = Effect.fnUntraced(function* ({ blockAt, head }: Source<u
   return { first: yield* firstFrom(since), earliest: yield* firstFrom(since - ageMs), ageMs }
 })
 
-/** Resolves a start that may depend on the time. If that is late, it goes back, or says what may be missing. */
+/**
+ * Resolves a new network's start, which may depend on the time. If that happens late, the start goes back to when it
+ * was due, or a warning says which blocks may be missing.
+ */
 export const startWhenDue = Effect.fnUntraced(function* (
   source: Source<unknown>,
   resolve: Effect.Effect<Cursor, SourceRefused>,

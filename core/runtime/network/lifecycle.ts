@@ -176,7 +176,10 @@ export const makeLifecycle = Effect.gen(function* () {
     }
   }).pipe(Effect.uninterruptible)
 
-  /** Between two states, only changes need handling: the next state reads what the other commands announce. */
+  /**
+   * Empties the mailbox between two states, and applies the changes in it. The other commands are dropped, because the
+   * next state reads what they announce.
+   */
   const emptyMailbox = Effect.gen(function* () {
     yield* applyChanges
     while (!mailbox.isEmpty()) yield* Effect.andThen(mailbox.receive, applyChanges)
@@ -202,7 +205,10 @@ export const makeLifecycle = Effect.gen(function* () {
     claimNetwork(network, self, sinks.longestAttemptMs(), placement?.presence),
   ).pipe(untilStored(status), Effect.catchTag("Held", Effect.succeed))
 
-  /** The last owner may have applied a change a moment ago. Reading on without it would miss matches. */
+  /**
+   * Loads the latest definitions after a claim. The last owner may have applied a change a moment ago, and reading on
+   * without it would miss matches.
+   */
   const syncDefinitions = Effect.gen(function* () {
     // Detached, because it may wait for this network to stop.
     const fiber = yield* Effect.forkDetach(supervised.sync)
@@ -432,7 +438,7 @@ export const makeLifecycle = Effect.gen(function* () {
   return {
     /** Runs the network until it is stopped. */
     run,
-    /** Null while this process does not own the network. */
+    /** What API calls may do with the network's rows; null while this process does not own the network. */
     ownership: () => ownership,
     /** Whether Finishing has completed. */
     isFinished: () => isFinished,

@@ -20,7 +20,7 @@ import type { Readiness } from "./readiness.ts"
 /** A snapshot of a network for views. */
 export interface NetworkActivity extends LagActivity {
   readonly state: NetworkState
-  /** The most important first. */
+  /** What keeps the network from working, the most important first. */
   readonly conditions: ReadonlyArray<Condition>
   readonly waitingFor: string | null
   readonly warning: string | null
@@ -44,7 +44,7 @@ export type Ending = "leave" | "finish"
 /** One run of a network's source, as views and an operator's commands see it. */
 export interface RunningSource {
   readonly source: Source<unknown>
-  /** As the source's plugin declares it. */
+  /** By how many primaries the chain's times can trail the clock, as the source's plugin declares it. */
   readonly sinceMargin: number
   readonly pipeline: Pipeline
   readonly reports: SourceReports
@@ -55,9 +55,9 @@ export interface RunningSource {
   readonly restart: Effect.Effect<void>
   /** Completes when the run has ended. */
   readonly ended: Effect.Effect<void>
-  /** A normal wait, such as for confirmations. */
+  /** What the source waits for in its normal work, such as confirmations; null if nothing. */
   waitingFor: string | null
-  /** The chain may have lost everything after this cursor. */
+  /** The cursor to which the source suggests a rewind, because the chain may have lost everything after it. */
   offeredRewind: Cursor | null
   /** Whether the run has asked for the waits of the sinks, and so reports how deep its blocks are. */
   knowsDepth: boolean
@@ -92,7 +92,7 @@ export class NetworkCondition {
   readonly refreshed = new Signal()
   /** Notified when this process has claimed the network. */
   readonly claimed = new Signal()
-  /** The monitors with a backfill that had not begun at that time. */
+  /** The monitors with a backfill that had not begun when the rereads were last read. */
   awaited: ReadonlyArray<string> = []
   /** For each recheck that may still commit, the first primary whose rows pruning must keep. */
   readonly holds = new Set<() => number>()
@@ -103,7 +103,7 @@ export class NetworkCondition {
   readonly usesSecretFiles = Latch.makeUnsafe(false)
   /** The secret files that the source was last built from. */
   secretFiles: SecretFiles | null = null
-  /** Counts their changes. Each restarts the source. */
+  /** Counts the changes of the source's secret files. Each restarts the source. */
   secretChanges = 0
   /** Why the network is FAILED. The next refresh tries again. */
   failure: string | null = null
@@ -115,9 +115,9 @@ export class NetworkCondition {
   heldBy: string | null = null
   /** Describes the rollback in progress, if any. */
   rollback: string | null = null
-  /** As of the last count. Empty while another process runs the network. */
+  /** Each sink's undelivered rows, as of the last count. Empty while another process runs the network. */
   backlogs: ReadonlyArray<SinkBacklog> = []
-  /** Counted with the backlogs. */
+  /** For each sink, how many matches its receiver may still hold although they are retracted, as of the last count. */
   orphans: ReadonlyArray<Orphans> = []
 
   get lag(): LagActivity {
@@ -129,7 +129,7 @@ export class NetworkCondition {
     return (this.pipeline?.inFlight() ?? 0) + this.status.waitingEvents.of().count
   }
 
-  /** @param now in ms */
+  /** Returns a snapshot of the network for views, at a time in ms. */
   activity(readiness: Readiness, now: number): NetworkActivity {
     const { status, pipeline, phase } = this
     const working = pipeline !== null && (status.reading || phase === "completed")

@@ -12,7 +12,10 @@ const RECENT_MS = 300_000
 
 const MOST_SHOWN = 3
 
-/** A recheck may have read more of a gap for some monitors. This is the range that covers what all of them lack. */
+/**
+ * Joins the parts of one gap that several monitors lack into one range that covers them all. They can differ, because a
+ * recheck may have read more for some monitors.
+ */
 const covering = (ranges: ReadonlyArray<SkippedRange>): SkippedRange =>
   ranges.reduce((a, b) => ({
     ...a,

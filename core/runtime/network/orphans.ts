@@ -34,7 +34,10 @@ const countQueued = Effect.fnUntraced(function* (network: string, sink: string) 
   }
 })
 
-/** @param queues the sinks with undelivered rows, and when the oldest was written, in ms */
+/**
+ * Counts, for each sink, the matches that its receiver may still hold because their retractions are dead or overdue.
+ * @param queues the sinks with undelivered rows, and when the oldest was written, in ms
+ */
 export const countOrphans = Effect.fnUntraced(function* (
   network: string,
   queues: ReadonlyArray<{ readonly sink: string; readonly since: number }>,

@@ -26,7 +26,7 @@ export interface PipelineRun {
   readonly refresh: Effect.Effect<void, NetworkFault>
   /** The reorganisation that ended the source's current run, if any. */
   readonly reorganisation: () => NewInvalidation | null
-  /** Handles any other end of that run: restarts the source, or reports why not. */
+  /** Handles an end of the source's run other than a reorganisation: restarts the source, or reports why not. */
   readonly onSourceEnded: Effect.Effect<void>
   /** Stops the source, then calls `Pipeline.drain`. */
   readonly drain: (deadlineMs: number, leaveAfter: Cursor | null) => Effect.Effect<boolean, NetworkFault>
@@ -88,7 +88,10 @@ export interface SourceSlot {
   readonly exit: () => SourceExit | null
 }
 
-/** @param onEnd runs when a run ends by itself */
+/**
+ * Makes a `SourceSlot` that starts, restarts and stops `run`.
+ * @param onEnd runs when a run ends by itself
+ */
 const makeSourceSlot = Effect.fnUntraced(function* <R>(
   run: Effect.Effect<SourceOutcome, RunError, R>,
   onEnd: Effect.Effect<void>,

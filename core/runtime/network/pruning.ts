@@ -11,7 +11,7 @@ const PRUNE_ROWS = 500
 /** Prunes the journal, the feed and finished actions every ten seconds, in small transactions. */
 export const prunePeriodically = (
   owner: Owner,
-  /** Read before each transaction. */
+  /** Says what pruning must keep. It is read before each transaction. */
   kept: Effect.Effect<Omit<PruneInput, "limit">, StorageError>,
   holds: ReadonlySet<() => number>,
   parseAddress: ParseAddress,

@@ -12,9 +12,9 @@ export type Readiness =
   | { readonly _tag: "Broken"; readonly reason: string }
 
 /**
- * A source needs an enabled monitor, and all enabled monitors must compile, or their events would be missed. It also
- * waits for a FAILED sink, unless that sink is paused (its deliveries become dead letters) or has a durable buffer.
- * It waits for suspended monitors only if it has no others.
+ * Decides whether a network's source may run. It needs an enabled monitor, and all enabled monitors must compile, or
+ * their events would be missed. It also waits for a FAILED sink, unless that sink is paused (its deliveries become dead
+ * letters) or has a durable buffer. It waits for suspended monitors only if it has no others.
  */
 export const readinessOf = (catalog: Catalog, sinks: SinkRegistry, network: string): Readiness => {
   const totals = catalog.totals.get(network)

@@ -10,13 +10,16 @@ import type { SourceRecord } from "../../plugin/contract/source.ts"
 import { RESET_RECORD, RESTORED_RECORD } from "../../storage/generation.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
-/** These records are hidden from the source. */
+/** Whether a record is the runtime's note of a restore or a reset. Such records are hidden from the source. */
 export const isRestoreRecord = ({ key }: SourceRecord): boolean => key === RESTORED_RECORD || key === RESET_RECORD
 
 export const needsReset = (records: ReadonlyArray<SourceRecord>): boolean =>
   records.some(({ key }) => key === RESTORED_RECORD) && !records.some(({ key }) => key === RESET_RECORD)
 
-/** A reset never becomes a dead letter: replayed later, it would make the receiver forget canonical matches. */
+/**
+ * Sends a reset to one sink, and retries until the sink accepts it or no longer wants resets. A reset never becomes a
+ * dead letter: replayed later, it would make the receiver forget canonical matches.
+ */
 const resetSink = Effect.fnUntraced(function* (sink: string, event: ResetEvent) {
   const { sinks } = yield* SupervisedNetwork
   const { status, sinkHandle } = yield* OwnedNetwork

@@ -82,7 +82,10 @@ const readRecords = Effect.gen(function* () {
   }
 })
 
-/** The search for a start can take long, so it is not cut short. */
+/**
+ * Shows an error in the network's status after a minute, and never ends. It runs beside the search for a start, which
+ * can take long and so is not cut short.
+ */
 const reportSlowStart = Effect.fnUntraced(function* (status: NetworkStatus) {
   yield* Effect.sleep("1 minute")
   status.source ??= "the source's start has not ended within a minute; check its node or its plugin"
@@ -131,8 +134,8 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
 })
 
 /**
- * The setting that a network's start was resolved from is stored among its source's records, hidden from the source. It
- * distinguishes a change to "latest" from a restart, which must not resolve "latest" again.
+ * The key of the record that holds the setting from which a network's start was resolved. The record is hidden from the
+ * source. It distinguishes a change to "latest" from a restart, which must not resolve "latest" again.
  */
 const KEY = "blockwatcher:start"
 
@@ -266,7 +269,10 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
   const running = yield* publish(pipeline, source)
   const { reports } = running
   const standstill = yield* watchStandstill(source, (error) => (status.standstill = error))
-  /** The first head or batch clears the previous run's error. After that, the source reports its own errors. */
+  /**
+   * Notes that the source is reading. The first head or batch clears the previous run's error. After that, the source
+   * reports its own errors.
+   */
   const showsReading = Effect.sync(() => {
     if (!status.reading) status.source = null
     status.reading = true

@@ -18,7 +18,10 @@ export interface StartGap {
 
 const KEY = "blockwatcher:gap"
 
-/** The warning must also end where no backfill is possible or needed. */
+/**
+ * How long the warning about blocks that a late start may have missed is shown at most. It must also end where no
+ * backfill is possible or needed.
+ */
 const SHOWN_MS = 7 * 86_400_000
 
 export const isGapRecord = ({ key }: SourceRecord): boolean => key === KEY

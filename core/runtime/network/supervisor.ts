@@ -29,7 +29,10 @@ import { NetworkWaits } from "./waits.ts"
 export interface Supervisor {
   readonly activity: () => NetworkActivity
   readonly source: () => RunningSource | null
-  /** Null unless a pipeline is open here. The stored records say the same, but forget finished events a moment later. */
+  /**
+   * The events that wait for a read, or null unless a pipeline is open here. The stored records say the same, but
+   * forget finished events a moment later.
+   */
   readonly waitingEvents: () => WaitingEvents | null
   /** Describes the other process that runs the network, if any. */
   readonly heldBy: () => string | null
@@ -50,7 +53,7 @@ export interface Supervisor {
   readonly rewind: (what: NewInvalidation) => Effect.Effect<void, Conflict | NotOwner | StorageError>
   /** Refuses further replays, because the process is about to stop. */
   readonly endReplays: Effect.Effect<void>
-  /** Fails while this process does not own the network. */
+  /** Gives what API calls may do with the network's rows. It fails while this process does not own the network. */
   readonly ownership: Effect.Effect<Ownership, Conflict | NotOwner>
   /** Waits while the network is being claimed, unless the database fails. A restart after a fault happens at once. */
   readonly untilClaimed: Effect.Effect<void>

@@ -43,7 +43,10 @@ export interface Supervisors {
 /** How long a command waits for a network that is starting. */
 const CLAIM_WAIT = "20 seconds"
 
-/** @param scope each network runs in its own fork of this scope */
+/**
+ * Makes the `Supervisors` of this process.
+ * @param scope each network runs in its own fork of this scope
+ */
 export const makeSupervisors = (
   catalog: Catalog,
   scope: Scope.Scope,

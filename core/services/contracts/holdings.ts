@@ -64,7 +64,9 @@ export const makeHoldings = Effect.gen(function* () {
     const holding = preset?.holdingOf?.(rules, (path) => unit(path).unit) ?? null
     return holding && { ...holding, decimals: (holding.path && unit(holding.path).decimals) ?? 0 }
   }
-  /** Most monitors guard no holding, so the answer is kept for as long as the definition and the preset stay. */
+  /**
+   * Caches the holding that each monitor guards, or null as for most, for as long as its definition and preset stay.
+   */
   const known = new WeakMap<MonitorDefinition, readonly [Preset | undefined, Guarded | null]>()
 
   const guardedAt = (key: string, presets: ReadonlyArray<Preset>) => {

@@ -42,7 +42,10 @@ export interface NetworkLetters {
 
 const MAX_REPLAYS = 10_000
 
-/** The cursor of the networks that were not asked yet, and of each other one; null for one that is finished. */
+/**
+ * How far a replay across networks has come: the cursor for the networks that were not asked yet, and then each other
+ * network with its own cursor, which is null once it is finished.
+ */
 const Progress = Schema.fromJsonString(
   Schema.Tuple([
     Schema.NullOr(Schema.String),

@@ -103,7 +103,10 @@ export const makeForwarder = Effect.gen(function* () {
     others,
     /** The addresses of the other members that are reachable, and so worth waiting for. */
     reachable: Effect.map(others, (servers) => servers.flatMap((server) => (server.reachable ? server.address : []))),
-    /** Starts to answer. Call it after the last `serve`, or an operation would look unsupported. */
+    /**
+     * Starts to answer the requests of other servers. Call it after the last `serve`, or an operation would look
+     * unsupported.
+     */
     listen: cluster.handle(TOPIC, (body) =>
       Schema.decodeUnknownEffect(Request)(body).pipe(
         Effect.flatMap((request) =>

@@ -17,7 +17,7 @@ import { notStarted, sinkConditions } from "../resources/views-of.ts"
 
 export interface NetworkConditions extends NetworkActivity {
   readonly id: string
-  /** Only the owner reports them, so that one fault raises one alert. */
+  /** The errors of the network's monitors. Only its owner reports them, so that one fault raises one alert. */
   readonly monitorErrors: ReadonlyArray<MonitorError>
 }
 
@@ -37,15 +37,18 @@ export interface Conditions {
 
 export interface ReportedProblem extends Omit<MonitorProblem, "code" | "subject"> {
   readonly monitor: string
-  /** It may be one that only a newer server knows. */
+  /** The problem's code. It may be one that only a newer server knows. */
   readonly code: string
-  /** See `MonitorProblem`. It is optional only because the report of another server declares it so. */
+  /**
+   * Tells the problem from the monitor's others with this code. It is optional only because the report of another
+   * server declares it so.
+   */
   readonly subject?: string
 }
 
-/** With what only faults need. */
+/** The `Conditions`, with the problems and relations of monitors that only the list of faults needs. */
 export interface AllConditions extends Conditions {
-  /** Of enabled monitors, ordered by id. A silence does not count. */
+  /** The problems of enabled monitors, ordered by the monitor's id. A silence does not count. */
   readonly monitorProblems: ReadonlyArray<ReportedProblem>
   readonly networkOf: (monitor: string) => string | undefined
   readonly sinksOf: (monitor: string) => ReadonlyArray<string>
@@ -60,7 +63,7 @@ const noAnswer = new StorageError({ operation: "pipeline", reason: "no answer wi
 export const conditionsOfSinks = ({ sinks }: Engine["Service"]): ReadonlyArray<SinkConditions> =>
   sinks.all().map(({ definition: { id } }) => ({ id, conditions: sinkConditions(sinks.handle(id)) }))
 
-/** Those of this process. It returns in time even if the database hangs. */
+/** Reads the `Conditions` of this process alone. It returns in time even if the database hangs. */
 export const ownConditions: Effect.Effect<Conditions, never, Engine | Storage> = Effect.gen(function* () {
   const engine = yield* Engine
   const answer = yield* (yield* Storage)
@@ -79,7 +82,10 @@ export const ownConditions: Effect.Effect<Conditions, never, Engine | Storage> =
   }
 })
 
-/** @param isStandby whether another server runs its network, and reports its errors */
+/**
+ * The errors and probable mistakes that this server reports for a monitor. A disabled monitor has none.
+ * @param isStandby whether another server runs its network, and reports its errors
+ */
 export const problemsToReport = (
   engine: Engine["Service"],
   entry: MonitorEntry,

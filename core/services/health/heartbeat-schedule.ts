@@ -9,10 +9,16 @@ import { sinkFault } from "./faults/sink-faults.ts"
 
 const INTERVAL = "1 minute"
 
-/** Short, so that a fault of a few seconds delays a heartbeat by seconds and not by a minute. */
+/**
+ * The wait for the next try after a heartbeat was not sent. It is short, so that a fault of a few seconds delays a
+ * heartbeat by seconds and not by a minute.
+ */
 const RETRY = "5 seconds"
 
-/** After a start, a node that hangs takes a while to become an error. Some sources report nothing until their first event. */
+/**
+ * For how long after this process starts a network that is STARTING withholds the heartbeat. A node that hangs takes a
+ * while to become an error. The time is limited, because some sources report nothing until their first event.
+ */
 const UNPROVEN_MS = 60_000
 
 const TIMEOUT_SECONDS = 10

@@ -34,7 +34,7 @@ export const makeStrandedIncidents = Effect.gen(function* () {
     return stranded
   })
 
-  /** Returns whether the sink had any. */
+  /** Forgets the incidents that a sink can no longer end, and returns whether it had any. */
   const forget = Effect.fnUntraced(function* (sink: string) {
     const places = (yield* storage.incidentPlaces()).filter((one) => one.sink === sink && whyStranded(one) !== null)
     for (const place of places) yield* storage.forgetIncidents(place)

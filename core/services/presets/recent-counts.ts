@@ -63,7 +63,7 @@ interface Definition {
 const hasValue = (sample: unknown): boolean =>
   Predicate.hasProperty(sample, "reads") && Object.values(sample.reads as JsonObject).some(Predicate.isNotNull)
 
-/** Whether it is a sample of a contract that has not answered yet. If it answers later, it did not exist then. */
+/** Whether an event is a sample of a contract that has not answered yet. If it answers later, it did not exist then. */
 const isBeforeFirstAnswer = (event: JsonObject): boolean =>
   event["kind"] === "state" && !hasValue(event) && !hasValue(event["previous"])
 
@@ -99,7 +99,10 @@ const backtest = Effect.fnUntraced(function* (
   return { progress, fired, incomplete } satisfies Result
 })
 
-/** The result for the longest period that the node serves in time, or why there is none. Fails if a monitor is invalid. */
+/**
+ * Backtests monitors over growing periods. Returns the result for the longest that the node serves in time, or why
+ * there is none. Fails if a monitor is invalid.
+ */
 const longest = Effect.fnUntraced(function* (
   resources: Pick<Resources["Service"], "backtest">,
   definitions: ReadonlyArray<Definition>,

@@ -74,7 +74,10 @@ const duplicatesOf = (catalog: Catalog, set: CheckedSet): ReadonlyArray<string> 
     .filter((id) => catalog.seeds.fileOf("monitor", id) === null && !catalog.watches.isDerived(id))
 }
 
-/** The old id by the new one, where exactly one monitor went and one came that match the same events. */
+/**
+ * Finds renamed monitors, and returns each old id by the new one. It is a rename if exactly one monitor went and one
+ * came that match the same events.
+ */
 const renamesAmong = (gone: ReadonlyArray<MonitorEntry>, created: ReadonlyArray<MonitorEntry>) => {
   const before = Map.groupBy(gone, ({ stored }) => stored.matchRevision)
   const renames = new Map<string, string>()

@@ -29,10 +29,13 @@ interface Skip {
   readonly range: SkippedRange
 }
 
-/** The last try of a range. */
+/** The last automatic recheck of one skipped range of a monitor. */
 interface Try {
   readonly source: RunningSource["source"]
-  /** Whether the network had passed the range. */
+  /**
+   * Whether the network had already read a block after the skipped range when this recheck started. If not, the range
+   * may have grown since.
+   */
   readonly wasPassed: boolean
   readonly count: number
   readonly againAt: number

@@ -35,7 +35,10 @@ interface Rewind {
 
 const at = (sinks: ReadonlyArray<string>, cause: RewindCause) => sinks.map((sink) => [cause, sink] as const)
 
-/** What changes for a stored match, and at which sink. No sink stands for the feed. */
+/**
+ * Lists why a rewind would change what sinks have of one stored match, each cause with its sink. A cause without a sink
+ * concerns only the feed.
+ */
 const changesOf = (
   catalog: Catalog,
   { network, pruned }: Rewind,

@@ -72,7 +72,10 @@ const withoutPendingChange = (derived: DerivedMonitor): DerivedMonitor => Struct
  */
 const routingOf = ({ sinks, labels }: MonitorDefinition) => ({ ...(sinks && { sinks }), ...(labels && { labels }) })
 
-/** Adds its changes of monitors to the draft, and returns the derivation that must be stored with them. */
+/**
+ * Derives the monitors of one address. It adds their changes to the draft, and returns the derivation that must be
+ * stored with them.
+ */
 export const deriveAddress = Effect.fnUntraced(function* (
   generator: MonitorGenerator,
   draft: Draft,

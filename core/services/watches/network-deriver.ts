@@ -27,7 +27,10 @@ const COUNT_TRIES = { whileHealthy: 3, atMost: 10 }
 /** The order in which addresses get the node. Null is an address whose stored inspections lack something. */
 const URGENCY: ReadonlyArray<Due | null> = ["event", "look", "first", null, "routine"]
 
-/** Orders first inspections. A controller's monitor begins with the first address that needs it, so the oldest goes first. */
+/**
+ * When an address was added, or 0 if that is unknown. The oldest gets its first inspection first, because a
+ * controller's monitor begins with the first address that needs it.
+ */
 const addedAt = (derivation: Derivation | undefined): number => derivation?.added?.at ?? 0
 
 const toInspect = ({ key }: WatchTarget) => `inspect ${key}`

@@ -10,7 +10,10 @@ import type { MonitorGenerator } from "./monitor-generator.ts"
 
 /* Keeps monitors that would fire all the time out of a watch, as `add` does, and stores those decisions. */
 
-/** Backtests the monitors of an address that wait for it. */
+/**
+ * Backtests those monitors of an address that may be noise and are not counted yet, and returns an offer for each
+ * preset.
+ */
 export const countPast = Effect.fnUntraced(function* (
   generator: MonitorGenerator,
   { choices }: WatchTarget,
@@ -35,7 +38,10 @@ export const countPast = Effect.fnUntraced(function* (
 export const isWhollyCounted = ({ monitors }: Offer): boolean =>
   monitors.every(({ state, isCounted }) => state !== "new" || isCounted)
 
-/** Records what the backtests have shown. `quiet` has the ids of the monitors that may start now. */
+/**
+ * Updates an address's widened limits and left-out monitors from the results of backtests. `quiet` has the ids of the
+ * monitors that may start now.
+ */
 export const decide = (state: State, offers: ReadonlyArray<Offer>, isNewInspection: boolean) => {
   const widened = { ...state.widened }
   const leftOut = Object.fromEntries(

@@ -5,7 +5,10 @@ import type { WatchTarget } from "./targets.ts"
 
 type Texts = { readonly [Code in AddressProblem["code"]]?: string | undefined }
 
-/** Turns the texts that are set into problems. A problem that the stored derivation already has keeps its start. */
+/**
+ * Builds an address's problems from their texts by code. A problem that the stored derivation already has keeps its
+ * start.
+ */
 export const problemsWith = (
   derivation: Derivation | undefined,
   now: number,

@@ -9,7 +9,10 @@ import { OVERDUE_MS } from "./committer.ts"
 import { withProblem } from "./problems.ts"
 import type { WatchTarget } from "./targets.ts"
 
-/** The owner gets this much longer, so that it can report a wait itself. */
+/**
+ * How much longer than `OVERDUE_MS` another server waits before it reports an address, so that the network's owner can
+ * report the wait itself.
+ */
 const MARGIN_MS = 60_000
 
 const TEXT =
@@ -31,7 +34,10 @@ export const makeUnattendedCheck = Effect.fnUntraced(function* (targets: () => R
       (target) => isUnattended(target) && now >= (firstSeen.get(target.key) ?? now) + OVERDUE_MS + MARGIN_MS,
     )
 
-  /** It reads the addresses again, because the owner may have stored something meanwhile. */
+  /**
+   * Stores the problem `address_waiting` for each overdue address. It reads the addresses again, because the owner may
+   * have stored something meanwhile.
+   */
   const report = Effect.fnUntraced(function* (now: number) {
     const derivations = overdueAt(now).map((target) =>
       withProblem(target, derivationOf(target), {

@@ -224,7 +224,9 @@ export const makeAlerts = Effect.fnUntraced(function* (
       isResolving ||
       open.values().some(({ silenced, silencedKeys }) => (silenced?.size ?? 0) + (silencedKeys?.size ?? 0) > 0),
 
-    /** Whether `resolveEnded` may end such a wait. */
+    /**
+     * Whether `resolveEnded` may have work now for an alert that waits for the end of a silence, or for room at a sink.
+     */
     mayBeDue: (): boolean => isResolving || open.values().some((series) => mayHaveEnded(fold, series)),
 
     /** Between batches, resolves the alerts of changed monitors and removed keys, and sends those whose silence has ended. */

@@ -56,7 +56,10 @@ export class BlockTimes {
     )
   }
 
-  /** Succeeds if a read failed because `end` was replaced, which a retry cannot fix. Otherwise fails with its error. */
+  /**
+   * Decides what a failed read of a block means. It gives `StaleBatch` if a fork has replaced the block `end`, which a
+   * retry cannot fix, and otherwise fails with the read's error.
+   */
   #goneOrFail(end: Anchor | undefined, error: SourceError): Effect.Effect<StaleBatch, SourceError> {
     if (end === undefined || this.source.blockAt === undefined) return Effect.fail(error)
     return this.source.blockAt(end.primary).pipe(

@@ -28,7 +28,10 @@ interface Progress {
   readonly nextPrimary: () => number
 }
 
-/** Returns the last entry whose removals are due. Entries are applied in order, and one after a head waits for that head. */
+/**
+ * Makes a function that gives the last entry of the lists' log whose removals are due, or Infinity if all are. Entries
+ * are applied in order, and one that counts after a head waits for that head.
+ */
 const dueEntries = (marks: NetworkMarks, uses: ReadonlyArray<ListUse>, { listVersion, nextPrimary }: Progress) => {
   const ids = new Set(uses.map(({ list }) => list))
   let last = listVersion

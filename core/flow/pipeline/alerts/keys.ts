@@ -7,7 +7,7 @@ import type { Pass } from "./pass.ts"
 import type { OpenSeries } from "../../../rules/gates/fold.ts"
 import { isUnlisted } from "./key-lists.ts"
 
-/** The states of those keys that have a row. */
+/** Reads the stored states of these keys of a series. A key without a row is left out. */
 const statesOf = Effect.fnUntraced(function* (series: OpenSeries, keys: ReadonlyArray<string>) {
   if (keys.length === 0) return []
   const { network, storage } = yield* OwnedNetwork

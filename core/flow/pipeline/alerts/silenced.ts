@@ -11,7 +11,10 @@ export const mayHaveEnded = (fold: Fold, series: OpenSeries): boolean =>
   (series.silenced.size > 0 && fold.isAnyFree(series, [...series.silenced])) ||
   [...(series.silencedKeys ?? [])].some(([alert, sinks]) => fold.isAnyFree(series, sinks, alert))
 
-/** The next keys to send, among those that these groups of sinks missed. If there are none, `held` has all the others. */
+/**
+ * Finds the next keys whose alert can go to a sink that missed it during a silence. `groups` are the sets of sinks that
+ * have missed alerts. If no key is `free`, `held` has all that still wait.
+ */
 const nextFreeKeys = Effect.fnUntraced(function* (
   fold: Fold,
   series: OpenSeries,

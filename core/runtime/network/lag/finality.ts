@@ -26,7 +26,7 @@ export class Finality {
   /** How many verdicts in a row have found that the final block had moved. */
   #steps = 0
   #isStalled = false
-  /** Whether the verdict needs `isLocal` and `firstUnconfirmed`. */
+  /** Whether finality seems stalled, so that `isLocal` and `firstUnconfirmed` must be looked up for the verdict. */
   isSuspect = false
 
   /** Returns how long the first block that is not final has waited, or null if that is normal. */

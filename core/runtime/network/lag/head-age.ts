@@ -27,12 +27,12 @@ interface Arrival {
 /** Judges whether the nodes follow the chain from behind, by how old their heads are when they arrive. */
 export class HeadAge {
   readonly #lately: Array<Arrival> = []
-  /** The recent arrivals since the last that was in time. */
+  /** The recent arrivals of heads that were late, since the last head that was in time. */
   #late: Array<Arrival> = []
   #limitMs = OLDEST_MS
   #isBehind = false
 
-  /** Whether the verdict needs `isLocal`. */
+  /** Whether the nodes seem to be behind, so that `isLocal` must be looked up for the verdict. */
   get isSuspect(): boolean {
     return this.#isBehind
   }

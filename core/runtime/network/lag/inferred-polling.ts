@@ -11,7 +11,8 @@ const SURELY_CONFIRMED = { heads: 120, apartMs: 30_000 }
 const SAME_POLL_MS = 50
 
 /**
- * The signs of a timer: a source runs on one if it has repeated its head this often, or if it has reported this evenly.
+ * A source counts as polling on a timer once it has repeated its head this often, or has reported as evenly as `EVEN`
+ * says.
  */
 const REPEATS = 10
 const EVEN = { gaps: 30, spanMs: 60_000, longestToMean: 2.5 }

@@ -1,4 +1,7 @@
-/** A network that reads each block this soon keeps up. From `LATE_MS` on, it must gain on the head. */
+/**
+ * A network keeps up if no confirmed block waits this long to be read. Once one waits `LATE_MS`, the network must gain
+ * on the head.
+ */
 const PROMPT_MS = 15_000
 const LATE_MS = 45_000
 
@@ -51,7 +54,10 @@ export class ReadingPace {
     this.#grace = { from: at, ms: WINDOW_MS }
   }
 
-  /** Like `excuse`, unless the last outage was recent and is not made up for. Errors that keep coming would hide any lag. */
+  /**
+   * Forgets the ground that the network lost in an outage, unless the last outage was recent and is not made up for.
+   * Otherwise errors that keep coming would hide any lag.
+   */
   excuseOutage(at: number): void {
     if (at - this.#outageAt >= SEPARATE_OUTAGES_MS) this.excuse(at)
     if (this.#recent.length > 0) this.#grace = { from: at, ms: AFTER_ERROR_MS }

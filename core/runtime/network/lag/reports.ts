@@ -93,7 +93,9 @@ export class SourceReports {
     this.head = head
   }
 
-  /** Takes the answer of the source's `head`. */
+  /**
+   * Updates the newest and the confirmed primary from an answer of the source's `head`, which was asked beside the run.
+   */
   onAsked({ latest, confirmed }: SourceHead, now: number): void {
     if (!this.hasUnread) {
       // The run may be asleep until its next poll, so it answers only for what it has seen.

@@ -22,10 +22,10 @@ const OVERDUE = { blocks: 10, leastMs: 60_000, unknownMs: 300_000 }
  */
 const UNCONFIRMED = { gaps: 5, leastMs: 15_000, unknownMs: 40_000, onDemandMs: 5000 }
 
-/** A chain with fewer blocks may have too little past to show its rhythm. */
+/** A chain with fewer blocks than this counts as young: it may have too little past to show its rhythm. */
 const YOUNG_BLOCKS = 10_000
 
-/** The first head of a run is as old as its time says, up to this. Test chains have arbitrary times. */
+/** The greatest age that is believed of the first head of a run. Test chains have arbitrary times. */
 const CREDIBLE_AGE_MS = 600_000
 
 /** How far a block's time may be from its arrival before that time counts as made up. */
@@ -105,7 +105,10 @@ export const watchStandstill = Effect.fnUntraced(function* (
     return past?.regularMs != null || (!mayIdle && isOverdue && ageMs >= (past?.pauseMs ?? OVERDUE.unknownMs))
   })
 
-  /** Returns what to do if a chain that may be idle owes confirmations. Others halt, after a longer time. */
+  /**
+   * Returns advice for the operator if blocks wait too long for confirmations on a chain that may be idle, and
+   * otherwise null. Other chains count as halted, after a longer time.
+   */
   const adviceIfStuck = Effect.fnUntraced(function* (head: Arrival, rhythm: Rhythm, now: number) {
     const stillMs = now - head.seenAt
     if (stillMs < UNCONFIRMED.onDemandMs) return null

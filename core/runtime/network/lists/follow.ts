@@ -34,7 +34,7 @@ const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: nu
   for (const mark of marks.past.values()) mark.readFrom = Math.min(mark.readFrom, next)
 })
 
-/** The chosen ones among the numbers, split wherever another lies between them. */
+/** Splits the chosen numbers into groups that follow each other in `all`: 1, 2 and 4 of 1 to 4 give `[[1, 2], [4]]`. */
 const consecutiveGroups = (all: ReadonlyArray<number>, chosen: ReadonlySet<number>) => {
   const runs: Array<Array<number>> = []
   for (const [i, seq] of all.entries()) {
@@ -89,13 +89,16 @@ class Revisions {
     return this.#batches.findLast(({ revision }) => revision < seq)!.upTo.primary
   }
 
-  /** Keeps only what `lastWithout` needs for the entries after this one. */
+  /** Forgets the ends of the batches that `lastWithout` does not need for the entries after `seq`. */
   forgetBefore(seq: number): void {
     this.#batches = this.#batches.slice(this.#batches.findLastIndex(({ revision }) => revision <= seq))
   }
 }
 
-/** Reads again what was emitted without the open marks, and closes those that the source has caught up with. */
+/**
+ * Scans again the primaries that were emitted without a change of a list, and closes the marks of the changes that the
+ * source has caught up with.
+ */
 const readOvertaken = Effect.fnUntraced(function* (
   running: RunningSource,
   marks: NetworkMarks,

@@ -22,7 +22,10 @@ import type { Searches } from "./searches.ts"
 /** Primaries that are read before the progress is stored. */
 const STEP = 1000
 
-/** Finds the first primary that can be at or after the `since` of new marks. From then on, their values count there. */
+/**
+ * Finds, for each new change of a list that has a `since`, the first primary that can be at or after that time. The
+ * added values then count from that primary on.
+ */
 const locate = Effect.fnUntraced(function* (
   { source: { blockAt }, sinceMargin }: RunningSource,
   marks: NetworkMarks,

@@ -32,7 +32,9 @@ const STOP_WAIT = "1 second"
 
 /** A destination that has failed for this long after a fault has ended is no longer told of it. */
 const FORGET_AFTER_MS = 3_600_000
-/** The same for a notice, which nothing else repeats. */
+/**
+ * A destination that has failed for this long after a notice is no longer told of it. Nothing else repeats a notice.
+ */
 const FORGET_NOTICE_AFTER_MS = 7 * 24 * 3_600_000
 
 const OUTAGE = troubleFault({ cause: "database_down", detail: null, since: null }, { kind: "server", resource: null })
@@ -55,7 +57,10 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
   let hasJoined = false
   let isStorageFailing = false
 
-  /** Returns whether it worked. Only an outage is a fault of its own, so the first failure in a row is logged. */
+  /**
+   * Runs database work with a timeout, and returns whether it worked. Only an outage is a fault of its own, so the
+   * first failure in a row is logged.
+   */
   const tryStorage = (work: Effect.Effect<unknown, StorageError>): Effect.Effect<boolean> =>
     work.pipe(
       storing.withPermits(1),
@@ -74,7 +79,10 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
 
   const send = makeSend(store.held, engine, tryStorage(store.write))
 
-  /** Null if this process cannot send to that sink now. Another one may have the secret or plugin that it lacks. */
+  /**
+   * The runtime of a destination, or null if this process cannot send to it now. Another process may have the secret or
+   * plugin that this one lacks.
+   */
   const runtimeOf = (sink: string): SinkRuntime | null => {
     const handle = catalog.isDestination(sink) ? sinks.handle(sink) : null
     return handle?.paused === null ? handle.runtime : null
@@ -118,8 +126,9 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
   })
 
   /**
-   * An alert that names no problem goes on with those of its key and severity. So does one that release 0.4.0 has
-   * opened, and one about a network that has failed and now catches up.
+   * Moves an alert whose fault is not present, and names no problem, on to the current faults with its key and
+   * severity. That also covers an alert that release 0.4.0 has opened, and one about a network that has failed and now
+   * catches up.
    */
   const continueAlerts = ({ roots, sighting }: Look, now: number): void => {
     const byKey = Map.groupBy(roots, ({ ref }) => ref.key)
@@ -181,7 +190,11 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
     return new Set(wanted.map(({ sink, root }) => pairOf(sink, root.ref)))
   }
 
-  /** An incident at a receiver that its sink no longer has becomes a fault, and the new receiver is told. */
+  /**
+   * Adapts the alerts to changes of their sinks. An incident at a receiver that its sink no longer has becomes a fault,
+   * and the new receiver is told. An alert is dropped if its sink is gone, or if it ended long ago and was never
+   * delivered.
+   */
   const followSinks = Effect.fnUntraced(function* (now: number) {
     for (const one of store.held) {
       const { sink, id, receivers = [], isDelivered, end } = one.alert

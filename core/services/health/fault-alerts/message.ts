@@ -13,10 +13,10 @@ import { DATABASE, failingPart, type RootFault } from "./root-faults.ts"
 /** How many further faults a message shows. */
 const SHOWN = 5
 
-/** Leaves room for the remedy in a message's sentence. */
+/** The most characters of a fault's text in a message. It leaves room for the remedy in the same sentence. */
 const TEXT_LENGTH = 550
 
-/** Stands where a message needs a monitor or a network. */
+/** The name that a message about a fault shows where it needs a monitor or a network. */
 export const PRODUCT = "blockwatcher"
 
 const nameOf = ({ kind, resource }: Fault): string => (resource === null ? PRODUCT : `${kind} ${resource}`)
@@ -79,7 +79,10 @@ const sentenceOf = ({ since, end, report: { text, remedy } }: FaultAlert): strin
   }
 }
 
-/** A notification may show nothing else. */
+/**
+ * The heading of a message about a fault, its end or a notice. It must stand alone, because a notification may show
+ * nothing else.
+ */
 const headingOf = ({ end, report }: FaultAlert): string => {
   if (end === undefined) return report.title
   if (end.how === "notice") return defang(report.title, LIMITS.title)

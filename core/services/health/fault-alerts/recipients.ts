@@ -24,7 +24,10 @@ const monitorsOf = (catalog: Catalog, { kind, resource }: Fault): ReadonlyArray<
   return entry === undefined ? [] : [entry.stored.definition]
 }
 
-/** A silence of some monitors must not hold a fault of the database, although a route of some monitors sends it. */
+/**
+ * Whether a route or silence selects a fault that concerns no monitor. A silence of some monitors must not hold a fault
+ * of the database, although a route of some monitors sends it.
+ */
 const selectsWithoutMonitor = (rule: Rule, fault: Fault): boolean => {
   const { severity, networks, monitors, watches, addresses, labels = {} }: SilenceMatch = rule.match
   if (severity?.includes(fault.severity) === false) return false

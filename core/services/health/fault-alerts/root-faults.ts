@@ -82,11 +82,14 @@ export const rootOf = (fault: Fault, effects: ReadonlyArray<Fault>): RootFault =
   return { ref: { key, ...(problem && { problem }), kind, resource, needs }, group, fault, effects, severity }
 }
 
-/** A receiver that is merely slow does not explain its dead letters. */
+/** Whether `cause` can account for another fault. A receiver that is merely slow does not explain its dead letters. */
 const explains = (cause: Fault, fault: Fault): boolean =>
   !rowOf(cause).isDelay && (cause.severity === "critical" || rowOf(fault).follows !== "sink")
 
-/** @param logSinks the sinks that write to the log */
+/**
+ * Groups faults under those that cause them, and returns each cause with its effects.
+ * @param logSinks the sinks that write to the log
+ */
 export const rootFaults = (faults: ReadonlyArray<Fault>, logSinks: ReadonlyArray<string>): ReadonlyArray<RootFault> => {
   // A network that waits for a sink does not fail by itself.
   const byPart = Map.groupBy(faults, (fault) => (fault.sink === undefined ? failingPart(fault) : null))

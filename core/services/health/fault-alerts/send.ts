@@ -15,7 +15,10 @@ const FIRST_RETRY_MS = 5_000
 const LONGEST_RETRY_MS = 60_000
 const REFRESH_EVERY_MS = 60_000
 
-/** To a sink, a fault looks like the alert of a monitor, and a notice like a plain match. */
+/**
+ * Builds the item that a sink is given for a fault or a notice. A fault looks like the alert of a monitor, and a notice
+ * like a plain match.
+ */
 const itemOf = (alert: FaultAlert, publicUrl: string | undefined) => {
   const { id, group, since, end, report, receipt } = alert
   const message = messageOf(alert, publicUrl)
@@ -35,11 +38,17 @@ const itemOf = (alert: FaultAlert, publicUrl: string | undefined) => {
 const urgencyOf = ({ alert }: Held): number =>
   alert.end !== undefined ? 0 : alert.report.severity === "critical" ? 2 : 1
 
-/** @param store runs after each delivery */
+/**
+ * Makes the function that sends one destination its alerts about faults, and its notices.
+ * @param store runs after each delivery
+ */
 export const makeSend = (held: Set<Held>, { sinks, publicUrl }: Engine["Service"], store: Effect.Effect<unknown>) => {
   const refreshedAt = new WeakMap<SinkRuntime, number>()
 
-  /** Returns whether the next alert is worth an attempt. */
+  /**
+   * Tries once to send an alert, and schedules a retry if that fails. Returns whether the next alert is worth an
+   * attempt.
+   */
   const attempt = Effect.fnUntraced(function* (one: Held, runtime: SinkRuntime) {
     const { alert } = one
     one.attempts++
@@ -62,7 +71,10 @@ export const makeSend = (held: Set<Held>, { sinks, publicUrl }: Engine["Service"
     return sent._tag === "Permanent" || sent._tag === "TooLarge"
   })
 
-  /** @param isWanted whether an alert that has not been delivered should still be */
+  /**
+   * Sends a destination's due alerts, the most urgent first, and renews the open ones from time to time.
+   * @param isWanted whether an alert that has not been delivered should still be
+   */
   return Effect.fnUntraced(function* (
     runtime: SinkRuntime,
     alerts: ReadonlyArray<Held>,

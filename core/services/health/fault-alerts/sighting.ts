@@ -5,7 +5,10 @@ import { faultsFrom } from "../faults/all-faults.ts"
 import { DATABASE, failingPart, type FaultRef, idOf, partName, rootFaults } from "./root-faults.ts"
 import type { Sighting } from "./timeline.ts"
 
-/** Looks at the faults once. One that is missing from their list has not always ended. */
+/**
+ * Lists the root faults as they are now, with a function that gives the `Sighting` of any fault. A fault that is
+ * missing from the list has not always ended.
+ */
 export const lookAt = Effect.fnUntraced(function* (conditions: AllConditions) {
   const { faults, isComplete } = yield* faultsFrom(conditions)
   const logSinks = conditions.troubles.flatMap(({ labels }) => (labels["module"] === "log" && labels["sink"]) || [])

@@ -52,7 +52,7 @@ export const makeStore = Effect.gen(function* () {
   /** The slots that may have a row of this process. */
   const written = new Set<string>()
   let others: ReadonlyArray<{ readonly row: FaultRow; readonly alert: FaultAlert }> = []
-  /** By holder, each with the time at which its last renewal was first read. */
+  /** The rows of the other processes by holder, each with the time at which its last renewal was first read. */
   let processes = new Map<string, Process & { readonly readAt: number }>()
   let outageId = newId()
   let isOutageIdUsed = false
@@ -140,7 +140,10 @@ export const makeStore = Effect.gen(function* () {
     /** The alerts of other processes, as of the last read. */
     others: (): ReadonlyArray<FaultAlert> => others.map(({ alert }) => alert),
     seenByOthers: (): ReadonlySet<string> => new Set(processes.values().flatMap(({ sees }) => sees)),
-    /** Other processes cannot renew during an outage, so their leases start again after it. */
+    /**
+     * Forgets the other processes, so that their leases start again. They cannot renew during an outage of the
+     * database.
+     */
     forgetProcesses: (): void => processes.clear(),
     open,
     renew,
@@ -148,7 +151,7 @@ export const makeStore = Effect.gen(function* () {
     removeEnded,
     takeOver,
     write,
-    /** Lets another process take over at once. */
+    /** Stores the alerts and deletes this process's own row, so that another process can take them over at once. */
     leave: Effect.flatMap(write, () => storage.deleteFaultRow(holder, holder)),
   }
 })

@@ -14,7 +14,7 @@ const RECENT_MS = 3_600_000
 /** A process that has taken an alert over needs this long to run into the same fault. */
 const AFTER_TAKE_OVER_MS = 75_000
 
-/** The same for a fault that shows only after a network has been watched for a while. */
+/** Replaces `AFTER_TAKE_OVER_MS` for a fault that shows only after a network has been watched for a while. */
 const SLOW_TO_SHOW_MS = 240_000
 
 /**
@@ -29,10 +29,12 @@ interface Entry {
   presentMs: number
   isPresent: boolean
   goneAt: number | null
-  /** How long it must be gone. */
+  /** How long the fault must be gone to count as over. */
   patienceMs: number
   hasAlert: boolean
-  /** Until then, its absence says nothing, unless this process has seen it. */
+  /**
+   * The time before which the fault cannot count as over, after its alert was taken over. Seeing the fault clears it.
+   */
   unknownUntil: number
 }
 

@@ -66,7 +66,10 @@ const ofDeadLetters = ({ id, sink, count, canonical, reason, oldestAt }: DeadLet
     },
   )
 
-/** Nobody may be waiting for a recheck that has outlived its request. */
+/**
+ * The fault of a network whose recheck has ended incomplete, if it has. A recheck can outlive its request, and then
+ * nobody gets its report.
+ */
 const ofRecheck = ({ id, state, error, skipped, ...whole }: RereadView): ReadonlyArray<Fault> => {
   if (error === null || state === "RUNNING" || state === "CANCELLED") return []
   const missed = state === "FAILED" ? [{ from: whole.from, to: whole.to ?? whole.from }] : skipped
@@ -106,7 +109,7 @@ const ofAction = ({ name, counts }: ActionView): ReadonlyArray<Fault> =>
 const ofStuckAction = ({ name, cause, text, since }: StuckAction): Fault =>
   faultOf(cause, { kind: "action", resource: name, text, since })
 
-/** Each server that has the action reports it. */
+/** One fault for each action with the trouble `action_blind`, although each server that has the action reports it. */
 const ofBlindActions = (troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> => {
   const blind = troubles.filter(({ cause }) => cause === "action_blind")
   return Array.from(new Map(blind.map((one) => [one.labels["action"] ?? null, one])), ([resource, trouble]) =>
@@ -117,7 +120,7 @@ const ofBlindActions = (troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> 
 export type FaultSources = Resources | DeadLetters | Activity | Actions
 
 export interface FaultList {
-  /** The critical ones first. */
+  /** The faults, the critical ones first. */
   readonly faults: ReadonlyArray<Fault>
   /** False if the database or a server did not answer, so that a fault that is missing may still last. */
   readonly isComplete: boolean

@@ -31,11 +31,14 @@ export interface Fault {
   readonly instance?: string
   /** Tells apart the problems of one monitor or server that have one code. It stays the same while the text changes. */
   readonly subject?: string
-  /** The same without mutations and commands, for a reader who has buttons. Only what differs is set. */
+  /** The text and the remedy without mutations and commands, for a reader who has buttons. Only what differs is set. */
   readonly withoutCommands?: { readonly text?: string; readonly remedy: string }
 }
 
-/** For a cause that only a newer server knows. Like most, it stops a network or a sink, and not a server. */
+/**
+ * The severity and remedy for a cause that only a newer server knows. Like most causes, it stops a network or a sink,
+ * and not a server.
+ */
 const unknownRow = (kind: string): CauseRow => ({
   remedy: "Read the server's log.",
   ...(kind === "network" || kind === "sink"
@@ -46,12 +49,12 @@ const unknownRow = (kind: string): CauseRow => ({
 export const rowOf = ({ kind, cause, code }: Pick<Fault, "kind" | "cause" | "code">): CauseRow =>
   knownRow(code) ?? knownRow(cause) ?? unknownRow(kind)
 
-/** What a fault has beside its row. */
+/** The parts of a fault that its reporter gives. The rest comes from the row of its cause. */
 export type Details = About &
   Pick<Fault, "kind" | "text"> &
   Partial<Pick<Fault, "since" | "sink" | "node" | "severity" | "subject">>
 
-/** For a code that a plugin or another server gives. */
+/** Builds the fault for a code that may be unknown here, because a plugin or another server gives it. */
 export const reportedFault = (code: string, details: Details): Fault => {
   const { blocks: _, count: _count, sinks: _sinks, since = null, ...shown } = details
   const row = rowOf({ kind: details.kind, cause: code })
@@ -68,7 +71,7 @@ export const reportedFault = (code: string, details: Details): Fault => {
 
 export const faultOf: (code: FaultCode, details: Details) => Fault = reportedFault
 
-/** What the node, sink or server does. */
+/** Words the code of a cause as what the node, sink or server does. An unknown code is shown with spaces. */
 export const textOfCause = (cause: string): string => knownRow(cause)?.text ?? cause.replaceAll("_", " ")
 
 export const withDetail = (text: string, detail: string | null | undefined): string =>

@@ -3,7 +3,10 @@ import type { AllConditions } from "../conditions.ts"
 import type { RereadView } from "../../resources/reread-view.ts"
 import { type Fault, faultOf, reportedFault } from "./fault.ts"
 
-/** A normal wait, a silence and a disabled monitor are no faults. */
+/**
+ * The faults of monitors: their problems and their failed backfills. A normal wait, a silence and a disabled monitor
+ * are no faults.
+ */
 export const monitorFaults = (
   { monitorProblems, networkOf, sinksOf, watchOf }: AllConditions,
   backfills: ReadonlyArray<RereadView>,

@@ -13,7 +13,10 @@ const ofTrouble = (resource: string, trouble: Trouble): Fault => {
   return troubleFault(trouble, { kind: "network", resource, severity: "warning", text, node })
 }
 
-/** Troubles explain an error, and are then no faults of their own. */
+/**
+ * Turns a condition of a network into a fault. Troubles that explain its error become part of that fault, and are no
+ * faults of their own.
+ */
 const ofCondition = (resource: string, condition: Condition, troubles: ReadonlyArray<Trouble>): Fault => {
   const { code, sink } = condition
   const details = { kind: "network", resource, text: textOf(condition) } as const

@@ -18,14 +18,17 @@ const theRest = (first: Fault, count: number): Fault => {
 /** How many groups of dead letters are named. */
 const LETTER_GROUPS = 10
 
-/** Faults with the same result are shortened together. */
+/** The key by which faults are grouped to shorten their list. A fault that is never shortened is its own key. */
 const kinOf = (fault: Fault): unknown => {
   const { kind, cause, severity, resource } = fault
   if (cause === "job_failing") return `${cause} ${resource}`
   return kind === "monitor" || cause === "dead_letters" || isLeftover(fault) ? `${cause} ${severity}` : fault
 }
 
-/** Jobs that fail together mostly have one cause, such as the database of actions, so a server lists them as one. */
+/**
+ * Joins the faults of a server's failing background jobs into one. Jobs that fail together mostly have one cause, such
+ * as the database of actions.
+ */
 const jobsAsOne = (jobs: ReadonlyArray<Fault>): Fault => {
   const { subject: _, ...first } = jobs[0]!
   const common = textOfCause(first.cause)

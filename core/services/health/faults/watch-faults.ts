@@ -5,7 +5,7 @@ import { type Fault, reportedFault, textOfCause } from "./fault.ts"
 
 const NAMED = 3
 
-/** One fault for each network and cause, however many addresses have it. */
+/** The faults of a watch's addresses: one for each network and cause, however many addresses have it. */
 export const watchFaults = ({ id: resource, addresses }: WatchView): ReadonlyArray<Fault> => {
   const all = addresses.flatMap(({ network, address, name, problems }) =>
     problems.map((problem) => ({ ...problem, network, who: name ? `${name} (${address})` : address })),

@@ -8,7 +8,10 @@ const MAX_LENGTH = 50
 
 const folded = (text: string): string => text.normalize("NFKC").toLowerCase()
 
-/** The names that a network lacks. No address is renamed, and none can pose as another by taking its name. */
+/**
+ * Chooses which of the `found` names of addresses to add to a network's `own`. No address is renamed, and none can pose
+ * as another by taking its name.
+ */
 export const newNames = (own: Names = {}, found: Names = {}): Names => {
   const named = new Set(Object.keys(own).map(folded))
   const taken = new Set(Object.values(own).map(folded))

@@ -119,7 +119,10 @@ const recoveredValues = (
   return Object.fromEntries(entries)
 }
 
-/** Adds the monitors that only their own earlier values generate, such as that of one token. */
+/**
+ * Adds to a candidate the existing monitors of its preset that it lacks, generated again from their own earlier values.
+ * An example is the monitor of one token.
+ */
 const withEarlier = Effect.fnUntraced(function* (subject: Subject, candidate: Candidate, given: PresetValues) {
   const { preset } = candidate
   const earlier = earlierValues(subject, preset.name)
@@ -179,7 +182,7 @@ export const suggestedCandidates = Effect.fnUntraced(function* (
   return candidates
 })
 
-/** The first of each id. Two presets may generate the same monitor. */
+/** Keeps the first monitor of each id, because two presets may generate the same monitor. */
 export const distinct = <M extends PlacedMonitor>(monitors: ReadonlyArray<M>): ReadonlyArray<M> =>
   Array.from(Map.groupBy(monitors, idOf).values(), ([first]) => first!)
 

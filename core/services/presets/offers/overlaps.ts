@@ -4,7 +4,10 @@ import { canonicalJson } from "../../../model/canonical.ts"
 import type { GeneratedMonitor } from "../presets.ts"
 import { type Existing, matchesAlike, type PlacedMonitor } from "./existing.ts"
 
-/** Keeps a monitor from leaving events to a sibling that, as the user keeps it, may not report them. */
+/**
+ * Gives a monitor its `predicateAlone` if the sibling to which it leaves some events is disabled or matches otherwise
+ * than generated. Those events might then be reported by neither.
+ */
 export const withoutGap = (
   monitor: GeneratedMonitor,
   sibling: PlacedMonitor | undefined,
@@ -17,7 +20,10 @@ export const withoutGap = (
   return isReliable ? monitor : { ...monitor, definition: { ...definition, predicate } }
 }
 
-/** Whether the monitor that it `overlaps` has the selector with which both report the same events. */
+/**
+ * Whether a second monitor has the selector with which it reports the same events as a generated one that `overlaps`
+ * it.
+ */
 export const isDoubledBy = ({ overlaps }: GeneratedMonitor, { selector }: Readonly<Record<string, unknown>>): boolean =>
   overlaps !== undefined &&
   Predicate.isObject(selector) &&

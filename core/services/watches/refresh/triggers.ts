@@ -77,7 +77,10 @@ export const makeTriggerReader = (network: string, start: Marks) => {
   let { position, fellAt } = start
   let lastMatches: string | undefined
   let lastSample: { readonly events: number; readonly value: number } | undefined
-  /** The time of a sample that may have fallen. Values are stored a moment after it. */
+  /**
+   * The time of a sample whose value may have fallen, until that value is read. Values are stored a moment after their
+   * sample.
+   */
   let awaited: number | null = null
 
   const ofMatches = Effect.fnUntraced(function* (monitor: Revealing, activity: MonitorActivity, end: number) {

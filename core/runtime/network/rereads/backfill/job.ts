@@ -49,7 +49,7 @@ const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }:
   return { network, tested: { definition: withoutReminders, active: active.success } }
 })
 
-/** A source of its own, which uses the requests that the network can spare. */
+/** Builds a separate source for a backfill, which uses only the requests that the network can spare. */
 const sourceOf = Effect.fnUntraced(function* (network: NetworkDefinition) {
   const { condition } = yield* SupervisedNetwork
   const spare: SpareRequests = (node, wanted) =>
@@ -64,7 +64,10 @@ const sourceOf = Effect.fnUntraced(function* (network: NetworkDefinition) {
   )
 })
 
-/** Says where matches are pruned that only the network could find. */
+/**
+ * Returns a problem that names the blocks of a backfill whose live matches are pruned, if there are any. The backfill
+ * cannot find those again, because they depend on what the gate or earlier samples held at the time.
+ */
 const lostLive = Effect.fnUntraced(function* ({ network, monitor, from }: Backfill, { to, effectiveFrom }: Reach) {
   const { matches } = yield* (yield* OwnedNetwork).storage.prunedHistory(network, monitor)
   const lost = overlap(matches, { from: Math.max(from, nextOf(effectiveFrom)), to: to.primary })

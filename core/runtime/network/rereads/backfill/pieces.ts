@@ -41,7 +41,10 @@ export class Pieces {
   #skipped: ReadonlyArray<UnreadRange>
   #problems: ReadonlyArray<string>
 
-  /** @param to where the scan ends. It reads whole blocks, so it may find more. */
+  /**
+   * Continues with the skipped ranges and problems that the job has stored.
+   * @param to where the scan ends. It reads whole blocks, so it may find more.
+   */
   constructor(job: Backfill, to: Cursor) {
     this.#job = job
     this.#to = to
@@ -116,8 +119,8 @@ export class Pieces {
 }
 
 /**
- * An event may resolve this backfill's alert, and be stored as another match by an earlier revision or backfill. Storage
- * would drop the resolution, so it gets an id of its own.
+ * Gives a backfill's resolving match a new id if an earlier revision or backfill has stored another match under its id.
+ * Otherwise storage would drop the resolution.
  */
 export const withOwnResolutions = Effect.fnUntraced(function* ({ network, monitor }: Backfill, emissions: Emissions) {
   const resolving = emissions

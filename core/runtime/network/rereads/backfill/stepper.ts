@@ -51,7 +51,7 @@ export const makeStepper = Effect.fnUntraced(function* (job: Backfill, { to, eff
       findings.waitingFor === waitingFor ? Effect.void : store({ findings: { ...findings, waitingFor } }),
     )
 
-  /** Polls until there is no obstacle, and shows one that lasts. Returns the wait in ms. */
+  /** Waits until `obstacle` gives null, and shows a long wait's reason on the backfill. Returns the wait in ms. */
   const until = Effect.fnUntraced(function* <E>(obstacle: Effect.Effect<string | null, E>) {
     const began = yield* Clock.currentTimeMillis
     for (let polls = 1; ; polls++) {

@@ -21,7 +21,7 @@ const SPENT = `not read: the budget of ${formatCount(SPARE_CALLS)} calls is spen
 /** The first primary that may be checked, by monitor. */
 type Bounds = Map<string, number>
 
-/** Takes each monitor out of the events that are before its bound. */
+/** Removes from each event of a batch the monitors that are not rechecked as far back as its primary. */
 const within = (bounds: Bounds, batch: LateBatch): LateBatch => ({
   ...batch,
   events: batch.events.map((event) => ({
@@ -174,7 +174,10 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
   progress.advance(progress.to, "retracted during the recheck; the network reads these blocks again by itself")
 }, Effect.scoped)
 
-/** Continues with the next run of the source when one ends, so that a reorganisation does not end a long recheck. */
+/**
+ * Reads the rest of a recheck's range. When a run of the source ends, it continues with the next, so that a
+ * reorganisation does not end a long recheck.
+ */
 const readAll = Effect.fnUntraced(function* (progress: RecheckProgress) {
   while (progress.next <= progress.to) {
     const running = yield* untilReading(progress)
