@@ -27,7 +27,7 @@ type Decision<E = never> = Effect.Effect<DeliveryView, DeliveryNotFound | Delive
 
 const LIMIT = { usual: 500, most: 10_000 }
 
-/** Deliveries per transaction, which keeps it to a few ms. */
+/** The most deliveries that a bulk operation changes in one transaction, which keeps that to a few ms. */
 const STEP = 200
 
 /** Operations on many deliveries, oldest first. */

@@ -72,7 +72,7 @@ export interface Part {
   readonly afterPk: number
 }
 
-/** Adds the lookups that the commands need. */
+/** The read operations for operators, with the further lookups that the commands need. */
 export interface InternalQueries extends Queries {
   readonly find: (id: string) => Effect.Effect<Found, DeliveryNotFound | StoreFailed>
   readonly parts: (

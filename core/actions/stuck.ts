@@ -9,7 +9,9 @@ import type { Store } from "./store/store.ts"
 import { readFailing } from "./store/views.ts"
 import type { StuckAction } from "./views.ts"
 
-/** A delivery that has failed is reported after so many attempts, or at this age if its attempts are slow. */
+/**
+ * The limits from which a failing delivery is reported: its number of attempts, or its age if its attempts are slow.
+ */
 const FAILING = { attempts: 5, ageMs: 120_000 }
 
 const missing = (name: string): StuckAction => ({

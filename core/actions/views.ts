@@ -74,7 +74,9 @@ export interface ActionView {
   /** Whether the program declares it. */
   readonly declared: boolean
   readonly subscriptions: ReadonlyArray<{
-    /** The same as `DeliveryView.type`. */
+    /**
+     * The event type that the action subscribes to. It is `match:<monitor>` for a monitor's matches and retractions.
+     */
     readonly type: string
     /** The version of the payload schema. */
     readonly version: number

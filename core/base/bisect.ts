@@ -13,7 +13,10 @@ export const bisect = (low: number, high: number, passes: (at: number) => boolea
   return high
 }
 
-/** Like `bisect`, for a test that is an effect. Unless the result is `high`, it is the last integer that passed. */
+/**
+ * Finds by binary search the first integer above `low` that passes a test which is an effect, or `high` if none below
+ * it does. Unless the result is `high`, it is the last integer that was tested and passed.
+ */
 export const bisectEffect = Effect.fnUntraced(function* <E, R>(
   low: number,
   high: number,

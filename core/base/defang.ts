@@ -1,6 +1,6 @@
-/** What starts a new line or looks like a space. */
+/** Matches characters that start a new line or look like a space. */
 const SPACES = /[\s\u0085\u2800]+/gu
-/** What cannot be seen, changes the direction or is no character. */
+/** Matches code points that cannot be seen, change the direction of the text or are no characters. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Default_Ignorable_Code_Point}\p{Noncharacter_Code_Point}]+/gu
 /** Captures the hidden characters that are part of an emoji, as in ⚠️ and 👩‍💻, and matches the others. */
 const HIDDEN_OR_EMOJI = new RegExp(
@@ -32,8 +32,9 @@ const visible = (text: string, hidden: RegExp, inItsPlace: string): string =>
 export const oneLine = (text: string, length = Infinity): string => cut(visible(text, HIDDEN_OR_EMOJI, "$1"), length)
 
 /**
- * Like `oneLine`, for text that anyone can choose, such as a token's symbol. Hidden characters show as `�`, and links and
- * mentions get brackets, as in `evil[.]com` and `[@]everyone`. Applying it twice changes nothing.
+ * Makes a text that anyone can choose, such as a token's symbol, safe to show as one line of at most `length`
+ * characters. Hidden characters show as `�`, and links and mentions get brackets, as in `evil[.]com` and `[@]everyone`.
+ * Applying it twice changes nothing.
  */
 export const defang = (text: string, length: number): string => {
   // Brackets only make it longer, so the rest would be cut anyway. `LIVE` looks a few characters ahead.
@@ -41,7 +42,10 @@ export const defang = (text: string, length: number): string => {
   return cut(start.replace(LIVE, "[$&]"), length)
 }
 
-/** Like `defang`, but where one of an operator's `names` stands alone, it gets no brackets. */
+/**
+ * Makes untrusted text safe to show with `defang`, but leaves one of an operator's `names` without brackets where it
+ * stands alone.
+ */
 export const defangExcept = (names: Iterable<string>, text: string, length: number): string => {
   let shown = defang(text, length)
   for (const name of names) {

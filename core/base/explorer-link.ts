@@ -38,7 +38,10 @@ const PREFIXED_ALONE = new RegExp(`^${PREFIXED}$`, "i")
 /** A prefixed address in a link. Safe's links have it in a parameter, and once had it in their path. */
 const PREFIXED_IN_LINK = new RegExp(`(?:[?&]safe=|/)${PREFIXED}(?![\\da-z])`, "i")
 
-/** An address after the name of its chain, alone or in a link. */
+/**
+ * Reads an address with the prefix of its chain, such as `eth:0x…`, alone or in a link. Returns null for any other
+ * text.
+ */
 export const readPrefixed = (pasted: string): { readonly prefix: string; readonly id: string } | null => {
   const text = unwrapped(pasted)
   const found = isLink(text) ? PREFIXED_IN_LINK.exec(text.replaceAll(/%3A/gi, ":")) : PREFIXED_ALONE.exec(text)

@@ -2,7 +2,7 @@ import { Clock, Context, Effect, Fiber, Latch, Layer, Scope } from "effect"
 
 /** The time at the end of the drain timeout that is kept for storing outcomes, releasing leases and closing. */
 const CLOSING_MS = 2_000
-/** Reserving time for closing never shortens the drain below this. */
+/** The shortest time in ms to which the drain is cut in order to reserve time for closing. */
 const SHORTEST_DRAIN_MS = 3_000
 
 /** Waits in steps, so that a pause of the process counts as one step only. */

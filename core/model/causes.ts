@@ -43,7 +43,9 @@ export interface CauseRow {
   readonly fails?: Part
   /** The part whose failure would explain it, so that it needs no alert of its own. */
   readonly follows?: Part
-  /** Set if the fault is news even though its part has failed already. */
+  /**
+   * Set if the fault gets an alert of its own even though its part has failed already, because an operator must act.
+   */
   readonly waitsForOperator?: true
   /** Set if the network may still read. The fault then explains no other, and a failure of that network is news. */
   readonly isDelay?: true
@@ -266,7 +268,10 @@ export const TROUBLES = {
 } as const satisfies Record<string, CauseRow & { text: string }>
 
 export interface SkipRow extends CauseRow {
-  /** What ends it: the time for which its monitor works again, a recheck or backfill of its blocks, or only a new revision. */
+  /**
+   * What ends the fault of a skipped range: the time for which its monitor works again, a recheck or backfill of its
+   * blocks, or only a new revision.
+   */
   readonly endsBy: "time" | "recheck" | "backfill" | "revision"
   /** The recheck that starts by itself. A spare one reads cheaply and within a budget, once the range has ended. */
   readonly automatic?: "thorough" | "spare"
@@ -402,7 +407,7 @@ export const OF_ADDRESSES = {
   },
 } as const satisfies Record<string, CauseRow & { text: string }>
 
-/** What is found by a look at the resources and the database. */
+/** The causes of the faults that are found by examining the resources and the database, by their code. */
 const FINDINGS = {
   server_unreachable: {
     ...warning,

@@ -4,21 +4,21 @@
  */
 
 export const conditionCodes = [
-  /** It has no enabled monitor. This is no fault. */
+  /** The network has no enabled monitor. This is no fault. */
   "network_idle",
-  /** It cannot run as it is defined. */
+  /** The network cannot run as it is defined. */
   "network_failed",
-  /** Its source fails, and tries again. */
+  /** The network's source fails, and tries again. */
   "network_error",
-  /** It starts anew after an unexpected failure. */
+  /** The network starts anew after an unexpected failure. */
   "network_restarting",
-  /** It waits for `sink`. */
+  /** The network waits for the condition's `sink`. */
   "network_held",
-  /** After a restore, it waits until `sink` accepts a reset. */
+  /** After a restore, the network waits until the condition's `sink` accepts a reset. */
   "reset_refused",
-  /** It waits for the database. */
+  /** The network waits for the database. */
   "storage_error",
-  /** Its owner `server` does not answer. */
+  /** The `server` that owns the network does not answer. */
   "owner_silent",
   "sink_failed",
   "sink_paused",
@@ -33,9 +33,9 @@ export interface Condition {
   /** The reason, in the words of the plugin, database or operator that gave it. */
   readonly detail?: string
   readonly sink?: string
-  /** The server of a cluster on which it holds. */
+  /** The server of a cluster on which the condition holds. */
   readonly server?: string
-  /** Describes the rollback that it delays. */
+  /** A description of the rollback that the condition delays. */
   readonly rollback?: string
   /** Why a sink that has failed is paused too. */
   readonly paused?: string

@@ -10,7 +10,10 @@ export const durationMs = (text: string): number => {
 
 const PERIOD_UNITS: Readonly<Record<string, number>> = { ...UNITS, min: UNITS.m, w: 7 * UNITS.d }
 
-/** Like `durationMs`, for a period that is typed and not stored. It may also be `1w`, `1h30m` or `7 min`. */
+/**
+ * The milliseconds of a period that a user types, such as `90s`, `1w`, `1h30m` or `7 min`; NaN if the text is none. It
+ * accepts more forms than `durationMs`, because such a period is not stored.
+ */
 export const periodMs = (text: string): number => {
   let sum = 0
   const rest = text.trim().replaceAll(/(\d+) ?([a-z]+) ?/gy, (_, count: string, unit: string) => {

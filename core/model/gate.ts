@@ -31,13 +31,13 @@ export const normalGate = (gate: GateDefinition): Gate => {
   }
 }
 
-/** Whether its matches are alerts, which fire and resolve. */
+/** Whether a gate's matches are alerts, which fire and resolve. */
 export const isAlertGate = ({ type }: Pick<Gate, "type">): boolean => type === "edge" || type === "absence"
 
-/** Whether it also observes the events for which the predicate is false. */
+/** Whether a gate also observes the events for which the monitor's predicate is false. */
 export const observesMisses = (gate: Gate): boolean =>
   gate.type === "edge" || (gate.type === "absence" && gate.opens !== undefined)
 
-/** Whether its keys are known in advance, and have a clock before their first hit. */
+/** Whether a gate's keys are known in advance, and have a clock before their first hit. */
 export const expectsKeys = (gate: Gate): boolean =>
   gate.type === "absence" && gate.opens === undefined && (gate.by === null || gate.keys !== undefined)

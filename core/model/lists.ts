@@ -3,14 +3,16 @@ export interface ListUse {
   readonly list: string
   /** Where the list is named, for messages. */
   readonly path: string
-  /** If an expression names it: where its id is. */
+  /** The offsets of the list's id in the expression that names the list, if one does. */
   readonly span?: { readonly start: number; readonly end: number }
   /**
    * The path of the event's field that must be a member, such as `["args", "to"]`. The runtime drops other events, and
    * scans blocks again that were read without a new member.
    */
   readonly field?: ReadonlyArray<string>
-  /** Instead of `field`: the paths of several fields, of which one must be a member. */
+  /**
+   * The paths of several fields of the event, of which at least one must be a member of the list. It replaces `field`.
+   */
   readonly anyField?: ReadonlyArray<ReadonlyArray<string>>
   /**
    * Set if the source must search the past of a value that is new to the list before it finds the value's events. The
@@ -19,7 +21,10 @@ export interface ListUse {
   readonly isSearched?: boolean
   /** Returns what was expected if a value cannot be used here, and otherwise null. Such values are refused. */
   readonly check?: (value: string) => string | null
-  /** Like `check`, for values that earlier releases accepted. Only the API refuses them; elsewhere they cause a warning. */
+  /**
+   * Returns what was expected if a value cannot be used here although earlier releases accepted it, and otherwise null.
+   * Only the API refuses such values; elsewhere they cause a warning.
+   */
   readonly checkStrictly?: ((value: string) => string | null) | undefined
   /** Converts a value to the text of the field, if the two can differ. */
   readonly encode?: (value: string) => string

@@ -129,7 +129,7 @@ class Output {
     this.#length = start + size
   }
 
-  /** Writes the same bytes as `int`, without converting to a bigint. */
+  /** Writes a safe integer with the same bytes as `int`, without converting it to a bigint. */
   number(value: number): void {
     let magnitude = Math.abs(value)
     let size = 0

@@ -47,8 +47,8 @@ const endOfString = (text: string, start: number): number => {
 }
 
 /**
- * @internal Like `isTooDeep`, for JSON that is not parsed yet. Parsing megabytes of brackets takes fifty times their
- * size.
+ * @internal Whether the arrays and objects of a JSON text nest deeper than the limit. It does not parse the text,
+ * because parsing megabytes of brackets takes fifty times their size.
  */
 export const isTextTooDeep = (text: string, limit = MAX_NESTING): boolean => {
   if (!hasManyBrackets(text, limit)) return false

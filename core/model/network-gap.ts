@@ -1,4 +1,4 @@
-/** Gaps that share a fault. */
+/** One or more ranges of blocks that a network has left unread, which are reported as one fault. */
 export interface NetworkGap {
   /** An id that stays the same while a recheck narrows the gaps. Null for those that are too old to be a fault. */
   readonly id: string | null
@@ -7,7 +7,7 @@ export interface NetworkGap {
   readonly text: string
   /** In ms since 1970. */
   readonly since: number
-  /** How many of them are only minutes old. */
+  /** How many of the gaps are only minutes old. */
   readonly recent: number
 }
 

@@ -18,7 +18,7 @@ export type Problem = typeof Problem.Type & {
    * `resources` and stored definitions it is only a warning.
    */
   readonly tolerated?: true
-  /** Set if it only stands for this many problems that are not shown. */
+  /** Set on a placeholder: the number of further problems that it stands for, which are not shown. */
   readonly omitted?: number
 }
 

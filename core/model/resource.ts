@@ -31,7 +31,10 @@ export const MAX_DEFINITION_BYTES = 64 * 2 ** 20
 /** The most bytes of a list's seed file. A million addresses take 43 MB. */
 export const MAX_LIST_BYTES = 256 * 2 ** 20
 
-/** @internal What to say about an input above such a limit, after its name. */
+/**
+ * @internal The end of a message about an input above a limit in bytes, such as `is larger than 64 MiB, which is the
+ * limit`.
+ */
 export const tooLarge = (limit: number): string => `is larger than ${limit / 2 ** 20} MiB, which is the limit`
 
 /** JSON that core stores unchanged and the plugin's Schema decodes. */

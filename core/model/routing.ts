@@ -4,7 +4,7 @@ import { type MonitorDefinition, OwnId, ResourceId } from "./resource.ts"
 import { parseTime, TIME_PATTERN } from "./time.ts"
 import { Comment, SEVERITIES, WrittenLabels, WrittenSeverity } from "./wording.ts"
 
-/** A list that is not empty. One value stands for a list of it. */
+/** The schema of a list that is not empty. A single value is read as a list of that value. */
 const oneOrMore = <A extends string, E>(item: Schema.Codec<A, E>, name: string, ifEmpty: string) =>
   Schema.Union([
     Schema.Array(item).check(Schema.isMinLength(1, { message: `is an empty list, ${ifEmpty}` })),

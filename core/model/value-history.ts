@@ -61,7 +61,10 @@ const insertGap = (points: Array<Point>, primary: number): void => {
   if (before?.[2] != null) insert(points, [primary, before[1], null])
 }
 
-/** Adds points that belong together. Late ones go to their place. */
+/**
+ * Inserts points into a series in the order of their primaries, with a gap before them if they follow a pause in the
+ * samples.
+ */
 export const addPoints = (points: Array<Point>, added: ReadonlyArray<Point>): void => {
   if (added.length > 0 && followsPause(points, added[0]!)) insertGap(points, added[0]![0] - 1)
   for (const point of added) insert(points, point)
@@ -73,7 +76,7 @@ export const memberIn = ({ members }: ValueHistory, key: string, numbers: number
   return found ?? members.at(-1)!
 }
 
-/** Adds what a later history has up to a primary. */
+/** Adds the points and skipped primaries of the history `later` to `history`, up to the primary `upTo`. */
 export const mergeHistory = (history: ValueHistory, later: ValueHistory, upTo = Infinity): void => {
   history.skipped.push(...later.skipped.filter((primary) => primary <= upTo))
   for (const { key, hitAt, series } of later.members) {
@@ -120,7 +123,10 @@ const thinPoints = (points: Array<Point>, limit: number, detail: Detail): Array<
 
 const endOf = ({ series }: MemberHistory): number => series[0]!.at(-1)?.[1] ?? 0
 
-/** Bounds a history. The members that passed the predicate last come first. */
+/**
+ * Drops members and points from a history until it is within its limits. The members that passed the predicate most
+ * recently are kept first.
+ */
 export const thinHistory = (history: ValueHistory, detail: Detail): void => {
   const numbers = history.members[0]?.series.length ?? 1
   const newest = history.members.toSorted((a, b) => endOf(b) - endOf(a))

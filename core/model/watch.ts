@@ -100,9 +100,12 @@ export interface Derivation {
   readonly since?: Readonly<Record<string, number>>
   /** The ids in `since` whose monitors replace earlier ones, and judge some of their blocks again. */
   readonly replaced?: ReadonlyArray<string>
-  /** The ids of its monitors of what a stranger may have sent. They never page, and their errors are no faults. */
+  /**
+   * The ids of the address's monitors for assets that a stranger may have sent. They never page, and their errors are
+   * no faults.
+   */
   readonly warnsOnly?: ReadonlyArray<string>
-  /** The ids of its monitors of those who control it now. */
+  /** The ids of the monitors that watch the address's current controllers. */
   readonly ofControllers?: ReadonlyArray<string>
   /** Only for a wallet: the ids of the monitors that page if its holdings leave. */
   readonly keepers?: ReadonlyArray<string>

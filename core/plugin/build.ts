@@ -180,6 +180,6 @@ const build = Effect.fnUntraced(function* <Built>(
 export const makeSink = (plugin: SinkPlugin, config: unknown, written: unknown): Building<Sink> =>
   build(plugin, config, written, guardSink, maskSink)
 
-/** Builds a source, like `makeSink`. */
+/** Builds a source from its decoded config. `written` is that config before it was decoded. */
 export const makeSource = (plugin: SourcePlugin, config: unknown, written: unknown): Building<Source<unknown>> =>
   build(plugin, config, written, guardSource, maskSource)

@@ -54,7 +54,9 @@ export interface PluginDirectory {
   readonly snapshot: () => string
 }
 
-/** Like `loadDirectory`, but each `load` imports a plugin again if any of its files has changed. */
+/**
+ * A plugin directory that can be loaded repeatedly. Each `load` imports a plugin again if any of its files has changed.
+ */
 export const reloadableDirectory = (directory: string | URL, timeLimit: Duration.Input): PluginDirectory => {
   /** The imported plugins by the JSON of their entry, which changes when a symbolic link gets another target. */
   const imported = new Map<string, { readonly url: string; readonly loaded: LoadedEntry }>()

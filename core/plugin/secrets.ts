@@ -10,7 +10,7 @@ export class SecretUnavailable extends Schema.TaggedError<SecretUnavailable>()("
   }
 }
 
-/** `env:NAME` or `file:PATH`. */
+/** The schema of a reference to a secret: `env:NAME` or `file:PATH`. */
 export const SecretReference = Schema.String.check(
   Schema.isPattern(/^(env:[A-Za-z_][A-Za-z0-9_]*|file:.+)$/, { expected: "a reference: env:NAME or file:PATH" }),
 )

@@ -3,13 +3,16 @@ import { Context, Effect, type Fiber, Tracer } from "effect"
 type Attributes = Readonly<Record<string, string | number>>
 
 export interface SpanOptions {
-  /** The first is the parent and the others become links. Empty makes a root span. Defaults to the current span. */
+  /**
+   * The spans that the new span follows from. The first is its parent, and the others become links. An empty list makes
+   * a root span. By default, the parent is the current span.
+   */
   readonly parents?: ReadonlyArray<Tracer.AnySpan>
   readonly kind?: Tracer.SpanKind
   readonly attributes: Attributes
 }
 
-/** Collectors usually keep this many links per span. */
+/** The most links that a span gets. Collectors usually keep no more. */
 const LINKS = 128
 
 /** Whether tracing is on. Effect's default tracer exports nothing, so it does not count. */

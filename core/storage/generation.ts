@@ -22,10 +22,15 @@ export const GENERATION = "generation"
 /** The row of `counters` with a random number that a database shares only with its backups. */
 export const DATABASE_ID = "database"
 
-/** The source record that marks a restored network. Without the next one, its sinks are due a reset. */
+/**
+ * The key of the source record that marks a restored network. While the network has no `RESET_RECORD`, its sinks are
+ * due a reset.
+ */
 export const RESTORED_RECORD = "blockwatcher:restored"
 
-/** The source record that marks the cursor for which the sinks of such a network have received a reset. */
+/**
+ * The key of the source record that marks the cursor for which the sinks of a restored network have received a reset.
+ */
 export const RESET_RECORD = "blockwatcher:reset"
 
 export const generationAt = (ms: number): number => Math.ceil((ms - ORIGIN_MS) / 1000)

@@ -6,7 +6,7 @@ import type { ListEntry } from "./operations/lists.ts"
 import { execute, select } from "./orm.ts"
 import type { ResourceChanges } from "./stored.ts"
 
-/** Values per entry. */
+/** The most values in one entry of the lists' log. A larger change takes several entries. */
 const VALUES = 1000
 
 export const valuesOf = (lines: string): ReadonlyArray<string> => (lines === "" ? [] : lines.split("\n"))

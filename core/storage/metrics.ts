@@ -6,7 +6,7 @@ import type { StorageOperations } from "./storage.ts"
 
 const SECONDS = [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10]
 
-/** A failed operation that is not tried again stops counting after this time. Retries come sooner. */
+/** How long in ms a failed operation counts as a sign of an outage if it is not tried again. Retries come sooner. */
 const FORGET_MS = 20_000
 
 const SIZE_EVERY = "30 seconds"

@@ -27,7 +27,10 @@ export const select = (
 ): Promise<ReadonlyArray<Readonly<Record<string, any>>>> =>
   em.getConnection().execute(statement, [...values], "all", em.getTransactionContext())
 
-/** Like `select`, but returns the number of changed rows. */
+/**
+ * Runs a statement in the transaction of `em`, and returns the number of changed rows. Its parameters are written as
+ * `?`.
+ */
 export const execute = async (
   em: EntityManager,
   statement: string,

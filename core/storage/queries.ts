@@ -40,7 +40,10 @@ export function* run(statement: Sql, ...values: ReadonlyArray<Value>): Queries<n
   return values.some(isEmptyList) ? 0 : ((yield { method: "run", statement, values }) as number)
 }
 
-/** Like `Queries`, in a transaction. It may also ask for the statements that each database has for itself. */
+/**
+ * Logic that both databases share and that runs in a transaction. Besides statements, it may yield calls of `Bulk`,
+ * which each database implements in its own way.
+ */
 export type Writes<A> = Generator<Query | BulkCall, A, unknown>
 
 /** A call of a member of `Bulk`, as `bulk` in bulk.ts makes it. */

@@ -103,7 +103,10 @@ export interface SeedRecord {
 export interface ResourceChanges {
   /** The expected version. The change fails with `StaleResources` if the stored version differs. */
   readonly basedOn?: number
-  /** The expected stamp, which is checked likewise, and the stamp for the new version. */
+  /**
+   * The stamp that the stored version must have, and the stamp for the new version. The change fails with
+   * `StaleResources` if the stored stamp differs.
+   */
   readonly stamps?: { readonly basedOn: string | null; readonly next: string }
   readonly putNetworks?: ReadonlyArray<Stored<NetworkDefinition>>
   readonly putMonitors?: ReadonlyArray<StoredMonitor>

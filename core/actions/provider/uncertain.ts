@@ -45,7 +45,10 @@ const SERVER_ERROR = new RegExp(
   "i",
 )
 
-/** Where a status is put without a word for it, as in `${status} ${body}`. The commonest ones count anywhere. */
+/**
+ * Matches a 5xx status that no word introduces, as in `${status} ${body}`. It must start the text, or follow a colon or
+ * an opening bracket. The commonest ones, 502 to 504, also count after a space.
+ */
 const BARE_STATUS = new RegExp(
   String.raw`(?<!(?:\b(?:id|no|order|invoice|account|user|customer)|#)\W{0,3})(?:(?<=^|[:([]\s?)|(?<=\s)(?=50[234]))${STATUS}(?! (?:is|was|has)\b)`,
   "i",

@@ -33,7 +33,7 @@ export const settleDelivery = (
 interface Ending extends Pick<Executed, "staging" | "emitted"> {
   readonly job: Job
   readonly written: Store
-  /** Its changes, if they are only inserts. */
+  /** The rows that the run inserts, if it changes nothing else. Null if its changes need a flush. */
   readonly inserts: ReadonlyArray<NewRow> | null
   /** Whether the delivery is in the store that actions write to. */
   readonly own: boolean

@@ -48,7 +48,7 @@ export interface Running extends Environment {
   ) => Effect.Effect<void>
 }
 
-/** Adds what the runner itself provides. */
+/** The dependencies for processing a delivery, including those that the runner itself provides. */
 export interface InRunner extends Running {
   /** Frees the run's concurrency slot while it waits for its commit. */
   readonly withoutSlot: <A, E>(action: string, commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
@@ -356,7 +356,7 @@ const giveBack = Effect.fnUntraced(function* (job: Job, running: Running, outcom
   return outcome
 })
 
-/** Ignores a lost lease: the new holder settles the delivery. */
+/** Runs a write that settles a delivery, and ignores a lost lease, because the new holder then settles the delivery. */
 const settled = (write: Effect.Effect<void, StoreFailed>): Effect.Effect<void, StoreFailed> =>
   Effect.catchIf(
     write,

@@ -28,7 +28,7 @@ export const releaseUnkeyed = (store: Store, registry: Registry): Effect.Effect<
     return released > 0
   })
 
-/** Unreadable payloads per query. */
+/** How many deliveries with an unreadable payload one query reads. */
 const PAGE = 200
 
 /** Requeues the deliveries that another release, older or newer, parked and whose payload this one reads. */

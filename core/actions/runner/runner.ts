@@ -48,7 +48,7 @@ const SWEEP_EVERY = "10 seconds"
 /** How long releasing the remaining deliveries may take after the drain, in ms. */
 const CLOSE_MS = 2_000
 
-/** Rows that one step may touch, which keeps it to a few ms. */
+/** How many deliveries or events one step of a sweep reads, which keeps the step to a few ms. */
 const STEP = 200
 
 /** How many deliveries a sweep remembers to look at again. The records of further ones may stay. */

@@ -1,4 +1,7 @@
-/** Reservations leave this many slots to busy actions, or three quarters of all if that is less. */
+/**
+ * How many slots stay available to busy actions when others are reserved for idle ones. It is three quarters of all
+ * slots if that is less.
+ */
 const SHARED = 12
 
 /** Enough slots to reserve one for every action, however many of the others hang. */

@@ -2,8 +2,8 @@ import type { RecordedCall } from "../store/calls.ts"
 import type { Code } from "../store/deliveries.ts"
 
 /**
- * Ends a run regardless of the action's result: the delivery is parked, a later run has begun, or the run counts as a
- * failed attempt.
+ * A decision that ends a run regardless of the action's result: the delivery is parked, a later run has begun, or the
+ * run counts as a failed attempt.
  */
 export type RunVerdict =
   | { readonly kind: "park"; readonly code: Code; readonly reason: string; readonly reader: number | null }

@@ -64,7 +64,10 @@ export const holdNumbers = async (
   return new Map(rows.map(({ subject, number }) => [subject, Number(number)]))
 }
 
-/** Like `holdNumbers` for one run. Throws `Overtaken` if a later run has begun. */
+/**
+ * Throws `Overtaken` if a later run than this one has begun, and otherwise blocks new runs of its subject until the
+ * transaction ends.
+ */
 export const holdNumber = async (session: Session, { subject, number }: RunId): Promise<void> => {
   if ((await holdNumbers(session, [subject])).get(subject) !== number) throw new Overtaken()
 }

@@ -2,7 +2,10 @@ import { BigIntType, DecimalType, type EntityProperty, type MikroORM, ReferenceK
 import { Effect } from "effect"
 import { select } from "../../storage/orm.ts"
 
-/** Whether it holds numbers with more digits than a JavaScript number has. Counters never get that far. */
+/**
+ * Whether an entity's property can hold more digits than a JavaScript number has. Generated keys and versions do not
+ * count, because they never get that far.
+ */
 const needsEveryDigit = (property: EntityProperty): boolean => {
   const { kind, persist, autoincrement, version, customType, runtimeType, columnTypes } = property
   if (kind !== ReferenceKind.SCALAR || persist === false || autoincrement || version) return false

@@ -46,7 +46,9 @@ export interface Sessions {
   readonly any: Session
   /** Runs `work` in a transaction, and rolls back if it throws. */
   readonly begin: <A>(work: (session: Session) => Promise<A>) => Promise<A>
-  /** Like `begin`, but on SQLite takes the write lock first. */
+  /**
+   * Runs `work` in a transaction, and rolls back if it throws. Unlike `begin`, it first takes the write lock on SQLite.
+   */
   readonly transaction: <A>(work: (session: Session) => Promise<A>) => Promise<A>
 }
 

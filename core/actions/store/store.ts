@@ -13,7 +13,10 @@ export interface Store extends Transactions {
   readonly tenantProperty: string
   /** Makes sure that the loss of what was just written would be noticed, if the database can lose commits. */
   readonly stamp?: Effect.Effect<void, StorageError> | undefined
-  /** Like `write`, but uses a second queue if the database supports concurrent writers. */
+  /**
+   * Runs a write in a shared transaction of a second queue, so that it does not wait for those of `write`. SQLite has
+   * only one writer, so there it is `write` itself.
+   */
   readonly writeInParallel: Transactions["write"]
 }
 

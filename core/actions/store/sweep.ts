@@ -47,7 +47,7 @@ export const readSucceeded = async (
   }
 }
 
-/** Those of the keys whose deliveries still exist, and did not succeed before `before`. */
+/** Returns those of these `pks` whose deliveries still exist, and did not succeed before the time `before`. */
 export const readKept = async (
   session: Session,
   pks: ReadonlyArray<number>,

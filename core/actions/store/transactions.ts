@@ -35,7 +35,7 @@ export interface Transactions {
    * failure rolls back only its own changes.
    */
   readonly write: <A>(operation: string, work: (session: Session) => Promise<A>) => Effect.Effect<A, StoreFailed>
-  /** Like `write`, for an item of a `Kind`. */
+  /** Writes one item of a `Kind` in the next shared transaction, and returns after the commit. */
   readonly writeOf: <Item>(kind: Kind<Item>, item: Item) => Effect.Effect<void, StoreFailed>
 }
 

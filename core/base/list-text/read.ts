@@ -5,7 +5,7 @@ import { hasBarHeading, readTable, separatorOf } from "./table.ts"
 
 /* Seeds and the console share this reader, so its folder imports nothing else. */
 
-/** One value in quotes or without them, between empty cells and before a comment. */
+/** Matches a row with one value in quotes, which may stand between empty cells and before a comment. */
 const QUOTED = /^[\s,;]*=?["“'‘](.*?)["”'’][\s,;]*(?:#.*)?$/
 const EMPTY_CELLS = /^[\s,;]+|(?<![\s,;])[\s,;]+$/g
 

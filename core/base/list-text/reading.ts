@@ -47,7 +47,7 @@ export class Reading {
     if (/^#\s*\d+\.? *[,;\t|]/.test(row)) this.#numbered.push(line)
   }
 
-  /** Reports the comments if they were probably meant as rows. */
+  /** Adds a warning or an error if skipped comments look like numbered rows, such as `#1, 0x…`. */
   reportNumberedRows(): void {
     const [line] = this.#numbered
     if (line === undefined || (this.values.length > 0 && this.#numbered.length < this.comments)) return

@@ -78,9 +78,12 @@ export const hasBarHeading = (row: string): boolean => {
 
 interface Column {
   readonly index: number
-  /** The line of its first value. */
+  /** The line of the column's first value. */
   readonly line: number
-  /** From that line on, the number of its values minus that of its other cells that are not empty. */
+  /**
+   * The number of the column's values minus that of its other cells, from its first value on. Empty cells and a
+   * spreadsheet's errors do not count.
+   */
   lead: number
 }
 
@@ -142,7 +145,7 @@ function* readColumn(
   return reading
 }
 
-/** Text above the first address that is not a mistyped one. */
+/** Whether a cell above a column's first address is a title, and not a mistyped address. */
 const isTitle = (cell: string): boolean => !/^0x|[\da-z]{20}|\dE\+\d|\.[a-z]+$/i.test(cell)
 
 /** Reads a table's one column of addresses, or else of hex values. Null if it has neither. */

@@ -41,7 +41,7 @@ const inputOf = (ast: AST): AST => {
   return hasMembers && ast.encoding.length === 1 && hasDefault(ast) ? ast : inputOf(ast.encoding.at(-1)!.to)
 }
 
-/** Effect's own conversion, which knows the checks. */
+/** Converts a schema to JSON Schema with Effect's own conversion, which knows the checks. */
 const converted = (ast: AST): JsonObject => {
   const { schema, definitions } = Schema.toJsonSchemaDocument(Schema.make<Schema.Top>(ast))
   const { $ref } = schema

@@ -110,7 +110,7 @@ export const problemsWith =
   (json) =>
     Result.match(decodeConfig(schema, json), { onFailure: (problems) => Effect.succeed(problems), onSuccess: next })
 
-/** The check that sinks and sources share. */
+/** The check that a sink or source plugin refuses each of these configs and says why. */
 export const refusesConfigs = (
   plugin: Plugin,
   environment: ConformanceEnvironment,

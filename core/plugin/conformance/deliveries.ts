@@ -50,7 +50,7 @@ const exposed = <A>(effect: Effect.Effect<A>) => awaitable(effect, Context.empty
 
 /** Makes deliveries as the runtime does, and holds their receipts. */
 export class Deliveries {
-  /** By the key of their item. */
+  /** The receipts that the sink has kept, by the key of their delivery item. */
   readonly receipts = new Map<string, Json>()
 
   match(match: Match): Waiting {

@@ -6,10 +6,10 @@ import type { Egress } from "../egress.ts"
 import type { Secrets } from "../secrets.ts"
 import type { InterestSet, LateBatch, Resume, Source, SourceBatch } from "../contract/source.ts"
 
-/** The depth of the journal. */
+/** The `depth` that the checks give a run: how many primaries can be rolled back. */
 const DEPTH = 1024
 
-/** Primaries, inclusive. */
+/** A range of primaries. Both ends are included. */
 export interface Range {
   readonly from: number
   readonly to: number

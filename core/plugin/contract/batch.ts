@@ -129,7 +129,8 @@ export interface Skipped {
    */
   readonly code?: SkipCode
   /**
-   * Set if the interest got nothing at all of them: the chain's time at their end, in ms. No `absence` counts the time before.
+   * The chain's time in ms at the end of the skipped primaries. It is set only if the interest got nothing at all from
+   * them. No `absence` gate counts the time before it.
    *
    * @internal
    */
@@ -157,7 +158,10 @@ export interface Decoding {
   readonly subject: string
   /** Why an event did not decode, shown as the monitor's `error`; null if one did. After that, it is only a `warning`. */
   readonly problem: string | null
-  /** @internal As in a `Finding`. */
+  /**
+   * @internal The text to show instead of `problem` if that advises an edit and a watch derives the monitor, which
+   * nobody can edit.
+   */
   readonly ifDerived?: string | undefined
 }
 

@@ -51,13 +51,13 @@ export interface RecheckedPiece {
   /** By interest: why its events cannot be looked for yet. The rest of the range then counts as unchecked for it. */
   readonly pending?: ReadonlyMap<string, string>
   /**
-   * With `isSpare`: how many calls it took.
+   * How many calls to the node this piece took, if the request has `isSpare`.
    *
    * @internal
    */
   readonly calls?: number
   /**
-   * What only some interests miss of it.
+   * The primaries of this piece whose events only some interests miss.
    *
    * @internal
    */

@@ -31,11 +31,14 @@ export interface Interest<Selector> {
    */
   readonly mayMatch?: (fields: Fields) => boolean
   /**
-   * Like `mayMatch`, for the predicate alone. The two differ for gates such as `edge`, which also need events that are
-   * no hits.
+   * Whether the monitor's predicate may hold for an event of which only these fields are known. This differs from
+   * `mayMatch` for gates such as `edge`, which also need events that are no hits.
    */
   readonly mayHit?: (fields: Fields) => boolean
-  /** Changes with the monitor's selector, predicate or gate. `late` ignores the events from before such a change, unless it is given their `selector`. */
+  /**
+   * The revision of the monitor's selector, predicate and gate. `late` ignores the events from before a change of it,
+   * unless it is given their `selector`.
+   */
   readonly revision?: string
   /** True if an event that is held back and emitted late can cause a false alert, as with the gate `absence`, unless its deferral has `holdsClock`. */
   readonly mustBeOnTime?: boolean
@@ -45,8 +48,8 @@ export interface Interest<Selector> {
    */
   readonly since?: number | undefined
   /**
-   * Where a monitor of a watch stands at this moment. Funds that move between the holdings of one watch have not left
-   * while a keeper has them.
+   * Returns the monitor's current role in its watch, or undefined if no watch derives it. A source needs it because
+   * funds that move between the holdings of one watch have not left while a monitor with `isKeeper` guards them.
    */
   readonly custody?: (() => Custody | undefined) | undefined
   /** The views of the lists that the selector's description names, if it names any. */

@@ -136,13 +136,16 @@ export interface Sink {
   readonly closeIncident?: (key: string, receipt: Json) => Effect.Effect<void, DeliveryError>
   /** Verifies the credentials without posting anything. */
   readonly check?: Effect.Effect<SinkCheck>
-  /** Like `deliver`, for the reset after a restore. Without it, a definition with `resets` is rejected. */
+  /**
+   * Makes one attempt to deliver the reset that follows a restore. Without this hook, a definition with `resets` is
+   * rejected.
+   */
   readonly reset?: (event: ResetEvent, delivery: Delivery) => Effect.Effect<void, DeliveryError>
   /** The timeout of one attempt. Core then interrupts it and counts it as `Transient`. */
   readonly timeoutMs: number
   /** Set this if digests would not be sent correctly: why, and what to do. Core warns if the sink can get digests. */
   readonly noDigests?: string
-  /** Like `noDigests`, if it holds only for the digests that `aggregate` collects. */
+  /** Set this if only the digests that `aggregate` collects would not be sent correctly: why, and what to do. */
   readonly noAggregate?: string
   /**
    * Mistakes in the config for which a new or changed one is refused. A stored one still runs, with a warning. Mark one

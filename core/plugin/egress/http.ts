@@ -34,7 +34,7 @@ export interface HttpResponse {
   readonly status: number
   /** The headers, with their names in lower case. */
   readonly headers: Readonly<Record<string, string>>
-  /** The caller owns this buffer. */
+  /** The bytes of the response's body. The caller owns this buffer. */
   readonly body: Uint8Array
 }
 

@@ -6,7 +6,7 @@ import { HttpFailure } from "./http.ts"
 
 /** A WebSocket to open, with its limits. */
 export interface SocketRequest {
-  /** `ws://` or `wss://`. */
+  /** The URL to connect to, which starts with `ws://` or `wss://`. */
   readonly url: URL
   readonly headers: Readonly<Record<string, string>>
   /** The time limit in ms for connecting and the handshake together. */

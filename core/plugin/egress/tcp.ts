@@ -9,7 +9,7 @@ export interface TcpRequest {
   /** A name or an IP address. An IPv6 address may be in brackets, as in a URL. */
   readonly host: string
   readonly port: number
-  /** Covers resolving the name and connecting, in ms. No step lasts longer than 10 s. */
+  /** The time limit in ms for resolving the name and connecting together. No step lasts longer than 10 s. */
   readonly timeoutMs: number
 }
 

@@ -8,10 +8,12 @@ const CONNECTIONS_PER_ORIGIN = 64
 
 const GZIP = /^(x-)?gzip$/i
 const GZIP_FIRST_BYTE = 0x1f
-/** Unpacking stops at most this far beyond the limit. */
+/**
+ * The size in bytes of the chunks in which a gzip body is unpacked. Unpacking stops at most this far beyond the limit.
+ */
 const UNPACKED_CHUNK = 64 * 1024
 
-/** More than gzip needs for a body of this size, even if that does not shrink. */
+/** An upper bound for the size in gzip of a body with so many bytes, even if the body does not shrink. */
 const packedSizeOf = (bytes: number): number => 1.01 * bytes + 1024
 
 const flatten = (headers: Readonly<Record<string, string | Array<string> | undefined>>) => {

@@ -29,11 +29,11 @@ class AwaitableEffect<A, E> extends Effectable.Class<A, E> implements PromiseLik
   }
 }
 
-/** The effect, for which `await` calls `run`. */
+/** Wraps an effect so that it can also be awaited. `await` then calls `run`. */
 export const awaitableBy = <A, E>(effect: Effect.Effect<A, E>, run: () => Promise<A>): Awaitable<A, E> =>
   new AwaitableEffect(effect, run)
 
-/** The effect, which `await` runs with these services, until the calling hook is given up. */
+/** Wraps an effect so that `await` runs it with these services, until the calling hook is given up. */
 export const awaitable = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<never>): Awaitable<A, E> =>
   awaitableBy(effect, async () => {
     const signal = hookSignal()

@@ -94,7 +94,10 @@ const streamOf = (value: any, call: HookCall): Stream.Stream<unknown, unknown> =
   )
 }
 
-/** Like `callHook`, for a hook that returns a Stream. */
+/**
+ * Calls a hook that returns a Stream, and checks each of its elements. `classify` turns any failure into one that the
+ * caller knows.
+ */
 export const streamHook = <E>(
   hook: string,
   body: () => unknown,

@@ -9,5 +9,8 @@ export const builtInDirectories: ReadonlyArray<URL> = [
   new URL("../../../plugins/sinks/", import.meta.url),
 ]
 
-/** Users may have given any other name to a plugin of their own before it became that of a built-in one. */
+/**
+ * The names of the built-in plugins that never give way to a user's plugin. Users may have given any other name to a
+ * plugin of their own before it became that of a built-in one.
+ */
 export const RESERVED_NAMES: ReadonlyArray<string> = ["evm-rpc", "evm-mempool", "http-json", "webhook", "script", "log"]

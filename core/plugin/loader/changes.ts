@@ -2,7 +2,10 @@ import { Effect } from "effect"
 
 const POLL = "500 millis"
 
-/** Editors write a file in several steps, and a checkout changes many files. */
+/**
+ * How long the files must stay the same before a change counts. Editors write a file in several steps, and a checkout
+ * changes many files.
+ */
 const QUIET = "200 millis"
 
 /**

@@ -50,7 +50,7 @@ export const filesOf = (entry: string): ReadonlyArray<{ readonly path: string; r
     return stamp === undefined ? [] : [{ path: fileURLToPath(url), stamp }]
   })
 
-/** Makes Node read the CommonJS modules among them again. */
+/** Removes the CommonJS modules that are reachable from `entry` from Node's cache, so that Node reads them again. */
 export const forgetRequired = (entry: string): void => {
   const { cache } = createRequire(import.meta.url)
   const urls = [...reachableFrom(entry)].filter((url) => versionOf(url) === "")
@@ -62,8 +62,9 @@ export const forgetRequired = (entry: string): void => {
 }
 
 /**
- * Node also caches how a specifier resolved. With that entry left, it takes a re-exported module for a circular import
- * and returns empty exports. Only a `require` removes the entry, so this starts one and cancels it.
+ * Makes Node forget how a module's `require` of a specifier resolved. With that entry left in its cache, Node takes a
+ * re-exported module for a circular import and returns empty exports. Only a `require` removes the entry, so this
+ * starts one and cancels it.
  */
 const forgetResolution = (parent: string, specifier: string): void => {
   const cancel = registerHooks({

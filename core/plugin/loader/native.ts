@@ -15,7 +15,7 @@ const folders = new Set<string>()
 
 const ours = /^(effect|@effect\/[^/]+|viem|blockwatcher)(\/|$)/
 
-/** `.ts` in a checkout, `.js` in the published package. */
+/** The file extension of this package's modules: `.ts` in a checkout, `.js` in the published package. */
 const extension = import.meta.url.slice(import.meta.url.lastIndexOf("."))
 
 const isInPluginFolder = (url: string): boolean => {

@@ -20,10 +20,10 @@ export interface ActivePlugin {
 }
 
 export interface Registered {
-  /** By `keyOf`. */
+  /** The plugins that are in effect, by their kind and name as `keyOf` joins them. */
   readonly active: ReadonlyMap<string, ActivePlugin>
   readonly reports: ReadonlyArray<PluginReport>
-  /** About built-in plugins that gave way. They have no report. */
+  /** The warnings about built-in plugins that gave way to a user's plugin of the same name. Those have no report. */
   readonly warnings: ReadonlyArray<string>
 }
 

@@ -40,7 +40,10 @@ const segments = (patterns: ReadonlyArray<string>): ReadonlyArray<Path> => patte
 const below = (patterns: ReadonlyArray<Path>, key: string): ReadonlyArray<Path> =>
   patterns.filter(([head]) => head === "*" || head === key).map(([, ...rest]) => rest)
 
-/** Like `below`, but all that lies inside a sensitive value is sensitive too. */
+/**
+ * The patterns of sensitive paths that apply to the value under `key`. All that lies inside a sensitive value is
+ * sensitive too.
+ */
 export const sensitiveBelow = (patterns: ReadonlyArray<Path>, key: string): ReadonlyArray<Path> =>
   endsHere(patterns) ? [[]] : below(patterns, key)
 

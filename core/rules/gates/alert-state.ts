@@ -35,7 +35,7 @@ export interface Firing {
   /** The event of the firing match. It, `time` and the row's cursor are the escalation's once there is one. */
   readonly event: JsonObject
   readonly time: number
-  /** The number of the escalation among the reminders. */
+  /** The reminder number of the update that made the alert critical, if one did. */
   readonly escalatedAs?: number
   /** The sinks that have a delivery of the firing match or the escalation, and so must get the resolution. */
   readonly sinks: ReadonlyArray<string>
@@ -44,7 +44,7 @@ export interface Firing {
    * a column of its own, outside the JSON.
    */
   readonly silenced?: ReadonlyArray<string> | undefined
-  /** The alert's last reminder. It is stored in columns of its own too. */
+  /** The number and time of the alert's last reminder. They are stored in columns of their own, outside the JSON. */
   readonly reminded?: { readonly number: number; readonly time: number } | undefined
 }
 

@@ -55,7 +55,10 @@ export interface OpenSeries extends Series {
    * closed a key, its clock does not run at all.
    */
   unread?: { readonly until: number; readonly mayHaveClosed: boolean }
-  /** The sinks for whose silence firing keys may be waiting, or null until that is read. It saves asking too. */
+  /**
+   * The sinks for whose silence firing keys may be waiting, or null until that is read. It saves asking the database
+   * for every block.
+   */
   silenced: Set<string> | null
   /** The exceptions to `silenced`: firing keys that only a silence of keys holds, with the sinks that missed them. */
   silencedKeys?: ReadonlyMap<AlertOfKey, ReadonlyArray<string>>

@@ -43,7 +43,7 @@ const unknownName = (compiler: Compiler, node: NodeOf<"id">): Expression => {
   )
 }
 
-/** A variable of a comprehension or a field of the event. */
+/** Compiles a bare name, which is a variable of a comprehension or a field of the event. */
 export const nameAccess = (compiler: Compiler, node: NodeOf<"id">, scope: Scope): Expression => {
   const bound = variable(scope, node.args)
   if (bound !== undefined) return bound
@@ -109,7 +109,7 @@ const element = (compiler: Compiler, node: NodeOf<"[]">, scope: Scope): Expressi
   }
 }
 
-/** `record.field`, `record["field"]` or `list[index]`. */
+/** Compiles `record.field`, `record["field"]` or `list[index]`. */
 export const memberAccess = (compiler: Compiler, node: NodeOf<"." | "[]">, scope: Scope): Expression => {
   const selected = selection(node)
   if (selected === null) return element(compiler, node as NodeOf<"[]">, scope)
@@ -148,7 +148,7 @@ const lookup = (compiler: Compiler, node: Node, scope: Scope): Lookup => {
   }
 }
 
-/** `has(path)`: whether an optional field and all its parent records are present. */
+/** Compiles `has(path)`, which tests whether an optional field and all its parent records are present. */
 export const presence = (compiler: Compiler, call: Node, args: ReadonlyArray<Node>, scope: Scope): Expression => {
   const path = args[0]
   if (path === undefined || args.length > 1 || (path.op !== "id" && selection(path) === null)) {

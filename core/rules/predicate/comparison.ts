@@ -81,7 +81,7 @@ const different = ({ budget }: Compiler, type: CelType, left: Code, right: Code)
   return (fields) => !same(left(fields), right(fields))
 }
 
-/** `== != < <= > >=`. An int and a double are compared by their exact values. */
+/** Compiles one of the operators `== != < <= > >=`. An int and a double are compared by their exact values. */
 export const comparison = (compiler: Compiler, node: NodeOf<Relation | "==" | "!=">, scope: Scope): Expression => {
   const [left, right] = bothSides(compiler, node.args, scope)
   if (left.type.kind === "unknown" || right.type.kind === "unknown") return { ...impossible, type: BOOL }
@@ -117,7 +117,7 @@ const inList = ({ budget }: Compiler, type: CelType, item: Code, list: Code<Read
   }
 }
 
-/** `item in list`. */
+/** Compiles `item in list`. */
 export const membership = (compiler: Compiler, node: NodeOf<"in">, scope: Scope): Expression => {
   const [itemNode, listNode] = node.args
   let item: Expression

@@ -16,7 +16,7 @@ export const MAX_STRING_SUM = 65_536
 export const MAX_LIST_SUM = 10_000
 /** Integers lie strictly between -2^512 and 2^512. */
 export const MAX_INT_BITS = 512
-/** Steps of comprehensions in one evaluation. */
+/** The most steps of comprehensions that one evaluation may take. */
 const MAX_STEPS = 10_000
 
 const NODES_PER_STEP = 32

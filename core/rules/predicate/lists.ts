@@ -48,7 +48,7 @@ interface Loop {
   readonly list: Code<List>
   readonly get: Code
   readonly set: (element: unknown) => void
-  /** The cost is known only when the body is compiled. */
+  /** The steps that one iteration costs. It is set once the body is compiled. */
   steps: number
 }
 
@@ -124,7 +124,7 @@ export const comprehensionDescriptions = () =>
     }),
   )
 
-/** A comprehension. Its variable shadows a field of the same name. */
+/** Compiles a comprehension, such as `list.all(x, …)`. Its variable shadows a field of the same name. */
 export const comprehension = (compiler: Compiler, node: NodeOf<"rcall">, scope: Scope): Expression => {
   const [method, listNode, [variable, ...parts]] = node.args
   const { type, code: list } = compiler.compile(listNode, scope)

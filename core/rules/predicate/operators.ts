@@ -84,7 +84,7 @@ export const arithmetic = (compiler: Compiler, node: NodeOf<Arithmetic>, scope: 
   )
 }
 
-/** Unary minus. */
+/** Compiles a unary minus. */
 export const negation = (compiler: Compiler, node: NodeOf<"-_">, scope: Scope): Expression => {
   const operand = compiler.compile(node.args, scope)
   const value = operand.constant
@@ -161,7 +161,7 @@ const decideOfTwo =
     return last
   }
 
-/** `&&` and `||`. A failing operand is ignored if another one decides the result. */
+/** Compiles `&&` or `||`. A failing operand is ignored if another one decides the result. */
 export const logic = (compiler: Compiler, node: NodeOf<"&&" | "||">, scope: Scope): Expression => {
   const operands = operandsOf(node).map((operand) => condition(compiler, operand, scope, node.op))
   const decisive = node.op === "||"

@@ -56,7 +56,7 @@ export const fitsWidth = (type: CelType, value: unknown): boolean => {
   return typeof value !== "bigint" || value === (signed ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value))
 }
 
-/** `bytes` behave like strings, except for how their literals are parsed. */
+/** Whether a type is `string` or `bytes`. Bytes behave like strings, except for how their literals are parsed. */
 export const isText = (type: CelType): boolean => type.kind === "string" || type.kind === "bytes"
 
 /** The common type of both, or null if there is none. */

@@ -27,7 +27,10 @@ const rank = (value: unknown): number => {
 
 const compareText = (a: string, b: string): number => Buffer.compare(Buffer.from(restore(a)), Buffer.from(restore(b)))
 
-/** A total order of all values. */
+/**
+ * Compares any two values of a template in a total order. The result is negative, zero or positive. Numeric text is
+ * compared as a number.
+ */
 export const compare = (a: unknown, b: unknown): number => {
   const [x, y] = [numberOf(a), numberOf(b)]
   if (x !== null && y !== null) return x.compare(y)

@@ -93,7 +93,7 @@ const refusalOf = (error: unknown, reason?: string): Refusal => {
   return new Refusal(message, { line: line === null ? undefined : Number(line[1]), limit, cause: error })
 }
 
-/** Throws a `Refusal` for a syntax error. */
+/** Checks the syntax of a template, and throws a `Refusal` for an error. */
 export const checkSyntax = (source: string): void => {
   const environment = new Environment()
   try {

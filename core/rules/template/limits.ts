@@ -3,7 +3,10 @@ const MIB = 1024 * 1024
 export const MAX_SOURCE_BYTES = 64 * 1024
 export const MAX_BODY_BYTES = 16 * MIB
 
-/** Bounds a template's loops, and is enough for a digest of 10,000 matches. */
+/**
+ * The most steps that the engine may take for one rendering. It bounds a template's loops, and is enough for a digest
+ * of 10,000 matches.
+ */
 export const MAX_STEPS = 5_000_000
 
 export const BASE_CPU_MS = 2_000

@@ -17,7 +17,10 @@ const itemsOf = (value: unknown): ReadonlyArray<unknown> => {
   return typeof value === "string" || Array.isArray(value) ? Array.from(value) : entriesOf(value).map(([key]) => key)
 }
 
-/** An arithmetic operator. On values that are not numbers, `+` joins and `*` repeats. */
+/**
+ * Applies an arithmetic operator to two values, with exact numbers. On values that are not numbers, `+` joins and `*`
+ * repeats.
+ */
 export const operate = (operator: string, a: unknown, b: unknown): unknown => {
   const [x, y] = [numberOf(a), numberOf(b)]
   if (operator === "+" && typeof a === "string" && typeof b === "string") {
@@ -85,7 +88,7 @@ export const ordersAmounts = (name: string, value: unknown, options?: Options): 
   return keys.flat().some(isNumericText) && keys.every((key) => typeof key !== "string" || isNumericText(key))
 }
 
-/** One of the `ORDER_FILTERS`, by numeric value. */
+/** Applies the filter `name`, which is one of the `ORDER_FILTERS`, and orders numeric text by its value. */
 export const inOrder = (name: string, value: unknown, options?: Options): unknown => {
   if (options !== undefined && !name.endsWith("sort")) {
     throw new Refusal(`${name} takes no arguments; write map(attribute=…) | ${name}`)

@@ -94,7 +94,7 @@ export class Parser {
     return left
   }
 
-  /** The filters and tests that follow a value. */
+  /** Parses the filters and tests that follow a value, and returns the whole rewritten expression. */
   filters(value: Expression): Expression {
     if (this.accept("|")) return this.filters(this.filter(value))
     if (!this.accept("is")) return value
@@ -128,7 +128,7 @@ export class Parser {
     return args
   }
 
-  /** A list, map, tuple, subscript or group, after its opening bracket. */
+  /** Parses and rewrites a list, map, tuple, subscript or group, after its opening bracket. */
   #brackets(open: string): Expression & { readonly isSingle: boolean } {
     const close = CLOSERS[open]!
     const parts: Array<Expression> = []

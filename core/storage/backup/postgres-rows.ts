@@ -4,7 +4,7 @@ import { column, query } from "./postgres-client.ts"
 import { columnsOf, counterOf, lastKeyOf, raiseLastKey, tablesOf } from "./sqlite-file.ts"
 import { COUNTERS, counterSequence, COUNTS_TABLES, GENERATED_KEYS, keySequence, TABLES } from "./tables.ts"
 
-/** Rows in memory at a time. */
+/** How many rows are held in memory at a time while a table is copied. */
 const BATCH = 500
 
 /** The highest number that may have been used. A value of a sequence reserves the numbers up to the next one. */

@@ -85,7 +85,7 @@ const inNetwork = ({ module, config }: NetworkDefinition): ReadonlyArray<string>
   return unknownKeys("config", config, CONFIG_KEYS[module])
 }
 
-/** The keys that the release with migration 0018-resource-changes added to those above. */
+/** The keys of each kind of selector that the release with migration 0018-resource-changes added to `SELECTOR_KEYS`. */
 const SELECTOR_KEYS_0018: typeof SELECTOR_KEYS = {
   event: ["logs"],
   call: ["logs"],

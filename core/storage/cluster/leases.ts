@@ -37,7 +37,10 @@ export const revoke = (sql: SqlClient, holder: string) =>
       SELECT network FROM pipelines WHERE lease_owner = ${holder} AND lease_until > 0 ORDER BY network FOR UPDATE)
     RETURNING 1`.pipe(Effect.mapBoth({ onSuccess: (rows) => rows.length, onFailure: toStorageError }))
 
-/** Like `revoke`, but only if the holder has no session and `confirm` agrees. It cannot become present meanwhile. */
+/**
+ * Ends a holder's leases if it has no session and `confirm` agrees, and returns their number. The holder cannot become
+ * present meanwhile.
+ */
 export const revokeIfAbsent = Effect.fnUntraced(function* (
   sql: SqlClient,
   holder: string,

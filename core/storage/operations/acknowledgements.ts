@@ -34,7 +34,7 @@ const m = columnsOf(MatchEntity, "m")
 
 export const HAS_ALERT = `m.payload LIKE '%},"alert":%'`
 
-/** `isCriticalIn`, for a row of `matches`. */
+/** The computed column that says whether the gate made a row of `matches` critical. It is `isCriticalIn` in SQL. */
 export const IS_CRITICAL = computed(
   `CAST(payload LIKE '%},"alert":{"status":"%,"key":"%,"since":%,"id":"%,"severity":"critical"}}' AS integer)`,
 ).map(Boolean)

@@ -102,7 +102,7 @@ export const auditStatement = (rows: ReadonlyArray<AuditRow>) =>
 /** Rows per statement. */
 const BATCH = 100
 
-/** Like `putAuditRow`, in the transaction of a change. */
+/** Adds rows to the audit log, or completes those with their ids, in the transaction of a change. */
 export const putAuditRows = async (em: EntityManager, rows: ReadonlyArray<AuditRow>): Promise<void> => {
   for (const some of Array.chunksOf(rows, BATCH)) await execute(em, ...auditStatement(some))
 }

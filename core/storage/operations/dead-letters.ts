@@ -30,7 +30,7 @@ export interface DeadLetterOperations {
     filter: LetterFilter,
     page: { readonly after: number; readonly limit: number },
   ) => Read<ReadonlyArray<DeadLetterRow>>
-  /** Like `deadLetters`, but returns only keys, without reading the matches. */
+  /** A page of the keys of dead letters, ordered by `died`. It does not read their matches. */
   readonly deadLetterKeys: (
     filter: LetterFilter,
     page: { readonly after: number; readonly limit: number },
@@ -165,7 +165,7 @@ export const letterSql = {
     AND NOT EXISTS (SELECT 1 ${LATER_LIFE}) ORDER BY d.primary_pos, d.secondary_pos LIMIT $4`)}`,
 }
 
-/** Which parts of the filter the statement has. */
+/** The parts of a filter of dead letters that a statement has conditions for. */
 interface LetterParts {
   readonly sink: boolean
   readonly monitor: boolean

@@ -19,7 +19,10 @@ export interface FeedOperations {
   readonly feedGrowth: Stream.Stream<{ readonly network: string; readonly position: number }>
   /** The newest position of one network or of all, without deleted ones. */
   readonly feedEnds: (network?: string) => Read<ReadonlyArray<FeedEnd>>
-  /** Like `feedEnds`, with the trims of each feed. With `after`, only with the trims after these positions. */
+  /**
+   * The newest position and the trims of one network's feed, or of all feeds. With `after`, it returns only the trims
+   * after each network's position there.
+   */
   readonly feedStates: (network?: string, after?: ReadonlyMap<string, number>) => Read<ReadonlyArray<FeedState>>
 }
 

@@ -80,7 +80,7 @@ export const listSql = {
     WHERE network = $1 AND seq = $2`,
 }
 
-/** Marks per transaction. */
+/** The most marks of lists that one transaction changes. */
 const MARKS = 200
 
 export const listOperations = ({ read, write }: Database): ListOperations => ({

@@ -158,8 +158,8 @@ const SPANS_OF_ROWS = `WITH RECURSIVE spans(n) AS (
 const HAS_ID = `pk / ${ID_SPAN} = n AND substr(id, 1, 8) = substr($1, 1, 8)`
 
 /**
- * A later life of the retracted match `m` may be pruned. A match row is kept while the feed shows it, and a later life
- * comes after the retraction in the feed.
+ * The condition that a later life of the retracted match `m` may have been pruned. A match row is kept while the feed
+ * shows it, and a later life comes after the retraction in the feed.
  */
 export const MAY_MISS_LATER_LIFE = `EXISTS (SELECT 1 FROM feed_trims t WHERE t.network = m.network AND t.monitor = m.monitor
   AND t.kind = 'match' AND t.position > coalesce(m.ended_position, 0))`

@@ -190,7 +190,10 @@ const OF_MONITOR = "network = (SELECT network FROM monitors WHERE id = ?) AND mo
 export const resetActivity = (em: EntityManager, monitor: string): Promise<unknown> =>
   execute(em, `DELETE FROM monitor_activity WHERE ${OF_MONITOR}`, monitor, monitor)
 
-/** Removes its counts and values over time. Call this before the monitor's row is changed or deleted. */
+/**
+ * Removes a monitor's counts of matches and its sampled values over time. Call this before the monitor's row is changed
+ * or deleted.
+ */
 export const removePlots = async (em: EntityManager, monitor: string): Promise<void> => {
   for (const table of ["match_counts", "monitor_values"])
     await execute(em, `DELETE FROM ${table} WHERE ${OF_MONITOR}`, monitor, monitor)

@@ -19,11 +19,11 @@ export interface ValuesPart {
 }
 
 export interface MonitorValuesOperations {
-  /** The thinned history of one revision. */
+  /** The thinned history of the numbers in the samples of one revision of a monitor. */
   readonly monitorValues: (network: string, monitor: string, revision: string) => Read<ValueHistory>
   /** Appends values, and returns the monitors whose rows should now be replaced. Adding a part twice does no harm. */
   readonly addValues: (owner: Owner, parts: ReadonlyArray<ValuesPart>) => Write<ReadonlyArray<string>>
-  /** Replaces the rows of all revisions, unless they have been deleted. */
+  /** Replaces a monitor's stored values of all revisions with this history, unless they have been deleted. */
   readonly replaceValues: (owner: Owner, whole: ValuesPart) => Write<void>
 }
 

@@ -37,7 +37,10 @@ export interface OpenAlertOperations {
   readonly firingMonitors: () => Read<ReadonlyMap<string, number>>
   /** Finds an open alert by its id, or by that of its escalation. */
   readonly openAlert: (id: string) => Read<OpenAlert | null>
-  /** Like `acknowledge`, for an open alert whose `match` is pruned. */
+  /**
+   * Acknowledges an open alert whose `match` is pruned, by storing that in the alert's state. Returns 1 if it did, and
+   * otherwise 0.
+   */
   readonly acknowledgeAlert: (alert: string, match: string, acknowledgement: Acknowledgement) => Read<number>
 }
 

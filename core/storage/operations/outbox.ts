@@ -24,7 +24,10 @@ export interface Outbox {
   readonly alsoRetractTo: (action: string, monitor: string) => void
   /** Delivers up to `limit` rows that a process without an outbox left undelivered. Returns their number. */
   readonly deliverBacklog: (owner: Owner, limit: number) => Write<number>
-  /** Like `Storage.replayed`, and writes the dead letter's event in the same transaction. */
+  /**
+   * Stores the outcome of a dead letter's replay, and writes its event for the actions in the same transaction. Returns
+   * false if the row is no longer a dead letter.
+   */
   readonly replayed: (owner: Owner, outcome: Outcome) => Write<boolean>
 }
 

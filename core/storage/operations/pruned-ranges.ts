@@ -21,16 +21,21 @@ export interface PrimaryRange {
   readonly to: number
 }
 
-/** The period of matches that were before their monitor's `effectiveFrom` when they were pruned. */
+/**
+ * The value of the column `period` for matches that were before their monitor's `effectiveFrom` when they were pruned.
+ */
 const BEFORE_EFFECT = -2
 
-/** The period of the range that a restore writes. */
+/** The value of the column `period` that marks the range of primaries which a restore writes. */
 export const RESTORED = -5
 
-/** The period of the range that the deletion of a network leaves. */
+/** The value of the column `period` that marks the range of primaries in which a deleted network had matches. */
 export const NETWORK_DELETED = -6
 
-/** The period of a row of `pruned_matches` whose range is empty. Its start is the `listsFrom` of `PrunedHistory`. */
+/**
+ * The value of the column `period` for a row of `pruned_matches` whose range is empty. Its start is the `listsFrom` of
+ * `PrunedHistory`.
+ */
 export const USED_LISTS = -7
 
 /** The most ranges of one sink and period. */

@@ -26,9 +26,15 @@ export interface Receipt {
   readonly value: string | null
   /** Until when a plain match is refreshed, in ms. It is stored, but not read back. */
   readonly lastsUntil?: number | undefined
-  /** The receivers that were told, if they keep incidents. They are stored with those. */
+  /**
+   * The receivers that were told, if they keep incidents. They are stored with the open incidents, not with the
+   * receipt.
+   */
   readonly receivers?: ReadonlyArray<string> | undefined
-  /** What the same delivery did to the incident of the alert's escalation. It too is only stored with those. */
+  /**
+   * What the same delivery did to the incident of the alert's escalation. It is stored with the open incidents, not
+   * with the receipt.
+   */
   readonly escalation?: Pick<Receipt, "key" | "status">
 }
 

@@ -89,9 +89,9 @@ export interface NewReread extends RereadId {
   readonly revision: string
   /** The sinks of a backfill. */
   readonly sinks: ReadonlyArray<string>
-  /** The first primary. */
+  /** The first primary that the backfill or recheck reads. */
   readonly from: number
-  /** Where it ends. For a backfill, it is null until the first step. */
+  /** The cursor at which the backfill or recheck ends. For a backfill, it is null until the first step. */
   readonly to: Cursor | null
   readonly recheck: RecheckState | null
   /**

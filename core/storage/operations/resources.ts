@@ -30,7 +30,7 @@ export interface ResourceOperations {
    * definitions.
    */
   readonly monitorProgress: (networks: ReadonlyArray<string>) => Read<ReadonlyArray<MonitorProgress>>
-  /** Like `monitorProgress`, for the next monitors by id. */
+  /** A page of the progress of these networks' monitors, ordered by the monitor's id. It decodes no definitions. */
   readonly monitorProgressPage: (
     networks: ReadonlyArray<string>,
     page: { readonly after: string; readonly limit: number },

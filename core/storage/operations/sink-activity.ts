@@ -53,7 +53,7 @@ export interface SinkActivityOperations {
  */
 const LARGE_BACKLOG = "1000"
 
-/** The most rows that a reader counts beyond those. */
+/** The most undelivered rows that a reader counts beyond those in the owner's last count of a backlog. */
 const NEW_ROWS = "50000"
 
 const waitingOf = (network: string) =>

@@ -7,7 +7,10 @@ import { all, type Queries, run } from "../queries.ts"
 import { anyOf, indexedBy, insertedRows, sql } from "../sql.ts"
 import { attentionOf, needsAcknowledgement } from "./acknowledgements.ts"
 
-/** A monitor keeps this many of its oldest, which show how a flood began, and as many of its newest. */
+/**
+ * How many of its oldest spared matches a monitor keeps, and how many of its newest. A match is spared from pruning
+ * while it is critical and unacknowledged. The oldest show how a flood began.
+ */
 const SPARED_AT_EACH_END = 100
 
 /**
@@ -35,7 +38,10 @@ function* surplusOf(network: string, monitor: string): Queries<ReadonlyArray<num
   return [...settled, ...waiting.slice(SPARED_AT_EACH_END)].slice(0, surplus).map(([pk]) => pk)
 }
 
-/** Spares those of the matches that leave the feed which need it. Returns the keys of the ones that made room. */
+/**
+ * Keeps from pruning those of the matches that leave the feed which are critical and still need an acknowledgement.
+ * Returns the keys of the matches that are no longer spared because their monitor has too many.
+ */
 export function* spare(
   network: string,
   trimmed: ReadonlyArray<GradedMatch & { readonly position: number | null }>,

@@ -59,7 +59,7 @@ const CONFIRMED = rowOf({ ...Struct.pick(d, ["seq", "digest", "reason"]), pk: d.
 /** The unconfirmed deliveries `d`. More conditions may follow. */
 const UNCONFIRMED = sql`deliveries d ${indexedBy("deliveries_unconfirmed")} WHERE d.state = 'unconfirmed'`
 
-/** The same, with their matches `m`. */
+/** The unconfirmed deliveries `d`, joined with their matches `m`. More conditions may follow. */
 export const UNCONFIRMED_MATCHES = sql`deliveries d ${indexedBy("deliveries_unconfirmed")} ${MATCH_OF}
   WHERE d.state = 'unconfirmed'`
 

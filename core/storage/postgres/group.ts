@@ -20,7 +20,7 @@ export interface Group {
   readonly forgetNumbers: Effect.Effect<void>
 }
 
-/** The same functions as effects, which ask the server. */
+/** The functions of `Members` as PostgreSQL implements them: each returns an effect, because it asks the server. */
 export type Remote<Members> = {
   readonly [K in keyof Members]: Members[K] extends (...values: infer Values) => infer A
     ? (...values: Values) => Effect.Effect<A, QueryFailed>

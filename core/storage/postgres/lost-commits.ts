@@ -22,7 +22,10 @@ const [LOST_SINCE, SHOWN_UNTIL] = ["commits lost since", "commits lost shown unt
  */
 const SHOWN_MS = 86_400_000
 
-/** The renewal of a lease may be lost too, so its holder gets this long to notice that it must stop sending. */
+/**
+ * The time in ms that the holder of a lease gets after lost commits to notice that it must stop sending. The renewal of
+ * its lease may be lost too.
+ */
 const LEASE_GRACE_MS = 15_000
 
 const shownLoss = (counters: ReadonlyArray<Counter>, now: number) => {

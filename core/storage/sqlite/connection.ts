@@ -16,7 +16,10 @@ export interface Connection {
   readonly run: <A>(operation: string, work: () => A) => Effect.Effect<A, StorageError>
   /** Runs MikroORM statements under the lock, in one transaction. Changes to loaded entities are not flushed. */
   readonly unit: <A>(operation: string, work: (em: EntityManager) => Promise<A>) => Effect.Effect<A, StorageError>
-  /** Like `unit`, but overwrites what it deletes. Backups copy free space too, and definitions can hold secrets. */
+  /**
+   * Runs MikroORM statements under the lock in one transaction, and overwrites what they delete. Backups copy free
+   * space too, and definitions can hold secrets.
+   */
   readonly erasingUnit: Connection["unit"]
 }
 

@@ -23,7 +23,7 @@ const at = <A, E>(f: (now: number) => Effect.Effect<A, E>) => Effect.flatMap(Clo
 
 const sizeOf = (file: string): number => statSync(file, { throwIfNoEntry: false })?.size ?? 0
 
-/** Pages per step, which keeps it to a few ms. */
+/** How many free pages one step returns to the file system, which keeps the step to a few ms. */
 const RECLAIM_STEP = 128
 
 /** This share of the file may stay free, because new rows would soon need the pages again. */

@@ -8,10 +8,16 @@ const ENTRY = new URL(`wal-thread-main${extname(import.meta.filename)}`, import.
 /** The length of the log, in pages, from which the thread copies it. */
 const THREAD_PAGES = 500
 
-/** The thread needs about 13 MB, so it starts only once the log reaches that length within this time. */
+/**
+ * The time in ms within which the log must grow by `THREAD_PAGES` for the thread to start. The thread needs about 13
+ * MB, so only a busy database gets one.
+ */
 const BUSY_MS = 1000
 
-/** From this length on, a commit copies what the thread has left. Under constant writes, only that lets the log start over. */
+/**
+ * The length of the log, in pages, from which a commit copies what the thread has left. Under constant writes, only
+ * that lets the log start over.
+ */
 const COMMIT_PAGES = 2000
 
 /**

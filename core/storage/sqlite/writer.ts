@@ -25,7 +25,7 @@ interface Command {
 export interface Writer {
   /** Runs `work` in the next group and returns after the commit. It may be retried, so it must only change rows. */
   readonly write: <A>(operation: string, work: (group: Group) => A) => Effect.Effect<A, StorageError>
-  /** Like `write`, but fails unless `owner` still owns the network. */
+  /** Runs `work` in the next group and returns after the commit. It fails unless `owner` still owns the network. */
   readonly writeAs: <A>(
     operation: string,
     owner: Owner,

@@ -32,8 +32,8 @@ const storableValue = (value: Value): Value =>
   Array.isArray(value) ? value.map(storableScalar) : storableScalar(value)
 
 /**
- * Like `runQueries`, for reads, which look for names that come from outside. A name that the database cannot store
- * finds nothing, and does not fail.
+ * Runs reads that both databases share, and replaces the characters in their parameters that PostgreSQL cannot store.
+ * Reads look for names that come from outside, and such a name must find nothing instead of failing.
  */
 export const runReads = <A>(session: Session, queries: Queries<A>): Running<A> =>
   resume(queries, (query) => execute(session, { ...query, values: query.values.map(storableValue) }))

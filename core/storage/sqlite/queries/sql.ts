@@ -28,7 +28,10 @@ export const sql = {
   counter: `SELECT value FROM counters WHERE name = ?`,
   updateCounter: `UPDATE counters SET value = ? WHERE name = ?`,
 
-  /** The `+` makes SQLite search by `seq`, not through all undelivered rows of the network. */
+  /**
+   * Marks a network's undelivered rows in a range of `seq` as delivered. The `+` makes SQLite search by `seq`, not
+   * through all undelivered rows of the network.
+   */
   delivered: `UPDATE deliveries SET state = 'delivered', attempts = ?, reason = ?, settled_at = ?
     WHERE seq BETWEEN ? AND ? AND +network = ? AND ${stillUndelivered}`,
   dead: `UPDATE deliveries SET state = 'dead', attempts = ?, reason = ?, cause = ?, settled_at = ?, died = ?,
