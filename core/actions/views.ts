@@ -71,7 +71,7 @@ export interface CallView {
 /** A declared action, or a removed one that still has deliveries. */
 export interface ActionView {
   readonly name: string
-  /** Whether the program declares it. */
+  /** Whether the program declares the action. */
   readonly declared: boolean
   readonly subscriptions: ReadonlyArray<{
     /**

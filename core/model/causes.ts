@@ -26,7 +26,7 @@ export interface CauseRow {
   readonly cause?: string
   /** `critical` if events go unseen or matches undelivered now. */
   readonly severity: "critical" | "warning"
-  /** Where the console repairs it. Null if only the remedy can say it. */
+  /** Where the console repairs the fault. Null if only the remedy can say it. */
   readonly action: "EDIT" | "RESUME" | "REPAIR_SINK" | "DEAD_LETTERS" | null
   /** What the node, sink or server does, if that is always the same. */
   readonly text?: string
@@ -39,9 +39,12 @@ export interface CauseRow {
   readonly withoutCommands?: string
   /** The remedy for a monitor that a watch derives, if the usual one would change the monitor. The API refuses that. */
   readonly ifDerived?: (about: About) => string
-  /** The part that does not do its work. Its faults share an alert, because they take turns as its retries go on. */
+  /**
+   * The part of the system that does not do its work while this fault lasts. Its faults share an alert, because they
+   * take turns as its retries go on.
+   */
   readonly fails?: Part
-  /** The part whose failure would explain it, so that it needs no alert of its own. */
+  /** The part of the system whose failure would explain this fault, so that it needs no alert of its own. */
   readonly follows?: Part
   /**
    * Set if the fault gets an alert of its own even though its part has failed already, because an operator must act.

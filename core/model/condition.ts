@@ -37,7 +37,7 @@ export interface Condition {
   readonly server?: string
   /** A description of the rollback that the condition delays. */
   readonly rollback?: string
-  /** Why a sink that has failed is paused too. */
+  /** The reason for the pause, if a sink that has failed is also paused. */
   readonly paused?: string
 }
 

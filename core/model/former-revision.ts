@@ -3,7 +3,7 @@ import type { Severity } from "./message.ts"
 
 /** What tells which revision of its monitor made a stored match. */
 export interface Provenance {
-  /** The number of its row. A network's later matches have higher ones. */
+  /** The number of the match's row. A network's later matches have higher ones. */
   readonly pk: number
   /** The monitor's match revision, which an edit of its wording does not change. */
   readonly revision: string
@@ -19,7 +19,7 @@ export interface GradedMatch extends Provenance {
 export interface Revision {
   readonly matchRevision: string
   readonly severity: Severity
-  /** Whether its gate can make a match critical. */
+  /** Whether the gate of this revision of the monitor can make a match critical. */
   readonly escalates?: boolean
 }
 
@@ -27,7 +27,7 @@ export interface Revision {
 export interface FormerRevision extends Revision {
   readonly network: string
   readonly monitor: string
-  /** Orders the revisions of a monitor. */
+  /** The number that orders this revision among those of its monitor. */
   readonly number: number
   /** The hash of its definition. */
   readonly revision: string

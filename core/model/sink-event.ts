@@ -12,17 +12,25 @@ export interface Alert {
   readonly since: number
   /** The id of the firing match. */
   readonly id: string
-  /** Set if the match says that the alert still fires. It counts from 1. Its retraction does not end the alert. */
+  /**
+   * The number of the reminder, from 1, if the match says that the alert still fires. A reminder's retraction does not
+   * end the alert.
+   */
   readonly reminder?: number
-  /** Set if that reminder has a new event, for which the gate's `repeatWhen` holds. */
+  /** Set if the match is a reminder with a new event, for which the gate's `repeatWhen` holds. */
   readonly update?: true
-  /** Set from the first hit for which the gate's `criticalWhen` holds. Until then it has its monitor's severity. */
+  /**
+   * Set to `critical` from the first hit for which the gate's `criticalWhen` holds. Until then the alert has its
+   * monitor's severity.
+   */
   readonly severity?: "critical"
-  /** The id of the update that made it critical after it had fired. That match and all later ones have it. */
+  /** The id of the update that made the alert critical after it had fired. That match and all later ones have it. */
   readonly escalation?: string
   /** For a gate with `incident`: the key of the incident that this critical match belongs to at a pager. Its end does not close that. */
   readonly incident?: string
-  /** Set if a change of the monitor, its list or its members, or the end of a backfill, resolved it. */
+  /**
+   * Why the alert was resolved, if a change of the monitor, its list or its members, or the end of a backfill did that.
+   */
   readonly reason?: "monitor_edited" | "monitor_disabled" | "monitor_deleted" | "key_removed" | "backfill_ended"
 }
 

@@ -33,7 +33,7 @@ export interface RowCounts {
   readonly match: number
   readonly delivery: number
   readonly died: number
-  /** How many feed positions they need. */
+  /** How many feed positions the rows need. */
   readonly shown: number
 }
 

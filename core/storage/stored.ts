@@ -16,12 +16,15 @@ export interface Stored<D> {
 
 /** Primaries that a source could not read for a monitor. */
 export interface SkippedRange extends Omit<Skipped, "interest"> {
-  /** Set if it could read them, but this part of the selector did not decode its events, or they repeat another monitor's. */
+  /**
+   * The part of the selector that is at fault, if the source could read the primaries: it did not decode its events, or
+   * they repeat another monitor's.
+   */
   readonly subject?: string
-  /** When the first and the last of them were skipped, in ms. Releases before 0.5.0 store neither. */
+  /** When the first and the last of the range's primaries were skipped, in ms. Releases before 0.5.0 store neither. */
   readonly since?: number
   readonly at?: number
-  /** The calls that spare rechecks have spent on it. */
+  /** How many calls the cheap rechecks that start by themselves have spent on this range. */
   readonly calls?: number
 }
 

@@ -28,7 +28,7 @@ export interface Executed {
   readonly verdict: RunVerdict | null
   readonly staging: Staging
   readonly emitted: ReadonlyArray<NewEvent>
-  /** How long it took. */
+  /** How long the run took, in ms. */
   readonly ms: number
 }
 

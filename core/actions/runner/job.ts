@@ -12,10 +12,10 @@ export interface Job {
   readonly held: Held
   /** The run's key and number. Run numbers are kept in the store that actions write to. */
   readonly run: RunId
-  /** Whether an earlier run already handled it. */
+  /** Whether an earlier run already handled the delivery. */
   readonly handled: boolean
   readonly calls: ReadonlyArray<RecordedCall>
-  /** Whether it runs again because its commit failed. */
+  /** Whether the delivery runs again because its commit failed. */
   readonly isRerun: boolean
 }
 

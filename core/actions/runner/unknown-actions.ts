@@ -6,7 +6,7 @@ import { type DuePosition, failUnknown, markKnown, readOverdue } from "../store/
 import type { Store } from "../store/store.ts"
 import type { Running } from "./process.ts"
 
-/** Deliveries per query. */
+/** How many overdue deliveries one query reads. */
 const PAGE = 500
 
 const START: DuePosition = { due: -1, pk: 0 }

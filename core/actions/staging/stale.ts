@@ -6,7 +6,7 @@ import type { Session } from "../store/session.ts"
 interface Read {
   readonly meta: EntityMetadata<any>
   readonly schema: string | undefined
-  /** Its key, as the database has it. */
+  /** The row's primary key, as the database has it. */
   readonly id: unknown
   readonly version: number
 }

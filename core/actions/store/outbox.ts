@@ -10,7 +10,7 @@ export interface NewEvent {
   readonly payload: string
   readonly tenant: string | null
   readonly traceparent: string | null
-  /** How many events led to it. */
+  /** How many events led to this one, through the actions that emitted them. */
   readonly depth: number
   /** The actions to deliver it to. */
   readonly actions: ReadonlyArray<string>

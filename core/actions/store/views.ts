@@ -12,7 +12,7 @@ export interface DeliveryRow {
   readonly state: DeliveryState
   /** The number of failed runs. */
   readonly attempts: number
-  /** When it may be run, in ms since 1970. */
+  /** When the delivery may be run, in ms since 1970. */
   readonly due: number
   /** Why it is failed or parked: `attempts_exhausted`, `outcome_unknown`, `call_diverged`, `payload_unreadable`, … */
   readonly code: string | null
@@ -23,7 +23,7 @@ export interface DeliveryRow {
   /** The event's id and type (`match:<monitor>` for a monitor's matches and retractions). */
   readonly event: string
   readonly type: string
-  /** The version of its type when it was emitted. */
+  /** The version of the event's type when the event was emitted. */
   readonly version: number
   readonly tenant: string | null
   /** When the event was emitted, in ms since 1970. */
@@ -145,7 +145,7 @@ export interface DeliveryCount {
   readonly state: DeliveryState
   /** The number of deliveries, counted up to `COUNTED`. */
   readonly deliveries: number
-  /** When the oldest was created, in ms since 1970. */
+  /** When the oldest of the counted deliveries was created, in ms since 1970. */
   readonly oldest: number
 }
 

@@ -25,7 +25,7 @@ export class Reading {
   readonly warnings: Array<string> = []
   /** In a table: the column of the values, counted from 1. */
   column: number | null = null
-  /** In a table: what separates its cells. */
+  /** The separator of the cells, if the text is a table. */
   separator: string | null = null
   /** Why the text should be refused, if it is JSON other than an array of values. All else is then about its lines. */
   otherJson: string | null = null

@@ -120,7 +120,9 @@ export interface Skipped {
   readonly to: number
   /** How many of the primaries `from` to `to` were skipped. */
   readonly count: number
-  /** Why, and what to do. Reports with the same text are added up, so name no primary in it. */
+  /**
+   * Why the primaries were skipped, and what to do. Reports with the same text are added up, so name no primary in it.
+   */
   readonly reason: string
   /**
    * The kind of fault that the skip causes. By default, that depends on whether the monitor takes samples.
@@ -201,7 +203,10 @@ export interface LateBatch {
    * then has no effect, and the source must read it again. `late` returns only after that was decided.
    */
   readonly onOutdated?: () => void
-  /** @internal With `deferral`: its record. The checkpoint then waits for the deliveries of these events instead. */
+  /**
+   * @internal The record of this batch's `deferral`. The checkpoint then waits for the deliveries of these events
+   * instead.
+   */
   readonly finished?: RecordId
   /** @internal Set by the runtime if it has checked the events that are older than their monitor's definition. */
   readonly isBackdated?: boolean

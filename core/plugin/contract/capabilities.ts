@@ -44,9 +44,9 @@ export interface RecheckRequest<Selector> extends Pick<Resume, "anchors" | "reco
 /** One piece of a recheck: the primaries after the previous piece, up to and including `to`. */
 export interface RecheckedPiece {
   readonly to: number
-  /** All of its events, and the records that are new. Null if nothing was read. */
+  /** All events of this piece's primaries, and the records that are new. Null if nothing was read. */
   readonly batch: LateBatch | null
-  /** Why events may still be missing from it, and what to do; null if it is complete. */
+  /** Why events may still be missing from this piece, and what to do; null if it is complete. */
   readonly problem: string | null
   /** By interest: why its events cannot be looked for yet. The rest of the range then counts as unchecked for it. */
   readonly pending?: ReadonlyMap<string, string>
@@ -166,9 +166,11 @@ export interface Lookups<Selector> {
 
 /** Capability of a plugin: times of blocks, for the gate `absence` and a list's `since`. */
 export interface TimedBlocks {
-  /** Whether its batches have `times` and its sources `blockAt`, which the gate `absence` requires. */
+  /** Whether the plugin's batches have `times` and its sources `blockAt`, which the gate `absence` requires. */
   readonly blockTimes?: boolean
-  /** By how many primaries its times can trail the clock. A list's `since` steps back that far. */
+  /**
+   * By how many primaries the times of the plugin's blocks can trail the clock. A list's `since` steps back that far.
+   */
   readonly sinceMargin?: number
 }
 
@@ -176,9 +178,15 @@ export interface TimedBlocks {
 export interface Journaling {
   /** The `journal_depth` of its networks that have none. By default, that is the runtime's setting. */
   readonly journalDepth?: number
-  /** The key of its records of events that it will emit late. They count as unfinished, so the checkpoint stays before them. */
+  /**
+   * The key of the records that stand for events which the plugin's sources will emit late. They count as unfinished,
+   * so the checkpoint stays before them.
+   */
   readonly deferralKey?: string
-  /** @internal Whose events such a record stands for, and how many. Otherwise it counts as one. */
+  /**
+   * @internal Tells whose deferred events a record with the `deferralKey` stands for, and how many. Without this hook,
+   * a record counts as one.
+   */
   readonly deferredIn?: (record: SourceRecord) => { readonly interest: string; readonly size: number }
 }
 
@@ -218,13 +226,13 @@ export interface Guidance<Config, Selector> {
        */
       readonly ledgerKeepers?: string | null
       /**
-       * Whether a watch derives it, so that nobody can edit it.
+       * Whether a watch derives the monitor, so that nobody can edit it.
        *
        * @internal
        */
       readonly isDerived?: boolean
       /**
-       * Whether it has the fault `matches_repeated`, which a warning need not say again.
+       * Whether the monitor has the fault `matches_repeated`, which a warning need not say again.
        *
        * @internal
        */

@@ -16,8 +16,8 @@ export interface Found extends Known {
   readonly primary: number
   readonly hash: string
   /**
-   * Sentences that say what it holds, the nearest miss of the selector first. It is run only if nothing was selected.
-   * Pass text from the chain through `harmless`.
+   * Sentences that say what the transaction or block holds, the nearest miss of the selector first. It is run only if
+   * nothing was selected. Pass text from the chain through `harmless`.
    */
   readonly contents: Effect.Effect<ReadonlyArray<string>, SourceError>
 }

@@ -14,11 +14,13 @@ export interface InspectedProxy {
 export interface Inspection<Facts = unknown> {
   /** The address in the form in which it is shown. */
   readonly address: string
-  /** What it is, in one sentence. */
+  /** What the address is, in one sentence. */
   readonly summary: string
-  /** What it is, what it holds and who controls it, in one line without its address. `watch` prints it. */
+  /**
+   * What the address is, what it holds and who controls it, in one line without the address itself. `watch` prints it.
+   */
   readonly outline?: string
-  /** What it was recognised as, such as `erc20` and `ownable`. */
+  /** What the address was recognised as, such as `erc20` and `ownable`. */
   readonly kinds: ReadonlyArray<string>
   /** The steps from the address to its code, starting at the address. */
   readonly proxies: ReadonlyArray<InspectedProxy>
@@ -26,17 +28,22 @@ export interface Inspection<Facts = unknown> {
   readonly abi: ReadonlyArray<Json> | null
   /** Where the ABI is from, and what could not be found out. */
   readonly notes: ReadonlyArray<string>
-  /** Who can change it, one step in each: `Its owner is the Safe 0x…, which needs 2 of 3 owners`. */
+  /**
+   * Who can change the contract at the address, with one sentence for each step: `Its owner is the Safe 0x…, which
+   * needs 2 of 3 owners`.
+   */
   readonly control?: ReadonlyArray<string>
   /** Who signs for each multisig in `control`: `The owners of the Safe 0x… are 0x…, 0x…`. The console shows them. */
   readonly signers?: ReadonlyArray<string>
-  /** What it holds: `1,500 USDC (token 0x…)`. */
+  /** What the address holds: `1,500 USDC (token 0x…)`. */
   readonly holdings?: ReadonlyArray<string>
   /** What no preset can see here, as sentences. */
   readonly blindSpots?: ReadonlyArray<string>
   /** The blind spots that an address has only outside a watch, word for word. */
   readonly closedByWatch?: ReadonlyArray<string>
-  /** The holdings for which it had no room, worded as a monitor's `covers`. A watch names them in a note. */
+  /**
+   * The holdings for which the inspection had no room, worded as a monitor's `covers`. A watch names them in a note.
+   */
   readonly unwatched?: ReadonlyArray<string>
   /** What messages could call the addresses that were found, as in a network's `names`. */
   readonly names?: Readonly<Record<string, string>>
@@ -45,15 +52,17 @@ export interface Inspection<Facts = unknown> {
    * as the names of their functions. A watch stores each, and gives it to `vocabularyOf`. Keep them small.
    */
   readonly vocabularies?: Readonly<Record<string, Json>>
-  /** Whether it holds funds for its owners alone, as an account or a Safe does. A vault or pool does not. */
+  /** Whether the address holds funds for its owners alone, as an account or a Safe does. A vault or pool does not. */
   readonly isWallet?: boolean
   /** The newest primary when the inspection began. */
   readonly primary?: number
   /** What the next inspection for a watch is given. */
   readonly memory?: Json
-  /** Whether it may have found less because calls failed. A watch then retires nothing. */
+  /** Whether the inspection may have found less because calls failed. A watch then retires nothing. */
   readonly isPartial?: boolean
-  /** Whether a failure that may pass has kept it from finding everything. A watch then inspects again soon. */
+  /**
+   * Whether a failure that may pass has kept the inspection from finding everything. A watch then inspects again soon.
+   */
   readonly isWorthRepeating?: boolean
   /** Whether some clues could not be read, so that they are worth another try. */
   readonly hasUnreadClues?: boolean
@@ -143,26 +152,41 @@ export interface Upkeep {
   readonly covers?: ReadonlyArray<string> | undefined
   /** Whether the name of what it covers may be forged. The message about a refresh then says so. */
   readonly isUnverified?: boolean | undefined
-  /** Whether it watches a controller of the address. Its messages then name the address. */
+  /** Whether the monitor watches a controller of the address. Its messages then name the address. */
   readonly isOfController?: boolean | undefined
-  /** Whether it was kept from paging. It is replaced when an inspection lifts that; with `since`, even while its alert is open. */
+  /**
+   * Whether the monitor was kept from paging, and so only warns. It is replaced when an inspection lifts that; with
+   * `since`, even while its alert is open.
+   */
   readonly warnsOnly?: boolean | undefined
-  /** The primary after which it judges if a refresh adds it, if that is not the inspection's. */
+  /** The primary after which the monitor judges events if a refresh adds it, if that is not the inspection's. */
   readonly since?: number | undefined
 }
 
 export interface PresetParameter {
   readonly name: string
   readonly description: string
-  /** How to ask for it. Every value is text. The value of an `address` is inspected too. */
+  /**
+   * The kind of the parameter's value, which says how to ask for it. Every value is text. The value of an `address` is
+   * inspected too.
+   */
   readonly type: "amount" | "number" | "duration" | "address" | "text"
-  /** For an `address`: several, separated by commas or spaces. They are inspected as `NAME.0`, `NAME.1` and so on. */
+  /**
+   * Whether a parameter of the type `address` takes several addresses, separated by commas or spaces. They are
+   * inspected as `NAME.0`, `NAME.1` and so on.
+   */
   readonly many?: boolean
-  /** With `many`: the keys under which selectors list its addresses. It is recovered from there if nothing else records it. */
+  /**
+   * For a parameter with `many`: the keys under which selectors list its addresses. Its value is recovered from there
+   * if nothing else records it.
+   */
   readonly inSelector?: ReadonlyArray<string>
   readonly required?: boolean
   readonly default?: string
-  /** The least and the most that `generate` takes, in ms for a `duration`. A watch refuses other values at once. */
+  /**
+   * The least and the greatest value of the parameter that `generate` takes, in ms for a `duration`. A watch refuses
+   * other values at once.
+   */
   readonly range?: readonly [least: number, most: number]
   /**
    * For a limit without which the monitors have two levels: the value at which those from before 0.5.0 are critical.
@@ -186,9 +210,9 @@ export interface MonitorDraft {
   readonly selector: JsonObject
   readonly predicate?: string
   readonly gate?: typeof GateDefinition.Encoded
-  /** Why it may never match, although its preset suits the address. */
+  /** Why the monitor may never match, although its preset suits the address. */
   readonly warning?: string | undefined
-  /** What a value that the user gave lets it miss. */
+  /** What the monitor may miss because of a value that the user gave for a parameter. */
   readonly caution?: string | undefined
   /**
    * The id of a monitor that has some of the same matches if its selector has these keys. `add` never writes this one
@@ -209,7 +233,7 @@ export interface MonitorDraft {
 export interface PresetAdvice {
   readonly text: string
   readonly values: PresetValues
-  /** Addresses on which it depends. The runtime inspects up to ten, and asks again. */
+  /** The addresses on which the advice depends. The runtime inspects up to ten, and asks again. */
   readonly about?: ReadonlyArray<string>
 }
 
@@ -245,11 +269,17 @@ export interface Preset<Facts = any> {
   readonly name: string
   readonly description: string
   readonly parameters: ReadonlyArray<PresetParameter>
-  /** Values to try in turn if it would fire all the time with its defaults. Each is less sensitive than the last. */
+  /**
+   * Values of the preset's parameters to try in turn if its monitors would fire all the time with the defaults. Each
+   * set is less sensitive than the last.
+   */
   readonly wider?: ReadonlyArray<PresetValues>
-  /** Whether it is taken as it is, however often it would fire. */
+  /** Whether the preset is taken as it is, however often its monitors would fire. */
   readonly essential?: boolean
-  /** Why it is taken for this address only if the user asks for it, such as `it reads every block`; otherwise null. */
+  /**
+   * Why the preset is taken for this address only if the user asks for it, such as `it reads every block`; otherwise
+   * null.
+   */
   readonly optIn?: (inspection: Inspection<Facts>) => string | null
   /**
    * What the user could do against false alarms; null if there is nothing to say.
@@ -272,7 +302,10 @@ export interface Preset<Facts = any> {
     monitor: MonitorRules,
     unitAt: (path: ReadonlyArray<string>) => string | undefined,
   ) => GuardedHolding | null
-  /** Why it does not suit the address; null if it does. It is then not suggested, and its monitors come with a warning. */
+  /**
+   * Why the preset does not suit the address; null if it does. It is then not suggested, and its monitors come with a
+   * warning.
+   */
   readonly misfit: (inspection: Inspection<Facts>, values: PresetValues) => string | null
   /**
    * Generates the monitors for an address.
@@ -296,6 +329,6 @@ export interface Forecast {
   readonly selectorCalls: number
   /** How much later matches come than they would without confirmations. */
   readonly delayMs: number
-  /** Whether it reads a public chain without confirmations. */
+  /** Whether the network reads a public chain without confirmations. */
   readonly isUnconfirmed: boolean
 }

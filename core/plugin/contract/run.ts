@@ -179,8 +179,8 @@ export interface SourcePoll extends SourceHead {
   /** The longest wait until the next poll. It enables the fault `source_stalled`, so leave it out if the source only waits for news. */
   readonly intervalMs?: number | undefined
   /**
-   * Set it if the times are real: `exact` if a new primary has the current time, or else the age that the chain's head never
-   * reaches. It enables the fault `head_old`.
+   * How the chain's times relate to the clock, if they are real: `exact` if a new primary has the current time, or else
+   * the age that the chain's head never reaches. It enables the fault `head_old`.
    */
   readonly clock?: "exact" | { readonly maxAgeMs: number } | undefined
   /**

@@ -5,7 +5,7 @@ import type { Interest } from "./run.ts"
 
 /** One event of a test. */
 export interface TestEvent<Config, Selector> {
-  /** Its fields as the test gives them. They are not checked yet. */
+  /** The event's fields as the test gives them. They are not checked yet. */
   readonly written: Readonly<Record<string, unknown>>
   readonly interest: Interest<Selector>
   /** The network's config, or undefined if the test has none. References to secrets are not resolved. */

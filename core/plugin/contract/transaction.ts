@@ -15,9 +15,9 @@ export interface TransactionContext<Selector> extends Pick<
 export interface Asset {
   /** The token's address, or null for the chain's own coin. */
   readonly address: string | null
-  /** Which item of a collection it is. */
+  /** The id of the item, if the asset is one of a collection. */
   readonly id?: string | undefined
-  /** What it calls itself. */
+  /** The symbol that the asset gives itself. */
   readonly symbol: string | null
   readonly decimals: number | null
   /** Whether the source knows its address, and so vouches for its symbol. */
@@ -54,7 +54,7 @@ export interface TransactionFacts {
   readonly time?: number | undefined
   readonly from?: string | undefined
   readonly to?: string | undefined
-  /** What the sender offered with it. It moved only if `movements` say so. */
+  /** The amount that the sender offered with the transaction. It moved only if `movements` say so. */
   readonly sent?: AssetAmount | undefined
   readonly calls?: ReadonlyArray<DecodedCall>
   readonly revertReason?: string | undefined

@@ -9,7 +9,7 @@ export const WordedField = Schema.Struct({
   name: Schema.String,
   value: Schema.String,
   url: maybe(Schema.NullOr(Schema.String)),
-  /** Set it for a whole address or id. A digest shows only these fields of its members. */
+  /** Whether the field's value is a whole address or id. A digest shows only these fields of its members. */
   identifies: maybe(Schema.Boolean),
 })
 export type WordedField = typeof WordedField.Type
@@ -26,7 +26,10 @@ export const WordedAmount = Schema.Struct({
   overlaps: maybe(Schema.Boolean),
   /** Ends a sentence with this unit: `(token 0xA0b8…eB48)`. */
   note: maybe(Schema.String),
-  /** The field that holds it, such as `args.value`, if that is an amount in every event of the selector. */
+  /**
+   * The path of the event's field that holds the amount, such as `args.value`, if that is an amount in every event of
+   * the selector.
+   */
   path: maybe(Schema.String),
   /** The field that decides the unit, such as `address`, unless every event of the selector has the same. */
   unitPath: maybe(Schema.String),

@@ -7,7 +7,9 @@ export interface NewSeries {
   readonly monitor: string
   /** The monitor's `matchRevision`. */
   readonly revision: string
-  /** Whether its keys have a clock before their first observation. A rollback then keeps a row for each. */
+  /**
+   * Whether the keys of the series have a clock before their first observation. A rollback then keeps a row for each.
+   */
   readonly expectsKeys: boolean
 }
 
@@ -17,7 +19,7 @@ export interface NewSeries {
  */
 export interface Series extends NewSeries {
   readonly id: number
-  /** The version of its lists whose changes are all applied. */
+  /** The version of the monitor's lists up to which all changes are applied to the series. */
   readonly listVersion: number
   readonly endReason: NonNullable<Alert["reason"]> | null
 }
@@ -29,7 +31,7 @@ export interface Firing {
    * have closed the alert. It must be the first field of the stored JSON.
    */
   readonly unsent?: "new" | "repeat"
-  /** Set once a rollback has taken back a resolution of it. */
+  /** Set once a rollback has taken back a resolution of the alert. */
   readonly isReopened?: boolean
   readonly alert: Alert
   /** The event of the firing match. It, `time` and the row's cursor are the escalation's once there is one. */
@@ -68,7 +70,7 @@ export const nextReminder = ({ reminded }: Firing): number => (reminded?.number 
  */
 export interface Reminder {
   readonly primary: number
-  /** The row as it was before. */
+  /** The key's row as it was before the reminder. */
   readonly before: KeyState
 }
 

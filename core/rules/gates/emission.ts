@@ -21,8 +21,8 @@ export interface NewMatch {
   /** Those of `sinks` that must get its retraction even if it was not attempted. Their deliveries start as offered. */
   readonly offeredTo?: ReadonlyArray<string> | undefined
   /**
-   * Set when the predicate failed on this event: the rows are committed dead with this reason and the match is not shown
-   * in the feed.
+   * Why the predicate failed on this event, if it did. The deliveries are then committed as dead letters with this
+   * reason, and the match is not shown in the feed.
    */
   readonly failure?: string
   /** Set for a hit of a gated monitor. The gate decides in the same transaction whether it becomes a match. */
@@ -32,9 +32,9 @@ export interface NewMatch {
     readonly amount?: bigint | undefined
     readonly value?: string | undefined
   }
-  /** Set for a match that fires or resolves an alert. */
+  /** The id of the alert's series, for a match that fires or resolves an alert. */
   readonly series?: number
-  /** Set to start a new life, and so to deliver it again, even if the match is canonical. */
+  /** Set to start a new life of the match, and so to deliver it again, even if it is canonical. */
   readonly isRepeat?: boolean
   /** Set for a match that was committed before, and now goes to sinks whose silence has ended or that a backfill names. It adds no feed item. */
   readonly isUnsilenced?: boolean
@@ -44,7 +44,7 @@ export interface NewMatch {
 export interface OpenedMatch {
   readonly match: NewMatch
   readonly life: number
-  /** Its row, if it has one already. */
+  /** The key of the match's row, if it has one already. */
   readonly pk?: number
 }
 

@@ -22,9 +22,9 @@ export interface GateHit {
   readonly cursor: Cursor
   /** Event time, in ms since 1970. */
   readonly time: number
-  /** What it adds to a `sum`. */
+  /** What the hit adds to the total of a `sum` gate. */
   readonly amount?: bigint | undefined
-  /** Its value of `distinct`. */
+  /** The hit's value of the gate's `distinct` expression. */
   readonly value?: string | undefined
 }
 

@@ -35,9 +35,9 @@ export interface Observation {
    * the departure of a member.
    */
   readonly signal: "fire" | "resolve" | "restart" | "open" | "close" | "leave"
-  /** For `fire`: whether it updates an alert that fires already. */
+  /** For the signal `fire`: whether the event updates an alert that fires already. */
   readonly isUpdate: boolean
-  /** For `fire`: whether it makes the alert critical. */
+  /** For the signal `fire`: whether the event makes the alert critical. */
   readonly isCritical?: boolean
   readonly cursor: Cursor
   readonly time: number

@@ -24,7 +24,7 @@ export interface AuditRow {
   readonly outcome: AuditOutcome
   /** The code of the error. */
   readonly code: string | null
-  /** Whether it was refused or only a trial. */
+  /** Whether the operation was refused or only a trial. */
   readonly noEffect: boolean
 }
 

@@ -23,7 +23,7 @@ type MatchKey = Pick<NewMatch, "id" | "cursor">
 export interface BackfilledMatch extends MatchKey, Pick<NewMatch, "time" | "payload">, Pick<Match, "event" | "alert"> {
   /** Set if it comes from the database, and the backfill has not found it in the chain. */
   readonly isStored?: true
-  /** Set if it is not sent, but reported if a sink lacks it. */
+  /** Why the match is not sent, if it is not. It is then only reported if a sink lacks it. */
   readonly obstacle?: Obstacle
   /** Stored matches of an earlier revision that may be the same event under another id. */
   readonly lookalikes?: ReadonlyArray<MatchKey>

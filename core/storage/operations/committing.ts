@@ -67,7 +67,9 @@ export interface Minted {
   readonly rows: ReadonlyArray<DeliveryRow>
   /** The new deliveries with the outcome `silenced`. */
   readonly silenced: ReadonlyArray<Pick<DeliveryRow, "sink" | "monitor" | "matchId" | "life">>
-  /** @internal What holds those of them that matter when their silence ends, if there are any. */
+  /**
+   * @internal What holds back those of the silenced deliveries that matter when their silence ends, if there are any.
+   */
   readonly holds?: ReadonlyArray<Hold>
   /** The feed position after the commit. `shown` is the number of new feed items. */
   readonly feedPosition: number

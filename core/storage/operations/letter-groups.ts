@@ -11,9 +11,9 @@ export interface LetterGroup {
   readonly sink: string
   readonly summary: string
   readonly count: number
-  /** How many are of matches that still hold. Only those can be replayed. */
+  /** How many of the group's dead letters are of matches that still hold. Only those can be replayed. */
   readonly canonical: number
-  /** How many are retractions. */
+  /** How many of the group's dead letters are retractions. */
   readonly retractions: number
   readonly networks: ReadonlyArray<string>
   readonly oldestAt: number

@@ -22,7 +22,7 @@ export interface MatchKey extends Provenance {
   readonly monitor: string
   readonly time: number | null
   readonly isRetracted: boolean
-  /** It was found late or held by a gate, so earlier matches in the feed may have later times. */
+  /** Whether the match was found late or held by a gate, so earlier matches in the feed may have later times. */
   readonly isDelayed: boolean
   readonly isAcknowledged: boolean
 }

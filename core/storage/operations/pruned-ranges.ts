@@ -133,7 +133,7 @@ export interface PrunedHistory {
   readonly retracted: Ranges
   /** Where a release before 0.4.0 may have pruned the deliveries of matches that are still stored. */
   readonly earlierDeliveries: Ranges
-  /** The part of that in which the matches may be gone too. */
+  /** The part of `earlierDeliveries` in which a release before 0.4.0 may have pruned the matches too. */
   readonly earlierMatches: Ranges
   /** Where a backfill or recheck may have delivered matches that a restore has lost. */
   readonly restored: Ranges

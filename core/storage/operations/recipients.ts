@@ -37,7 +37,7 @@ export interface Recipient {
   readonly state: string
   readonly attempts: number
   readonly kind: "match" | "retracted"
-  /** Whether it died without an attempt, as when the predicate fails. */
+  /** Whether the delivery became a dead letter without an attempt, as when the predicate fails. */
   readonly isUnattempted: boolean
 }
 

@@ -32,7 +32,7 @@ export interface RereadFindings {
   readonly skipped: ReadonlyArray<UnreadRange>
   /** Other reasons why matches may be missing, such as a predicate that failed. */
   readonly problems: ReadonlyArray<string>
-  /** Why it does not advance. */
+  /** Why the backfill or recheck does not advance. */
   readonly waitingFor: string | null
 }
 
@@ -58,7 +58,7 @@ export interface RecheckState {
   /** Whether the source discovered records, such as contracts of a factory, that its run did not know. */
   readonly hasNewRecords: boolean
   readonly spare?: SpareRecheck | undefined
-  /** Set if it has started by itself: the last recheck that an operator asked for, whose row it has taken. */
+  /** Set if this recheck has started by itself: the last recheck that an operator asked for, whose row it has taken. */
   readonly lastAsked?: Recheck | null
 }
 
@@ -69,7 +69,7 @@ export interface BackfillRequest {
   readonly position: Cursor | null
   readonly sendUnknown: boolean
   readonly sendMatches?: ReadonlyArray<string>
-  /** Set if it first repeats what its sinks have already got. */
+  /** Set if the backfill first repeats what its sinks have already got. */
   readonly again?: true
   /** The other monitors that their seeds or program no longer defined. */
   readonly leftOver?: ReadonlyArray<string>

@@ -13,7 +13,7 @@ import { isServed, recipientsOf } from "./recipients.ts"
 export interface Release {
   /** The held matches that are dealt with. */
   readonly done: ReadonlyArray<HeldPlace>
-  /** Those of them whose notes stay, each with its successor. */
+  /** The held matches among `done` whose notes stay, each with its successor. */
   readonly superseded: ReadonlyArray<HeldNote>
   /** The notices that list the critical matches which were held back. */
   readonly notices: ReadonlyArray<OwedNotice>

@@ -15,7 +15,7 @@ export const isDoubt = (reason: string): reason is Doubt => DOUBTS.some((doubt) 
 
 export interface WithheldMatch<Reason = Doubt | Obstacle> {
   readonly id: string
-  /** Its primary. */
+  /** The primary of the match. */
   readonly block: number
   readonly sink: string
   readonly reason: Reason
