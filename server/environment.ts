@@ -36,9 +36,9 @@ export interface Environment {
   /** Whether changes in that folder take effect without a restart. */
   readonly pluginsReload: boolean
   readonly seedsDir: string | null
-  /** In primaries (blocks). */
+  /** How far back the journal reaches, in primaries (blocks). */
   readonly journalDepth: number
-  /** In feed items per network. */
+  /** How many feed items are kept for each network. */
   readonly feedRetention: number
   readonly auditRetentionDays: number
   readonly apiToken: Redacted.Redacted | null
@@ -53,9 +53,9 @@ export interface Environment {
   readonly egressAllow: ReadonlyArray<string>
   readonly drainTimeoutMs: number
   readonly heartbeatUrl: Redacted.Redacted<URL> | null
-  /** Null when traces are not exported. */
+  /** How traces are exported; null if they are not. */
   readonly tracing: TracingEnvironment | null
-  /** Absent outside a cluster. */
+  /** The server's options for a cluster; absent outside one. */
   readonly cluster?: ClusterOptions | undefined
 }
 

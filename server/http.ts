@@ -45,7 +45,7 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
 export interface GraphqlServerOptions extends AccessOptions {
   /** The address to listen on. Default: 127.0.0.1, which only this machine can reach. */
   readonly host?: string | undefined
-  /** 0 picks a free port. Default: 4000. */
+  /** The port to listen on; 0 picks a free one. Default: 4000. */
   readonly port?: number | undefined
   /** The origins whose pages may call the API, such as `https://app.example.com`, or `*`. Needs a token. */
   readonly allowedOrigins?: ReadonlyArray<string>
@@ -182,7 +182,7 @@ const listen = (server: Server, host: string, port: number): Effect.Effect<void,
     })
   })
 
-/** Only event streams send their headers long before they end. */
+/** Whether a response is an open event stream. Only those send their headers long before they end. */
 const isEventStream = (response: ServerResponse): boolean => response.headersSent && !response.writableEnded
 
 /**

@@ -99,7 +99,11 @@ const applyAll = Effect.fnUntraced(function* (content: Effect.Success<ReturnType
   yield* Effect.logInfo(`applied ${content.files.length} seed files of ${origin}`)
 })
 
-/** Deployments of `.json` seeds must start whatever else is in their folders, such as drafts or templates in YAML. */
+/**
+ * Applies only the `.json` seeds after the whole directory was refused, or fails with that refusal if this cannot be
+ * done safely. Deployments of `.json` seeds must start whatever else is in their folders, such as drafts or templates
+ * in YAML.
+ */
 const startWithJson = Effect.fnUntraced(function* (content: SeedsDirectory, refused: SeedsRefused) {
   const json = jsonPart(content)
   const hasOthers = json.files.length < content.files.length + content.problems.length

@@ -10,7 +10,10 @@ class HeartbeatRefused extends Schema.TaggedError<HeartbeatRefused>()("Heartbeat
   }
 }
 
-/** The egress policy restricts what users of the API can configure. This URL is the operator's, like the database's. */
+/**
+ * The egress policy of the heartbeat, which allows any address. The usual policy restricts what users of the API can
+ * configure, but this URL is the operator's, like the database's.
+ */
 const ANY_ADDRESS = { loopback: true, allow: ["0.0.0.0/0", "::/0"] }
 
 /** Requests the URL once. Errors show only its origin, because the path is a secret. */

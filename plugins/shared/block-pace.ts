@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { BlockTime } from "../../core/plugin/index.ts"
 
-/** Times are whole seconds, so a fast chain needs many blocks to measure. */
+/** The number of blocks over which the pace is measured. Times are whole seconds, so a fast chain needs many. */
 const MEASURED_BLOCKS = 100
 const LEAST_AGE_MS = 60_000
 

@@ -9,7 +9,10 @@ const REMEMBERED = 16_384
 
 const checksums = new BoundedMap<string, string>(REMEMBERED)
 
-/** EIP-55: a letter is upper case if the digit at its place in the hash is 8 or more. */
+/**
+ * Writes an address with the checksum of EIP-55: a letter is upper case if the digit at its place in the hash is 8 or
+ * more.
+ */
 const withChecksum = (address: string): string => {
   if (!HEX_ADDRESS.test(address)) throw new Error(`Address "${address}" is invalid.`)
   const digits = address.slice(2).toLowerCase()

@@ -36,7 +36,7 @@ export const highestOf = <P extends Point>(points: ReadonlyArray<P>): Extreme<P>
   return best
 }
 
-/** Of equal ones, the newest counts. */
+/** Returns the point with the lowest value. Of equal ones, the newest counts. */
 export const lowestOf = <P extends Point>(points: ReadonlyArray<P>): P =>
   points.reduce((lowest, point) => (point.value <= lowest.value ? point : lowest))
 
@@ -81,11 +81,11 @@ export interface Move {
   readonly to: bigint
   /** The part of a fall that does not count. */
   readonly trusted: bigint
-  /** Null if it is not known. */
+  /** How long the move took, in ms; null if that is not known. */
   readonly ms: number | null
 }
 
-/** `fell 93 % in 4 min, from 100 ETH to 7 ETH`. */
+/** Words the move of a value, as in `fell 93 % in 4 min, from 100 ETH to 7 ETH`. */
 export const moveText = ({ from, to, trusted, ms }: Move, show: (value: bigint) => string): string =>
   [
     to < from ? "fell" : "rose",

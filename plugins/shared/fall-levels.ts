@@ -5,7 +5,7 @@ export const LEVELS = { warning: 20, critical: 50 }
 
 export const LONG_WINDOW = { text: "24h", ms: 86_400_000 }
 
-/** Whether a fall from a value is large enough. Both are expressions. */
+/** Writes the condition that a fall from a value is large enough. Both arguments are expressions. */
 export type Limit = (fall: string, from: string) => string
 
 export const share =
@@ -15,10 +15,13 @@ export const share =
 
 export const isCritical = share(LEVELS.critical)
 
-/** What the peak `p` had lost before the window. */
+/** Writes the expression for what the peak `p` had lost before the window. */
 export const earlierThan = (fall: string): string => `(p.fall - ${fall})`
 
-/** Whether the peak `p` passes a limit by the window's fall. A limit that it had passed before has been reported. */
+/**
+ * Writes the condition that the window's fall takes the peak `p` past a limit. A limit that it had passed before has
+ * been reported.
+ */
 export const passesBy =
   (fall: string) =>
   (limit: Limit): string =>
@@ -27,6 +30,9 @@ export const passesBy =
 /** Expressions for the last loss of a balance, its values before and after that, its highest, and what is only dust. */
 type Step = Readonly<Record<"loss" | "before" | "after" | "highest" | "dust", string>>
 
-/** Whether a further loss is worth an update: it reaches the limit by itself, takes half, or leaves only a quarter. */
+/**
+ * Writes the condition that a further loss is worth an update: it is more than dust, and reaches the limit by itself,
+ * takes half, or leaves only a quarter.
+ */
 export const isNews = ({ loss, before, after, highest, dust }: Step, limit: Limit): string =>
   `${loss} > ${dust} && (${limit(loss, highest)} || (${loss}) * 2 >= ${before} || ${after} * 4 <= ${highest} && ${before} * 4 > ${highest})`

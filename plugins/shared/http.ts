@@ -14,13 +14,13 @@ import {
 /** Where requests go, with references resolved. */
 export interface Target {
   readonly url: URL
-  /** Names in lower case. */
+  /** The headers of each request, with their names in lower case. */
   readonly headers: Readonly<Record<string, string>>
   /** The values of the headers that were references. */
   readonly secrets: ReadonlyArray<string>
 }
 
-/** Empty if the field has a problem. */
+/** Returns the value of a resolved config field, or an empty text if the field has a problem. */
 export const valueOf = (field: ResolvedField): string => ("value" in field ? field.value : "")
 
 /** Resolves a config's URL and headers. `target` is null if there are `problems`. */
@@ -55,7 +55,10 @@ export const resolveTarget = Effect.fnUntraced(function* (
   return { problems, target }
 })
 
-/** Discord hands out URLs without a version, and its default version counts `Retry-After` in ms. */
+/**
+ * Puts version 10 of the API into a Discord webhook's URL. Discord hands out URLs without a version, and its default
+ * version counts `Retry-After` in ms.
+ */
 export const inDiscordVersion = (url: URL): URL => {
   const versioned = new URL(url)
   versioned.pathname = url.pathname.replace(/\/api(?:\/v\d)?\/webhooks\//, "/api/v10/webhooks/")
@@ -80,7 +83,7 @@ export const outcomeOfStatus = (status: number, reason: string, wait: number | n
 const TEAMS_STATUS =
   /^(?:Webhook message delivery failed with error: )?Microsoft Teams endpoint returned HTTP error ([45]\d\d)/
 
-/** Teams connectors answer 200 and put the real status in the body. */
+/** Returns the status that a Teams connector names in its body, or null. Connectors answer 200 even for errors. */
 export const statusInTeamsBody = (text: string): number | null => Number(TEAMS_STATUS.exec(text)?.[1]) || null
 
 /** Classifies a request without a complete response. Only a denial by the egress policy is permanent. */

@@ -22,11 +22,11 @@ const scaled = (text: string, decimals: number): bigint | string => {
 }
 
 export interface Amount {
-  /** In the smallest unit. */
+  /** The amount, in the smallest unit. */
   readonly value: bigint
-  /** For people: `250,000`. */
+  /** The amount as people read it: `250,000`. */
   readonly shown: string
-  /** For a predicate: `units('250000', 6)`. */
+  /** The amount as a predicate writes it: `units('250000', 6)`. */
   readonly expression: string
 }
 
@@ -34,7 +34,7 @@ const PERCENT_DECIMALS = 4
 const WHOLE = 100n * 10n ** BigInt(PERCENT_DECIMALS)
 
 export interface Percent {
-  /** For people: `20 %`. */
+  /** The share as people read it: `20 %`. */
   readonly shown: string
   readonly millionths: bigint
   /** For a predicate: whether one expression is at least this share of another. */
@@ -55,7 +55,7 @@ const percentsOf = (what: Move): Range => [0.0001, what === "fall" ? 100 : 1000]
 
 type Move = "fall" | "rise" | "change"
 
-/** For a value that moves by a share within a window of time. */
+/** The parameters of a preset that watches for a value to move by a share within a window of time. */
 export const windowParameters = (what: Move, percent: string): ReadonlyArray<PresetParameter> => [
   {
     name: "percent",
@@ -74,9 +74,9 @@ export const windowParameters = (what: Move, percent: string): ReadonlyArray<Pre
 ]
 
 /**
- * The same, for a preset whose monitors have two levels unless `percent` is given.
- *
- * @param usual what holds without it
+ * The parameters of a preset that watches a value over a window, and whose monitors have two levels unless `percent` is
+ * given.
+ * @param usual what holds without `percent`
  */
 export const levelParameters = (what: Move, formerDefault: string, usual: string): ReadonlyArray<PresetParameter> => [
   {
@@ -106,7 +106,7 @@ export class Values {
     this.problems.push({ path: name, message: `'${oneLine(this.#values[name] ?? "", 60)}' ${fault}` })
   }
 
-  /** Zero if it is not given. */
+  /** Reads a parameter as an amount with so many decimals. It is zero if it is not given. */
   amount(name: string, decimals: number): Amount {
     const read = scaled(this.#values[name] ?? "0", decimals)
     if (typeof read === "string") this.refuse(name, read)
@@ -153,7 +153,7 @@ export class Values {
     return 1
   }
 
-  /** As selectors write it, and in ms. */
+  /** Reads a parameter as a duration, and returns it as selectors write it and in ms. */
   duration(name: string, mostDays = 365): { readonly text: string; readonly ms: number } {
     const text = this.#values[name]!.replace(" ", "").replace(/min$/, "m")
     const ms = text.endsWith("ms") ? Number.NaN : durationMs(text)
@@ -173,7 +173,10 @@ export const draftsFrom = (
   return values.problems.length > 0 ? { problems: values.problems } : drafts
 }
 
-/** For the gate of a loss. Its alert runs out with the window, while the funds are still gone. */
+/**
+ * The comment in a seed file that explains the incident of a loss. Its alert runs out with the window, while the funds
+ * are still gone.
+ */
 export const INCIDENT_COMMENT =
   "At a pager, the losses of this address in one block are one incident, which stays open until a person acknowledges its matches in blockwatcher."
 

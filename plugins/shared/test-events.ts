@@ -2,7 +2,9 @@
 import { hash } from "node:crypto"
 import type { Fields, FieldValue, TestDefaults, TestEvent, TestEvents } from "../../core/plugin/index.ts"
 
-/** Loads them when a test needs them, so that a server does not. */
+/**
+ * Returns a source's `testEvents`, whose code is loaded only when a test needs it, so that a server does not load it.
+ */
 export const lazyTestEvents = <Config, Selector>(
   load: () => Promise<{ readonly testEvents: TestEvents<Config, Selector> }>,
 ): TestEvents<Config, Selector> => ({
@@ -25,11 +27,14 @@ export const placeOf = ({ primary, index, time }: TestEvent<unknown, unknown>, e
   transaction: { hash: encode(madeUp(primary, index)), index },
 })
 
-/** Null if there is nothing at the dotted path. */
+/** Returns the field at a dotted path, or null if there is none. */
 export const fieldAt = (fields: Fields, path: string): FieldValue =>
   path.split(".").reduce<FieldValue>((inner, key) => (inner as Fields | null)?.[key] ?? null, fields)
 
-/** The defaults, unless a field with few possible values is written with another. A misspelt one would match nothing. */
+/**
+ * Returns the default fields of a test event, or problems if the test gives a field a value that is not among its
+ * choices. A misspelt value would match nothing.
+ */
 export const withChoices = (
   { written }: TestEvent<unknown, unknown>,
   choices: Readonly<Record<string, ReadonlyArray<string>>>,

@@ -62,7 +62,9 @@ export const adviseTrusting = <A>(
   }
 }
 
-/** For monitors that trust these receivers; undefined if all are wallets. */
+/**
+ * Returns a caution that names the trusted receivers which are not known to be wallets; undefined if all are wallets.
+ */
 export const cautionAbout = <A extends { readonly address: string }>(
   trusted: ReadonlyArray<A>,
   isWallet: (receiver: A) => boolean,

@@ -6,7 +6,7 @@ import { firstFew, formatAmount, formatCount, formatTime, harmless, shortHex } f
 
 /** One value of an event. Records and lists of records become several. */
 export interface Value extends WordedField {
-  /** For a sentence, while `value` is the whole for a field. */
+  /** The value in short, for a sentence. `value` has the whole, for a field. */
   readonly short: string
   /** Set for an integer that counts or measures something. */
   readonly quantity?: bigint
@@ -22,7 +22,7 @@ export interface AddressBook {
 
 export const ZERO_ADDRESS = `0x${"0".repeat(40)}`
 
-/** Seconds since 1970, whatever the name of the field. */
+/** The type of a field that holds seconds since 1970, whatever its name is. */
 export const TIME_FIELD = { kind: "number", isTime: true } as const
 
 const ADDRESS = /^0x[0-9a-fA-F]{40}$/

@@ -102,7 +102,7 @@ export const makeAccess = Effect.fnUntraced(function* ({
       )
     })
 
-  /** What each token in use has open. */
+  /** The sessions that are open, by their token. */
   const inUse = new Map<string, Set<{ readonly caller: Caller; readonly end: () => void }>>()
 
   const sessionOf = (token: string, caller: Caller): Session => ({

@@ -5,7 +5,10 @@ import { failed } from "./client/command-failed.ts"
 
 const PLUGINS_DIR = "BLOCKWATCHER_PLUGINS_DIR"
 
-/** These built-in plugins and the user's. Other variables are not read, because they may name secrets that only the server has. */
+/**
+ * The layer with the given built-in plugins and those of the user's plugins directory. Other variables are not read,
+ * because they may name secrets that only the server has.
+ */
 export const offlinePlugins = (builtIn: ReadonlyArray<URL>) =>
   Layer.unwrap(
     Effect.gen(function* () {

@@ -86,7 +86,7 @@ export const requireDirectory = Effect.fnUntraced(function* (directory: string, 
   return yield* wrongDirectory(directory, source, `expected a directory that exists${found}`)
 })
 
-/** Like `readSeeds`, for a directory that must exist. */
+/** Reads the definitions of a seeds directory, and fails unless the directory exists. */
 export const openSeeds = Effect.fnUntraced(function* (directory: string, source = "--seeds") {
   yield* requireDirectory(directory, source)
   const seeds = yield* readSeeds(directory)

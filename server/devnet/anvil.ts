@@ -13,7 +13,7 @@ export interface Anvil {
 }
 
 export interface AnvilOptions {
-  /** 0 picks a free port. */
+  /** The port to listen on; 0 picks a free one. */
   readonly port: number
   /** Further arguments, such as `--block-time 1`. */
   readonly args: ReadonlyArray<string>

@@ -25,10 +25,13 @@ const HOLDERS = 5
 // States are pruned so that a devnet that runs for days neither grows nor leaves files behind.
 const ARGS = ["--chain-id", String(CHAIN_ID), "--prune-history", "1000"]
 
-/** Long enough to inspect a match first, and short enough to see a retraction within 30 seconds. */
+/**
+ * The time between the demo's reorganisations. It is long enough to inspect a match first, and short enough to see a
+ * retraction within 30 seconds.
+ */
 const REORG_PERIOD: ReorgPeriod = { least: 18_000, most: 22_000 }
 
-/** Like `startDevnet`, with a custom time between reorganisations. */
+/** Starts the devnet as `startDevnet` does, with a custom time between reorganisations. */
 export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<Devnet, DevnetError, Scope.Scope> =
   Effect.fn("devnet.start")(function* (period) {
     const nowSeconds = Math.floor((yield* Clock.currentTimeMillis) / 1000)

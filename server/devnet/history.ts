@@ -5,14 +5,17 @@ import { CYCLE, deployProtocol } from "./protocol.ts"
 import { callOf, movesOf } from "./traffic.ts"
 import type { Wallet } from "./wallet.ts"
 
-/** In the past, steps are so far apart that the feed stays without an update for more than a day. */
+/**
+ * The time between the protocol's steps in the made-up past. It is so long that the feed stays without an update for
+ * more than a day.
+ */
 const PAST_STEP_SECONDS = 2 * 3600
 const LIVE_STEP = "5 seconds"
 
 /** How long before now the chain must begin. */
 export const HISTORY_SECONDS = (CYCLE + 1) * PAST_STEP_SECONDS
 
-/** The node's own methods have no types in this client. */
+/** Calls one of the node's own methods, which have no types in this client. */
 const control = (wallet: Wallet, method: string, ...params: ReadonlyArray<unknown>) =>
   wallet.attempt((client) => client.request<{ Parameters: typeof params; ReturnType: unknown }>({ method, params }))
 

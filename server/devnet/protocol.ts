@@ -15,7 +15,7 @@ import type { Wallet } from "./wallet.ts"
 
 /** The addresses of a small protocol on which something happens now and then. */
 export interface Protocol {
-  /** Has an owner and a pause switch, behind a proxy. */
+  /** The token that has an owner and a pause switch, behind a proxy. */
   readonly gold: Address
   readonly vault: Address
   readonly feed: Address

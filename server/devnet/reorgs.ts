@@ -22,7 +22,10 @@ interface Call {
 /** A call, and which of the new blocks holds it, counted from 0. */
 type Placed = readonly [call: Call, offset: number]
 
-/** Every third block has a large transfer, and the newest may not be read yet. So this depth retracts a match. */
+/**
+ * The number of blocks that a reorganisation replaces. Every third block has a large transfer, and the newest may not
+ * be read yet, so this depth retracts a match.
+ */
 export const DEPTH = 4
 
 const MINUTE = 60

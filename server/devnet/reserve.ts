@@ -10,7 +10,10 @@ export const RESERVE_ADDRESS: Address = "0x7ef8E99980Da5bcEDcF7C10f41E55f759F6A1
 
 export const RESERVE_ABI = artifacts.Reserve.abi as Abi
 
-/** In units of 10^-6. Below a large transfer, so that only the reserve's own monitor reports the theft. */
+/**
+ * What the reserve holds, in units of 10^-6. It is below a large transfer, so that only the reserve's own monitor
+ * reports the theft.
+ */
 const FUNDS = 500_000n * 10n ** 6n
 
 /** Deploys the contract that the demo's theft empties, and lets a holder fund it. The node must mine by itself. */

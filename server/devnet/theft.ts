@@ -20,7 +20,7 @@ const ADVICE = "start the demo with npm start, and use the command that it print
 /** Anvil refuses a call that arrives in the middle of one of the demo's reorganisations, so reads are tried again. */
 const PAST_A_REORGANISATION = { times: 3, schedule: Schedule.spaced("300 millis") }
 
-/** Many local chains have the demo's id, but none has its reserve. */
+/** Fails unless the node serves the demo's chain. Many local chains have the demo's id, but none has its reserve. */
 const requireDemo = Effect.fnUntraced(function* (wallet: Wallet, url: string) {
   const chainId = yield* wallet
     .attempt((client) => client.getChainId())

@@ -44,8 +44,8 @@ export const batched = <A, Args = void, Id = string>(
 }
 
 /**
- * Like `batched`, but a subscription reads each id alone. A batch counts towards the size of one result, and a long
- * subscription would exceed that limit.
+ * Returns a function for resolvers that reads the ids of a query or mutation together, and those of a subscription one
+ * by one. A batch counts towards the size of one result, and a long subscription would exceed that limit.
  */
 export const batchedDetail = <A, Id>(
   read: (ids: ReadonlyArray<Id>) => Effect.Effect<ReadonlyArray<A>, EngineError, Services>,

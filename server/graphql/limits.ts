@@ -57,7 +57,10 @@ const checkTokens = (source: string | Source): void => {
   }
 }
 
-/** The executor's own limit, and the size of variables up to which that many copies of them do no harm. */
+/**
+ * The most errors that the executor reports for variables. `MAX_REPEATED_BYTES` is the size of variables up to which
+ * that many copies of them do no harm.
+ */
 const MAX_VARIABLE_ERRORS = 50
 const MAX_REPEATED_BYTES = 20_000
 

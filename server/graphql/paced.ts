@@ -19,8 +19,9 @@ export async function* pacedList<A>(context: WithServices, items: Iterable<A>): 
 const MIN_WRITE = 8192
 
 /**
- * Like `pacedList`, for the stream of a subscription with one consumer. A single fiber runs the stream and pauses after
- * each chunk; `Stream.toAsyncIterable` would start two fibers per chunk.
+ * An iterator over the stream of a subscription with one consumer, which hands out items only while readers have time.
+ * A single fiber runs the stream and pauses after each chunk; `Stream.toAsyncIterable` would start two fibers per
+ * chunk.
  */
 export class PacedItems<A> implements AsyncIterableIterator<A> {
   readonly #slices: TimeSlices

@@ -30,7 +30,7 @@ export class PageReads {
   }
 }
 
-/** Like `run`, for the read of a page. The pages of all operations take turns. */
+/** Runs a resolver's effect that reads a page, and fails as `run` does. The pages of all operations take turns. */
 export const readPage = <A>(
   context: WithServices & { readonly pages: PageReads },
   effect: Effect.Effect<A, EngineError | GraphQLError, Services>,

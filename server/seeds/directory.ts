@@ -66,7 +66,9 @@ const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyA
   return { found, problems, ignored }
 })
 
-/** Like `list`, but leaves out the JSON Schemas that lie among the seeds. It reads files to recognise them. */
+/**
+ * Lists the seed files of a directory without the JSON Schemas that lie among them. It reads files to recognise those.
+ */
 const listWithoutSchemas = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyArray<string>) {
   const { join } = yield* Path.Path
   const { found, problems, ignored } = yield* list(directory, abiFiles)

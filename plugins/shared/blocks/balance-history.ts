@@ -8,7 +8,7 @@ const MAX_ACCOUNTS = 32
 
 const Amount = Schema.BigIntFromString
 
-/** `time` is the last at which the balance is known to have had this value. */
+/** A balance at one point of its history. `time` is the last at which the balance is known to have had this value. */
 const Point = Schema.Struct({ value: Amount, trusted: Amount, primary: Schema.Int, time: Schema.Int })
 type Point = typeof Point.Type
 
@@ -16,11 +16,16 @@ export const History = Schema.Struct({
   decimals: Schema.Int,
   /** The balance is the sum of the accounts that were seen in the window. */
   accounts: Schema.Array(Schema.Struct({ account: Schema.String, value: Amount, time: Schema.Int })),
-  /** Oldest first. The last is the balance now, and something was lost after each of the others. */
+  /**
+   * The points of the balance, oldest first. The last is the balance now, and something was lost after each of the
+   * others.
+   */
   points: Schema.Array(Point),
   /** Higher balances of a long window, oldest first. `trusted` is all that has gone to trusted receivers since. */
   peaks: Schema.optionalKey(Schema.Array(Point)),
-  /** The largest fall of late. */
+  /**
+   * The largest recent fall in percent, and its time. It is replaced by one as large, or once it has left the window.
+   */
   worst: Schema.Struct({ percent: Schema.Int, time: Schema.Int }),
 })
 export type History = typeof History.Type
@@ -31,7 +36,7 @@ export const NO_HISTORY: History = { decimals: 0, accounts: [], points: [], wors
 export interface Step {
   readonly decimals: number
   readonly accounts: ReadonlyArray<{ readonly account: string; readonly before: bigint; readonly after: bigint }>
-  /** How much of its fall went to trusted receivers. */
+  /** How much of the balance's fall in this transaction went to trusted receivers. */
   readonly trusted: bigint
 }
 
@@ -49,7 +54,10 @@ export const fallOf = ({ points }: Pick<History, "points">) => {
   return { balance, point, trusted, fall, percent: fall === 0n ? 0 : Number((fall * 100n) / point.value) }
 }
 
-/** Drops the points since which nothing was lost: any later fall is at least as large a share of the new one. */
+/**
+ * Appends a point, and drops the earlier ones since which nothing was lost: any later fall is at least as large a share
+ * of the new one.
+ */
 const append = (points: Array<Point>, point: Point): void => {
   let { trusted } = point
   while (points.length > 0 && points.at(-1)!.value - trusted <= point.value) trusted += points.pop()!.trusted
@@ -108,7 +116,7 @@ export const afterStep = (
   return { decimals: step.decimals, accounts, points, ...(peaks && { peaks }), worst }
 }
 
-/** The time of the last loss that it holds; null if it holds none. */
+/** Returns the time of the last loss in a history, or null if the history holds none. */
 export const lastLossOf = ({ points }: History): number | null => points.at(-2)?.time ?? null
 
 export const withoutLosses = (history: History): History => ({

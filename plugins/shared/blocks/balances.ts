@@ -75,7 +75,10 @@ export const balanceFields = (history: History, block: BlockTime, step: BalanceS
   }
 }
 
-/** Takes one interest through the blocks of a read, which began at the primary `from`. */
+/**
+ * Applies the blocks of a read to the history of one watched balance, and makes its events. The read began at the
+ * primary `from`.
+ */
 const advance = Effect.fnUntraced(function* (
   { id, key, windowMs, longWindowMs, fields }: WatchedBalance & { readonly id: string; readonly key: string },
   { history, storedAt }: Progress,
@@ -131,9 +134,8 @@ const advance = Effect.fnUntraced(function* (
 })
 
 /**
- * Adds those events to a chain of final blocks, for one run or scan. Histories are stored before their events are
- * emitted, so a read from any primary of the journal gives the same events again.
- *
+ * Adds the events of watched balances to a chain of final blocks, for one run or scan. Histories are stored before
+ * their events are emitted, so a read from any primary of the journal gives the same events again.
  * @param watchedBy null for a selector of another kind
  */
 export const withBalances = <Selector>(

@@ -7,7 +7,7 @@ import type { Step } from "./balance-history.ts"
 
 /** What a transaction does to the balance that an interest watches. */
 export interface BalanceStep extends Step {
-  /** Of its cursor; above 0. */
+  /** The secondary of the cursor of the step's event. It is above 0. */
   readonly secondary: number
   readonly fields: () => Fields
 }
@@ -16,9 +16,9 @@ export interface BalanceStep extends Step {
 export interface ReadBlock extends BlockTime {
   /** The block before it, which proves that none lies between them. Null if the reader proves that otherwise, or not at all. */
   readonly parent: Anchor | null
-  /** In cursor order. */
+  /** The block's events, in cursor order. */
   readonly events: ReadonlyArray<SourceEvent>
-  /** By interest, in cursor order. `withBalances` makes events of them. */
+  /** The changes of watched balances, by interest and in cursor order. `withBalances` makes events of them. */
   readonly steps?: ReadonlyMap<string, ReadonlyArray<BalanceStep>>
   readonly skipped?: ReadonlyArray<Skipped>
 }
@@ -53,7 +53,10 @@ export interface BlockChain<Selector> {
    * also called with an empty range.
    */
   readonly findsMissed?: boolean
-  /** Answers for a primary without a block with the hash and time of the block before it. */
+  /**
+   * Returns the hash and time of the block at a primary. For a primary without a block, they are those of the block
+   * before it.
+   */
   readonly blockAt: (primary: number, end?: Anchor) => Effect.Effect<BlockTime, SourceError>
   /** The nodes that gave the last head have dropped all blocks before this one. */
   readonly prunedBelow?: () => number
@@ -113,7 +116,7 @@ export const anchorOf = ({ primary, hash }: Anchor): Anchor => ({ primary, hash 
 const EDITED =
   "events were found there only after the monitor was created or edited; if you need their matches, run a backfill"
 
-/** Events of blocks that were emitted without them. */
+/** Makes the batch for events that were found after their blocks had been emitted. */
 export const lateBatchOf = (
   blocks: ReadonlyArray<Anchor>,
   events: ReadonlyArray<SourceEvent>,

@@ -91,14 +91,17 @@ class Follower<Selector> {
     return read.slice(missed.length)
   })
 
-  /** For blocks that no link ties to emitted ones. */
+  /** Checks that every node in use still serves the chain. It is for blocks that no link ties to emitted ones. */
   get #confirmChain(): Effect.Effect<void, SourceError> {
     const { list, confirmChain } = this.#nodes
     const used = list.filter((node) => isUsable(node) && node.chainId !== null)
     return orUnavailable(Effect.forEach(used, confirmChain, { discard: true }))
   }
 
-  /** An emitted block must be replaced or outvoted. A lower head alone is no reorganisation. */
+  /**
+   * Looks for a reorganisation, and returns the outcome that rolls it back, or null. An emitted block must be replaced
+   * or outvoted: a lower head alone is no reorganisation.
+   */
   readonly #findFork = Effect.fnUntraced(function* (this: Follower<Selector>, head: ChainHead) {
     if (this.#chain.isOrphaned === undefined) return null
     const { latest, orphanedFrom } = head
@@ -120,7 +123,10 @@ class Follower<Selector> {
     return { _tag: "Invalidated", from: endOf(from), cause } satisfies SourceOutcome
   })
 
-  /** A node that is syncing looks like one that lost its chain, so the operator decides whether anything is retracted. */
+  /**
+   * Returns the message for a head below the next block to read, and offers a rewind if blocks were emitted. A node
+   * that is syncing looks like one that lost its chain, so the operator decides whether anything is retracted.
+   */
   readonly #lowerHead = Effect.fnUntraced(function* (this: Follower<Selector>, { latest }: ChainHead, next: number) {
     const fact = `no node is beyond block ${latest}; waiting for block ${next}, the next one to read`
     const { offerRewind } = this.#run

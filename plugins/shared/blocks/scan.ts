@@ -11,7 +11,10 @@ interface Range<Selector> {
   readonly interests: InterestSet<Selector>
 }
 
-/** The first blocks of a range. If the range ends in primaries without a block, a stand-in for the last one ends it. */
+/**
+ * Reads the first blocks of a range. If the range ends in primaries without a block, a stand-in for the last one ends
+ * it.
+ */
 const readFirst = Effect.fnUntraced(
   function* <Selector>(
     chain: BlockChain<Selector>,
@@ -48,7 +51,10 @@ const scanAll = <Selector>(
 const PRUNED =
   "every node has pruned them, so they were not searched for the new values of a list; add a node that has them to urls, then recheck these blocks"
 
-/** A source's `scan`. After a change of a list, which `records` marks, pruned blocks do not hold back the later ones. */
+/**
+ * Reads a range of past blocks, as a source's `scan`. After a change of a list, which `records` marks, pruned blocks do
+ * not hold back the later ones.
+ */
 export const scanBlocks = <Selector>(
   chain: BlockChain<Selector>,
   range: Range<Selector> & { readonly records?: ReadonlyArray<SourceRecord> },
@@ -72,7 +78,10 @@ export const scanBlocks = <Selector>(
   )
 }
 
-/** A source's `recheck`. A block that cannot be read does not hide the others, but it fails if no node answers. */
+/**
+ * Reads emitted blocks again, as a source's `recheck`. A block that cannot be read does not hide the others, but the
+ * recheck fails if no node answers.
+ */
 export const recheckBlocks = <Selector>(
   chain: BlockChain<Selector>,
   request: RecheckRequest<Selector>,

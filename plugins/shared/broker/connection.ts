@@ -28,7 +28,10 @@ export interface Broker {
   readonly open: (endpoint: Endpoint) => Effect.Effect<Connection, Transient, Egress | Scope.Scope>
 }
 
-/** The result of `publish`, from a promise for each message that the broker has stored it. */
+/**
+ * Waits for the broker's answer to each message, and returns how many of the first it has stored. Fails if that is
+ * none.
+ */
 export const countStored = (
   answers: ReadonlyArray<Promise<unknown>>,
   failureOf: (error: unknown) => DeliveryError,

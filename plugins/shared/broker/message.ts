@@ -6,7 +6,7 @@ export interface BrokerMessage {
   /** The canonical JSON. */
   readonly body: string
   readonly type: (SinkEvent | ResetEvent)["type"]
-  /** The messages of a network must go to one partition or queue. */
+  /** The message's network. All messages of a network must go to one partition or queue. */
   readonly network: string
 }
 

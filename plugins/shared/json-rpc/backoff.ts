@@ -14,7 +14,10 @@ const LATEST_CHECK_MS = 600_000
 export const waitAfter = (failures: number, retryAfterMs = 0): number =>
   Math.max(backoff(FIRST_WAIT_MS, LONGEST_WAIT_MS, failures), Math.min(LONGEST_RETRY_AFTER_MS, retryAfterMs))
 
-/** Repeats a read until it succeeds, with those waits. `onFailure` runs before each wait, and gives up by failing. */
+/**
+ * Repeats a read until it succeeds, with the growing waits of `waitAfter`. `onFailure` runs before each wait, and gives
+ * up by failing.
+ */
 export const retryRpc = Effect.fnUntraced(function* <A, E>(
   read: Effect.Effect<A, RpcFailure | SourceRefused>,
   onFailure: (failure: RpcFailure | SourceRefused, failures: number) => Effect.Effect<void, E>,

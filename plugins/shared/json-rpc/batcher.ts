@@ -31,7 +31,7 @@ interface Job {
   /** The error that made the batches smaller. */
   refusal: RpcFailure | null
   isRetrying: boolean
-  /** Waits for the rate limit since the last answer. */
+  /** How often the job has waited for the rate limit since the last answer. */
   pauses: number
 }
 
@@ -161,7 +161,10 @@ export class Batcher {
     job.suspect = { size: slots.length, served, failures, isWhole }
   })
 
-  /** Whether to continue here. If not, the caller reports the failure, and waits or asks another node. */
+  /**
+   * Whether to send failed calls to this node again. If not, the caller reports the failure, and waits or asks another
+   * node.
+   */
   #shouldRetry(job: Job, slots: ReadonlyArray<Slot>, failure: RpcFailure, now: number): boolean {
     const { kind } = failure
     if (kind === "allowance" || kind === "missing") return false

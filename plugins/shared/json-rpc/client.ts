@@ -18,7 +18,7 @@ export interface RpcClient {
    * reach the node in their order. Fails if a whole batch got no answer.
    */
   readonly batch: (calls: ReadonlyArray<Call>) => Unread
-  /** Like `batch`, for a few calls whose answers stay unparsed until the returned effect runs. */
+  /** Sends a few calls. Their answers stay unparsed until the returned effect runs. */
   readonly ask: (calls: ReadonlyArray<Call>) => Effect.Effect<Unread>
   /** A failure of this node, with its name before the reason. */
   readonly failure: (kind: RpcFailure["kind"], reason: string) => RpcFailure
@@ -26,12 +26,12 @@ export interface RpcClient {
   readonly read: <A>(read: () => A) => Effect.Effect<A, RpcFailure>
   /** Sends a call and decodes its result. Another shape fails as `malformed`. */
   readonly get: <A>(schema: Schema.Decoder<A>, call: Call) => Effect.Effect<A, RpcFailure>
-  /** Like `get`, for a batch. Fails if one call does. */
+  /** Sends calls as a batch and decodes their results. Fails if one call does. */
   readonly getAll: <A>(
     schema: Schema.Decoder<A>,
     calls: ReadonlyArray<Call>,
   ) => Effect.Effect<ReadonlyArray<A>, RpcFailure>
-  /** Like `get`, with a function that throws `MalformedAnswer` in place of a schema. */
+  /** Sends a call and reads its result with a function that throws `MalformedAnswer`. */
   readonly getWith: <A>(call: Call, read: (result: unknown) => A) => Effect.Effect<A, RpcFailure>
 }
 

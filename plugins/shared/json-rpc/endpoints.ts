@@ -25,7 +25,10 @@ const isUrl = (kind: UrlKind, text: string): boolean => {
   return url !== null && kind.schemes.includes(url.protocol)
 }
 
-/** The text is never shown, so the likely mistake is named. */
+/**
+ * Returns a hint on escaping if a URL seems to have `/`, `?` or `#` in its password. The URL is never shown, so the
+ * likely mistake is named.
+ */
 const loginHint = (text: string): string =>
   /^\w+:\/\/[^@/?#]*[/?#][^@]*@/.test(text) ? "; in a password, write / as %2F, ? as %3F and # as %23" : ""
 
@@ -44,7 +47,7 @@ export interface Endpoint {
   readonly url: Redacted.Redacted<URL>
   /** What must be masked in all messages. */
   readonly secrets: ReadonlyArray<string>
-  /** Names in lower case. A login in the URL replaces `authorization`. */
+  /** The headers that the node gets, with their names in lower case. A login in the URL replaces `authorization`. */
   readonly headers?: Redacted.Redacted<Readonly<Record<string, string>>>
   readonly timeoutMs?: number
 }
@@ -107,7 +110,10 @@ const resolveHeaders = Effect.fnUntraced(function* ({ login, headers = {} }: Nod
 const lacksLogin = ({ url }: Endpoint): boolean =>
   !("authorization" in separateCredentials(Redacted.value(url)).headers)
 
-/** Only the operator knows whether the hosts belong to one provider. */
+/**
+ * Logs a warning if several hosts get the network's login or headers. Only the operator knows whether the hosts belong
+ * to one provider.
+ */
 const warnOfSharing = (key: string, receivers: ReadonlyArray<Endpoint>): Effect.Effect<void> => {
   if (new Set(receivers.map(({ url }) => Redacted.value(url).hostname)).size < 2) return Effect.void
   const labels = receivers.map(({ label }) => label).join(", ")

@@ -8,7 +8,7 @@ export interface Health {
   readonly failures: number
   /** Successes since the last failure. */
   readonly successes: number
-  /** It is not preferred before this time, and then only after it answered a probe. */
+  /** The time before which the node is not preferred. After it, the node must first answer a probe. */
   readonly benchedUntil: number
   readonly benched: boolean
   /** The end of the node's `Retry-After`. */
@@ -36,7 +36,7 @@ export const afterFailure = (health: Health, now: number, retryAfterMs = 0): Hea
   }
 }
 
-/** A success ends the benching at once. The failure count is reset later. */
+/** Returns a node's health after a success, which ends the benching at once. The failure count is reset later. */
 export const afterSuccess = (health: Health): Health => {
   if (health.failures === 0) return health
   const successes = health.successes + 1
@@ -54,7 +54,9 @@ export const inOrderOfHealth = <P extends { readonly health: Health }>(nodes: Re
   ...nodes.filter(({ health }) => health.benched).toSorted((a, b) => a.health.benchedUntil - b.health.benchedUntil),
 ]
 
-/** Null if the failure concerns only one request. */
+/**
+ * Returns the cause under which a failure is reported as the node's trouble, or null if it concerns only one request.
+ */
 const causeOf = (failure: RpcFailure): TroubleCause | null => {
   const { kind } = failure
   if (kind === "quota") return "node_rate_limited"

@@ -46,7 +46,10 @@ export class LearnedLimit {
     this.#successes = SHORTEST_WAIT
   }
 
-  /** @param isNamed whether the node stated this size, which makes a trial unlikely to succeed */
+  /**
+   * Lowers the limit after the node has refused a request.
+   * @param isNamed whether the node stated this size, which makes a trial unlikely to succeed
+   */
   lower(size: number, isNamed = false): void {
     this.#known = Math.min(this.#known, size)
     this.#successes = 0

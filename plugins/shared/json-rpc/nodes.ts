@@ -22,12 +22,15 @@ import type { Health } from "./health.ts"
 import { SpareMeter } from "./rate-limit.ts"
 import { afterFailure, afterSuccess, healthy, inOrderOfHealth, isNodeFault, NodeTrouble } from "./health.ts"
 
-/** Longer than one timeout, so that a single hanging node does not give the network an error. */
+/**
+ * How long a request may try nodes before that is reported. It is longer than one timeout, so that a single hanging
+ * node does not give the network an error.
+ */
 const SLOW_FAILOVER_MS = 45_000
 
 /**
- * Called with the failures so far if a request is still trying nodes after that time, and with null once one answers.
- * The request itself fails only after a timeout for each node, which can take minutes.
+ * A listener that is called with the failures so far if a request is still trying nodes after `SLOW_FAILOVER_MS`, and
+ * with null once one answers. The request itself fails only after a timeout for each node, which can take minutes.
  */
 export const OnSlowFailover = Context.Reference<(reason: string | null) => Effect.Effect<void>>(
   "blockwatcher/json-rpc/OnSlowFailover",
@@ -94,7 +97,10 @@ export interface Nodes<Node = RpcNode> {
   ) => Effect.Effect<A, RpcFailure | SourceRefused>
   /** Runs `ask` on this node. */
   readonly on: <A>(node: Node, ask: (node: Node) => Effect.Effect<A, RpcFailure>) => Effect.Effect<A, RpcFailure>
-  /** Like `on`, for votes. A deprioritised node stays deprioritised if it answers, and fails at once if it is known to be down. */
+  /**
+   * Runs `ask` on one node for a vote. A deprioritised node stays deprioritised if it answers, and fails at once if it
+   * is known to be down.
+   */
   readonly consult: Nodes<Node>["on"]
   /** Fails unless the node still serves the chain. A URL that comes to serve another one looks like a reorganisation. */
   readonly confirmChain: (node: Node) => Effect.Effect<void, RpcFailure>
@@ -143,7 +149,10 @@ const first = <Node>(nodes: ReadonlyArray<Node>, wanted: (node: Node) => boolean
   ...nodes.filter(wanted),
   ...nodes.filter((node) => !wanted(node)),
 ]
-/** A node on the wrong chain is probed at least every 8 s, because its operator may switch it back. */
+/**
+ * Returns a node's health after it has served the wrong chain. It is probed at least every 8 s, because its operator
+ * may switch it back.
+ */
 const afterWrongChain = (health: Health, now: number): Health =>
   afterFailure({ ...health, failures: Math.min(health.failures, 3) }, now)
 

@@ -3,10 +3,13 @@ import { LONGEST_RETRY_AFTER_MS } from "./backoff.ts"
 import { RpcFailure, wordsOf } from "./errors.ts"
 import type { Answer, Call } from "./transport.ts"
 
-/** A second, plus a margin because requests do not all take equally long to arrive. */
+/**
+ * The window in which calls are counted: a second, plus a margin because requests do not all take equally long to
+ * arrive.
+ */
 const WINDOW_MS = 1050
 
-/** After the last refusal, a learned rate is kept for a while, then rises, and is finally forgotten. */
+/** How long a learned rate stays unchanged after the last refusal. It then rises, and is finally forgotten. */
 const KEEP_MS = 4000
 const DOUBLE_MS = 5000
 const FORGET_MS = 30_000
@@ -133,7 +136,10 @@ export class RateLimit {
     return calls
   })
 
-  /** Like `take`, for a backtest. It gets what the network has not needed lately, and nothing while that catches up. */
+  /**
+   * Waits until a backtest may send a request, and returns how many of the `wanted` calls it may contain. It gets what
+   * the network has not needed lately, and nothing while that catches up.
+   */
   takeSpare(wanted: number): Effect.Effect<number> {
     return this.#spareMutex.withPermit(this.#takeSpare(wanted))
   }

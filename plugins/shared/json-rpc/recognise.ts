@@ -8,7 +8,10 @@ import type { Dialect } from "./transport.ts"
 
 export const ANSWER_SECONDS = 10
 
-/** Only a public name without a scheme is taken to have TLS. */
+/**
+ * Adds a scheme to a URL that lacks one: `https` for a public host name, and `http` for an IPv4 address or a local
+ * name.
+ */
 const withScheme = (text: string): string => {
   if (/^[a-z][a-z\d+.-]*:\/\//i.test(text)) return text
   const host = URL.parse(`http://${text}`)?.hostname ?? ""
@@ -42,7 +45,10 @@ const adviceFor = ({ kind, status }: RpcFailure): string | null => {
   return null
 }
 
-/** @param expected such as `an EVM node` */
+/**
+ * Makes the refusal for a node that cannot be used, with advice.
+ * @param expected such as `an EVM node`
+ */
 export const unusableNode = (cause: RpcFailure, expected: string, advice = adviceFor(cause)): PluginRefused =>
   new PluginRefused({
     cause,

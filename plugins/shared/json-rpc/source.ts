@@ -48,7 +48,10 @@ export const retryReporting = <A>(
 
 const ATTEMPTS = 4
 
-/** For a read that somebody waits for, such as a piece of a scan: gives up after a few attempts. */
+/**
+ * Retries a read, and gives up after a few attempts. It is for a read that somebody waits for, such as a piece of a
+ * scan.
+ */
 export const retryBriefly = <A>(read: Effect.Effect<A, RpcFailure | SourceRefused>): Effect.Effect<A, SourceError> =>
   retryRpc(read, (failure, failures): Effect.Effect<void, SourceError> => {
     if (failure._tag === "SourceRefused") return Effect.fail(failure)

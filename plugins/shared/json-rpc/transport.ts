@@ -66,14 +66,14 @@ const TIMEOUT_MS = 30_000
 const MAX_BYTES = 256 * 2 ** 20
 const MAX_REASON = 400
 
-/** Of a body that is not JSON-RPC. */
+/** How many bytes are read of a body that is not JSON-RPC, to describe the failure. */
 const READ_BYTES = 8_192
 const QUOTED_BYTES = 200
 
-/** These tell the cause, whatever the body says. */
+/** The HTTP statuses that tell the cause of a failure, whatever the body says. */
 const NAMED_STATUSES = new Set([401, 403, 429])
 
-/** A wait that is already over counts as none. */
+/** Returns the wait in ms that a response's `Retry-After` asks for. A wait that is already over counts as none. */
 const retryAfter = ({ headers }: HttpResponse, now: number): number | undefined =>
   retryAfterMs(headers["retry-after"], now, { isLenient: true }) || undefined
 

@@ -14,7 +14,10 @@ import type { Dialect } from "./transport.ts"
 type Failure = RpcFailure | SourceRefused
 type Ask<Of, A> = (of: Of) => HookResult<A, RpcFailure>
 
-/** Whatever else the function throws counts as a bad answer, so the next node is asked. */
+/**
+ * Runs a plugin's read. Any error but an `RpcFailure` or a `SourceRefused` counts as a bad answer, so the next node is
+ * asked.
+ */
 const reading = <A, E>(hook: string, read: () => HookResult<A, E>): Effect.Effect<A, E | RpcFailure> =>
   Effect.mapError(effectOf(hook, read), (error) =>
     error instanceof RpcFailure || error instanceof SourceRefused
@@ -42,7 +45,10 @@ export interface ConnectedNodes extends Nodes {
   readonly consult: ConnectedNodes["on"]
 }
 
-/** Unlike a spread, it keeps the methods of a class instance. */
+/**
+ * Makes `over` inherit what it lacks from `base`, and returns it. Unlike a spread, this keeps the methods of a class
+ * instance.
+ */
 const overriding = <A extends object, B extends object>(base: A, over: B): Omit<A, keyof B> & B =>
   Object.setPrototypeOf(over, base)
 
@@ -65,7 +71,10 @@ export const connectNodes = (config: NodeConfig, dialect: Dialect, chain: Writte
   }))
 }
 
-/** For a read that somebody waits for, such as a piece of a scan: gives up after a few attempts. */
+/**
+ * Retries a read, and gives up after a few attempts. It is for a read that somebody waits for, such as a piece of a
+ * scan.
+ */
 export const retryBriefly = <A>(read: HookValue<A, Failure>) => source.retryBriefly(valueOf<A>("a read", read))
 
 /** A source's `run`: repeats `step`, and waits for `intervalMs` when it is idle. A step that fails is reported and tried again. */

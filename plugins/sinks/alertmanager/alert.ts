@@ -88,7 +88,10 @@ export const opened = (alert: Alert, kind: keyof typeof LIFETIMES_MS, now: numbe
   endsAt: new Date(now + LIFETIMES_MS[kind]).toISOString(),
 })
 
-/** What a refresh posts for a receipt. That of a plain match has its end, which stays. */
+/**
+ * Returns the alert that a refresh posts again for a receipt, if any. The alert of a plain match keeps its end, and is
+ * not posted after it.
+ */
 export const repeated = (receipt: Json, now: number): ReadonlyArray<Posted> => {
   const alert = alertIn(receipt)
   if (alert === null) return []

@@ -10,7 +10,7 @@ const ALERTS_PER_REQUEST = 50
 
 const Receivers = Schema.NonEmptyArray(Schema.Struct({ name: Schema.String }))
 
-/** One Alertmanager. `address` may include the path of its API. */
+/** Makes the client of one Alertmanager. `address` may include the path of its API. */
 export const makeMember = Effect.fnUntraced(function* (address: string, headers: Readonly<Record<string, string>>) {
   const base = new URL(address.replace(/\/api\/v[12](\/alerts)?\/?(?=$|\?)/, ""))
   const url = below(base, "/api/v2/alerts")

@@ -56,7 +56,7 @@ export const makeSmtp = Effect.fnUntraced(function* (server: Server) {
     }
   })
 
-  /** A connection that has logged in. */
+  /** Opens a connection and logs in. */
   const open = Effect.gen(function* () {
     const { auth, secrets } = yield* credentials
     const reasonOf = (text: string) =>

@@ -47,7 +47,7 @@ const ROCKET_CHAT: Dialect = {
   empty: {},
 }
 
-/** A relay to Slack, or a service that ignores `blocks`. */
+/** The dialect for an unknown service, which may be a relay to Slack or may ignore `blocks`. */
 const UNKNOWN: Dialect = {
   ...SLACK,
   bodyOf: ({ card, plain, mentions }) => bodyOf(card, plain ? "text" : "both", mentions),

@@ -10,7 +10,7 @@ import type { Config } from "./config.ts"
 import { dialectOf, SLACK } from "./dialects.ts"
 import { bodyOf } from "./format.ts"
 
-/** One message a second in a channel, and 50 edits a minute. */
+/** Slack's rate limits: one message a second in a channel, and 50 edits a minute. */
 const LIMITS = [
   { requests: 1, windowMs: 1_000, burst: 1 },
   { requests: 50, windowMs: 60_000, burst: 5 },

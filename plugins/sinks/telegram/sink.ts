@@ -111,7 +111,7 @@ export const make = Effect.fnUntraced(function* (config: Config) {
     return yield* client.fail(answer, { said, advice, status: error_code, waitMs: retry_after && retry_after * 1_000 })
   })
 
-  /** Repeats requests that have found the group to be a supergroup now. */
+  /** Runs requests, and repeats them once if they have found that the group has become a supergroup. */
   const following = <A>(requests: Effect.Effect<A, DeliveryError>) =>
     Effect.suspend(() => {
       const before = supergroup

@@ -37,7 +37,7 @@ export interface Verdict {
   /** The tips that may be followed, in the given order; at least one. */
   readonly standing: ReadonlyArray<Tip>
   readonly disagreement: string | null
-  /** The first emitted block that has lost. */
+  /** The first emitted block that has lost the vote. */
   readonly orphanedFrom: number | undefined
 }
 

@@ -65,7 +65,10 @@ export class PendingAnnouncements implements SubscriptionListener<Sighting> {
     return this.#isOpen && this.#unannounced === 0
   }
 
-  /** Why the connection is down, once it has failed several times in a row. */
+  /**
+   * Why the connection was last lost, once that has happened several times in a row; otherwise null. The error outlasts
+   * a reconnection, until a connection proves to work.
+   */
   get error(): string | null {
     return this.#losses < SILENT_LOSSES ? null : `${this.#reason}; ${this.otherwise}`
   }

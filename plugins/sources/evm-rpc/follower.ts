@@ -479,7 +479,10 @@ export class Follower {
     return this.#next > range.to || (yield* this.#emitChecked(poll, { from: this.#next, to: range.to }))
   })
 
-  /** Like `#emitTrusted`, but reads the header of each block, against which its logs are checked. */
+  /**
+   * Emits blocks near the head with the header of each, against which its logs are checked. Returns false if they do
+   * not link to the emitted blocks.
+   */
   readonly #emitChecked = Effect.fnUntraced(function* (this: Follower, poll: Poll, { from, to }: Range) {
     const confirmed = yield* this.#poller.headers(poll, from, to)
     if (!this.#continuesEmitted(confirmed[0]!)) return false

@@ -9,7 +9,7 @@ interface ValueByType {
   readonly bytes: `0x${string}`
   readonly address: `0x${string}`
   readonly list: ReadonlyArray<string>
-  /** In seconds since 1970. */
+  /** The time, in seconds since 1970. */
   readonly time: number
 }
 

@@ -8,7 +8,7 @@ export const GENESIS_HASHES: ReadonlyMap<string, string> = new Map([
   ["testnet", "4uhcVJyU9pJkvQyS88uRDiswHXSCkY3zQawwpjk2NsNY"],
 ])
 
-/** What the key `chain` is for a genesis hash. */
+/** Returns the value of the config key `chain` for a genesis hash: the name of a known chain, or else the hash. */
 export const chainOf = (genesisHash: string): string =>
   [...GENESIS_HASHES].find(([, hash]) => hash === genesisHash)?.[0] ?? genesisHash
 

@@ -48,7 +48,7 @@ const unsyncedAt = (before: Balances, after: Balances, index: number): bigint =>
 interface Flow {
   /** The change over all of its accounts, without the fee. */
   net: bigint
-  /** The part of that in the wallet's own account. */
+  /** The part of `net` that is in the wallet's own account. */
   direct: bigint
   /** The lamports that its token accounts gained, other than wrapped SOL and SOL that awaits a sync. */
   rent: bigint
@@ -134,7 +134,10 @@ const payerOf = (transaction: Transaction, asset: string, received: bigint): str
   return able.length === 1 ? able[0]![0] : null
 }
 
-/** The only wallet that lost enough to have paid that part. Null if there is none, or several. */
+/**
+ * Returns the only wallet that lost enough to have paid what a change received from others. Null if there is none, or
+ * several.
+ */
 export const senderOf = (change: Change): string | null =>
   change.kind === "token_balance" && change.paid !== undefined
     ? change.paid.sender

@@ -47,7 +47,7 @@ export interface Reader {
   readonly list: (asked: ReadonlyArray<SignatureQuery>, next: number) => Effect.Effect<Listing | null, SourceError>
 }
 
-/** The rest of a read. If it fails, the blocks do not count as found. */
+/** The step that completes a read with the blocks that were found. If it fails, the blocks do not count as found. */
 type Finish<A> = (blocks: Blocks, spots: ReadonlyArray<BlindSpot>) => Effect.Effect<A, SourceError>
 
 const isWhole = (block: Block | Header): block is Block => "changes" in block

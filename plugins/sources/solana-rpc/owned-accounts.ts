@@ -36,7 +36,7 @@ interface Account {
   readonly seen: ReadonlyArray<ListedBalance>
 }
 
-/** Every account of the slots `from` to `to`. */
+/** All token accounts that the wallets had in the slots `from` to `to`. */
 interface KnownAccounts {
   readonly from: number
   readonly to: number
@@ -49,7 +49,9 @@ export const ownedIn = (wallets: Wallets, block: Block): ReadonlyArray<{ account
     .flatMap(({ before }) => [...(before.tokens?.values() ?? [])])
     .filter(({ owner, mint }) => wallets.get(owner)?.has(mint))
 
-/** Extends what is known to the node's newest slot. Null if whole blocks cost less. */
+/**
+ * Extends the known token accounts of the wallets to the node's newest slot. Null if reading whole blocks costs less.
+ */
 const extend = Effect.fnUntraced(function* (
   client: RpcClient,
   wallets: Wallets,

@@ -6,7 +6,7 @@ import { WRAPPED_SOL } from "./funds/tokens.ts"
 import { type Facts, idPart, type Inspected, unlessMint } from "./inspect.ts"
 import { DEPOSIT_MESSAGE } from "./warnings.ts"
 
-/** The changes of what an address holds, or of every account of a mint. */
+/** Returns the selector for the changes of what an address holds, or of every account of a mint. */
 const balanceOf = ({ address, facts: { kind } }: Inspected): JsonObject => {
   if (kind === "mint") return { kind: "token_balance", mint: address }
   return kind === "token-account" ? { kind: "token_balance", account: address } : { kind: "native_balance", address }

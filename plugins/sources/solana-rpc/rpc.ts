@@ -67,7 +67,7 @@ export const dialect: Dialect = {
 
 const readSlot = (answer: unknown) => readCount(answer, "a slot")
 
-/** What the key `chain` is for the node. */
+/** Asks a node for its genesis hash, and returns the value of the config key `chain` for it. */
 export const getChain = (client: RpcClient): Effect.Effect<string, RpcFailure> =>
   client.getWith(GENESIS, (answer) => chainOf(readAddress(answer, "the genesis hash")))
 

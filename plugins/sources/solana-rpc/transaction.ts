@@ -15,7 +15,7 @@ const movementOf = (change: Change): Movement => ({
     : { account: change.owner, asset: { address: change.mint, symbol: null, decimals: change.decimals } }),
 })
 
-/** Compares the balances before and after. Instructions are not decoded. */
+/** Describes a transaction by comparing the balances before and after it. Instructions are not decoded. */
 export const describeTransaction = Effect.fnUntraced(function* (
   nodes: Nodes,
   hash: string,

@@ -46,7 +46,7 @@ const only = (written: Addresses | undefined): string | undefined => {
 
 const isPartlyPaid = ({ value, received = value }: Event): boolean => received !== "0" && received !== value
 
-/** Why a change is not simply a payment. */
+/** Returns the clause that says why a change is not simply a payment, or an empty text if it is one. */
 const causeOf = (event: Event): string => {
   if (event.kind === "token_balance" && event.owner_changed)
     return `, ${event.received === "0" ? "because" : "and"} the token account changed its owner`

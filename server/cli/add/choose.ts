@@ -131,7 +131,10 @@ const pick = (offers: ReadonlyArray<Offer>) =>
     }),
   )
 
-/** Leaves out what a watch derives, unless the user has given it a value. */
+/**
+ * Leaves out the new monitors that a watch already derives, and says so. Those of a preset that the user asked for
+ * stay.
+ */
 const withoutDerived = Effect.fnUntraced(function* (choice: Choice, candidates: ReadonlyArray<Candidate>) {
   const unasked = candidates.flatMap(({ isAsked, monitors }) => (isAsked ? [] : monitors))
   const fresh = unasked.filter(({ state }) => state === "new")

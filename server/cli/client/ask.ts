@@ -120,7 +120,9 @@ export const ask = <A, V>(
     Effect.flatMap((response) => readResult(address, response, isResultOf(operation))),
   )
 
-/** Like `ask`, for a subscription over server-sent events. The server waits while the stream is not read. */
+/**
+ * Sends a subscription over server-sent events, and streams its results. The server waits while the stream is not read.
+ */
 export const follow = <A, V>(
   address: Address,
   operation: Operation<A, V>,

@@ -53,7 +53,7 @@ export class Source {
     return null
   }
 
-  /** Like `peek`, and notes the keys that the schema lacks. */
+  /** Decodes the source with a schema, and notes the keys that the schema lacks. Null after a problem. */
   decode<A>(schema: Schema.Codec<A, any>): A | null {
     const decoded = this.peek(schema)
     for (const key of droppedKeys(this.json, decoded, "")) {

@@ -133,7 +133,10 @@ const watchedOf = (kind: ItemKind, monitor: Monitor, contracts: ReadonlyArray<Co
   return [...watched.values()]
 }
 
-/** Whether one predicate can tell them apart, and read all their arguments. */
+/**
+ * Whether several events or functions can share a selector: one predicate must tell them apart, and read their
+ * arguments.
+ */
 const canShareSelector = (group: ReadonlyArray<Watched>): boolean => {
   const declarations = group.map(({ declaration }) => declaration)
   const { fields } = recordOfAny(declarations)

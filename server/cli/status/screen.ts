@@ -27,7 +27,10 @@ const remedyLine = (remedy: string): string => `${" ".repeat(10)}→ ${oneLine(r
 const startsAfter = ({ from }: Status["silences"][number], now: number): boolean =>
   from !== null && Date.parse(from) > now
 
-/** The last lines. What they name leaves the exit code at 0, but all is not well. */
+/**
+ * Returns the last lines of the screen, which say that nothing needs attention, or what is amiss although it leaves the
+ * exit code at 0. False if there are none.
+ */
 const verdictOf = (status: Status, now: number): string | false => {
   const { faults, unacknowledged, enabledMonitors } = status
   const silences = status.silences.filter((silence) => !startsAfter(silence, now))

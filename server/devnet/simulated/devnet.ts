@@ -13,7 +13,9 @@ import { Random } from "./random.ts"
 import { HOLDERS, logOf, tokenState } from "./token-logs.ts"
 import type { LogSpec } from "./view.ts"
 
-/** No faults; detectable faults at up to two nodes; any fault at any node. */
+/**
+ * The choices of how faulty the nodes are: no faults, detectable faults at up to two nodes, or any fault at any node.
+ */
 export const FAULT_LEVELS = ["none", "some", "all"] as const
 export type FaultLevel = (typeof FAULT_LEVELS)[number]
 
@@ -35,7 +37,7 @@ const CHAIN_ID = 31_337 as const
 const USUAL_PORT = 8545
 const NODES = 3
 
-/** A few hours of blocks, which bounds the memory of a long-running devnet. */
+/** The number of blocks that are kept. It is a few hours' worth, which bounds the memory of a long-running devnet. */
 const KEPT_BLOCKS = 10_000
 
 /** Blocks that the chain begins with. */

@@ -35,7 +35,7 @@ export interface Outlet {
 
 /** A way in which a node fails or returns wrong data. A node's faults are applied in order. */
 export interface NodeFault {
-  /** As in the catalog. */
+  /** The fault's name in the catalog. */
   readonly name: string
   /** A description for the log that follows the node's name: "omits some logs". */
   readonly says: string

@@ -77,7 +77,7 @@ export const rawPending = (pending: PendingTransaction) => ({
 
 const EMPTY_ROOT = "0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421"
 
-/** The block's hash stands in for the root of a list that has entries. */
+/** Returns the root of one of a block's lists. The block's hash stands in for that of a list with entries. */
 const rootOf = (block: SimulatedBlock, list: ReadonlyArray<unknown>): string =>
   list.length === 0 ? EMPTY_ROOT : block.hash
 

@@ -17,7 +17,7 @@ export class PendingFilters {
     })
   }
 
-  /** Undefined for methods that are not about filters. */
+  /** Answers a method that creates, polls or removes a filter. Returns undefined for any other method. */
   answer(method: string, [id]: ReadonlyArray<unknown>): MethodAnswer | undefined {
     if (method === "eth_newPendingTransactionFilter") return { result: this.#add() }
     if (method === "eth_uninstallFilter") return { result: this.#fresh.delete(String(id)) }

@@ -81,7 +81,7 @@ export class TransactionPool {
     if (!isReplaced) this.#put(transaction)
   }
 
-  /** Oldest first. */
+  /** The pending transactions, oldest first. */
   get pending(): ReadonlyArray<PendingTransaction> {
     return [...this.#pending.values()]
   }

@@ -12,14 +12,17 @@ export const STATE_METHODS: ReadonlySet<string> = new Set([
   "eth_getTransactionCount",
 ])
 
-/** Simulated code has only a size, so a node does not offer it to the checks that inspect the latest code. */
+/**
+ * Whether a call reads the simulated state. `eth_getCode` for the latest block does not: simulated code has only a
+ * size, so it is not offered to the checks that inspect code.
+ */
 export const asksForState = (method: string, params: ReadonlyArray<any>): boolean =>
   STATE_METHODS.has(method) && !(method === "eth_getCode" && params[1] === "latest")
 
 /** The index of the block among the parameters of one of `STATE_METHODS`. */
 export const blockIndexOf = (method: string): number => (method === "eth_getStorageAt" ? 2 : 1)
 
-/** A number below 100 that depends on the block's hash. */
+/** The default state, which answers each question with a number below 100 that depends on the block's hash. */
 export const arbitraryState: StateOf = ({ kind, address, data }, block) =>
   BigInt(createHash("sha256").update(`${block.hash} ${kind} ${address} ${data}`).digest().readUInt32BE() % 100)
 
@@ -37,7 +40,7 @@ const dataAt = (block: SimulatedBlock, kind: StateQuestion["kind"], address: str
 const numberAt = (block: SimulatedBlock, kind: StateQuestion["kind"], address: string, slot = ""): bigint =>
   BigInt(dataAt(block, kind, address, slot) ?? 0)
 
-/** What `RETURN_WORD` returns. */
+/** Returns the answer that evm-rpc's code `RETURN_WORD` gives for a word: the word, and then the marker 0x6277. */
 const marked = (word: bigint): string => `0x${digits(word, 32)}${digits(0x6277, 32)}`
 
 const reverted = (data: string) => ({ error: { code: 3, message: "execution reverted", data } })

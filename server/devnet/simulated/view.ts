@@ -29,7 +29,7 @@ export interface SimulatedBlock {
   readonly number: number
   readonly hash: string
   readonly parentHash: string
-  /** Seconds since 1970. */
+  /** The block's time, in seconds since 1970. */
   readonly timestamp: number
   readonly logs: ReadonlyArray<LogSpec>
   readonly transactions: ReadonlyArray<TransactionSpec>
@@ -96,7 +96,7 @@ export class ChainView {
     return this.blocks[number]
   }
 
-  /** Indexed by block number. */
+  /** The blocks of this fork, indexed by their number. */
   get fromGenesis(): ReadonlyArray<SimulatedBlock> {
     return this.blocks
   }

@@ -8,7 +8,10 @@ import { chainReader } from "./reader.ts"
 import { ChainId, checkedReads, type WrittenReads } from "./reads.ts"
 import { ANY_ADDRESS, selectionOf, type Selector } from "./selection.ts"
 
-/** Set `address` if one address has several spellings. Without it, only the case of `0x` hex is ignored. */
+/**
+ * What a plugin's author gives to define the source of a chain of blocks. Set `address` if one address has several
+ * spellings. Without it, only the case of `0x` hex is ignored.
+ */
 export interface BlocksDefinition
   extends WrittenReads, Partial<Pick<SourcePlugin, "address" | "wording">>, Partial<Pick<Rpc.Dialect, "classify">> {
   readonly name: string
@@ -30,7 +33,7 @@ export interface BlocksDefinition
 const Callable = Schema.declare(Predicate.isFunction, { expected: "a function" })
 const Confirmations = between(0, 100_000)
 
-/** Plugins are not type-checked. */
+/** Throws if a plugin's definition is invalid. It is checked at run time, because plugins are not type-checked. */
 const checkDefinition = Schema.decodeUnknownSync(
   Schema.Struct({
     fields: Schema.Record(Schema.String, Schema.Struct({ kind: Schema.String })).check(

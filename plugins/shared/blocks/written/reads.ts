@@ -7,12 +7,12 @@ import { type RpcClient, RpcFailure } from "../../json-rpc/index.ts"
 export type CallNode = (method: string, ...params: ReadonlyArray<unknown>) => Promise<any>
 
 export interface Block {
-  /** As the node gave it, so that another block than the one asked for is noticed. */
+  /** The block's number as the node gave it, so that another block than the one asked for is noticed. */
   readonly number: number
   readonly hash: string
   /** The hash of the block before it. */
   readonly parent: string
-  /** In ms since 1970. Never less than its parent's. */
+  /** The block's time, in ms since 1970. It is never less than its parent's. */
   readonly time: number
   /**
    * All of its events, in the same order from every node. Only a wrong address in them makes the kit ask the next node.
@@ -20,7 +20,7 @@ export interface Block {
   readonly events: ReadonlyArray<Fields>
 }
 
-/** If one of these fails, the next node is asked. */
+/** The functions with which a plugin reads its chain from a node. If one of them fails, the next node is asked. */
 export interface WrittenReads {
   /** The chain that the node serves. It must equal the config key `chain`. */
   readonly identify: (call: CallNode) => HookResult<string | number, unknown>
@@ -47,7 +47,10 @@ export interface Reads {
   readonly block: (client: RpcClient, number: number) => Effect.Effect<Block, RpcFailure>
 }
 
-/** @param event what routing needs of an event. One that lacked it would silently match no monitor. */
+/**
+ * Wraps a plugin's reads so that their results are checked.
+ * @param event what routing needs of an event. One that lacked it would silently match no monitor.
+ */
 export const checkedReads = (written: WrittenReads, event: Schema.Decoder<unknown>): Reads => {
   const Block = Schema.Struct({
     number: Schema.Int,

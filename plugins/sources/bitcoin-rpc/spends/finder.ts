@@ -44,7 +44,7 @@ interface Suspect {
 export interface SpendingBlock extends WholeBlock {
   readonly created: ReadonlyArray<Coin>
   readonly spends: ReadonlyArray<Spend>
-  /** They are also among `events`. */
+  /** The events of the block's spends. They are also among `events`. */
   readonly spendEvents: ReadonlyArray<SpendEvent>
 }
 

@@ -45,7 +45,7 @@ export class BookKeeper {
   #unscanned = new Set<string>()
   /** The scan that is running. Its result is null if no scan is needed. */
   #scan: { readonly began: number; readonly fiber: Fiber.Fiber<Result.Result<Unspent | null, string>> } | null = null
-  /** Scans of blocks that are not read yet. */
+  /** The results of scans of unspent coins that were made at a block which is not read yet. */
   readonly #ahead = new Set<Unspent>()
   #failure: { readonly reason: string; readonly count: number } | null = null
   #nextScanAt = 0

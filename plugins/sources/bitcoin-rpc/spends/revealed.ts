@@ -25,9 +25,9 @@ const lastPush = (script: Buffer): Buffer | null => {
 }
 
 export interface Revealed {
-  /** In hex, the scripts that the coin may have. */
+  /** The scripts that the spent coin may have, in hex. */
   readonly scripts: ReadonlyArray<string>
-  /** Matches the scripts that it may have without showing it. */
+  /** Matches the scripts that the spent coin may have although the input does not show them. */
   readonly hidden: RegExp | null
 }
 

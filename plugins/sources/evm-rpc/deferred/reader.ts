@@ -63,8 +63,7 @@ export class DeferralReader {
   }
 
   /**
-   * Returns the last step, which must run once and in order.
-   *
+   * Reads a deferral, and returns the step that completes it, which must run once and in order.
    * @param reach see `Sampler.readLate`
    */
   readonly read = Effect.fnUntraced(function* (

@@ -46,7 +46,10 @@ export const addressMiss = (
   return `but the selector's \`${key}\` is ${few(wanted, "or", address)}`
 }
 
-/** Like `addressMiss`, for a selector's `address`. Only the scan knows a factory's children, and it selected nothing. */
+/**
+ * Says why a selector's `address` does not accept a contract, as the end of a sentence; null if it does. Only the scan
+ * knows a factory's children, and it selected nothing.
+ */
 export const contractMiss = ({ addresses, factory }: WatchedContracts, actual: string | null, members: Members) =>
   factory === null
     ? addressMiss("address", addresses, actual, members)

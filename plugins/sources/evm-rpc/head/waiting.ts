@@ -68,7 +68,10 @@ export class Waiting {
       : `block ${next} is read when it is ${confirmations}`
   }
 
-  /** A node that is syncing looks like one that lost its chain, so the operator decides whether anything is retracted. */
+  /**
+   * Returns the message for a node whose head is below the next block to read, with what the operator can do. A node
+   * that is syncing looks like one that lost its chain, so the operator decides whether anything is retracted.
+   */
   readonly #lowerHead = Effect.fnUntraced(function* (this: Waiting, by: RpcNode, latest: Header, next: number) {
     const fact = `${by.client.label} is at block ${latest.number}; waiting until it has block ${next}, the next one to read`
     if (next === this.#config.start) return `${fact}. To begin at an earlier block, change start`

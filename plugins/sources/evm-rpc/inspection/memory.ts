@@ -39,7 +39,9 @@ const Memory = Schema.Struct({
       isUnverified: Schema.optionalKey(Schema.Boolean),
     }),
   ),
-  /** See `SettingsPast`. The release db2deb18 did not store it. */
+  /**
+   * What the contract's past has shown about its settings: see `SettingsPast`. The release db2deb18 did not store it.
+   */
   settings: Schema.optionalKey(
     Schema.Struct({ traffic: Schema.Record(Schema.String, Schema.Finite), administrators: Addresses }),
   ),

@@ -33,16 +33,22 @@ const declarations = ({ facts }: Contract, event: AbiEvent): ReadonlyArray<AbiEv
   return declaredEvents(facts).flatMap(({ item, signature }) => (signature === wanted ? [item] : []))
 }
 
-/** Whether its ABI has one of these. Bytecode is no such proof: a factory's holds the events of what it creates. */
+/**
+ * Whether a contract's ABI declares one of these events. Bytecode is no such proof: a factory's holds the events of
+ * what it creates.
+ */
 export const declares = (subject: Contract, forms: ReadonlyArray<string>): boolean =>
   forms.some((form) => declarations(subject, parse(form)).length > 0)
 
-/** Whether its ABI or its bytecode has one of these. */
+/** Whether a contract's ABI or its bytecode has one of these events. */
 export const mayEmit = (subject: Contract, forms: ReadonlyArray<string>): boolean =>
   declares(subject, forms) ||
   forms.some((form) => subject.facts.codes.some((code) => holdsHash(code, toEventSelector(parse(form)))))
 
-/** Indexes a form as the ABI does. Its names stay, because predicates and messages use them. */
+/**
+ * Marks the arguments of an event's signature as `indexed` where the ABI does. Their names stay, because predicates and
+ * messages use them.
+ */
 const indexedAs = (form: string, { inputs }: AbiEvent): string => {
   const start = form.indexOf("(") + 1
   const parameters = form
@@ -85,7 +91,10 @@ const namesakes = (subject: Contract, forms: ReadonlyArray<string>) =>
 
 const familyOf = ({ type }: AbiParameter): string => type.replace(/^uint\d+/, "uint")
 
-/** A namesake under the usual names, if it begins with the usual arguments and no later one could be taken for them. */
+/**
+ * Writes an ABI's event with the argument names of the usual event of that name. The result is empty unless it begins
+ * with the usual arguments, and no later one could be taken for them.
+ */
 const fitted = (event: AbiEvent, { inputs: usual }: AbiEvent): ReadonlyArray<string> => {
   const [ours, theirs] = [usual.map(familyOf), event.inputs.map(familyOf)]
   if (ours.some((type, i) => type !== theirs[i]) || theirs.slice(ours.length).some((type) => ours.includes(type)))
@@ -121,7 +130,10 @@ export const eventsOf = (subject: Contract, forms: ReadonlyArray<string>): strin
   return events.length === 1 ? events[0]! : events
 }
 
-/** Like `eventsOf`, for events that matter whatever their arguments are. */
+/**
+ * Chooses the events of a selector whose monitor alarms whatever their arguments are. So it also takes the ABI's events
+ * of the same name with other types.
+ */
 export const alarmsOf = (subject: Contract, forms: ReadonlyArray<string>): ReadonlyArray<string> =>
   choose(
     subject,
@@ -129,7 +141,10 @@ export const alarmsOf = (subject: Contract, forms: ReadonlyArray<string>): Reado
     namesakes(subject, forms).map(({ event }) => formOf(event)),
   )
 
-/** Says so if a selector waits only for events that no code of its contract has. */
+/**
+ * Returns a sentence that says so if a selector waits only for events that no code of its contract has; otherwise
+ * undefined.
+ */
 export const lackOf = (subject: Contract, { kind, address, event }: JsonObject): string | undefined => {
   if (kind !== "event" || address !== subject.address) return undefined
   const forms = [event].flat().filter((one) => typeof one === "string")
@@ -137,7 +152,7 @@ export const lackOf = (subject: Contract, { kind, address, event }: JsonObject):
   return `no code that was found for ${address} has the event ${firstFew([...new Set(forms.map(signatureOf))], 3)}`
 }
 
-/** A form, and the same without `indexed`, as older contracts have it. */
+/** Returns an event's signature, and the same without `indexed`, as older contracts have it. */
 export const orUnindexed = (form: string): ReadonlyArray<string> => [form, form.replaceAll(" indexed", "")]
 
 export const eventSelector = (subject: Contract, forms: ReadonlyArray<string>) => ({

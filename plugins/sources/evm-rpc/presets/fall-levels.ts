@@ -37,7 +37,10 @@ const [EARLIER, passes] = [earlierThan(FALL), passesBy(FALL)]
 
 const anyPeak = ({ dust }: Scope, test: string): string => `peaks.balance.exists(p, p.fall > ${dust} && ${test})`
 
-/** A trifle is worth at most a hundredth of the address's other holdings, and at most this many cents. */
+/**
+ * The most that a holding may be worth, in cents, to count as a trifle. It must also be at most a hundredth of the
+ * address's other holdings.
+ */
 const MOST_TRIFLE = 200_000_00n
 
 const MAX_OTHERS = 6
@@ -50,7 +53,10 @@ const scaled = (value: string, times: bigint, per: bigint): string => {
 
 const unitOf = ({ decimals }: Holding): bigint => 10n ** BigInt(decimals)
 
-/** A fall of half is critical, unless the holding is a trifle beside the least that the others were in the window. */
+/**
+ * Writes the conditions for a critical loss of a holding. A fall of half is critical, unless the holding is a trifle
+ * beside the least that the others were in the window.
+ */
 export const holdingLevels = (own: Holding, all: ReadonlyArray<Holding>, scope: Scope): Levels => {
   const valued = own.worth === null ? [] : all.filter((one) => one !== own && one.worth !== null)
   const others = valued.slice(0, Math.min(MAX_OTHERS, scope.room))

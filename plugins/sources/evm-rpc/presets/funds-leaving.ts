@@ -14,7 +14,7 @@ import { GATE_COMMENT, OFTEN, watchingWindow } from "./moves.ts"
 import { COIN_DECIMALS, type Draft, idPart, is, labelOf, preset, unitOf } from "./preset.ts"
 import { totalAssetsMonitors } from "./total-assets.ts"
 
-/** A hundredth of a coin, which covers the fees of a wallet that is nearly empty. */
+/** The amount of coin that counts as dust. A hundredth of a coin covers the fees of a wallet that is nearly empty. */
 const COIN_DUST = 10n ** 16n
 
 const PERCENT = `${LEVELS.warning}`

@@ -10,7 +10,7 @@ import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
 /** The chains that have EIP-7708 or have scheduled it: Ethereum, Sepolia, Hoodi and Arc. Others show it by their logs. */
 const EIP_7708_CHAINS: ReadonlySet<number> = new Set([1, 11_155_111, 560_048, ...ARC_CHAINS])
 
-/** ZKsync, Abstract and their testnets, Lens, Cronos zkEVM, Sophon and ZERO. */
+/** The ids of the chains of the ZK Stack: ZKsync, Abstract and their testnets, Lens, Cronos zkEVM, Sophon and ZERO. */
 const ZK_STACK_CHAINS: ReadonlySet<number> = new Set([324, 300, 2741, 11_124, 232, 388, 50_104, 543_210])
 
 /** Which payments of coin other monitors report: a transaction's own value, also what a Safe logs, or all in traces. */
@@ -48,7 +48,10 @@ const partiesOf = (side: "from" | "to", written: unknown): ReadonlyArray<string>
 
 const groupsOf = (reach: CoinReach, parties: ReadonlyArray<string>) => parties.map((party) => `${reach} ${party}`)
 
-/** A monitor of the coin reports the payments of its own reach, and those of the smaller ones. */
+/**
+ * Returns the overlap of a monitor of the coin, which reports the payments of its own reach and those of the smaller
+ * ones.
+ */
 const reporting = (reach: CoinReach, parties: ReadonlyArray<string>): Overlap => ({
   reports: REACHES.slice(0, REACHES.indexOf(reach) + 1).flatMap((one) => groupsOf(one, parties)),
   repeats: [],

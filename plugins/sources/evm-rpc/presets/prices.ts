@@ -4,7 +4,10 @@ import type { Inspected } from "../inspection/inspect.ts"
 import { GATE_COMMENT, moveParameters, watchingWindow } from "./moves.ts"
 import { decimalsOf, DEFAULT_SENTENCE, EVERY, is, labelOf, preset, unitOf, unless } from "./preset.ts"
 
-/** Feeds count in seconds, ms, µs or ns. From 1973 to the year 5138, the size of a time tells which. */
+/**
+ * The divisors that turn a feed's time in ns, µs or ms into seconds, each with the size from which it applies. From
+ * 1973 to the year 5138, the size of a time tells its unit.
+ */
 const SCALES = [9, 6, 3].map((digits) => ({ from: 10n ** BigInt(8 + digits), per: 10n ** BigInt(digits) }))
 
 const TIME = "reads.feed.updatedAt"

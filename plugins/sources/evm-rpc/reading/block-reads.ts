@@ -27,7 +27,7 @@ export const codeAt = (address: string): Call => ({ method: "eth_getCode", param
 export const changed = (node: RpcNode, what: string): RpcFailure =>
   node.client.failure("missing", `${what}; the chain changed while it was read`)
 
-/** Like `changed`, for answers that may come from several nodes. */
+/** The failure for answers that belong to different forks, and may come from several nodes. */
 export const chainChanged = (what: string): RpcFailure =>
   new RpcFailure({ kind: "missing", reason: `${what}; the chain changed while it was read` })
 

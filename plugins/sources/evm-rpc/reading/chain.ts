@@ -73,7 +73,10 @@ export interface Chain {
    * @param avoid asked last
    */
   readonly range: (range: Range, routing: Routing, avoid: RpcNode | null) => Reading<RangeContents>
-  /** Like `range`, for logs only. Prefers `by`, and returns the node that answered. */
+  /**
+   * Reads only the logs of a range that no reorganisation is expected to reach. Prefers `by`, and returns the node that
+   * answered.
+   */
   readonly logsBetween: (
     range: Range,
     routing: LogRouting,

@@ -80,7 +80,10 @@ export const followRange = Effect.fnUntraced(function* (
   }
 })
 
-/** Like `followRange`, for blocks near the head. */
+/**
+ * Completes the logs of blocks near the head with those of a factory's children that were unknown when they were
+ * requested. Also returns the records of new children.
+ */
 export const followBlocks = Effect.fnUntraced(function* (
   chain: Chain,
   routing: LogRouting,

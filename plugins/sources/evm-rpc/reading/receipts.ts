@@ -61,7 +61,10 @@ const withReceiptIn = Effect.fnUntraced(function* (node: RpcNode, header: Header
   )
 })
 
-/** Receipts of an earlier block rule out pruning; those of a later block rule out that the node is late. */
+/**
+ * Whether the node has the receipts of a nearby earlier or later block, while it lists none for this one. Those of an
+ * earlier block rule out pruning; those of a later block rule out that the node is late.
+ */
 const hasReceiptsNear = Effect.fnUntraced(function* (node: RpcNode, { number }: Header, direction: 1 | -1) {
   for (let distance = 1; distance <= NEIGHBOURS; distance += EVIDENCE_AT_ONCE) {
     const numbers = Array.from({ length: EVIDENCE_AT_ONCE }, (_, i) => number + direction * (distance + i))

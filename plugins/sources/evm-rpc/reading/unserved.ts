@@ -114,7 +114,10 @@ export class Unserved {
     return part.unserved.size < whole.interests.size ? part : whole
   }
 
-  /** Like `partOf`, for the follower, whose refusals are tested again. It stays the same object while nothing changes. */
+  /**
+   * Returns the follower's routing without what no node serves, and notes the refused filters so that they are tested
+   * again. The result stays the same object while nothing changes.
+   */
   served(whole: Routing): Routing {
     const { refused, lacksTransactions } = this.#lackOf(whole)
     const key = [lacksTransactions, ...refused.map(shapeOf)].join(" ")

@@ -51,7 +51,10 @@ export class Creations {
     return { records, undecodable }
   }
 
-  /** Like `discover`, for blocks that were already emitted. The next batch will contain the records too. */
+  /**
+   * Adds the children that the logs of already emitted blocks announce, and returns the records of the new ones. The
+   * next batch will contain the records too.
+   */
   discoverLate(logs: ReadonlyArray<Log>): ReadonlyArray<SourceRecord> {
     const records: Array<SourceRecord> = []
     for (const { children, child } of this.#childrenIn(logs))

@@ -174,7 +174,7 @@ export class Factories {
     known.transaction = child.transaction
   }
 
-  /** Like `add`, for a child that is found in the past, to be recorded with the next batch. */
+  /** Adds a child that was found in the past, to be recorded with the next batch. Returns false if nothing changed. */
   addPast(children: Children, child: Child): boolean {
     const isNew = this.add(children, child)
     if (isNew) this.#records.push(recordOf(children, child))

@@ -9,7 +9,10 @@ export interface LogFilter {
 
 type Entries = ReadonlyArray<string> | null
 
-/** Nodes refuse long lists. A longer list is omitted from the request, and the logs are filtered locally. */
+/**
+ * The most entries of one list in a filter, because nodes refuse long lists. A longer list is omitted from the request,
+ * and the logs are filtered locally.
+ */
 export const MAX_FILTER_ENTRIES = 500
 
 /** The most filters into which the wanted events are grouped. Each filter costs one call per range. */

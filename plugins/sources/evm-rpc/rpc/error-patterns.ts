@@ -12,7 +12,7 @@ export const ERROR_PATTERNS = {
   /** The state of an old block is gone. */
   pruned:
     /missing trie node|historical state|prun(?:ed|ing)|archive|too old|no state|state\b.{0,200}\b(?:unavailable|not available|not found|discarded)|insufficient changesets|state recreation/i,
-  /** Means `pruned` for a read of state, but is too vague to give up a trace. */
+  /** The words that mean `pruned` for a read of state, but are too vague to give up a trace. */
   noVersion: /prun|archiv|historical|version does not exist|blockoutofrange/i,
   noHeight: /height is not available/i,
   noBlock: /(?:block|header|resource|hash).*not (?:be )?found|not (?:currently )?canonical/i,
@@ -33,7 +33,7 @@ export const ERROR_PATTERNS = {
   // What it does not accept.
   notSupported:
     /not (?:supported|whitelisted|allowed|permitted|enabled|implemented)|unsupported|only supports|disabled|restricted|unknown (?:method|tracer)|tracer (?:not found|is not defined)|\b(?:plans?|(?:free)?tier|paid)\b/i,
-  /** Like `notSupported`, but about one transaction. */
+  /** The node does not support the type of one transaction. */
   unknownType: /(?<!tracer? )\btype (?:\w+ )?(?:is )?not supported|unsupported (?:transaction|tx) type/i,
   invalidArgument: /invalid (?:argument|param)|unmarshal/i,
   badTimeout: /^(?=.*\btimeout\b).*(?:unknown|unexpected|unrecogni|invalid|allowed|support|maximum)/is,

@@ -52,7 +52,7 @@ export class LogTraits {
   /** Blocks that were read whole to check the numbering, and that needed no correction. */
   numberingChecks = 0
 
-  /** By the shape of a filter. */
+  /** The tests of whether the node refuses a filter, by the filter's shape. */
   readonly filterTests = new Map<string, FilterTest>()
   /** Lets the requests that fail at the same time share one test of their filter. */
   readonly testingFilter = Semaphore.makeUnsafe(1)

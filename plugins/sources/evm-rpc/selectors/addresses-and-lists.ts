@@ -48,7 +48,7 @@ const checkAddress = (value: string): string | null =>
 export const addressList = (path: string, written: unknown, field = path): ReadonlyArray<ListUse> =>
   isListReference(written) ? [{ list: written.list, path, field: [field], check: checkAddress }] : []
 
-/** Like `addressList`, where one of several fields must be a member. */
+/** The list that a selector names at `path`, if any, where one of several fields of an event must be a member. */
 export const anyAddressList = (path: string, written: unknown, fields: ReadonlyArray<string>): ReadonlyArray<ListUse> =>
   isListReference(written)
     ? [{ list: written.list, path, anyField: fields.map((name) => [name]), check: checkAddress }]

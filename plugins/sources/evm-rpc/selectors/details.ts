@@ -119,7 +119,7 @@ export const readsOf = (
   problems: Array<Problem>,
 ): ReadonlyArray<Read> => parseReads(selector.reads ?? {}, placeholdersOf(fields), problems, extensionsOf(selector))
 
-/** Like `readsOf`, for the selector's lists of other logs. */
+/** Parses the lists of other logs of a selector whose events have these fields. Adds errors to `problems`. */
 export const logsOf = (
   { logs = {} }: DetailedSelector,
   fields: RecordType["fields"],

@@ -30,7 +30,10 @@ const HOLDERS = ["from", "to", "owner", "_from", "_to", "_owner", "src", "dst"]
 
 const isAddress = (part: unknown): part is string => Predicate.isString(part) && /^0x[\da-f]{40}$/i.test(part)
 
-/** Whose monitor it is. A token's transfers and balances belong to the holders that a selector names. */
+/**
+ * Returns the addresses that a monitor is about. A token's transfers and balances belong to the holders that a selector
+ * names.
+ */
 export const subjectsIn = (selector: Readonly<Record<string, unknown>>, monitor: string): ReadonlyArray<unknown> => {
   const watched = watchedIn(selector).filter(isAddress)
   // A generated monitor may also name a beacon, an implementation or a token, but its id names its subject first.

@@ -17,7 +17,9 @@ export const disownSamples = Effect.fnUntraced(function* (answers: Answers, inte
   yield* answers.put([{ key: keyOf(interest), primary: block, hash: old[0]!.hash, value: "", keptUntil }])
 })
 
-/** The answers for a route's history at a block, without the samples of an earlier watch. */
+/**
+ * Returns a view of the stored answers for a route's history at a block, which hides the samples of an earlier watch.
+ */
 export const withoutEarlierWatch = Effect.fnUntraced(function* (answers: Answers, route: StateRoute, block: number) {
   const [mark] = route.custody?.() === undefined ? [] : yield* answers.before(keyOf(route.id), block + 1)
   if (mark === undefined) return answers

@@ -35,7 +35,10 @@ interface Span {
  */
 const GUESSED_ROUNDS = 4
 
-/** The last block of a span's first part: where an even pace would begin its only new period, or else its middle. */
+/**
+ * Returns the block after which to split a span in the search for the start of a period. That is where an even pace of
+ * blocks would begin the span's only new period, or else the span's middle.
+ */
 const splitOf = ({ time, from, last }: Span, seconds: number, round: number): number => {
   const middle = Math.floor((from + last.number) / 2)
   if (round >= GUESSED_ROUNDS || time === null || last.timestamp === null) return middle

@@ -24,7 +24,7 @@ export const sampleDefaults = (watched: WatchedState, { written, primary, time }
   }
 }
 
-/** `previous`, `highest` and `lowest`, from the earlier samples of the member. */
+/** Returns the fields `previous`, `highest` and `lowest` of a test's sample, from the earlier samples of its member. */
 export const comparisonsOf = (watched: WatchedState, fields: Fields, { earlier, time }: Event): Fields => {
   const own = earlier.filter((one) => one.fields["key"] === fields["key"])
   const oldEnough = own.findLastIndex((one) => one.time <= time - (reachOf(watched) ?? 0) * 1000)

@@ -18,7 +18,7 @@ export const Frame = Schema.Struct({
   input: Schema.String,
   /** Its position among the frames of its caller, for each level. */
   path: Schema.Array(Schema.Int),
-  /** Nodes are known to show frames like this one wrongly. It counts only with a proof. */
+  /** Set if nodes are known to show frames like this one wrongly. The frame then counts only with a proof. */
   isDoubtful: Schema.optionalKey(Schema.Literal(true)),
   /** Its value is counted elsewhere: with the transaction, or with the creation that it pays for. */
   isCounted: Schema.optionalKey(Schema.Literal(true)),

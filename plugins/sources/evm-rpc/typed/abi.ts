@@ -9,7 +9,7 @@ interface Parameter {
 }
 type Parameters = ReadonlyArray<Parameter>
 
-/** An event or function. As it is, it stands for one that the compiler does not know. */
+/** An event or function of an ABI. This general type also stands for one that the compiler does not know. */
 export interface Item {
   readonly name: string
   readonly inputs: Parameters
@@ -162,7 +162,10 @@ export type Decoded<One> = One extends Item
     }
   : never
 
-/** What a function returns: one value, or a record of several. */
+/**
+ * The type of what the ABI function `One` returns: its single output, or a record of several. It is `unknown` if the
+ * compiler does not know the outputs.
+ */
 export type Returned<One> = One extends { readonly outputs: infer All extends Parameters }
   ? number extends All["length"]
     ? unknown

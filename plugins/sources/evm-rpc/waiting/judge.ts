@@ -103,7 +103,7 @@ const KINDS: ReadonlyArray<Finding["kind"]> = ["value", "loss", "event", "upgrad
 
 const rankOf = ({ kind, harmful }: Finding) => KINDS.indexOf(kind) + (harmful ? 0 : KINDS.length)
 
-/** Is equal for findings that say the same. */
+/** Returns a key that is equal for findings that say the same. */
 const keyOf = ({ kind, address, name, token, to }: Finding) =>
   [kind, address, kind === "control" || kind === "upgrade" ? "" : name, token, kind === "loss" ? "" : to].join()
 

@@ -24,9 +24,9 @@ export interface Entry {
   readonly call: WaitingCall
   /** Its calls as a message shows them: unpacked, and with their tokens. */
   readonly shown: ReadonlyArray<MadeCall> | null
-  /** Null if it was not judged, as when it had ended before it was seen. */
+  /** The verdict on the call; null if it was not judged, as when it had ended before it was seen. */
   readonly judgement: Judgement | null
-  /** Once a call pages, it does so until it ends. */
+  /** Whether the call pages. Once it does, it does so until it ends. */
   readonly pages: boolean
   /** Whether this is its first event. */
   readonly isNew: boolean
@@ -40,7 +40,10 @@ export interface Listing {
   readonly block: QueueBlock
   /** The hash of the block whose listing this one continues; null for the first. */
   readonly after: string | null
-  /** Null if the first sample could not be read. The listing then only marks where the monitor began. */
+  /**
+   * The calls that are listed; null if the first sample could not be read. The listing then only marks where the
+   * monitor began.
+   */
   readonly entries: ReadonlyArray<Entry> | null
   /** The searches of the blocks whose logs have not been read. */
   readonly searches: ReadonlyArray<Search>

@@ -73,22 +73,28 @@ export const searchText = ({ of, from, to, state }: Search): string => {
   return `calls that were scheduled ${blocks} and still wait are not known${REASONS[state]}`
 }
 
-/** The sizes of a live range must not be learnt from this one, and a refusal of so old a range must not bench the node. */
+/**
+ * Asks a node for the logs of a range of the past. It goes past the usual reader, because the sizes of live ranges must
+ * not be learnt from this one, and a refusal of so old a range must not bench the node.
+ */
 const askForPast = Effect.fnUntraced(function* (node: RpcNode, filter: LogFilter, from: number, to: number) {
   const answers = yield* node.client.batch([getLogs(filter, { fromBlock: toQuantity(from), toBlock: toQuantity(to) })])
   return yield* readAnswers(node, answers, from, to)
 })
 
-/** Missed blocks are read like new ones, so a node that silently omits pruned logs is found out. */
+/**
+ * Asks a node for the logs of blocks that were missed. They are read like new ones, so a node that silently omits
+ * pruned logs is found out.
+ */
 const askForMissed = (node: RpcNode, filter: LogFilter, from: number, to: number) =>
   Effect.map(logsOfRange(node, from, to, [filter], null), ({ logs }) => logs)
 
 /** What one search has found during a sample. */
 interface Progress {
   readonly node: RpcNode
-  /** Oldest first. */
+  /** The logs that were found, oldest first. */
   logs: ReadonlyArray<Log>
-  /** Null once the search is complete. */
+  /** Where the search stands; null once it is complete. */
   search: Search | null
 }
 

@@ -22,7 +22,10 @@ const TIMESTAMP = "getTimestamp(bytes32)"
 /** What `getTimestamp` answers for an operation that was cancelled, and for one that was run. */
 const [UNSET, DONE] = [0n, 1n]
 
-/** A batch logs each of its calls with its index. An operation that is scheduled again starts with index 0 again. */
+/**
+ * Builds a timelock's operations from the logs that schedule their calls. A batch logs each call with its index, and an
+ * operation that is scheduled again starts with index 0 again.
+ */
 const operationsIn = (address: string, logs: ReadonlyArray<Log>): ReadonlyArray<Found> =>
   Array.from(
     Map.groupBy(logs, (log) => topicAt(log, 1)),

@@ -49,7 +49,7 @@ export type Execution =
 
 /** One operation of a timelock, one proposal, or one transaction of a Safe. A batch is one. Addresses are in lower case. */
 export interface WaitingCall {
-  /** Unique in its queue. It is the `key` of the call's samples and of its alert. */
+  /** The call's id, which is unique in its queue. It is the `key` of the call's samples and of its alert. */
   readonly id: string
   /** The contract that would make the calls: a timelock, also for the proposals of its governor, or a Safe. */
   readonly executor: string
@@ -63,15 +63,15 @@ export interface WaitingCall {
   /** The hash of the transaction that scheduled it, if there is one. */
   readonly transaction: string | null
   readonly stage: Stage
-  /** Set in the last listing that has the call. */
+  /** Why the call waits no more. It is set only in the last listing that has the call. */
   readonly ended: Ending | null
   /** From when it can run, in seconds since 1970. Null if no time is set yet. */
   readonly runsFrom: number | null
   /** Until when it can run. Null if it never expires. */
   readonly runsUntil: number | null
   /**
-   * `never` while a stranger could have made the call wait, or if it was abandoned, whatever it would do. `always` if the
-   * queue has a reason of its own. Otherwise the judge decides.
+   * When the call pages. It is `never` while a stranger could have made the call wait, or if it was abandoned, whatever
+   * it would do. It is `always` if the queue has a reason of its own. Otherwise the judge decides.
    */
   readonly pages: "never" | "if_harmful" | "always"
   /** What only this kind of queue knows. It becomes the event's `waiting.details`, as typed in `QUEUE_DETAILS`. */

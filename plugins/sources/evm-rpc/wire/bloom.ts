@@ -45,7 +45,9 @@ const keptPositionsOf = (value: string): number => {
 /** The bits of watched addresses or topics, given as hex. They are kept, since each change of a monitor needs all again. */
 export const bloomBits = (values: ReadonlyArray<string>): BloomBits => bitsAt(values.map(keptPositionsOf))
 
-/** Like `bloomBits`, for the values of logs, which are not kept. */
+/**
+ * The bloom bits of the addresses or topics of logs, given as hex. Unlike those of watched values, they are not kept.
+ */
 export const bloomBitsOnce = (values: ReadonlyArray<string>): BloomBits => bitsAt(values.map(positionsOf))
 
 /** The logs bloom of a block. */

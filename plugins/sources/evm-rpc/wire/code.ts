@@ -49,7 +49,7 @@ const scan = (code: Buffer) => {
 
 export const canDelegate = (code: Buffer): boolean => scan(withoutMetadata(code)).delegates
 
-/** Whether it can destroy its contract, or run other code that does. */
+/** Whether code can destroy its contract, or run other code that does. */
 export const canVanish = (code: Buffer): boolean => {
   const { delegates, destructs } = scan(withoutMetadata(code))
   return delegates || destructs

@@ -67,7 +67,10 @@ export const namesNoParent = ({ parentHash }: Header): boolean => /^0x0+$/.test(
 /** The root of an empty trie. */
 export const EMPTY_ROOT = "0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421"
 
-/** Chains without Ethereum's tries use zeros, or the Keccak-256 or SHA-256 of no bytes. */
+/**
+ * The roots that stand for an empty list. Chains without Ethereum's tries use zeros, or the Keccak-256 or SHA-256 of no
+ * bytes.
+ */
 const EMPTY_ROOTS: ReadonlySet<string> = new Set([
   EMPTY_ROOT,
   `0x${"0".repeat(64)}`,

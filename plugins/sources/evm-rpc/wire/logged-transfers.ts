@@ -9,7 +9,7 @@ import { areDigits, isWordHex, ZERO_ADDRESS } from "./values.ts"
 
 interface Logged extends LoggedPayment {
   readonly id?: string
-  /** It comes from a `Deposit` or `Withdrawal`, which contracts other than wrappers emit too. */
+  /** Set if the transfer comes from a `Deposit` or `Withdrawal`, which contracts other than wrappers emit too. */
   readonly isWrapping?: true
 }
 

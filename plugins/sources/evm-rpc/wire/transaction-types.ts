@@ -1,7 +1,10 @@
 import { Predicate } from "effect"
 import { optionalQuantity } from "./values.ts"
 
-/** The types of Ethereum, of Arbitrum, of ZKsync's accounts, of Tempo's batches and of the OP Stack's deposits. */
+/**
+ * The transaction types whose form is known: those of Ethereum, of Arbitrum, of ZKsync's accounts, of Tempo's batches
+ * and of the OP Stack's deposits.
+ */
 const KNOWN_TYPES: ReadonlySet<number | null> = new Set([
   0, 1, 2, 3, 4, 0x64, 0x65, 0x66, 0x68, 0x69, 0x6a, 0x71, 0x76, 0x7e,
 ])

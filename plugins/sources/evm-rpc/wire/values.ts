@@ -80,7 +80,7 @@ export const optionalInteger = (value: unknown): bigint | null => {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0 ? BigInt(value) : null
 }
 
-/** Like `optionalInteger`, for a safe integer. */
+/** Reads a safe integer that is not negative, in hex, in decimal or as a JSON number; null for any other value. */
 export const optionalQuantity = (value: unknown): number | null => {
   const number = typeof value === "string" && INTEGER.test(value) ? Number(value) : value
   return typeof number === "number" && Number.isSafeInteger(number) && number >= 0 ? number : null

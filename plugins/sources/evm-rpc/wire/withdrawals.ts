@@ -4,7 +4,7 @@ import { MalformedAnswer, optionalInteger, readAddress, readObject, show } from 
 /** Coin that the consensus layer pays to a validator's address. */
 export interface Withdrawal {
   readonly to: string
-  /** In wei. */
+  /** The amount, in wei. */
   readonly value: bigint
 }
 

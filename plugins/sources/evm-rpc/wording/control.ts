@@ -14,13 +14,15 @@ const CONTROL =
 
 export const isControl = ({ name }: Log): boolean => CONTROL.test(name)
 
-/** Whether it is the read that gives the implementation before an upgrade. Other events have no use for it. */
+/**
+ * Whether a name is that of the read which gives the implementation before an upgrade. Other events have no use for it.
+ */
 const isOldImplementation = (name: string, { selected }: Context): boolean =>
   name === "before" &&
   selected.reads.get(name)?.isOptional === true &&
   selected.items.some((one) => one.name === "Upgraded")
 
-/** Whether it is one of the reads that presets add to such events, which a message does not list. */
+/** Whether a name is that of a read which presets add to events of control, and which a message does not list. */
 export const isAuxiliary = (name: string, context: Context): boolean =>
   isOldImplementation(name, context) ||
   (name === "code_before" && context.selected.reads.get(name)?.isOptional === true)

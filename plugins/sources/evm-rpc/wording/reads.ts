@@ -162,7 +162,7 @@ const wordChange = (change: Change, sample: Sample, context: Context): WordedEve
   }
 }
 
-/** What the included transaction did, and who sent it. */
+/** Adds to a sample's message what the included transaction did, and who sent it. */
 const withCause = (worded: WordedEvent, sample: Sample, change: Change | undefined, context: Context): WordedEvent => {
   const { transaction, outflow } = sample
   if (!transaction?.from) return worded
@@ -185,7 +185,7 @@ const withCause = (worded: WordedEvent, sample: Sample, change: Change | undefin
   }
 }
 
-/** What came back, and what a wallet of the same watch has not kept. */
+/** Adds to a sample's message what came back for a fall, and what a wallet of the same watch has not kept. */
 const withSequel = (worded: WordedEvent, sample: Sample, change: Change | undefined, context: Context): WordedEvent => {
   const { forwarded } = sample
   const sentences = [worded.text, ...returnedTexts(sample, context)]
@@ -198,7 +198,7 @@ const withSequel = (worded: WordedEvent, sample: Sample, change: Change | undefi
   return { ...worded, text: sentences.join(". ") }
 }
 
-/** How much of a rise in supply the token did not log as transfers. */
+/** Adds to a sample's message how much of a rise in supply the token did not log as transfers. */
 const withUnlogged = (worded: WordedEvent, { minted, reads = {}, previous }: Sample, context: Context): WordedEvent => {
   const [name = ""] = Object.keys(reads)
   const [now, before] = [reads[name], previous?.reads[name]]
@@ -208,7 +208,9 @@ const withUnlogged = (worded: WordedEvent, { minted, reads = {}, previous }: Sam
   return rest > 0n ? { ...worded, text: `${worded.text}: ${amount} were minted without a Transfer event` } : worded
 }
 
-/** What the window does not show of a slow drain, and the optional reads that have a unit. */
+/**
+ * Adds to a sample's message what the window does not show of a slow drain, and the optional reads that have a unit.
+ */
 const withBackground = (
   worded: WordedEvent,
   whole: Sample,

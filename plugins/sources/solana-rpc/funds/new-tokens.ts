@@ -14,7 +14,10 @@ import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
 const MAX_LATER = 20
 
 const Memory = Schema.Struct({
-  /** The mints that take no room: those of the first inspection, the major ones and those in the watch. */
+  /**
+   * The mints that do not count towards `MAX_LATER`: those of the first inspection, the major ones and those in the
+   * watch.
+   */
   first: Schema.Array(Schema.String),
   /** The other mints that are watched. */
   later: Schema.Array(Schema.String),

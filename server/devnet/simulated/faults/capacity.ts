@@ -42,8 +42,9 @@ const refuse = (style: RefusalStyle, body: string, served: number): Refusal => {
 }
 
 /**
- * Response: A failed call is resent alone. If that works, batches shrink, if necessary to one call. A larger one is tried
- * occasionally.
+ * A node that refuses batches of more than `max` calls.
+ * Response: A failed call is resent alone. If that works, batches shrink, if necessary to one call. A larger one is
+ * tried occasionally.
  */
 export const batchLimit = (max: number, style: RefusalStyle): NodeFault => ({
   name: "batch-limit",
@@ -93,8 +94,9 @@ export const failsLongRanges = (max: number, style: RefusalStyle): NodeFault => 
 })
 
 /**
- * Response: A failed call is resent alone. If that works, batches shrink, if necessary to one call. A larger one is tried
- * occasionally.
+ * A node that refuses to send a response of more than `maxBytes` bytes.
+ * Response: A failed call is resent alone. If that works, batches shrink, if necessary to one call. A larger one is
+ * tried occasionally.
  */
 export const failsLargeResponses = (maxBytes: number, style: RefusalStyle): NodeFault => ({
   name: "fails-large-responses",

@@ -5,14 +5,17 @@ import { shareOf } from "../random.ts"
 import type { ChainView, SimulatedBlock } from "../view.ts"
 import { asksForHead, onBlocks } from "./answers.ts"
 
-/** Response: A shorter chain retracts nothing. A range is accepted only if its last block is in the same response. */
+/**
+ * A node that always lags by so many blocks.
+ * Response: A shorter chain retracts nothing. A range is accepted only if its last block is in the same response.
+ */
 export const staysBehind = (blocks = 25): NodeFault => ({
   name: "stays-behind",
   says: `lags by ${blocks} blocks`,
   view: (view) => ({ ...pick(view), lag: view.lag + blocks }),
 })
 
-/** A view may be the node itself, which cannot be spread. */
+/** Copies the keys of a view into a plain object. A view may be the node itself, which cannot be spread. */
 export const pick = ({ chain, lag, blockTimestamps, tags, dialect }: View): View => ({
   chain,
   lag,
@@ -46,7 +49,10 @@ export const twoMachines = (blocks = 25): NodeFault => ({
     asksForHead(call) ? given() : answer({ ...pick(view), lag: view.lag + blocks }, call.method, call.params),
 })
 
-/** Response: Blocks are linked by parent hash, and gaps are fetched. */
+/**
+ * A node that advances its head several blocks at a time.
+ * Response: Blocks are linked by parent hash, and gaps are fetched.
+ */
 export const headJumps = (by = 3): NodeFault => ({
   name: "head-jumps",
   says: `advances its head ${by} blocks at a time`,
@@ -99,7 +105,10 @@ export const unknownHashes = (): NodeFault => ({
   },
 })
 
-/** Response: A second read must confirm a reorganisation, from another node if possible. */
+/**
+ * A node that sometimes returns its head with a wrong hash.
+ * Response: A second read must confirm a reorganisation, from another node if possible.
+ */
 export const otherHashes = (seed: number, share = 0.3): NodeFault => {
   let asked = 0
   return {
@@ -220,7 +229,10 @@ export const tagsGoDown = (blocks = 10): NodeFault => {
 
 const ofOtherBlock = (receipt: object) => ({ ...receipt, blockHash: otherHash("receipts") })
 
-/** Response: Such receipts are rejected. */
+/**
+ * A node that returns receipts of another block.
+ * Response: Such receipts are rejected.
+ */
 export const otherReceipts = (): NodeFault => ({
   name: "other-receipts",
   says: "returns receipts of another block",

@@ -163,7 +163,10 @@ export const quotaError = (message = "daily request count exceeded, request rate
   answer: () => ({ error: { code: -32005, message } }),
 })
 
-/** Response: The network sets `error` and recovers automatically. */
+/**
+ * A node that answers with HTTP 200 that it has no healthy backend.
+ * Response: The network sets `error` and recovers automatically.
+ */
 export const overloaded = (): NodeFault => ({
   name: "overloaded",
   says: "reports with HTTP 200 that it has no healthy backend",

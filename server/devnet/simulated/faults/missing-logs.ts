@@ -22,7 +22,10 @@ const withoutLogs = (
   return receipt !== null && lacks(Number(receipt.blockNumber)) ? { result: null } : answered
 }
 
-/** Response: The logs come from receipts. */
+/**
+ * A node that refuses `eth_getLogs` without an address.
+ * Response: The logs come from receipts.
+ */
 export const needsAddress = (): NodeFault => ({
   name: "needs-address",
   says: "refuses eth_getLogs without an address",
@@ -33,7 +36,8 @@ export const needsAddress = (): NodeFault => ({
 })
 
 /**
- * As BNB Chain's public nodes do, in the words and with the code of a rate limit.
+ * A node that refuses every `eth_getLogs` in the words and with the code of a rate limit, as BNB Chain's public nodes
+ * do.
  * Response: The logs come from receipts.
  */
 export const noLogs = (): NodeFault => ({
@@ -43,7 +47,10 @@ export const noLogs = (): NodeFault => ({
     method === "eth_getLogs" ? { error: { code: -32005, message: "limit exceeded" } } : given(),
 })
 
-/** Response: The logs come from receipts. */
+/**
+ * A node that refuses a filter with more than `max` addresses or values of a topic.
+ * Response: The logs come from receipts.
+ */
 export const filterLimit = (max: number): NodeFault => ({
   name: "filter-limit",
   says: `refuses filters with more than ${max} addresses or values of a topic`,
@@ -64,8 +71,9 @@ export const prunedLogs = (kept: number): NodeFault => ({
 })
 
 /**
- * The same for queries with a filter only, as erigon does.
- * Response: The source finds the boundary and reads earlier blocks from other nodes. Without any, it stops before the gap.
+ * A node that finds only the logs of its newest `kept` blocks if a query names an address or topics, as erigon does.
+ * Response: The source finds the boundary and reads earlier blocks from other nodes. Without any, it stops before the
+ * gap.
  */
 export const prunedLogIndex = (kept: number): NodeFault => ({
   name: "pruned-log-index",

@@ -8,7 +8,10 @@ const renumbered = (indexOf: (index: number, log: Readonly<Record<string, unknow
     "logIndex" in object ? { ...object, logIndex: hex(indexOf(Number(object["logIndex"]), object)) } : object,
   )
 
-/** Response: The logs are renumbered across the block. */
+/**
+ * A node that starts `logIndex` at 0 in each transaction.
+ * Response: The logs are renumbered across the block.
+ */
 export const indexPerTransaction = (): NodeFault => ({
   name: "index-per-transaction",
   says: "starts logIndex at 0 in each transaction",
@@ -20,13 +23,19 @@ export const indexPerTransaction = (): NodeFault => ({
     })(call, view, answer),
 })
 
-/** More than a simulated block has logs, so that the shift can be undone. */
+/**
+ * The default shift of `logIndex` for the logs of system transactions. It is more than a simulated block has logs, so
+ * that the shift can be undone.
+ */
 const SYSTEM_LOGS = 1000
 
 /** The index in the block, whether or not `countsSystemLogs()` shifted it. */
 export const indexInBlock = (index: number): number => index % SYSTEM_LOGS
 
-/** Response: Logs are identified by transaction and content. */
+/**
+ * A node whose `logIndex` also counts `count` logs of system transactions.
+ * Response: Logs are identified by transaction and content.
+ */
 export const countsSystemLogs = (count = SYSTEM_LOGS): NodeFault => ({
   name: "counts-system-logs",
   says: `counts ${count} logs of system transactions in logIndex`,

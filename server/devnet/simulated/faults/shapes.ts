@@ -3,7 +3,10 @@ import { onBlocks, onObjects } from "./answers.ts"
 
 const QUANTITIES = new Set(["number", "timestamp", "blockNumber", "logIndex", "transactionIndex", "blockTimestamp"])
 
-/** Response: Such quantities are accepted. */
+/**
+ * A node that writes quantities with leading zeros.
+ * Response: Such quantities are accepted.
+ */
 export const leadingZeros = (): NodeFault => ({
   name: "leading-zeros",
   says: "writes quantities with leading zeros",
@@ -16,7 +19,10 @@ export const leadingZeros = (): NodeFault => ({
   ),
 })
 
-/** What a source needs, what monitors of transactions read, and what reveals withdrawals; the rest may be missing. */
+/**
+ * The fields that `missingFields` keeps: what a source needs, what monitors of transactions read, and what reveals
+ * withdrawals.
+ */
 const REQUIRED = new Set(
   `number hash parentHash timestamp transactions blockHash blockNumber address topics data logIndex
    transactionHash from to value input status withdrawalsRoot`.split(/\s+/),
@@ -34,10 +40,10 @@ export const missingFields = (): NodeFault => ({
 })
 
 /**
- * Like a gateway that passes on only the fields that it knows.
- * Response: For `native_transfer`, another node is tried, or the network waits and sets `error`. An empty list counts as
- * omitted only on Ethereum, its testnets and development chains, and nothing does on the OP Stack, whose root has another
- * meaning.
+ * A node that leaves out the withdrawals of blocks, like a gateway that passes on only the fields that it knows.
+ * Response: For `native_transfer`, another node is tried, or the network waits and sets `error`. An empty list counts
+ * as omitted only on Ethereum, its testnets and development chains, and nothing does on the OP Stack, whose root has
+ * another meaning.
  */
 export const noWithdrawals = (instead?: null | readonly []): NodeFault => ({
   name: "no-withdrawals",
@@ -46,7 +52,7 @@ export const noWithdrawals = (instead?: null | readonly []): NodeFault => ({
 })
 
 /**
- * Like a node that has the headers of blocks, but not their bodies.
+ * A node that leaves out the transactions of full blocks, as if it had only their headers.
  * Response: Another node is tried, or the network waits and sets `error`.
  */
 export const noTransactions = (instead?: null | readonly []): NodeFault => ({
@@ -82,7 +88,10 @@ export const unknownTypes = (): NodeFault => ({
   })),
 })
 
-/** Response: Hex is accepted in either case. */
+/**
+ * A node that writes hashes and addresses in upper case.
+ * Response: Hex is accepted in either case.
+ */
 export const upperCase = (): NodeFault => ({
   name: "upper-case",
   says: "writes hashes and addresses in upper case",
@@ -105,6 +114,7 @@ const onFields = (keys: ReadonlyArray<string>, change: (value: unknown) => unkno
 const TIMESTAMPS = ["timestamp", "blockTimestamp"]
 
 /**
+ * A node that writes timestamps in another form or unit.
  * Response: The unit is inferred from the magnitude. `block.timestamp` is always in seconds.
  * @param digits 0 for seconds, 3 for milliseconds, 6 for microseconds, 9 for nanoseconds
  */
@@ -117,7 +127,11 @@ export const otherTimestamps = (form: "hex" | "decimal" | "number", digits: numb
   }),
 })
 
-/** Response: The header's timestamp is used. Without one, events have a null `block.timestamp`, and gates report an error. */
+/**
+ * A node that sends logs with a timestamp that cannot be read.
+ * Response: The header's timestamp is used. Without one, events have a null `block.timestamp`, and gates report an
+ * error.
+ */
 export const unreadableLogTimestamps = (): NodeFault => ({
   name: "unreadable-log-timestamps",
   says: "sends logs with a timestamp that cannot be read",
@@ -125,7 +139,9 @@ export const unreadableLogTimestamps = (): NodeFault => ({
 })
 
 /**
- * Response: The header's timestamp is used. Without one, events have a null `block.timestamp`, and gates report an error.
+ * A node that sends no readable timestamp in logs or headers.
+ * Response: The header's timestamp is used. Without one, events have a null `block.timestamp`, and gates report an
+ * error.
  * @param instead the replacement value; by default the fields are omitted
  */
 export const noTimestamps = (instead?: unknown): NodeFault => ({
@@ -134,7 +150,10 @@ export const noTimestamps = (instead?: unknown): NodeFault => ({
   answer: onFields(TIMESTAMPS, () => instead),
 })
 
-/** Response: Numbers and booleans are accepted. An unreadable optional field counts as missing. */
+/**
+ * A node that writes the status of a receipt as a number or a boolean.
+ * Response: Numbers and booleans are accepted. An unreadable optional field counts as missing.
+ */
 export const otherStatus = (form: "number" | "boolean"): NodeFault => ({
   name: "other-status",
   says: `writes the status of a receipt as a ${form}`,

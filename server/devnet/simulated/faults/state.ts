@@ -29,7 +29,10 @@ export const noArchive = (blocks: number): NodeFault => ({
   },
 })
 
-/** Response: The reads are split over several calls. */
+/**
+ * A node that gives a shared call only enough gas for so many reads.
+ * Response: The reads are split over several calls.
+ */
 export const callGasLimit = (reads: number): NodeFault => ({
   name: "call-gas-limit",
   says: `gives a call only enough gas for ${reads} reads`,
@@ -39,7 +42,10 @@ export const callGasLimit = (reads: number): NodeFault => ({
   },
 })
 
-/** Response: The reads are split over several calls. */
+/**
+ * A node that refuses calls with more than so many bytes of input.
+ * Response: The reads are split over several calls.
+ */
 export const callSizeLimit = (bytes: number): NodeFault => ({
   name: "call-size-limit",
   says: `refuses calls with more than ${bytes} bytes of input`,
@@ -49,7 +55,10 @@ export const callSizeLimit = (bytes: number): NodeFault => ({
       : given(),
 })
 
-/** Response: The reads are split over several calls. */
+/**
+ * A node that omits the data of a call that reverts.
+ * Response: The reads are split over several calls.
+ */
 export const noRevertData = (): NodeFault => ({
   name: "no-revert-data",
   says: "omits the data of a call that reverts",
@@ -76,7 +85,7 @@ export const stateByNumberOnly = (): NodeFault => ({
 })
 
 /**
- * Like HyperEVM's public endpoint.
+ * A node that answers from the state of its head whatever block is named, like HyperEVM's public endpoint.
  * Response: Only values of the right block count. Another node is asked, or the read is reported.
  */
 export const stateOfHead = (methods = STATE_METHODS): NodeFault => ({
@@ -89,9 +98,10 @@ export const stateOfHead = (methods = STATE_METHODS): NodeFault => ({
 })
 
 /**
- * Like Frontier. Its calls run in the newest block whose state it has.
- * Response: The zero does not count, and the read is retried. Without state overrides the EVM cannot read a slot, so slots
- * that are all zero are reported, even if they are empty.
+ * A node that lacks the state of its newest blocks and answers zero for it, like Frontier. Its calls run in the newest
+ * block whose state it has.
+ * Response: The zero does not count, and the read is retried. Without state overrides the EVM cannot read a slot, so
+ * slots that are all zero are reported, even if they are empty.
  */
 export const zeroForLateState = (blocks: number): NodeFault => ({
   name: "zero-for-late-state",
@@ -105,7 +115,10 @@ export const zeroForLateState = (blocks: number): NodeFault => ({
   },
 })
 
-/** Response: The shared call runs as a creation, or each read is sent alone. */
+/**
+ * A node that refuses or ignores the state overrides of `eth_call`.
+ * Response: The shared call runs as a creation, or each read is sent alone.
+ */
 export const noStateOverrides = (how: "refuses" | "ignores"): NodeFault => ({
   name: "no-state-overrides",
   says: `${how} state overrides`,
@@ -117,7 +130,10 @@ export const noStateOverrides = (how: "refuses" | "ignores"): NodeFault => ({
   },
 })
 
-/** Response: The shared call runs as a creation, or each read is sent alone. */
+/**
+ * A node that fails every `eth_call` that brings its own code.
+ * Response: The shared call runs as a creation, or each read is sent alone.
+ */
 export const onlyPlainCalls = (): NodeFault => ({
   name: "only-plain-calls",
   says: "fails calls that bring their own code",
@@ -127,7 +143,10 @@ export const onlyPlainCalls = (): NodeFault => ({
       : given(),
 })
 
-/** Response: An empty answer for a slot is zero. */
+/**
+ * A node that omits the leading zeros of a storage slot, and all digits of an empty one.
+ * Response: An empty answer for a slot is zero.
+ */
 export const shortSlots = (): NodeFault => ({
   name: "short-slots",
   says: "omits the leading zeros of a slot, and all digits of an empty one",
@@ -140,7 +159,8 @@ export const shortSlots = (): NodeFault => ({
 })
 
 /**
- * Like Arbitrum, but without the precompile that has the chain's own number.
+ * A node whose calls see the block number of another chain, like Arbitrum, but without the precompile that has the
+ * chain's own number.
  * Response: Arbitrum's own number is used, or else the timestamp.
  */
 export const otherEvmNumber = (): NodeFault => ({

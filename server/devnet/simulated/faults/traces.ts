@@ -25,8 +25,9 @@ const lacks =
     methods.test(method) ? error(`the method ${method} does not exist/is not available`, -32601) : answer()
 
 /**
- * Response: Another node is asked. If none has one, inner calls and transfers are skipped, and the monitor's `error` names
- * both methods.
+ * A node that has no method for traces.
+ * Response: Another node is asked. If none has one, inner calls and transfers are skipped, and the monitor's `error`
+ * names both methods.
  */
 export const noTraces = (): NodeFault => ({
   name: "no-traces",
@@ -34,7 +35,10 @@ export const noTraces = (): NodeFault => ({
   answer: lacks(/^(?:debug|trace)_/),
 })
 
-/** Response: It is used, and gives the same ids as `callTracer`. */
+/**
+ * A node that has `trace_block`, but no `callTracer`.
+ * Response: It is used, and gives the same ids as `callTracer`.
+ */
 export const onlyTraceBlock = (): NodeFault => ({
   name: "only-trace-block",
   says: "has trace_block, but no callTracer",
@@ -42,6 +46,7 @@ export const onlyTraceBlock = (): NodeFault => ({
 })
 
 /**
+ * A node that traces only its newest `kept` blocks.
  * Response: Another node is asked, or the block is skipped and reported. An empty answer counts as pruned only if the
  * block is at least 64 below the head and the node traces a later block.
  */
@@ -54,28 +59,40 @@ export const prunedTraces = (kept: number, answers: "nothing" | "an error"): Nod
   }),
 })
 
-/** Response: Another node is asked, or the network waits and sets `error`. */
+/**
+ * A node that answers an empty list for the traces of its newest blocks.
+ * Response: Another node is asked, or the network waits and sets `error`.
+ */
 export const lateTraces = (blocks: number): NodeFault => ({
   name: "late-traces",
   says: `answers an empty list for the traces of its newest ${blocks} blocks`,
   answer: onTraces((result, age) => ({ result: age < blocks ? [] : result })),
 })
 
-/** Response: Another node is asked, or the network waits and sets `error`. */
+/**
+ * A node that omits the last item of a block's trace.
+ * Response: Another node is asked, or the network waits and sets `error`.
+ */
 export const partialTraces = (): NodeFault => ({
   name: "partial-traces",
   says: "omits the last item of a block's trace",
   answer: onTraces((items) => ({ result: items.slice(0, -1) })),
 })
 
-/** Response: Its transactions are traced one by one. */
+/**
+ * A node that traces single transactions, but refuses a whole block as too large.
+ * Response: The block's transactions are traced one by one.
+ */
 export const largeTraces = (): NodeFault => ({
   name: "large-traces",
   says: "traces single transactions, but refuses a whole block as too large",
   answer: onTraces(() => error("Response is too big", -32008)),
 })
 
-/** Response: Traces are matched to transactions by position, if their numbers are equal. */
+/**
+ * A node that names no transaction in the answers of `callTracer`.
+ * Response: Traces are matched to transactions by position, if their numbers are equal.
+ */
 export const unnamedTraces = (): NodeFault => ({
   name: "unnamed-traces",
   says: "names no transaction in the answers of callTracer",
@@ -83,7 +100,7 @@ export const unnamedTraces = (): NodeFault => ({
 })
 
 /**
- * Like Hardhat.
+ * A node that traces single transactions, but has no method for a whole block, like Hardhat.
  * Response: Transactions are traced one by one.
  */
 export const noBlockTraces = (): NodeFault => ({
@@ -93,7 +110,7 @@ export const noBlockTraces = (): NodeFault => ({
 })
 
 /**
- * Like geth with a transaction that needs 6 s.
+ * A node that gives up on a trace unless the request allows at least 6 s, like geth with a slow transaction.
  * Response: Requests allow 25 s. A refused one is sent again without the option.
  */
 export const slowTraces = (): NodeFault => ({
@@ -105,7 +122,10 @@ export const slowTraces = (): NodeFault => ({
       : answer(),
 })
 
-/** Response: Requests allow 25 s. A refused one is sent again without the option. */
+/**
+ * A node that refuses a request for traces if it has the option `timeout`.
+ * Response: Requests allow 25 s. A refused one is sent again without the option.
+ */
 export const noTraceTimeout = (): NodeFault => ({
   name: "no-trace-timeout",
   says: "refuses a request for traces that has a timeout",
@@ -150,7 +170,7 @@ const callOf = (from: string, to: string, value: bigint, calls: ReadonlyArray<Sh
 })
 
 /**
- * Reported for nodes of BSC, Polygon and zkEVM.
+ * A node that shows no error in the trace of a transaction that reverted, as reported for BSC, Polygon and zkEVM.
  * Response: The receipt decides.
  */
 export const unmarkedReverts = (): NodeFault => ({
@@ -167,7 +187,8 @@ const withCopy = (call: ShownCall): ShownCall => {
 }
 
 /**
- * Like revm, if every contract that ends with a payment then self-destructs to itself.
+ * A node whose traces show a payment again as a self-destruct. Revm does so if a contract ends with a payment and then
+ * self-destructs to itself.
  * Response: The balances decide. Without them, it is skipped and reported.
  */
 export const repeatedPayments = (): NodeFault => ({
@@ -184,7 +205,10 @@ const asOnZkSync = (call: ShownCall): ShownCall => {
   return call.type === "CALL" && call.value > 0n ? { ...shown, to: VALUE_SIMULATOR, calls: [shown] } : shown
 }
 
-/** Response: They are left out. */
+/**
+ * A node whose traces show fees and system calls, and mark a revert only by its reason, like ZKsync's.
+ * Response: The fees and system calls are left out.
+ */
 export const zkSyncTraces = (): NodeFault => ({
   name: "zksync-traces",
   says: "shows fees and system calls, and marks a revert only by its reason",
@@ -199,8 +223,9 @@ export const zkSyncTraces = (): NodeFault => ({
 })
 
 /**
- * Like Nitro since version 3.3, if every transaction to another account were a retryable ticket.
- * Response: They are left out.
+ * A node whose traces show the mint and the fee of a retryable ticket as calls, like Nitro since version 3.3. Every
+ * transaction to another account is treated as a ticket.
+ * Response: These calls are left out.
  */
 export const mintsAsCalls = (): NodeFault => ({
   name: "mints-as-calls",
@@ -219,7 +244,7 @@ const withRevertedSiblings = (call: ShownCall): ShownCall => {
 }
 
 /**
- * Like Besu without `callTracer`.
+ * A node whose traces mark the calls after a reverted call as reverted too, like Besu without `callTracer`.
  * Response: The balances or another node decide. If it does not say that it is Besu, calls are lost until the balances
  * show one payment that it marked.
  */

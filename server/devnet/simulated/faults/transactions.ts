@@ -22,6 +22,7 @@ export const neverRan = (): NodeFault => ({
 })
 
 /**
+ * A node that answers a transaction's hash with a receipt in the next block, as if that block repeated the hash.
  * `eth_getBlockReceipts` stays correct.
  * Response: Each block's own receipts are used.
  */
@@ -39,7 +40,8 @@ export const repeatedHashes = (): NodeFault => ({
 })
 
 /**
- * Like Bor without `--bor.logs`. The last log of every fourth block represents a state sync.
+ * A node that has the logs of state syncs only in receipts, and not in `eth_getLogs` or blooms, like Bor without
+ * `--bor.logs`. The last log of every fourth block represents a state sync.
  * Response: Only the audit finds them.
  */
 export const hiddenStateSyncs = (): NodeFault => ({
@@ -60,7 +62,8 @@ export const hiddenStateSyncs = (): NodeFault => ({
 })
 
 /**
- * Like the nodes of chains whose sequencer has a private mempool.
+ * A node that accepts filters for pending transactions and never reports one, as on chains whose sequencer has a
+ * private mempool.
  * Response: `evm-mempool` sets `error`.
  */
 export const privateMempool = (): NodeFault => ({
@@ -72,7 +75,10 @@ export const privateMempool = (): NodeFault => ({
   },
 })
 
-/** Edits the serialised response, because a JavaScript number would round large values. */
+/**
+ * Rewrites each `value` in a response. It edits the serialised text, because a JavaScript number would round large
+ * values.
+ */
 const onValues =
   (write: (value: bigint) => string): NonNullable<NodeFault["respond"]> =>
   (_, original) => {
@@ -80,7 +86,10 @@ const onValues =
     return body === original ? undefined : { http: { status: 200, body } }
   }
 
-/** Response: It is read exactly, also above 2^53. */
+/**
+ * A node that writes the value of a transaction as a JSON number.
+ * Response: The value is read exactly, also above 2^53.
+ */
 export const numericValues = (): NodeFault => ({
   name: "numeric-values",
   says: "writes the value of a transaction as a JSON number",
@@ -88,8 +97,9 @@ export const numericValues = (): NodeFault => ({
 })
 
 /**
- * Response: Another node is tried, or the network waits and sets `error`. An absent `value` is null, and counts as 0 for
- * `min_value`.
+ * A node that sends transactions with a value that cannot be read.
+ * Response: Another node is tried, or the network waits and sets `error`. An absent `value` is null, and counts as 0
+ * for `min_value`.
  */
 export const unreadableValues = (): NodeFault => ({
   name: "unreadable-values",

@@ -2,21 +2,33 @@ import type { NodeFault, Refusal } from "../fault.ts"
 
 const always = (name: string, says: string, refusal: Refusal): NodeFault => ({ name, says, respond: () => refusal })
 
-/** Response: Another node is tried. */
+/**
+ * A node that returns a page of HTML with status 200.
+ * Response: Another node is tried.
+ */
 export const html = (): NodeFault =>
   always("html", "returns a page of HTML with status 200", { http: { status: 200, body: "<html>hello</html>" } })
 
-/** Response: Another node is tried. */
+/**
+ * A node that returns an empty body with status 200.
+ * Response: Another node is tried.
+ */
 export const empty = (): NodeFault =>
   always("empty", "returns nothing with status 200", { http: { status: 200, body: "" } })
 
-/** Response: Another node is tried. */
+/**
+ * A node that returns JSON which is nested 10,000 levels deep.
+ * Response: Another node is tried.
+ */
 export const deepJson = (): NodeFault =>
   always("deep-json", "returns JSON that is nested 10,000 levels deep", {
     http: { status: 200, body: `{"error":${"[".repeat(10_000)}${"]".repeat(10_000)}}` },
   })
 
-/** Response: Another node is tried. */
+/**
+ * A node that returns status 502.
+ * Response: Another node is tried.
+ */
 export const badGateway = (): NodeFault =>
   always("bad-gateway", "returns 502", { http: { status: 502, body: "<html>502 Bad Gateway</html>" } })
 
@@ -30,7 +42,10 @@ export const slow = (delayMs: number): NodeFault => ({
   delayMs,
 })
 
-/** Response: Another node is tried. */
+/**
+ * A node that returns only the first half of its JSON.
+ * Response: Another node is tried.
+ */
 export const cutBodies = (): NodeFault => ({
   name: "cut-bodies",
   says: "returns half of its JSON",
@@ -50,21 +65,30 @@ export const errorInBatch = (): NodeFault => ({
     ),
 })
 
-/** Response: Each call is checked separately and needs its own id. A result with an error counts as an error. */
+/**
+ * A node that leaves the last answer out of each batch.
+ * Response: Each call is checked separately and needs its own id. A result with an error counts as an error.
+ */
 export const missingInBatch = (): NodeFault => ({
   name: "missing-in-batch",
   says: "leaves one answer out of each batch",
   items: (items) => (items.length > 1 ? items.slice(0, -1) : items),
 })
 
-/** Response: Each call is checked separately and needs its own id. A result with an error counts as an error. */
+/**
+ * A node that returns both an empty result and an error.
+ * Response: Each call is checked separately and needs its own id. A result with an error counts as an error.
+ */
 export const resultAndError = (): NodeFault => ({
   name: "result-and-error",
   says: "returns both an empty result and an error",
   items: (items) => items.map((item) => ({ ...item, result: [], error: { code: -32603, message: "internal error" } })),
 })
 
-/** Response: Each call is checked separately and needs its own id. A result with an error counts as an error. */
+/**
+ * A node that responds with unknown ids.
+ * Response: Each call is checked separately and needs its own id. A result with an error counts as an error.
+ */
 export const wrongIds = (): NodeFault => ({
   name: "wrong-ids",
   says: "responds with unknown ids",
@@ -83,7 +107,10 @@ export const internalErrors = (): NodeFault => ({
   answer: () => ({ error: { code: -32603, message: "internal error" } }),
 })
 
-/** Response: Calls are sent individually. */
+/**
+ * A node that refuses batches.
+ * Response: Calls are sent individually.
+ */
 export const noBatches = (): NodeFault => ({
   name: "no-batches",
   says: "refuses batches",
@@ -98,7 +125,10 @@ export const noBatches = (): NodeFault => ({
         },
 })
 
-/** Response: The source uses an equivalent method or another node. */
+/**
+ * A node that does not know one method.
+ * Response: The source uses an equivalent method or another node.
+ */
 export const lacksMethod = (lacking: string): NodeFault => ({
   name: "lacks-method",
   says: `does not know ${lacking}`,

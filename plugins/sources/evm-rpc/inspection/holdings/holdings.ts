@@ -70,7 +70,10 @@ const REFRESH_RANGES = 50
  */
 const WATCH_BALANCES_TIMEOUT = "20 seconds"
 
-/** The tokens that were found, and those that the user gave. One that a refresh found takes no declared one's place. */
+/**
+ * Joins the tokens that were found with those that the user gave. One that a refresh found takes no declared one's
+ * place.
+ */
 export const withDeclared = ({ tokens }: Holdings, declared: ReadonlyArray<Token>): ReadonlyArray<Token> => {
   const { first = [], later = [] } = Object.groupBy(tokens, ({ foundAt }) =>
     foundAt === undefined ? "first" : "later",

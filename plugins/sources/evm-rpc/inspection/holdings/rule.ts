@@ -45,7 +45,7 @@ type Class = "vouched" | keyof typeof ROOM | "forged" | "dust" | "unused"
 
 const sum = (movements: ReadonlyArray<Movement>): bigint => movements.reduce((total, one) => total + gainOf(one), 0n)
 
-/** Whether the movements of one transaction leave another balance or allowance. */
+/** Whether the movements of one transaction change the balance, or include an approval. */
 const haveEffect = (same: ReadonlyArray<Movement>) => sum(same) !== 0n || same.some(({ kind }) => kind === "approved")
 
 /** Whether the address has used a token itself. One that only passed through, as in a swap of several steps, does not count. */

@@ -28,7 +28,10 @@ const CHANGES = REPLACEMENTS.difference(wordSet("transferred transfered log")).u
     migrated adjusted switched nominated proposed pending renounced rotated`),
 )
 
-/** The words that say so only beside a setting: `ReserveInitialized` is a change, and `TickInitialized` is none. */
+/**
+ * The words that tell of a change only beside a setting: `ReserveInitialized` is a change, and `TickInitialized` is
+ * none.
+ */
 const WEAK_CHANGES = wordSet(`
   transferred transfered initialized initialised init register registered unregistered deregistered accept accepted
   approved authorized unauthorized deauthorized scheduled queued committed commit applied apply increased decreased raised
@@ -77,7 +80,10 @@ const ACTS = wordSet(`
 const USERS =
   /^_?(?:user|onBehalf(?:Of)?|borrower|depositor|staker|trader|holder|delegator|authorizer|voter|player)_?$/i
 
-/** The same for an event whose name has no setting. Beside one, such an account is what was set. */
+/**
+ * The names of an argument that says whose own affair an event is, if the event's name has no setting. Beside a
+ * setting, such an account is what was set.
+ */
 const ACCOUNTS = /^_?(?:account|owner|member|wallet|tokenId|node)_?$/i
 
 /** The names of an argument that says who has given an approval. */
@@ -147,7 +153,10 @@ const subjectsOf = ({ name, inputs }: AbiEvent | AbiFunction): ReadonlyArray<Rea
 export const mentions = (getter: string, item: AbiEvent | AbiFunction): boolean =>
   subjectsOf(item).some((subject) => subject.isSupersetOf(subjectOf(getter)))
 
-/** Whether one of those names has a word of that subject, as `newOwner` has for `pendingOwner`. */
+/**
+ * Whether the name of an event, or that of one of its arguments, shares a word with the subject of a getter, as
+ * `newOwner` does with `pendingOwner`.
+ */
 export const resembles = (getter: string, item: AbiEvent): boolean =>
   subjectsOf(item).some((subject) => !subject.isDisjointFrom(subjectOf(getter)))
 

@@ -19,7 +19,7 @@ const ZKSYNC_CUT =
   "DiamondCut((address facet,uint8 action,bool isFreezable,bytes4[] selectors)[] cuts, address init, bytes data)"
 const ADDRESS_SET = "AddressSet(string indexed name, address newAddress, address oldAddress)"
 
-/** Compound's and Aragon's. */
+/** The events with which the proxies of Compound and Aragon announce an upgrade. */
 const RARER = [
   "NewImplementation(address oldImplementation, address newImplementation)",
   "NewPendingImplementation(address oldPendingImplementation, address newPendingImplementation)",
@@ -46,7 +46,10 @@ const facetsOf = (diamond: Contract): Guarded => ({
     : { read: getter(diamond.address, "facetAddresses", "address[]") }),
 })
 
-/** @param beacon the beacon, unless it has monitors of its own */
+/**
+ * Drafts the monitors of a proxy's or a beacon's upgrades.
+ * @param beacon the beacon, unless it has monitors of its own
+ */
 const upgradesOf = (subject: Contract, beacon?: string): ReadonlyArray<Draft> => {
   const { address, facts } = subject
   const pointers = facts.proxies.flatMap(({ pointer }) => pointer ?? [])
@@ -83,7 +86,10 @@ const upgradesOf = (subject: Contract, beacon?: string): ReadonlyArray<Draft> =>
   })
 }
 
-/** `safe-changed` and `code-changed` watch the first two, and a clone cannot change. */
+/**
+ * The kinds of proxies that `proxy-upgraded` leaves out. `safe-changed` and `code-changed` watch the first two, and a
+ * clone cannot change.
+ */
 const NOT_UPGRADED = new Set(["safe", "eip-7702", "eip-1167"])
 
 export const proxyUpgraded = preset({

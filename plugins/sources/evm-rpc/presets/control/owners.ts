@@ -12,7 +12,7 @@ const ADMIN_CHANGED = [
   "NewAdmin(address indexed oldAdmin, address indexed newAdmin)",
 ]
 
-/** The events of other libraries than OpenZeppelin's Ownable. */
+/** For each role, the events with which other libraries than OpenZeppelin's Ownable announce a new holder. */
 const RARER: Readonly<Partial<Record<Holder, ReadonlyArray<string>>>> = {
   owner: [
     "OwnerChanged(address indexed previousOwner, address indexed newOwner)",
@@ -85,7 +85,7 @@ const ROLE_CHANGED = [
   "RoleAdminChanged(bytes32 indexed role, bytes32 indexed previousAdminRole, bytes32 indexed newAdminRole)",
 ]
 
-/** Of OpenZeppelin's AccessManager. */
+/** The events with which OpenZeppelin's AccessManager announces a change of access. */
 const ACCESS_CHANGED = [
   "RoleGranted(uint64 indexed roleId, address indexed account, uint32 delay, uint48 since, bool newMember)",
   "RoleRevoked(uint64 indexed roleId, address indexed account)",
@@ -97,7 +97,10 @@ const ACCESS_CHANGED = [
   "TargetAdminDelayUpdated(address indexed target, uint32 delay, uint48 since)",
 ]
 
-/** OpenZeppelin 2 has a pair of events for each role. A factory's code holds them too, so only a token's counts. */
+/**
+ * Returns a contract's events for adding and removing minters and pausers, as in OpenZeppelin 2. A factory's code holds
+ * them too, so bytecode counts only for a token.
+ */
 const namedRolesOf = (subject: Contract): ReadonlyArray<string> => {
   const has = is(subject, "erc20", "erc721") ? mayEmit : declares
   return ["Minter", "Pauser"].flatMap((role) => {

@@ -12,7 +12,7 @@ const USUAL = [
   "Unpause()",
 ]
 
-/** EigenLayer's, which give the switches that are on afterwards. */
+/** EigenLayer's events for pausing and unpausing, which give the switches that are on afterwards. */
 const SWITCHES = ["Paused", "Unpaused"].flatMap((name) =>
   orUnindexed(`${name}(address indexed account, uint256 switches)`),
 )
@@ -21,7 +21,10 @@ const RARER = ["Paused()", "Unpaused()"]
 
 const KNOWN = new Set([...USUAL, ...RARER, ...SWITCHES].map(signatureOf))
 
-/** Other contracts have the same events with a time. */
+/**
+ * Whether a contract has EigenLayer's pause switches. Its functions decide, because other contracts have the same
+ * events with a time.
+ */
 const hasSwitches = ({ facts }: Contract): boolean =>
   facts.codes.some((code) => hasFunction(code, "unpause(uint256)") || hasFunction(code, "paused(uint8)"))
 

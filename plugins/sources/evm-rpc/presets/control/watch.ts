@@ -25,16 +25,24 @@ export const getter = (address: string, name: string, type: string): JsonObject 
 
 export const slotOf = (storage: string, slot: string): JsonObject => ({ storage, slot, type: "address" })
 
-/** The forms that the contract has. Rare ones would only lengthen the monitors of all proxies. */
+/**
+ * Returns the event signatures that the contract may emit. Rare ones would only lengthen the monitors of all proxies.
+ */
 export const ifPresent = (subject: Contract, forms: ReadonlyArray<string>): ReadonlyArray<string> =>
   forms.filter((form) => mayEmit(subject, [form]))
 
-/** An alarm comes within a minute, and names its sender. */
+/**
+ * The part of a selector that all monitors of guarded values share. With it, an alarm comes within a minute, and names
+ * its sender.
+ */
 export const SAMPLED = { kind: "state", every: "30s", include: ["transaction"] } as const
 
 export const critical = (title: string) => ({ title, severity: "critical", message: DEFAULT_SENTENCE }) as const
 
-/** A getter that stops answering has changed. Other reads lack a value only before the edit that adds them. */
+/**
+ * Writes the condition that a guarded value has changed. A getter that stops or begins to answer has changed too. Other
+ * reads lack a value only before the edit that adds them.
+ */
 export const changed = (name: string, { read, parts = [""] }: Guarded): string => {
   const [now, before] = [`reads.${name}`, `previous.reads.${name}`]
   const differs = parts.map((part) => `${now}${part} != ${before}${part}`).join(" || ")
@@ -49,21 +57,24 @@ export const ONLY_READ =
 export const ALSO_READ =
   "An attacker need not log an event, so the values are read too. Changes that are announced are left to the monitor of the events; if you remove that, remove announced from the predicate."
 
-/** An alarm must not depend on old state. */
+/** Makes a read of the block before an event. It is optional, because an alarm must not depend on old state. */
 const readBefore = (read: JsonObject): JsonObject => ({ ...read, blocks_ago: 1, optional: true })
 
 const EXISTED = "!has(reads.code_before) || reads.code_before > 0"
 
 interface Watch {
   readonly title: string
-  /** Events besides those of the values. */
+  /** The signatures of the events to watch, besides those of the values. */
   readonly forms?: ReadonlyArray<string>
   readonly values: Readonly<Record<string, Guarded>>
-  /** For the monitor of the events. With an `address`, it is written whatever the subject's code holds. */
+  /**
+   * Keys for the draft of the monitor of events. With an `address`, that monitor is written whatever the subject's code
+   * holds.
+   */
   readonly logged?: Partial<Draft>
   /** A read whose old value goes into the sentence of an event. */
   readonly before?: JsonObject
-  /** For the monitor of the values. */
+  /** The message of the monitor of values. */
   readonly message?: string
 }
 

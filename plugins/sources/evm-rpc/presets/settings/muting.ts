@@ -60,7 +60,7 @@ interface Muted {
   readonly clear: number
   readonly pages: boolean
   readonly counter: string
-  /** See `controllerNumber`. */
+  /** The expression that numbers the controller behind a transaction; null if no controller is known. */
   readonly controller: string | null
 }
 

@@ -102,8 +102,9 @@ const executionsIn = Effect.fnUntraced(function* ({ nodes }: Chain, ofBlock: Rea
 })
 
 /**
- * Sets `calls` in events. What nodes refuse stays null and makes no dead letter: whoever writes a proposal chooses its
- * targets, and could otherwise keep it from being reported.
+ * Sets the field `calls` in events: what a timelock or governor announces, or what a Safe has run. What nodes refuse
+ * stays null and makes no dead letter: whoever writes a proposal chooses its targets, and could otherwise keep it from
+ * being reported.
  */
 export const addCalls = (chain: Chain, drafts: ReadonlyArray<Draft>) => {
   const readBlock = Effect.fnUntraced(function* (ofBlock: ReadonlyArray<Draft>) {

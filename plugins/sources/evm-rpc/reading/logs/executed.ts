@@ -39,13 +39,19 @@ export const batchOnceExecuted = Effect.fnUntraced(function* (
   }
 })
 
-/** Like `batchOnceExecuted`, for a reader that sends a request ahead of time and takes its answers later. */
+/**
+ * Sends calls for logs up to the block `last` ahead of time, and returns the effect that gives their answers. On a
+ * chain that executes blocks later, it first waits for that block's execution.
+ */
 export const askOnceExecuted = (node: RpcNode, calls: ReadonlyArray<Call>, last: number): Effect.Effect<Unread> =>
   node.execution.isLater
     ? Effect.map(Effect.result(batchOnceExecuted(node, calls, last)), Effect.fromResult)
     : node.client.ask(calls)
 
-/** Like `batchOnceExecuted`, for one call. */
+/**
+ * Sends one call about the block `last`. On a chain that executes blocks later, it repeats the call for a few seconds
+ * until the node has executed that block.
+ */
 export const callOnceExecuted = (node: RpcNode, call: Call, last: number): Effect.Effect<unknown, RpcFailure> =>
   node.execution.isLater
     ? Effect.flatMap(batchOnceExecuted(node, [call], last), ([answer]) => Effect.fromResult(answer!))

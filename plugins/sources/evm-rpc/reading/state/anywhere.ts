@@ -29,7 +29,10 @@ const readAndStore = Effect.fnUntraced(function* (chain: Chain, block: BlockId, 
   return others.wait === null ? joinStates([state, values]) : yield* others.wait
 })
 
-/** Like `readState`, for requests of any kind. If it fails with a `PeerWait`, it has stored the answers so far. */
+/**
+ * Answers requests at a block, also those for another network or a plugin's function. If it fails with a `PeerWait`, it
+ * has stored the answers so far.
+ */
 export const readAnywhere = (
   chain: Chain,
   block: BlockId,

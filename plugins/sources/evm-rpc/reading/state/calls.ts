@@ -57,7 +57,7 @@ export const revertData = (error: unknown): `0x${string}` =>
 /** Code that returns the word on the stack, and then the word 0x6277, which no other answer ends with. */
 export const RETURN_WORD = "60005261627760205260406000f3"
 
-/** Returns the slot that its call data names. */
+/** EVM code that returns the storage slot which its call data names. */
 export const SLOT_CODE = `0x60003554${RETURN_WORD}`
 
 /**
@@ -166,6 +166,9 @@ export const singleAnswer = (request: StateRequest, result: unknown): string | n
 
 const ZERO_WORD = `0x${"0".repeat(64)}`
 
-/** Whether it is a zero that is not the result of a call. Frontier also gives that for a block whose state it lacks. */
+/**
+ * Whether an answer is a zero that is not the result of a call. Frontier also gives that for a block whose state it
+ * lacks.
+ */
 export const isZero = (request: StateRequest, answer: string | null): boolean =>
   !isCall(request) && answer === ZERO_WORD

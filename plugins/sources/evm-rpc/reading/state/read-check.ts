@@ -27,7 +27,7 @@ import type { Peers } from "./peers.ts"
 import { EventRead, type ReadFault, faultOf, FINE, listingVerdict, type Verdict, verdictOf } from "./read-problems.ts"
 import { readState } from "./reader.ts"
 
-/** Of a selector's addresses, this many are tried. */
+/** The most addresses of a selector at which a read is tried. */
 const MAX_ADDRESSES = 100
 
 const TRIALS_AT_ONCE = 4

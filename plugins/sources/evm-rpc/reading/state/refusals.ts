@@ -25,7 +25,7 @@ export const mayRefuseHashes = (failure: RpcFailure): boolean =>
   !saysNoState(failure) &&
   !isOverLimit(failure)
 
-/** Ganache gives this code to a parameter of the wrong type. */
+/** The JSON-RPC code of a parse error, which Ganache also gives to a parameter of the wrong type. */
 const PARSE_ERROR = -32700
 
 /** Whether the error is how most nodes say that they accept only numbers for blocks. */

@@ -2,7 +2,10 @@ import { Effect } from "effect"
 import type { Chain } from "../chain.ts"
 import type { BlockId } from "./block-proof.ts"
 
-/** One stored answer per block holds the reads of all its events, as a list of request keys with their answers. */
+/**
+ * The key of the one stored answer per block that holds the reads of all its events, as a list of request keys with
+ * their answers.
+ */
 const KEY = "event-reads"
 
 /** The answers at one block, by the key of each request. */

@@ -9,7 +9,7 @@ export type Decode = (answer: string | null) => FieldValue
 
 const PADDED_WORD = /^0x.{64}0*$/
 
-/** A single return value is that value; several are a record. */
+/** Makes the decoder of a function's answer. A single return value becomes that value, and several become a record. */
 export const outputDecoder = (outputs: ReadonlyArray<NamedParameter>): Decode => {
   const decode = compileArguments({ signature: "", parameters: outputs, firstTopic: 0 })
   const single = outputs.length === 1 ? outputs[0]! : null
@@ -29,7 +29,7 @@ export const outputDecoder = (outputs: ReadonlyArray<NamedParameter>): Decode =>
   }
 }
 
-/** Whether it is the encoding of one string, bytes or array of words. */
+/** Whether an answer is the encoding of one string, bytes or array of words. */
 const isDynamic = (answer: string): boolean => {
   const [offset, length] = [Number(answer.slice(0, 66)), Number(`0x${answer.slice(66, 130)}`)]
   const words = (answer.length - 130) / 64

@@ -48,7 +48,10 @@ const causeFrom = (
   block,
 })
 
-/** What left a balance that fell, or was minted for a supply that rose. */
+/**
+ * Returns the transfers out of a balance that fell in a step, or the mints of a supply that rose. Null for any other
+ * step, or if the nodes cannot tell.
+ */
 const transfersOf = (chain: Chain, fork: Fork, step: Step): Reading<ReadonlyArray<Outflow> | null> => {
   if (step.holder !== null && step.fall > 0n) return outflowsOf(chain, fork, step)
   const isMint = step.request.data === TOTAL_SUPPLY && step.fall < 0n

@@ -3,7 +3,7 @@ import { describeQueue, type WatchedQueue } from "../../selectors/queue.ts"
 import { decodeListing, type Entry } from "../../waiting/listing.ts"
 import type { Sample } from "../sample.ts"
 
-/** Turns stored JSON into the value of a field. They differ in their large integers, and in what is absent. */
+/** Turns stored JSON into the value of a field. The two differ in their large integers, and in what is absent. */
 const valueOf = (type: FieldType, json: Json | undefined): FieldValue => {
   if (json === undefined || json === null) return null
   if (type.kind === "list") return (json as ReadonlyArray<Json>).map((item) => valueOf(type.items, item))

@@ -148,7 +148,10 @@ export class QueueLister {
     })
   }
 
-  /** @param mayLackState whether to make sure that the nodes have the state of the block before any logs are read */
+  /**
+   * Reads and judges the calls that wait in a queue at a block, and returns the listing that follows `last`.
+   * @param mayLackState whether to make sure that the nodes have the state of the block before any logs are read
+   */
   readonly #next = Effect.fnUntraced(function* (
     this: QueueLister,
     routing: Routing,

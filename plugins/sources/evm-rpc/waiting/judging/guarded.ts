@@ -33,7 +33,7 @@ export interface Guard {
 export interface FundsGuard extends Guard {
   /** The read whose fall is reported. */
   readonly own: GuardedRead
-  /** Null for total assets. */
+  /** The coin or token whose balance is watched; null for total assets. */
   readonly holding: Holding | null
   /** The receivers whose payments are no loss, in lower case. */
   readonly trusted: ReadonlySet<string>
@@ -41,7 +41,9 @@ export interface FundsGuard extends Guard {
 
 /** What the watches of a network guard, as their own monitors tell it. */
 export interface Guarded {
-  /** Changes with what is guarded, and is the same after a restart. Waiting calls are judged again when it changes. */
+  /**
+   * A checksum of what is guarded, which is the same after a restart. Waiting calls are judged again when it changes.
+   */
   readonly checksum: string
   /** Whether a change of the control or code of an address would page. */
   readonly hasControlOf: (address: string) => boolean

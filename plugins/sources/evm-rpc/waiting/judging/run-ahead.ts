@@ -36,8 +36,8 @@ const addressesIn = (digits: string, among: ReadonlySet<string>): ReadonlyArray<
 }
 
 /**
- * Reads everything, unless the watches are too large. Then the addresses that the call names come first, and next those that
- * emit its logs or are in their topics.
+ * Chooses the guarded values that are read around a call's run. Those are all, unless the watches are too large. Then
+ * the addresses that the call names come first, and next those that emit its logs or are in their topics.
  */
 const chooseReads =
   ({ executor, calls }: WaitingCall, guards: ReadonlyArray<Guard>): ChooseReads =>

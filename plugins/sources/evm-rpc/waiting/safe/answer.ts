@@ -4,9 +4,9 @@ import { plainCall } from "../../wire/calls/announced.ts"
 import type { SafeTransaction } from "../../wire/calls/safe.ts"
 import { areDigits, ZERO_ADDRESS } from "../../wire/values.ts"
 
-/** Nodes accept no transaction above 128 KiB. */
+/** The most bytes of a proposal's data. Nodes accept no transaction above 128 KiB. */
 const MAX_DATA_BYTES = 128 * 1024
-/** A contract's signature can hold many others. */
+/** The most bytes of one signature. A contract's signature can hold many others. */
 const MAX_SIGNATURE_BYTES = 16 * 1024
 const MAX_CONFIRMATIONS = 200
 

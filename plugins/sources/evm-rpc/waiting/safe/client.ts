@@ -19,7 +19,7 @@ import { type Quota, quotaOf, SAFE_ORIGIN } from "./quota.ts"
 const REQUEST_MS = 15_000
 /** The largest page that is read. The service repeats each call's data in a decoded form. */
 const MAX_BYTES = 8 * 2 ** 20
-/** The service's own default. */
+/** The number of proposals in a page, which is the service's own default. */
 const PAGE_SIZE = 100
 /** The most pages that are read for one Safe, because each costs the other Safes a turn. */
 const MAX_PAGES = 5
@@ -109,7 +109,10 @@ export const makeSafeClient = Effect.fnUntraced(function* ({
   const egress = yield* Egress
   const quota = quotaOf(egress, base, key)
 
-  /** The URL of a further page is built here too. The one in `next` is never followed, so the key goes nowhere else. */
+  /**
+   * Requests one page of a Safe's proposals. Its URL is built here, and the one in `next` is never followed, so that
+   * the key goes nowhere else.
+   */
   const pageAt = Effect.fnUntraced(function* (safe: string, nonce: bigint, offset: number) {
     const { url, headers } = separateCredentials(base)
     const root = base.pathname.replace(/(?:\/api(?:\/v\d)?)?\/?$/, "")

@@ -31,7 +31,7 @@ export interface Look {
   readonly nonce: bigint
   readonly threshold: bigint
   readonly domain: string
-  /** By their hashes. The signed ones come first, and of each kind those with the lowest nonce. */
+  /** The proposals, by their hashes. The signed ones come first, and of each kind those with the lowest nonce. */
   readonly proposals: ReadonlyMap<string, CheckedProposal>
   /** Why proposals may be missing; null if none is. */
   readonly lack: string | null

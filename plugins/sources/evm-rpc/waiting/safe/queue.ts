@@ -54,7 +54,10 @@ const callOf = (safe: string, look: Look, proposal: CheckedProposal, trusted: Re
 
 const PAGING: ReadonlyArray<WaitingCall["pages"]> = ["never", "if_harmful", "always"]
 
-/** A proposal never goes back, or a service that hides a signature and shows it again could have it told again. */
+/**
+ * Updates a waiting proposal with what the service says now, but never lowers its stage or its paging. Otherwise a
+ * service that hides a signature and shows it again could have it told again.
+ */
 const advanced = (before: WaitingCall, now: WaitingCall): WaitingCall => {
   if (PAGING.indexOf(now.pages) < PAGING.indexOf(before.pages)) return { ...before, stage: laterOf(before, now) }
   return { ...now, stage: laterOf(before, now), sender: before.sender }

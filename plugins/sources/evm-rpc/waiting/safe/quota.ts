@@ -36,7 +36,7 @@ const countIn = (header: string | undefined): number | null =>
   header !== undefined && /^\d{1,12}$/.test(header) ? Number(header) : null
 
 export class Quota {
-  /** Callers wait for these in the order of their arrival, which makes the turns go round. */
+  /** The lock for a turn. Callers wait for it in the order of their arrival, which makes the turns go round. */
   readonly #turns = Semaphore.makeUnsafe(1)
   readonly #sending = Semaphore.makeUnsafe(1)
   /** The time between two turns. It follows what the service says is left. */

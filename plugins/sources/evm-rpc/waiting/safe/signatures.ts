@@ -14,7 +14,10 @@ export interface Signed {
   readonly hash: string
 }
 
-/** A signature's last byte `v` tells its kind. Any other value is that of a plain signature of the hash. */
+/**
+ * The last byte `v` of a contract's signature, and below that of an approved hash. Any other value marks a signature
+ * that is made with a key.
+ */
 const BY_CONTRACT = 0
 const BY_APPROVAL = 1
 /** Above this, `v` less 4 belongs to a signature of `eth_sign`, which puts a prefix before the hash. */
