@@ -259,7 +259,8 @@ export const makeLifecycle = Effect.gen(function* () {
     yield* replays.drain(drainMs())
     condition.rollback = describeRollback(invalidation.from)
     yield* Effect.logInfo(`${condition.rollback}: ${invalidation.cause}`)
-    const rollback = yield* makeRollback(invalidation, supervised.journalDepth())
+    const reachesTag = Number.isFinite(supervised.waits.lowestTagged)
+    const rollback = yield* makeRollback(invalidation, supervised.journalDepth(), reachesTag)
     if (yield* retractIn("RollingBack", rollback)) yield* reloadMonitors
   })
 

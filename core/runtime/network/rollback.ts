@@ -22,10 +22,14 @@ export const storeInvalidation = Effect.fnUntraced(function* ({ from, cause }: N
 /**
  * Carries out a stored invalidation: marks the matches after `from` as retracted, sends their retractions, and moves
  * the network's cursors back. Each step is stored, so a rollback can be interrupted at any point and restarted.
+ *
+ * @param reachesTag whether the journal is kept back to a tag, for a sink that waits for it. After a start, no node has told
+ *   yet how far back that is, so the stored anchors decide whether the rollback stays within the journal.
  */
 export const makeRollback = Effect.fnUntraced(function* (
   invalidation: Invalidation,
   journalDepth: number,
+  reachesTag: boolean,
 ): Effect.fn.Return<RetractionTask, never, DeliveryServices> {
   const { network, owner, storage, metrics, onShown } = yield* OwnedNetwork
   const retractions = yield* makeRetractions("rollback")
@@ -49,7 +53,8 @@ export const makeRollback = Effect.fnUntraced(function* (
   const run = Effect.gen(function* () {
     yield* retractMatches
     if (!(yield* retractions.run)) return false
-    const result = yield* storage.rewind(owner, journalDepth)
+    const isWithinJournal = reachesTag && (yield* storage.anchors(network, invalidation.from.primary, 1)).length > 0
+    const result = yield* storage.rewind(owner, isWithinJournal ? Number.MAX_SAFE_INTEGER : journalDepth)
     metrics.count("invalidations", 1)
     if (result.gap !== null) metrics.count("journalGap", 1)
     if (!result.moved) metrics.count("checkpointKept", 1)
