@@ -1,11 +1,11 @@
 import { randomUUID } from "node:crypto"
 import { mkdtemp, rm } from "node:fs/promises"
 import { join } from "node:path"
-import { DatabaseSync } from "node:sqlite"
 import { Effect, Redacted, type Scope } from "effect"
 import { layerPostgres, layerSqlite } from "../../core/index.ts"
 import type { Database as Maintenance } from "../../core/storage/backup/database.ts"
 import { postgresDatabase } from "../../core/storage/backup/postgres.ts"
+import { useFile } from "../../core/storage/backup/sqlite-file.ts"
 import { sqliteDatabase } from "../../core/storage/backup/sqlite.ts"
 import type { Postgres } from "../support/postgres.ts"
 import { fastestFolder } from "../support/temporary-files.ts"
@@ -44,8 +44,8 @@ export const temporaryDatabase = Effect.fnUntraced(function* (
 })
 
 /** Gives an SQLite database a mutant's trigger, unless it has it already. */
-export const addTrigger = ({ path }: Database, trigger: string): void => {
-  if (path === undefined) throw new Error("this mutant needs SQLite")
-  using connection = new DatabaseSync(path, { timeout: 5_000 })
-  connection.exec(`CREATE TRIGGER IF NOT EXISTS mutant ${trigger}`)
-}
+export const addTrigger = Effect.fnUntraced(function* ({ path }: Database, trigger: string) {
+  if (path === undefined) return yield* Effect.die("this mutant needs SQLite")
+  const { native } = yield* useFile(path)
+  native.exec(`CREATE TRIGGER IF NOT EXISTS mutant ${trigger}`)
+}, Effect.scoped)

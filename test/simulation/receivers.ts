@@ -35,7 +35,7 @@ export interface Known {
   /** Whether the source put off the match's reads, or held its clock. It then keeps its order only within its monitor. */
   readonly wasDeferred: (member: Member) => boolean
   readonly mayBeTakenBack: (member: Member) => boolean
-  /** The generations that restores have started. In one, a retraction has its number as the life of any earlier match. */
+  /** The generations that restores have started. The id of a retraction has its generation after an earlier life. */
   readonly generations: ReadonlySet<number>
   readonly heard: (place: LogPlace) => void
 }
@@ -143,8 +143,12 @@ export class Receiver {
     this.#bodies.set(id, body)
   }
 
+  #withoutGeneration(id: string): string {
+    return id.replace(/-(\d+)-r$/, (end, number) => (this.#world.generations.has(Number(number)) ? "-r" : end))
+  }
+
   #checkLife({ id }: Told, match: string, ended: boolean): void {
-    const [, ofMatch, text, retraction] = DELIVERY.exec(id) ?? []
+    const [, ofMatch, text, retraction] = DELIVERY.exec(this.#withoutGeneration(id)) ?? []
     if (ofMatch !== match || (retraction !== undefined) !== ended) {
       this.#violation(`the delivery ${id} holds ${match}`)
       return
@@ -152,7 +156,7 @@ export class Receiver {
     const life = Number(text ?? 1)
     const present = this.#lives.get(match)
     if (present !== undefined && (!this.missedRetraction || life === present.life)) {
-      const isNew = life > present.life && (present.ended || (ended && this.#world.generations.has(life)))
+      const isNew = present.ended && life > present.life
       if (!isNew && life !== present.life)
         this.#violation(`${id} came in life ${present.life} (ended: ${present.ended})`)
       else if (!isNew && present.ended && !ended) this.#violation(`${id} came after its retraction`)

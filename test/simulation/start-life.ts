@@ -175,7 +175,7 @@ export const startLife = (world: World): Effect.Effect<Life> =>
     const real = Context.get(yield* Layer.build(world.database.open()).pipe(Scope.provide(life.storageScope)), Storage)
     life.storage = real
     world.generations.add(real.generation)
-    if (world.mutant?.trigger !== undefined) addTrigger(world.database, world.mutant.trigger)
+    if (world.mutant?.trigger !== undefined) yield* addTrigger(world.database, world.mutant.trigger)
     const storage = { ...real, ...world.mutant?.storage?.(real, life, world) }
     const build = Layer.build(
       Blockwatcher.layer({

@@ -5,7 +5,7 @@
  * - gets no retraction from a block that never met it, unless a lost database may have sent the match;
  * - holds every confirmed match once and no orphaned one, whenever it has had time to catch up.
  *
- * The checks of every seed apply too, so a canonical match is not retracted, and an emission arrives in one message.
+ * No fork counts as deeper than the journal. The checks of every seed apply too, so a canonical match is not retracted, and an emission arrives in one message.
  */
 import { Effect, Schema } from "effect"
 import { Action, Match, type Storage } from "../../../core/index.ts"
@@ -76,7 +76,7 @@ export class WaitingRecipients {
     for (const [id, { number, hash }] of this.#blocks) if (chain.at(number)?.hash === hash) this.#doubtful.add(id)
   }
 
-  /** Learns the blocks of matches, and makes the pages of a release so short that emissions and kills fall between them. */
+  /** Learns the blocks of matches, checks rollbacks, and makes the pages of a release so short that kills fall between them. */
   watchStorage(storage: Storage["Service"]): Storage["Service"] {
     const learn = (matches: ReadonlyArray<Pick<NewMatch, "id" | "payload">>) => {
       for (const { id, payload } of matches) this.#blocks.set(id, JSON.parse(payload).event.block)
@@ -89,6 +89,10 @@ export class WaitingRecipients {
         learn(input.backfill?.emissions.flat() ?? input.matches)
         return storage.mintLate(owner, input)
       },
+      rewind: (owner, depth) =>
+        Effect.tap(storage.rewind(owner, depth), ({ gap }) =>
+          Effect.sync(() => gap !== null && this.#world.violation("a fork within the wait counts as a journal gap")),
+        ),
       releaseConfirmed: (owner, page) =>
         storage.releaseConfirmed(owner, { ...page, limit: pages.pick([2, 5, 13, page.limit]) }),
     }

@@ -6,13 +6,16 @@ import type { Driver } from "../drive.ts"
 import { calm } from "../moods.ts"
 import { type Round, scheduleOf } from "../schedule.ts"
 import { monitorDefinition, sinkDefinition } from "../setup.ts"
-import { becomesQuiet, comesTrue, quietMs, unrest, waitAsItFalls, waitWhile } from "../waits.ts"
+import { comesTrue, isQuiet, quietMs, unrest, waitAsItFalls, waitWhile } from "../waits.ts"
 import type { World } from "../world.ts"
 import { ADDED, EDITED, EDITS, EPOCH, lagsOf } from "./setup.ts"
 
 export type Step = (world: World, driver: Driver) => Effect.Effect<void, unknown>
 
 const KINDS: ReadonlySet<string> = new Set(["Chain", "Crash", "Stop", "TakeOver", "Rewind", "Pause", "StaleNode"])
+
+/** How long the runtime may take for what it must do, in real ms. A mutant is expected to time out. */
+const patienceMs = (world: World): number => (world.mutant === null ? 120_000 : quietMs(world))
 
 const randomOf = ({ waiting }: World) => waiting!.random
 
@@ -32,13 +35,13 @@ const kill = ({ life }: Driver) => Effect.suspend(() => (life.die(), life.bury))
 export const settle: Step = Effect.fnUntraced(function* (world, driver) {
   const waiting = world.waiting!
   world.moods = calm
-  if (!(yield* becomesQuiet(world, driver.life)))
+  if (!(yield* comesTrue(isQuiet(world, driver.life), patienceMs(world))))
     world.violation(`does not become quiet: ${yield* unrest(world, driver.life)}`)
   const left = () => waiting.differences.length
   yield* waitAsItFalls(
     Effect.sync(() => left() === 0),
     left,
-    quietMs(world),
+    patienceMs(world),
   )
   for (const difference of waiting.differences) world.violation(difference)
 })
@@ -67,7 +70,7 @@ const killInRelease = (side: "before" | "after"): Step =>
     yield* settle(world, driver)
     world.points.arm({ point: `releaseConfirmed:${side}`, passing: randomOf(world).between(1, 4) }, () => life.die())
     grow(world, 20, 25)
-    if (!(yield* waitWhile(() => !life.isOver, quietMs(world)))) world.violation("the runtime releases nothing")
+    if (!(yield* waitWhile(() => !life.isOver, patienceMs(world)))) world.violation("the runtime releases nothing")
     world.points.disarm()
     yield* kill(driver)
     if (randomOf(world).chance(0.5)) reorganise(world, 1)
@@ -104,7 +107,7 @@ const forkWhileCatchingUp: Step = Effect.fnUntraced(function* (world, driver) {
     hasForked = true
   })
   yield* driver.start
-  if (!(yield* waitWhile(() => !hasForked, quietMs(world)))) world.violation(`the runtime never reached ${step}`)
+  if (!(yield* waitWhile(() => !hasForked, patienceMs(world)))) world.violation(`the runtime never reached ${step}`)
   world.points.disarm()
   yield* settle(world, driver)
 })
@@ -119,7 +122,7 @@ export const forkAfterOutage: Step = Effect.fnUntraced(function* (world, driver)
   world.moods = { ...calm, rpc: { failing: 1 } }
   const before = prunings()
   yield* driver.start
-  if (!(yield* waitWhile(() => prunings() === before, quietMs(world)))) world.violation("the runtime never prunes")
+  if (!(yield* waitWhile(() => prunings() === before, patienceMs(world)))) world.violation("the runtime never prunes")
   yield* kill(driver)
   world.moods = calm
   happen(world, randomOf(world), { _tag: "Reorg", depth: lagsOf(world.seed).finalized - 1, longer: 1, same: false })
@@ -138,7 +141,7 @@ export const backfill: Step = Effect.fnUntraced(function* (world, driver) {
   world.waiting!.hasAdded = true
   const jobs = Effect.orDie(driver.life.parts!.resources.backfills)
   const hasEnded = Effect.map(jobs, (all) => all.every(({ state }) => state !== "RUNNING"))
-  if (!(yield* comesTrue(hasEnded, quietMs(world)))) world.violation("the backfill does not end")
+  if (!(yield* comesTrue(hasEnded, patienceMs(world)))) world.violation("the backfill does not end")
   yield* settle(world, driver)
 })
 

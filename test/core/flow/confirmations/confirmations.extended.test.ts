@@ -4,7 +4,7 @@ import { Action } from "../../../../core/index.ts"
 import { anvil } from "../../../support/anvil.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
-import { fork, mine, pay, Recipient, start } from "./world.ts"
+import { deposits, fork, mine, pay, Recipient, start } from "./world.ts"
 
 const newSqlite = Effect.map(newPath, onSqlite)
 
@@ -118,6 +118,28 @@ describe("confirmations", () => {
       yield* resources.putSink(sink)
       yield* pay(node, 3)
       yield* ledger.has("+1", "+2", "+3")
+    }),
+  )
+
+  it.live("what waits is confirmed without an enabled monitor, and is kept for an action that was renamed", () =>
+    Effect.gen(function* () {
+      const [node, database] = [yield* anvil(), yield* newSqlite]
+      const [seen, ledger, credit] = [new Recipient(node), new Recipient(node), new Recipient(node)]
+      const sinks = [seen.sink("seen"), ledger.sink("ledger", 3)]
+      const startWith = (action: string) => start(node, database, { sinks, actions: [credit.action(action, 3)] })
+      const first = yield* startWith("credit")
+      yield* Effect.andThen(pay(node, 1), seen.has("+1"))
+      yield* first.stop
+
+      const renamed = yield* startWith("book")
+      yield* renamed.resources.putMonitor({ ...deposits, sinks: ["seen", "ledger", "actions"], enabled: false })
+      yield* Effect.andThen(mine(node, 3), ledger.has("+1"))
+      const detail = "matches wait for action credit, which this program does not have"
+      yield* waitFor("there is a trouble", renamed.troubles, (all) => all.some((one) => one.detail === detail))
+      yield* renamed.stop
+      assert.isEmpty(credit.words)
+
+      yield* Effect.andThen(startWith("credit"), credit.has("+1"))
     }),
   )
 
