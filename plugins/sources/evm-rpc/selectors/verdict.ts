@@ -45,7 +45,7 @@ export const finding = (known: Pick<Finding, "kind" | "found_by" | "address"> & 
  * Why a call was not run ahead of time: it would revert today, its content is unknown, no node offers the method, none
  * answered in time, or their answers were errors or malformed.
  */
-export type NotRun = "reverts" | "unknown" | "unsupported" | "timeout" | "failed"
+export type NotRun = "reverts" | "unknown" | "unsupported" | "timeout" | "failed" | "too_many"
 
 /** What a call would do. */
 export type Verdict = {

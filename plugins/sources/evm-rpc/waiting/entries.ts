@@ -61,7 +61,8 @@ const shownCalls = Effect.fnUntraced(function* (
 const sendersIn = ({ from, to, input }: Transaction, queue: string): Pick<WaitingCall, "sender" | "relayer"> => {
   const calls = from === null || to === null ? [] : unpackPresumed([plainCall(to, 0n, input.toLowerCase())], from)
   const asking = calls.find((call) => call.via === "call" && call.to === queue)
-  const sender = asking === undefined ? null : (asking.through ?? from)
+  // A contract may ignore its input, so the input proves nothing about the contracts behind the one that was called.
+  const sender = asking === undefined || (asking.through ?? to) !== to ? null : (asking.through ?? from)
   return { sender, relayer: sender === from ? null : from }
 }
 

@@ -92,10 +92,9 @@ const runWithScheduled = Effect.fnUntraced(function* (
     (one) => runAhead(chain, block, one, guarded, judgeMs),
     { concurrency: "unbounded" },
   )
-  const own = runs[0]!
-  if (own.not_run !== null) return own
-  const notRun = runs.find((one) => one.not_run !== null)?.not_run ?? null
-  return { ...own, findings: runs.flatMap(({ findings }) => findings), not_run: notRun }
+  const isCut = scheduled.length > MAX_TIMELOCKS
+  const notRun = runs.find((one) => one.not_run !== null)?.not_run ?? (isCut ? ("too_many" as const) : null)
+  return { ...runs[0]!, findings: runs.flatMap(({ findings }) => findings), not_run: notRun }
 })
 
 /** The kinds of findings, from the one that tells most. */

@@ -13,6 +13,7 @@ const REASONS: Readonly<Record<NotRun, string>> = {
   unsupported: "the node does not offer eth_simulateV1",
   timeout: "the node did not answer in time",
   failed: "the node failed to run it",
+  too_many: "it schedules calls in too many timelocks",
 }
 
 type Name = (role: string, address: string) => string
