@@ -78,7 +78,7 @@ const make = Effect.fnUntraced(function* ({
   const registry = yield* makeRegistry(actions, former)
   yield* warnOfMissingActions(written, registry)
   // The event that names the actions of a match may be pruned before the match is retracted.
-  for (const { action, monitor } of former) storage.outbox?.alsoRetractTo(action.name, monitor)
+  for (const { action, monitor } of former) storage.outbox?.addFormer(action, monitor)
 
   const { unknownTimeoutMs = UNKNOWN_TIMEOUT_MS } = settings
   for (const store of actions.length === 0 ? [] : stores) {

@@ -41,7 +41,9 @@ const subscribedToFormer = ({ action, monitor, renamedTo }: FormerMonitor): Subs
     version: Math.max(...current.map(({ version }) => version)),
     schema: Schema.Union(current.map(({ schema }) => schema)),
   }
-  return { subscription, read: readerOf(subscription), onlyRetractions: renamedTo === undefined }
+  // A match may wait for its confirmations until a later start, which no longer knows of the rename.
+  const onlyRetractions = renamedTo === undefined && (action.confirmations ?? 0) === 0
+  return { subscription, read: readerOf(subscription), onlyRetractions }
 }
 
 export const makeRegistry = Effect.fnUntraced(function* (

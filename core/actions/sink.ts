@@ -111,6 +111,9 @@ export const withOutbox = (actions: ReadonlyArray<Subscriber>): Layer.Layer<Stor
     Effect.gen(function* () {
       const storage = yield* Storage
       const withFormer = new Map(subscriptions(actions))
+      const declared = new Map(
+        actions.map((action) => [action.name, { confirmations: action.confirmations, monitors: monitorsOf(action) }]),
+      )
       const byNetwork = new Map<string, EventTerms>()
       const termsOf = ({ network }: Owner): EventTerms => {
         if (!byNetwork.has(network)) byNetwork.set(network, termsOn(network, actions))
@@ -123,13 +126,11 @@ export const withOutbox = (actions: ReadonlyArray<Subscriber>): Layer.Layer<Stor
         retract: (owner, limit) => storage.retract(owner, limit, { actions: withFormer }),
         outbox: {
           sink: OUTBOX_SINK,
-          actions: new Map(
-            actions.map((action) => [
-              action.name,
-              { confirmations: action.confirmations, monitors: monitorsOf(action) },
-            ]),
-          ),
-          alsoRetractTo: (action, monitor) => withFormer.set(monitor, [...(withFormer.get(monitor) ?? []), action]),
+          actions: declared,
+          addFormer: ({ name, confirmations }, monitor) => {
+            withFormer.set(monitor, [...(withFormer.get(monitor) ?? []), name])
+            if (!declared.has(name)) declared.set(name, { confirmations, monitors: [] })
+          },
           deliverBacklog: (owner, limit) => storage.emitOwed(owner, termsOf(owner), limit),
           replayed: (owner, outcome) => storage.replayed(owner, outcome, termsOf(owner)),
         },

@@ -3,7 +3,7 @@ import type { EntityManager } from "@mikro-orm/core"
 import { matchType, OUTBOX_SINK } from "./events.ts"
 import { NETWORK_DELETED } from "./operations/pruned-ranges.ts"
 import { DROPPED_STATE } from "./operations/recipients.ts"
-import { UNCONFIRMED_MATCHES } from "./operations/unconfirmed.ts"
+import { SINK_OF_RECIPIENT, UNCONFIRMED_MATCHES } from "./operations/unconfirmed.ts"
 import { execute, select } from "./orm.ts"
 import { among, GREATEST, JOIN, LEAST, ROW_ID, type Sql, sql } from "./sql.ts"
 
@@ -128,7 +128,7 @@ const STILL_OPEN: Sql = { sqlite: "", postgres: "AND state IN ('waiting', 'parke
 
 /** Drops the unconfirmed deliveries of a deleted sink or monitor. */
 export const cancelUnconfirmed = async (em: EntityManager, database: keyof Sql, by: DeletedResource): Promise<void> => {
-  const [column, value] = "sink" in by ? ["d.sink", by.sink] : ["m.monitor", by.monitor]
+  const [column, value] = "sink" in by ? [SINK_OF_RECIPIENT, by.sink] : ["m.monitor", by.monitor]
   const statement = sql`UPDATE deliveries SET state = ${DROPPED_STATE}
     WHERE seq ${among(sql`SELECT d.seq FROM ${UNCONFIRMED_MATCHES} AND ${column} = ? ${LIMIT}`)}`
   await inChunks(em, statement[database], value)

@@ -19,11 +19,16 @@ import { NetworkMonitors } from "./monitors.ts"
 /** Deliveries that one transaction releases, which keeps it to a few ms. */
 const PAGE = 500
 
+/** Whether a sink has confirmations on this network. A deleted sink has none, so that its deliveries become dead letters. */
+export const hasWait = ({ hasSink, confirmationsOf }: NetworkMonitors["Service"], sink: string): boolean =>
+  confirmationsOf !== undefined && hasSink(sink) && confirmationsOf(sink) !== 0
+
 export const makeConfirmer = Effect.fnUntraced(function* (
   dispatch: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>,
 ) {
   const { network, owner, storage, status } = yield* OwnedNetwork
-  const { confirmationsOf = () => 0 } = yield* NetworkMonitors
+  const monitors = yield* NetworkMonitors
+  const { confirmationsOf = () => 0 } = monitors
   /** The source's last report, and the last whole primary that was committed then. */
   let known: { readonly depth: ChainDepth; readonly committed: number } | null = null
   /** The recipients that may have unconfirmed deliveries. */
@@ -59,8 +64,12 @@ export const makeConfirmer = Effect.fnUntraced(function* (
   return {
     /** Whether a commit must store the deliveries for a sink as unconfirmed. */
     mustWait: (sink: string): boolean => {
-      if (confirmationsOf(sink) !== 0) waiting.add(sink)
-      return waiting.has(sink)
+      if (waiting.has(sink)) return true
+      if (!hasWait(monitors, sink)) return false
+      // No monitor may reach this sink any more, as with an alert's resolution. Only `release` then makes its wait known.
+      isDue = true
+      waiting.add(sink)
+      return true
     },
     /** Takes a report of the source, after all batches before it are committed. */
     noteDepth: (depth: ChainDepth, committed: Cursor): void => {

@@ -21,7 +21,7 @@ import { makeValueWriter } from "./values/writer.ts"
 import type { Reevaluation } from "./reevaluation.ts"
 
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
-export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts" | "confirm" | "releaseConfirmed"> {
+export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts" | "confirm" | "wakeConfirmer"> {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   readonly late: Processor["late"]
   /** Stores a step of a backfill. Returns whether storage took it, or null if the pipeline closed before that was known. */
@@ -201,7 +201,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     useSource: processor.useSource,
     resolveEndedAlerts: processor.resolveEndedAlerts,
     confirm: processor.confirm,
-    releaseConfirmed: processor.releaseConfirmed,
+    wakeConfirmer: processor.wakeConfirmer,
     committed: () => committed,
     begin: (start) =>
       storage.begin(owner, start).pipe(

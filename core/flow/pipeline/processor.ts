@@ -43,7 +43,7 @@ export interface Processor {
   /** Enqueues a report of how deep the batches so far are, which releases the deliveries that wait for that. */
   readonly confirm: (depth: ChainDepth) => Effect.Effect<void>
   /** Releases the deliveries that the edit of a sink has confirmed, without waiting for the next block. */
-  readonly releaseConfirmed: () => void
+  readonly wakeConfirmer: () => void
   /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
   readonly resolveEndedAlerts: () => void
   readonly run: Effect.Effect<void, NetworkFault | StaleBatch, OwnedNetwork>
@@ -81,7 +81,8 @@ type Message =
       readonly isStored: Deferred.Deferred<boolean>
     }
   | { readonly _tag: "Resolve" }
-  | { readonly _tag: "Confirm"; readonly depth: ChainDepth | null }
+  | { readonly _tag: "Confirm"; readonly depth: ChainDepth }
+  | { readonly _tag: "Wake" }
   | { readonly _tag: "AwaitCommitted"; readonly done: Deferred.Deferred<void> }
 
 /** Batches that may wait to be matched. Beyond this, `emit` waits. */
@@ -134,10 +135,9 @@ export const makeProcessor = Effect.fnUntraced(function* (
 
   const handle = (message: Message): Effect.Effect<void, NetworkFault | StaleBatch, OwnedNetwork> => {
     if (message._tag === "Resolve") return alerts.resolveEnded
-    if (message._tag === "Confirm") {
-      const { depth } = message
-      return depth === null ? Effect.void : Effect.map(flush, () => confirmer.noteDepth(depth, options.committed()!))
-    }
+    if (message._tag === "Wake") return Effect.void
+    if (message._tag === "Confirm")
+      return Effect.map(flush, () => confirmer.noteDepth(message.depth, options.committed()!))
     if (message._tag === "Commit")
       return Effect.flatMap(message.commit, (isStored) => Effect.asVoid(Deferred.succeed(message.isStored, isStored)))
     if (message._tag === "AwaitCommitted")
@@ -200,9 +200,9 @@ export const makeProcessor = Effect.fnUntraced(function* (
       blocks.source = source
     },
     confirm: (depth) => accept({ _tag: "Confirm", depth }),
-    releaseConfirmed: () => {
+    wakeConfirmer: () => {
       // The message only ends the wait for the next one. If the queue is full, there is no such wait.
-      if (confirmer.noteChange()) Queue.offerUnsafe(queue, { _tag: "Confirm", depth: null })
+      if (confirmer.noteChange()) Queue.offerUnsafe(queue, { _tag: "Wake" })
     },
     resolveEndedAlerts: () => {
       // If the queue is full, the batches in it do the same.

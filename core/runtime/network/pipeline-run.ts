@@ -157,7 +157,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const refresh = Effect.gen(function* () {
     publishInterests()
     pipeline.resolveEndedAlerts()
-    pipeline.releaseConfirmed()
+    pipeline.wakeConfirmer()
     condition.refreshed.notify()
     const readiness = readinessOf(catalog, sinks, network)
     const isHeld = readiness._tag === "Broken" || readiness._tag === "Waiting"

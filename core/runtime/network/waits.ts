@@ -109,7 +109,7 @@ export class NetworkWaits {
     const setTrouble = yield* makeTrouble({ network: this.#options.network })
     const check = Effect.sync(() => {
       const { status, pipeline } = this.#condition
-      if (status.unconfirmed.length > 0) pipeline?.releaseConfirmed()
+      if (status.unconfirmed.length > 0) pipeline?.wakeConfirmer()
       const problems = this.#recipients.flatMap((recipient) => this.#problemOf(recipient) ?? [])
       setTrouble(problems.length === 0 ? null : "confirmations_unknown", problems.join("; "))
     })

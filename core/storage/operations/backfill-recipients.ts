@@ -13,7 +13,7 @@ import { anyOf, sql } from "../sql.ts"
 import { readFormerMonitors } from "./former-monitors.ts"
 import { matchRemovalSql } from "./match-removal.ts"
 import { covers, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
-import { hasFailed, isLetter, isServed, isUnseen, type Recipient, recipientsOf } from "./recipients.ts"
+import { hasFailed, isDeadLetter, isServed, isUnseen, type Recipient, recipientsOf } from "./recipients.ts"
 import type { Backfill } from "./rereads.ts"
 import { type Doubt, isDoubt, mayHaveOtherId, type Obstacle, type WithheldMatch } from "./withheld-matches.ts"
 
@@ -105,7 +105,7 @@ const verdictOf = (sink: string, { primary }: Cursor, stored: Life | undefined, 
   ) {
     return "has"
   }
-  if (own.some((one) => one.kind === kind && isLetter(one))) return "deadLetter"
+  if (own.some((one) => one.kind === kind && isDeadLetter(one))) return "deadLetter"
   if (hasState("discarded")) return "DISCARDED"
   // Even a stored match may have had an earlier row, which was pruned before a backfill for another sink found it again.
   if (covers(pruned.ofSink(sink), primary)) return "PRUNED"
@@ -127,7 +127,7 @@ function* replaceUnseen(
   for (const { id, payload, isStored } of matches) {
     const stored = lives.get(id)
     if (isStored || !stored?.isCanonical || stored.isInFeed || !isUnseen(stored.recipients)) continue
-    if (stored.recipients.some(isLetter)) {
+    if (stored.recipients.some(isDeadLetter)) {
       // The stored event may lack the state that no node gave at the time.
       yield* run(backfillRecipientSql.setPayload, stored.pk, payload)
       lives.set(id, { ...stored, payload })

@@ -6,7 +6,7 @@ import { anyOf, sql } from "../sql.ts"
 import { backfillRecipientSql } from "./backfill-recipients.ts"
 import { matchRemovalSql } from "./match-removal.ts"
 import { newestLives } from "./newest-lives.ts"
-import { isLetter, recipientsOf } from "./recipients.ts"
+import { isDeadLetter, recipientsOf } from "./recipients.ts"
 
 export interface JudgedEvent extends Pick<NewMatch, "id" | "cursor"> {
   /** The event's match, or null if it does not match. With `failure`, it still cannot be judged. */
@@ -37,7 +37,7 @@ export function* replaceJudged(network: string, judged: JudgedEvent | undefined)
   const { pk, life } = stored
   const recipients = (yield* recipientsOf(network, [{ pk, keptAt: judged.cursor.primary }]))(pk)
   const seqsOf = (rows: typeof recipients) => rows.map(({ seq }) => seq)
-  const dead = recipients.filter((one) => isLetter(one) && one.isUnattempted)
+  const dead = recipients.filter((one) => isDeadLetter(one) && one.isUnattempted)
   // Another replay may have judged it meanwhile, and a throttle may have refused the match.
   const reasons = new Map(yield* all<[number, string]>(judgedSql.reasonsOf, seqsOf(dead)))
   const letters = dead.filter(({ seq }) => isUnjudged({ attempts: 0, reason: reasons.get(seq)! }))

@@ -20,8 +20,14 @@ export interface Outbox {
     string,
     { readonly monitors: ReadonlyArray<string>; readonly confirmations?: DeclaredConfirmations | undefined }
   >
-  /** Counts an action among the subscribers of a monitor, but only for retractions. */
-  readonly alsoRetractTo: (action: string, monitor: string) => void
+  /**
+   * Adds a monitor that an action once subscribed to, under the name that the action had then. The action still gets that
+   * monitor's retractions, and its matches that wait for confirmations.
+   */
+  readonly addFormer: (
+    action: { readonly name: string; readonly confirmations?: DeclaredConfirmations | undefined },
+    monitor: string,
+  ) => void
   /** Delivers up to `limit` rows that a process without an outbox left undelivered. Returns their number. */
   readonly deliverBacklog: (owner: Owner, limit: number) => Write<number>
   /**

@@ -68,16 +68,16 @@ export const DROPPED_STATE = `CASE WHEN state = 'pending' OR (state = 'unconfirm
 
 /** Whether a sink has got a delivery, or will get it without anybody's help. */
 export const isServed = (one: Recipient): boolean =>
-  ["unconfirmed", "pending", "offered", "delivered"].includes(one.state) && !isLetter(one)
+  ["unconfirmed", "pending", "offered", "delivered"].includes(one.state) && !isDeadLetter(one)
 
 /** Whether a sink will get a delivery without anybody's help, and has not yet. */
 export const isOnItsWay = (one: Recipient): boolean => isServed(one) && one.state !== "delivered"
 
 /** Whether a delivery is a dead letter, or becomes one when its block is confirmed. */
-export const isLetter = ({ state, isUnattempted }: Recipient): boolean =>
+export const isDeadLetter = ({ state, isUnattempted }: Recipient): boolean =>
   state === "dead" || (state === "unconfirmed" && isUnattempted)
 
-export const hasFailed = (one: Recipient): boolean => isLetter(one) || one.state === "discarded"
+export const hasFailed = (one: Recipient): boolean => isDeadLetter(one) || one.state === "discarded"
 
 /** For a match outside the feed: whether nobody has seen it, because its predicate failed. */
 export const isUnseen = (recipients: ReadonlyArray<Recipient>): boolean =>

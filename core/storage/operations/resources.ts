@@ -15,7 +15,7 @@ import type {
 } from "../stored.ts"
 import { deadLetterCountSql } from "./dead-letters.ts"
 import { UNDELIVERED } from "./deliveries.ts"
-import { UNCONFIRMED_MATCHES } from "./unconfirmed.ts"
+import { SINK_OF_RECIPIENT, UNCONFIRMED_MATCHES } from "./unconfirmed.ts"
 
 export interface ResourceOperations {
   readonly resources: Read<StoredResources>
@@ -82,12 +82,13 @@ export const resourceSql = {
   monitorProgressPage: sql`${OF_NETWORKS} AND id > $2 ORDER BY id LIMIT $3`,
 }
 
-/** Counts undelivered rows, or else those that `rows` selects. Optional parameters, in order: network, sink, monitor. */
+/** Counts the undelivered or the unconfirmed rows. Optional parameters, in order: network, sink, monitor. */
 export const undeliveredCountSql = (
   by: { readonly network: boolean; readonly sink: boolean; readonly monitor: boolean },
-  rows = UNDELIVERED,
+  state: "undelivered" | "unconfirmed" = "undelivered",
 ): Sql => {
-  const filter = equalities(1, { "p.network": by.network, "d.sink": by.sink, "m.monitor": by.monitor })
+  const [rows, sink] = state === "undelivered" ? [UNDELIVERED, "d.sink"] : [UNCONFIRMED_MATCHES, SINK_OF_RECIPIENT]
+  const filter = equalities(1, { "p.network": by.network, [sink]: by.sink, "m.monitor": by.monitor })
   return sql`SELECT coalesce(sum((SELECT count(*) FROM ${rows} AND d.network = p.network ${filter})), 0)
     FROM pipelines p ${by.network ? "WHERE p.network = $1" : ""}`
 }
@@ -135,7 +136,7 @@ export const resourceOperations = ({ read }: Database): Omit<ResourceOperations,
     read("debts", function* () {
       const by = { network: network !== undefined, sink: sink !== undefined, monitor: monitor !== undefined }
       const owed = yield* readNumber(undeliveredCountSql(by), network, sink, monitor)
-      const unconfirmed = yield* readNumber(undeliveredCountSql(by, UNCONFIRMED_MATCHES), network, sink, monitor)
+      const unconfirmed = yield* readNumber(undeliveredCountSql(by, "unconfirmed"), network, sink, monitor)
       const dead = yield* readNumber(deadLetterCountSql(by), network, sink, monitor)
       if (by.sink && sink !== OUTBOX_SINK) return { owed, unconfirmed, dead, actions: 0 }
       const type = monitor === undefined ? undefined : matchType(monitor)

@@ -15,7 +15,7 @@ import { bulk } from "../bulk.ts"
 import { columnsOf, type RowOf, rowOf } from "../columns.ts"
 import type { NewDelivery } from "../committed-rows.ts"
 import { DeliveryEntity } from "../entities/rows.ts"
-import { actionOf, type EventTerms, type NewEvent, recipientOfAction } from "../events.ts"
+import { actionOf, type EventTerms, type NewEvent, OUTBOX_SINK, recipientOfAction } from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
 import { indexedBy, JOIN, MATCH_OF, sql } from "../sql.ts"
@@ -62,6 +62,9 @@ const UNCONFIRMED = sql`deliveries d ${indexedBy("deliveries_unconfirmed")} WHER
 /** The unconfirmed deliveries `d`, joined with their matches `m`. More conditions may follow. */
 export const UNCONFIRMED_MATCHES = sql`deliveries d ${indexedBy("deliveries_unconfirmed")} ${MATCH_OF}
   WHERE d.state = 'unconfirmed'`
+
+/** The sink that the unconfirmed delivery `d` belongs to. Those to actions belong to the outbox sink. */
+export const SINK_OF_RECIPIENT = `CASE WHEN d.sink LIKE '${recipientOfAction("%")}' THEN '${OUTBOX_SINK}' ELSE d.sink END`
 
 const RELEASED = `state = CASE attempts WHEN 0 THEN 'pending' ELSE 'offered' END, attempts = 0, settled_at = NULL, created_at = $1`
 

@@ -7,7 +7,6 @@ import {
   lettersBetweenSql,
 } from "../../../core/storage/operations/dead-letters.ts"
 import { openActionsSql, undeliveredCountSql } from "../../../core/storage/operations/resources.ts"
-import { UNCONFIRMED_MATCHES } from "../../../core/storage/operations/unconfirmed.ts"
 import type { Sql } from "../../../core/storage/sql.ts"
 
 const either = [false, true]
@@ -46,7 +45,7 @@ for (const sink of either) {
       statements[`undeliveredCount network=${network} ${filter}`] = undeliveredCountSql({ network, sink, monitor })
       statements[`unconfirmedCount network=${network} ${filter}`] = undeliveredCountSql(
         { network, sink, monitor },
-        UNCONFIRMED_MATCHES,
+        "unconfirmed",
       )
     }
   }

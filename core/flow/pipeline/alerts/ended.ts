@@ -3,6 +3,7 @@ import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.t
 import type { LateMintInput } from "../../../storage/storage.ts"
 import type { KeyState } from "../../../rules/gates/alert-state.ts"
 import { COMMIT_SIZE } from "../chunks.ts"
+import { hasWait } from "../confirmer.ts"
 import type { NetworkMonitors } from "../monitors.ts"
 import { Fold } from "../../../rules/gates/fold.ts"
 
@@ -51,7 +52,7 @@ export const resolveEndedSeries = Effect.fnUntraced(function* (
 export const resolveWithoutPipeline = Effect.fnUntraced(function* (monitors: NetworkMonitors["Service"]) {
   const { network, owner, storage, onShown } = yield* OwnedNetwork
   const waiting = new Set((yield* storage.oldestUnconfirmed(network)).map(({ recipient }) => recipient))
-  const mustWait = (sink: string) => waiting.has(sink) || Boolean(monitors.confirmationsOf?.(sink))
+  const mustWait = (sink: string) => waiting.has(sink) || hasWait(monitors, sink)
   yield* resolveEndedSeries(new Fold(network, monitors, yield* Clock.Clock), (input) =>
     Effect.flatMap(storage.mintLate(owner, { ...input, mustWait }), ({ shown, feedPosition }) =>
       shown > 0 ? onShown(feedPosition) : Effect.void,

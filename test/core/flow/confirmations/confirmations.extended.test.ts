@@ -143,6 +143,23 @@ describe("confirmations", () => {
     }),
   )
 
+  it.live("an action that is renamed with its monitor gets what waited, also after a further start", () =>
+    Effect.gen(function* () {
+      const [node, database] = [yield* anvil(), yield* newSqlite]
+      const [seen, credit] = [new Recipient(node), new Recipient(node)]
+      const startAs = (monitor: string) =>
+        start(node, database, { monitor, sinks: [seen.sink("seen")], actions: [credit.action(monitor, 3, monitor)] })
+      const first = yield* startAs("old")
+      yield* pay(node, 1)
+      yield* Effect.andThen(seen.has("+1"), first.stop)
+      yield* (yield* startAs("new")).stop
+      yield* startAs("new")
+      yield* mine(node, 3)
+      yield* credit.has("+1")
+      assert.deepStrictEqual(credit.depths, [3])
+    }),
+  )
+
   it("an action with confirmations that no network takes is refused", () => {
     const define = () => Action.make({ name: "credit", on: [], confirmations: -1, run: () => Effect.void })
     assert.throws(define, /confirmations: expected a number of blocks up to 100000, "safe" or "finalized"/)

@@ -10,7 +10,9 @@ import type { TestDatabase } from "../../storage/backup/databases.ts"
 
 const CUSTOMER = "0x1111111111111111111111111111111111111111"
 
-export const deposits = evmNativeTransfer({ id: "deposits", network: "net", depth: "transaction", to: CUSTOMER })
+const depositsAs = (id: string) => evmNativeTransfer({ id, network: "net", depth: "transaction", to: CUSTOMER })
+
+export const deposits = depositsAs("deposits")
 
 /** What a sink or an action has got, as words such as "+5" for a payment of 5 wei and "-5" for its retraction. */
 export class Recipient {
@@ -44,10 +46,10 @@ export class Recipient {
     return { id, deliver, ...(confirmations !== undefined && { confirmations }) }
   }
 
-  action(name: string, confirmations: DeclaredConfirmations = 0) {
+  action(name: string, confirmations: DeclaredConfirmations = 0, monitor = "deposits") {
     return Action.async({
       name,
-      on: deposits,
+      on: depositsAs(monitor),
       confirmations,
       run: async ({ event }) =>
         event.type === "match" ? this.#credit(event.matchId, event.payload) : this.#revert(event.matchId),
@@ -64,22 +66,27 @@ export class Recipient {
 interface Parts {
   readonly sinks: ReadonlyArray<ReturnType<Recipient["sink"]>>
   readonly actions?: ReadonlyArray<ReturnType<Recipient["action"]>>
+  /** The id of the monitor, if it is not `deposits`. */
+  readonly monitor?: string
   readonly network?: { readonly confirmations?: number; readonly journalDepth?: number }
 }
 
 /** Starts a runtime whose monitor `deposits` sends to all these sinks and actions. */
 export const start = Effect.fnUntraced(function* (node: Anvil, database: TestDatabase, parts: Parts) {
-  const { sinks, actions = [], network: { confirmations = 0, journalDepth = null } = {} } = parts
+  const { sinks, actions = [], monitor = "deposits", network: { confirmations = 0, journalDepth = null } = {} } = parts
   const config = { chain_id: 31337, urls: [node.url], start: 0, poll_interval_ms: 20, confirmations }
   const scope = yield* Scope.fork(yield* Effect.scope)
   const layer = Blockwatcher.layer({
     storage: database.storage,
     plugins: [evmRpc],
     actions,
+    prune: true,
     resources: {
       networks: [{ id: "net", module: "evm-rpc", config, journalDepth }],
       sinks,
-      monitors: [{ ...deposits, sinks: [...sinks.map(({ id }) => id), ...(actions.length > 0 ? ["actions"] : [])] }],
+      monitors: [
+        { ...depositsAs(monitor), sinks: [...sinks.map(({ id }) => id), ...(actions.length > 0 ? ["actions"] : [])] },
+      ],
     },
   })
   const services = yield* Layer.buildWithScope(layer, scope)

@@ -58,7 +58,8 @@ describe("the storage of an owned network", () => {
         owedSinks: (network) => answer([network]),
         outbox: {
           sink: "actions",
-          alsoRetractTo: () => {},
+          actions: new Map(),
+          addFormer: () => {},
           deliverBacklog: (_, limit) => answer(limit),
           replayed: () => answer(true),
         },
