@@ -36,8 +36,8 @@ export const confirmationsOn = (declared: DeclaredConfirmations | undefined, net
 export interface ChainDepth {
   /** The head from which confirmations are counted. */
   readonly latest: number
-  readonly safe?: number | null | undefined
-  readonly finalized?: number | null | undefined
+  readonly safe?: number | null
+  readonly finalized?: number | null
 }
 
 /** The newest primary that has these confirmations, or null if that is unknown. At head 112, block 100 has 12. */

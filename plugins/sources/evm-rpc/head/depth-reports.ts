@@ -70,7 +70,7 @@ export class DepthReports {
       const isOurs = block !== null && (this.#known.hashOf(block.number) ?? block.hash) === block.hash
       return [tag, isOurs ? block.number : omissions >= OMISSIONS ? null : undefined] as const
     })
-    const depth = { latest, ...Object.fromEntries(tags) }
+    const depth = { latest, ...Object.fromEntries(tags.filter(([, block]) => block !== undefined)) }
     const report = JSON.stringify([depth, last])
     if (report === this.#reported || !(isLinked || (yield* this.#isOnChainOf(poll)))) return
     this.#reported = report
