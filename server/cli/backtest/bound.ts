@@ -5,7 +5,7 @@ import { blockOf } from "../block-flag.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 
 /** Reads `--from` or `--to`: a block, a whole day, or a time. Without a zone it is UTC, in which commands print times. */
-const readBound = (flag: "from" | "to", written: string): Effect.Effect<BacktestRange, CommandFailed> => {
+export const readBound = (flag: "from" | "to", written: string): Effect.Effect<BacktestRange, CommandFailed> => {
   const text = written.trim().replace(/\s*UTC$/i, "")
   const block = blockOf(text)
   if (Option.isSome(block)) return Effect.succeed({ [flag]: block.value })
