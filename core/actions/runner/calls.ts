@@ -24,7 +24,7 @@ import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict
 /** Retries recording a call while the database is unavailable, so that its result is not lost. */
 const untilStored = backoffSchedule(20, 1_000).pipe(Schedule.upTo({ duration: "30 seconds" }))
 
-/** A call that has not given the action a recorded outcome. Only the latest call of a run can be open. */
+/** A provider call that is in flight, was interrupted, or has failed without a final record. Only the latest call of a run can be open. */
 interface OpenCall {
   readonly operation: Operation
   /** Whether an earlier request with the same key may have taken effect. */

@@ -11,7 +11,7 @@ const EMPTY_CELLS = /^[\s,;]+|(?<![\s,;])[\s,;]+$/g
 
 const LINE = /([^\r\n]*)(?:\r*\n|\r|$)/g
 
-/** Why a row looks as if it had lost its value, or null. */
+/** Returns why a line of a list's text seems to lack its value, such as a spreadsheet's error cell. Returns null if it has one. */
 const gapOf = (row: string, value: string): string | null => {
   const error = ERROR_CELL.exec(row)?.[1]
   if (error !== undefined) return `has ${error} in place of a value`

@@ -241,7 +241,7 @@ export const nearestOffset = ({ offsetOf }: SeedDocument, path: string): number 
   return offsetOf(keys) ?? 0
 }
 
-/** Refuses seeds that share a kind and an id. */
+/** Returns a problem for each seed that has the same kind and id as another. */
 const duplicates = (seeds: ReadonlyArray<Seed>): ReadonlyArray<Problem> => {
   const named = seeds.filter(({ input }) => typeof input["id"] === "string")
   return [...Map.groupBy(named, ({ kind, input }) => `${kind} "${String(input["id"])}"`)].flatMap(([name, same]) =>

@@ -14,7 +14,7 @@ export const isListReference = (value: unknown): value is ListReference => Predi
 export interface ListView {
   /** Whether a field with this text is a member in a primary. Hex must be in lower case. */
   readonly has: (text: string, primary: number) => boolean
-  /** The members in a primary, in the order in which they were first added. It visits the whole list. */
+  /** Returns the list's members at the block number `primary`, in the order in which they were first added. It visits the whole list. */
   readonly members: (primary: number) => ReadonlyArray<string>
   /** The values that may be members in any primary, to build a filter from; null if there are more than `limit`. */
   readonly candidates: (limit: number) => ReadonlyArray<string> | null

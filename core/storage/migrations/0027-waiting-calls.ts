@@ -10,7 +10,7 @@ import { removePlots, resetActivity } from "../operations/monitor-activity.ts"
 import { removeBackfill } from "../operations/rereads.ts"
 import type { SkippedRange } from "../stored.ts"
 
-/** The parts of a derivation's `state` that the way back reads or changes. */
+/** The fields of a watched address's stored `state` that the downgrade to 0.5.0 reads or changes. */
 interface State {
   readonly monitors?: Readonly<Record<string, { readonly preset: string }>>
   readonly usual?: ReadonlyArray<string>

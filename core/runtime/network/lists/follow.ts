@@ -19,7 +19,7 @@ import { Searches } from "./searches.ts"
 const SILENT_FAILURES = 3
 const MAX_BACKOFF_MS = 10_000
 
-/** Changes with `since` that arrive within this time share their reads. */
+/** The pause after reading past blocks for values that joined a list with `since`. Values that join during it share the next read. */
 const PAST_PAUSE = "1 second"
 
 /**

@@ -40,7 +40,7 @@ const TRANSITIONS = {
   bloomWithoutLogs: () => ({ hasFalseBlooms: true }),
   /** Of sampled blocks that should have logs, all lacked them, or one lacked them after another had them. */
   scatteredGaps: () => ({ hasFalseBlooms: true }),
-  /** At most the oldest of them lacked logs, as after pruning. */
+  /** Of the sampled blocks that should have logs, at most the oldest lacked them. That suggests pruning, and no false blooms. */
   oldGapsOnly: () => ({ hasFalseBlooms: false }),
   /** The chain reorganised. An orphaned block has a bloom and, at some nodes, no logs. */
   reorganised: () => ({ hasFalseBlooms: false }),
