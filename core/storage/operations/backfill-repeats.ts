@@ -6,6 +6,8 @@
  * Invariants:
  * - A repeat is a further delivery of the same life. The earlier delivery stays, so a rollback still retracts the match,
  *   even if the repeat was never attempted.
+ * - The retractions of blocks before the range are repeated too. A fork may have moved a payment from block 276 to 278, and
+ *   a range from 278 would otherwise leave the receiver with both.
  * - A retraction is never repeated if its match has returned, or may have, because a receiver undoes by the match's id.
  * - A delivery that is on its way is not repeated. Neither is a dead letter, which is reported.
  * - Each page is stored with the place where the next one begins, so a crash neither skips nor doubles one.
@@ -71,8 +73,11 @@ const isDelivered = ({ state }: Recipient): boolean => state === "delivered"
 
 const isDead = ({ state }: Recipient): boolean => state === "dead"
 
+/** The obstacles that an operator can remove. Before the range only these are reported, or an old one would fail every run. */
+const REMOVABLE: ReadonlySet<Obstacle> = new Set(["deadRetraction", "returningMatch"])
+
 /** Adds a further retraction of each of these lives for the sinks that have had one, unless the match has returned. */
-function* repeatRetractions({ network, sinks }: Backfill, lives: ReadonlyArray<StoredLife>, now: number) {
+function* repeatRetractions({ network, sinks, from }: Backfill, lives: ReadonlyArray<StoredLife>, now: number) {
   const recipients = yield* recipientsOfLives(network, lives)
   const newestLives = yield* storedLives(network, lives)
   const added: Array<NewRetraction> = []
@@ -95,7 +100,8 @@ function* repeatRetractions({ network, sinks }: Backfill, lives: ReadonlyArray<S
       if (retractions.length === 0 || retractions.some(isOnItsWay)) continue
       const reason = obstacleOf(life, sink, retractions)
       if (reason === null) added.push({ sink, pk: life.pk, cursor: keptAt(life), state: "pending" })
-      else withheld.push({ id: life.id, block: life.cursor.primary, sink, reason })
+      else if (life.cursor.primary >= from || REMOVABLE.has(reason))
+        withheld.push({ id: life.id, block: life.cursor.primary, sink, reason })
     }
   }
   if (added.length === 0) return { retractions: [], withheld }
@@ -164,6 +170,8 @@ function* prunedOf({ network, monitor, sinks, from }: Backfill, to: number): Que
   )
 }
 
+const startOf = (primary: number): MatchPlace => ({ cursor: { primary, secondary: -1 }, id: "", life: 0 })
+
 /**
  * Repeats the deliveries of the next `limit` stored lives. The lives of all monitors count, which bounds its time.
  *
@@ -171,8 +179,7 @@ function* prunedOf({ network, monitor, sinks, from }: Backfill, to: number): Que
  * a rollback may have lowered `end` below a match that was retracted before.
  */
 export function* repeatPage(job: Backfill, end: Cursor, limit: number, now: number): Writes<RepeatedPage> {
-  const start: MatchPlace = { cursor: { primary: job.from, secondary: -1 }, id: "", life: 0 }
-  const before = job.repeats ?? { stage: "retractions", after: start, retractions: 0 }
+  const before = job.repeats ?? { stage: "retractions", after: startOf(0), retractions: 0 }
   if (before.stage === "done") return { progress: before, emissions: [], retractions: [], withheld: [] }
   const requestedEnd = job.request?.to ?? Number.MAX_SAFE_INTEGER
   const { cursor, id, life } = before.after
@@ -192,7 +199,7 @@ export function* repeatPage(job: Backfill, end: Cursor, limit: number, now: numb
   const { retractions, withheld } = yield* repeatRetractions(job, retracted, now)
   const progress: RepeatProgress = {
     stage: after === null ? "matches" : "retractions",
-    after: after ?? start,
+    after: after ?? startOf(job.from),
     retractions: before.retractions + retractions.length,
   }
   return { progress, emissions: [], retractions, withheld: [...pruned, ...withheld] }

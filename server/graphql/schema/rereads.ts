@@ -155,7 +155,7 @@ mutation("backfillMonitor", {
     again: arg.boolean({
       required: false,
       description:
-        "Also sends the standing matches that the sinks have already got, under their own delivery ids, and the range's retractions. For a receiver that has lost them.",
+        "Also sends the standing matches that the sinks have already got, under their own delivery ids, and the retractions up to the range's end. For a receiver that has lost them.",
     }),
     sendUnknown: arg.boolean({
       required: false,

@@ -7,6 +7,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { type Receiver, receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { startReceiver } from "../../../support/receiver.ts"
 import { waitFor } from "../../../support/wait.ts"
+import { transfers } from "../../history/backtest/support.ts"
 import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { makeWorld, paying, plus, stopping, timeOf } from "./support.ts"
 
@@ -76,6 +77,19 @@ describe.each(DATABASES)("a backfill with again on %s", (name) => {
         "it also sends what is lacking",
       )
       assert.deepInclude(yield* world.backfill({ from: 29, sinks: ["live"] }), { matches: 0, again: false })
+    }),
+  )
+
+  it.live("repeats the retractions of blocks before its range, from which a fork may have moved a payment", () =>
+    Effect.gen(function* () {
+      const live = receiver("live")
+      const world = yield* makeWorld(yield* newDatabase, { sinks: [live.sink] })
+      yield* fork(world, 2)
+      yield* waitForWords(live, [...plus(31, 40), ...minus(39, 40), ...plus(139, 141)])
+      yield* world.delivered
+      const { job, words } = yield* repeatsOf(live, world.backfill({ ...AGAIN, from: 41 }))
+      assert.deepStrictEqual(words, [...minus(39, 40), "+141"])
+      assert.deepInclude(job, { matches: 1, retractions: 2, problems: [] })
     }),
   )
 
@@ -262,6 +276,22 @@ describe("a backfill with again", () => {
       yield* world.resources().deleteMonitor("old")
       const { job, words } = yield* repeatsOf(live, world.backfill({ ...AGAIN, from: 39 }))
       assert.deepStrictEqual([words, job.unknown.map(({ reason }) => reason)], [[], ["RENAMED", "RENAMED"]])
+    }),
+  )
+
+  it.live("repeats a payment under the id that it had, and holds back the id that an edit has given it", () =>
+    Effect.gen(function* () {
+      const ids: Array<string> = []
+      const world = yield* makeWorld(yield* newSqlite, {
+        monitor: { selector: { kind: "transaction" }, predicate: "block.number == 40" },
+        sinks: [{ id: "live", deliver: (event) => Effect.sync(() => void ids.push(event.type === "match" ? event.id : event.type)) }],
+      })
+      yield* world.delivered
+      assert.lengthOf(ids, 1)
+      yield* world.edit({ ...transfers, predicate: null })
+      const { unknown } = yield* world.backfill({ ...AGAIN, from: 40, sendUnknown: true })
+      assert.deepStrictEqual(unknown.map(({ block, reason }) => [block, reason]), [[40, "EDITED"]])
+      assert.deepStrictEqual(ids, [ids[0], ids[0]])
     }),
   )
 
