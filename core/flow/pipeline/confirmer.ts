@@ -23,6 +23,12 @@ const PAGE = 500
 export const hasWait = ({ hasSink, confirmationsOf }: NetworkMonitors["Service"], sink: string): boolean =>
   confirmationsOf !== undefined && hasSink(sink) && confirmationsOf(sink) !== 0
 
+const warnOfRemoval = (recipient: string, primary: number) =>
+  Effect.logWarning(
+    `the matches that waited from block ${primary} on are released at once, because their recipient no longer has ` +
+      "confirmations; if that is a mistake, put them back, and check what it has credited",
+  ).pipe(Effect.annotateLogs({ sink: recipient }))
+
 export const makeConfirmer = Effect.fnUntraced(function* (
   dispatch: (items: ReadonlyArray<WorkItem>) => Effect.Effect<void>,
 ) {
@@ -45,6 +51,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
 
   const release = Effect.gen(function* () {
     isDue = false
+    const warned = new Set<string>()
     while (true) {
       status.unconfirmed = yield* storage.oldestUnconfirmed(network)
       waiting = new Set(status.unconfirmed.map(({ recipient }) => recipient))
@@ -52,6 +59,10 @@ export const makeConfirmer = Effect.fnUntraced(function* (
       for (const { recipient, primary } of status.unconfirmed) {
         const upTo = limitOf(recipient)
         if (primary > upTo) continue
+        if (confirmationsOf(recipient) === 0 && !warned.has(recipient)) {
+          warned.add(recipient)
+          yield* warnOfRemoval(recipient, primary)
+        }
         const rows = yield* storage.releaseConfirmed(owner, { recipient, upTo, limit: PAGE })
         yield* dispatch(rows.map((row) => ({ row, slot: null, span: null })))
         hasReleased = true

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Logger, References } from "effect"
 import { Action } from "../../../../core/index.ts"
 import { anvil } from "../../../support/anvil.ts"
 import { waitFor } from "../../../support/wait.ts"
@@ -118,6 +118,27 @@ describe("confirmations", () => {
       yield* resources.putSink(sink)
       yield* pay(node, 3)
       yield* ledger.has("+1", "+2", "+3")
+    }),
+  )
+
+  it.live("the removal of a sink's confirmations releases what waits, with a warning", () =>
+    Effect.gen(function* () {
+      const node = yield* anvil()
+      const [seen, ledger] = [new Recipient(node), new Recipient(node)]
+      const warnings: Array<string> = []
+      const logger = Logger.make(({ logLevel, message, fiber }) => {
+        const { network, sink } = fiber.getRef(References.CurrentLogAnnotations)
+        if (logLevel === "Warn" && sink !== undefined) warnings.push(`${network} ${sink}: ${message}`)
+      })
+      const sinks = [seen.sink("seen"), ledger.sink("ledger", 3)]
+      const { resources } = yield* Effect.provide(start(node, yield* newSqlite, { sinks }), Logger.layer([logger]))
+      yield* Effect.all([pay(node, 1), mine(node, 2), pay(node, 2), seen.has("+1", "+2"), ledger.has("+1")])
+      assert.isEmpty(warnings)
+
+      yield* resources.putSink({ id: "ledger", module: "host:ledger", config: {} })
+      yield* ledger.has("+1", "+2")
+      assert.lengthOf(warnings, 1)
+      assert.match(warnings[0]!, /^net ledger: the matches that waited from block 4 on are released at once/)
     }),
   )
 
