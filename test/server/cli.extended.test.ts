@@ -195,6 +195,7 @@ describe("blockwatcher check", () => {
     for (const text of ["cannot render a retraction", "will get digests", "byteLength"])
       assert.include(output.stdout, text)
     assert.notInclude(output.stdout, "puts the new")
+    assert.match(output.stdout, /\nFound \d+ warnings in the environment and 3 seed files in .*\n$/)
   })
 
   it("names the seed files that are not", async ({ folder, start }) => {

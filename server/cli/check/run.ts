@@ -22,7 +22,7 @@ const open = Effect.fnUntraced(function* (directory: string) {
   return secrets
 })
 
-/** Runs all checks, and returns the verdict. */
+/** Runs all checks. Returns the words for the seed files that it checked, or null if no directory is set. */
 const checkAll = Effect.fnUntraced(function* ({ directory, strict }: Options) {
   const named = Option.getOrUndefined(directory)
   const environment = yield* readEnvironment({ database: { kind: "memory" }, seedsDir: null }, named)
@@ -30,7 +30,7 @@ const checkAll = Effect.fnUntraced(function* ({ directory, strict }: Options) {
   const { seedsDir } = environment
   // A pipeline that names no folder, or the wrong one, must not pass forever.
   if (strict && seedsDir === null) yield* Effect.logWarning("no seeds were checked; name their directory")
-  if (seedsDir === null) return "The environment is fine; no seeds directory is set."
+  if (seedsDir === null) return null
   const { engineLayer, checkSeeds } = yield* loadServer
   // Uses an empty in-memory database and never starts its networks, so the real database is not touched.
   const engine = engineLayer({ ...environment, database: { kind: "memory" }, cluster: undefined })(Effect.never)
@@ -39,29 +39,34 @@ const checkAll = Effect.fnUntraced(function* ({ directory, strict }: Options) {
     Effect.provide(ConfigProvider.layerAdd(ConfigProvider.fromEnvRecord(secrets))),
   )
   if (strict && files.length === 0) yield* Effect.logWarning(`${seedsDir} has no seed files`)
-  return `The environment is fine, and so are ${files.length} seed files in ${seedsDir}.`
+  return `${files.length} seed files in ${seedsDir}`
 })
 
-/**
- * Runs a check, and fails if it has logged a warning. It counts what is logged, so that no source of warnings is
- * forgotten. A quieter log level must not hide one.
- */
-const refusingWarnings = Effect.fnUntraced(function* <A, E, R>(check: Effect.Effect<A, E, R>) {
+/** Runs a check, and counts its warnings. It counts what is logged, so that no source of warnings is forgotten. */
+const countingWarnings = Effect.fnUntraced(function* <A, E, R>(check: Effect.Effect<A, E, R>) {
   const warnings = new Set(dotEnvWarnings())
   const collector = Logger.make(({ logLevel, message }) => {
     if (LogLevel.isGreaterThanOrEqualTo(logLevel, "Warn")) warnings.add(String(message))
   })
-  const result = yield* check.pipe(
-    Effect.provideService(Logger.CurrentLoggers, new Set([...(yield* Logger.CurrentLoggers), collector])),
-    Effect.provideService(References.MinimumLogLevel, "Warn"),
-  )
-  return warnings.size === 0
-    ? result
-    : yield* failed(`found ${counted(warnings.size, "warning")}, and --strict allows none`)
+  const loggers = new Set([...(yield* Logger.CurrentLoggers), collector])
+  const result = yield* Effect.provideService(check, Logger.CurrentLoggers, loggers)
+  return [result, warnings.size] as const
 })
 
+const verdictOf = (seeds: string | null, warnings: number): string => {
+  const noSeeds = "; no seeds directory is set"
+  if (warnings === 0) return `The environment is fine${seeds === null ? noSeeds : `, and so are ${seeds}`}.`
+  return `Found ${counted(warnings, "warning")} in the environment${seeds === null ? noSeeds : ` and ${seeds}`}.`
+}
+
 export const runCheck = Effect.fnUntraced(function* (options: Options) {
-  const check = Effect.provideService(checkAll(options), SkipsSecrets, options.noSecrets)
-  yield* Console.log(yield* options.strict ? refusingWarnings(check) : check)
+  const check = countingWarnings(Effect.provideService(checkAll(options), SkipsSecrets, options.noSecrets))
+  // With --strict, a quieter log level must not hide a warning.
+  const [seeds, warnings] = yield* options.strict
+    ? Effect.provideService(check, References.MinimumLogLevel, "Warn")
+    : check
+  if (options.strict && warnings > 0)
+    return yield* failed(`found ${counted(warnings, "warning")}, and --strict allows none`)
+  yield* Console.log(verdictOf(seeds, warnings))
   if (options.noSecrets) yield* Console.log("Secrets were not read, so whatever depends on them was not checked.")
 })
