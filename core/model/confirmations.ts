@@ -54,10 +54,11 @@ export interface WaitsView {
 /** Says what a match in a primary waits for at a recipient. The words follow "waits for". */
 export const waitText = (waits: WaitsView | undefined, recipient: string, primary: number): string => {
   const confirmations = confirmationsOn(waits?.confirmations ?? {}, recipient)
-  if (confirmations === null) return `confirmations of block ${primary}`
+  if (confirmations === null) 
+    return `an unknown number of confirmations of block ${primary}; look for the fault confirmations_unknown`
   const newest = waits?.depth ? newestConfirmed(waits.depth, confirmations) : null
   if (typeof confirmations === "string")
-    return `block ${primary} to be ${confirmations}${newest === null ? "" : `, which block ${newest} is now`}`
+    return `block ${primary} to be ${confirmations}${newest === null ? "" : `; the newest ${confirmations} block is ${newest}`}`
   const whole = `${counted(confirmations, "confirmation")} of block ${primary}`
   return newest === null || newest >= primary ? whole : `${counted(primary - newest, "more block")}, for ${whole}`
 }

@@ -47,7 +47,7 @@ describe("what waits for confirmations", () => {
     Effect.gen(function* () {
       // The finalized block is two epochs before the head.
       const node = yield* anvil(["--slots-in-an-epoch", "3"])
-      const { url, ask } = yield* serve({
+      const { url, ask, resources } = yield* serve({
         actions: [Action.make({ name: "credit", on: deposits, confirmations: "finalized", run: () => Effect.void })],
         resources: {
           networks: [networkAt(node.url)],
@@ -60,7 +60,7 @@ describe("what waits for confirmations", () => {
       yield* Effect.all([Effect.promise(() => node.mine(9)), pay(1n), pay(2n), Effect.promise(() => node.mine(1))])
 
       const [ofAction, ofSink] = [
-        "block 10 to be finalized, which block 6 is now",
+        "block 10 to be finalized; the newest finalized block is 6",
         "3 more blocks, for 5 confirmations of block 10",
       ]
       const unconfirmed = [
@@ -93,6 +93,12 @@ describe("what waits for confirmations", () => {
       const explained = (yield* command("explain", "deposits", "--block", "10", "--url", url)).stdout
       assert.match(explained, new RegExp(`Unconfirmed at "ledger" for \\d+ \\w+: it waits for ${ofSink}\\.`))
       assert.match(explained, new RegExp(`Unconfirmed at "actions/credit" for \\d+ \\w+: it waits for ${ofAction}\\.`))
+
+      const ledger = { id: "ledger", module: "host:ledger", config: {} }
+      yield* resources.putSink({ ...ledger, confirmations: { etherium: 5 } })
+      const unknown = "an unknown number of confirmations of block 10; look for the fault confirmations_unknown"
+      yield* waitFor("the wait is unknown", listed, (data) => data.unconfirmed[1].waitingFor === unknown)
+      yield* resources.putSink({ ...ledger, confirmations: 5 })
 
       yield* Effect.promise(() => node.mine(6))
       yield* waitFor("nothing waits", listed, (data) => data.unconfirmed.length === 0)
