@@ -146,7 +146,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Sink {{ $labels.sink }} fails or cannot be reached."
-          description: "Check the receiver. Deliveries that use up their retries become dead letters."
+          description: "Check the receiver. Without a DURABLE buffer, deliveries that use up their retries become dead letters."
 
       - alert: BlockwatcherSinkPaused
         expr: blockwatcher_sink_state{state="PAUSED"}
