@@ -185,7 +185,8 @@ export const TROUBLES = {
   sink_down: {
     ...ofSink,
     text: "its receiver fails or cannot be reached",
-    remedy: "Check the receiver and its address. Deliveries are retried. Without a DURABLE buffer, they become dead letters if retries run out.",
+    remedy:
+      "Check the receiver and its address. Deliveries are retried. Without a DURABLE buffer, they become dead letters if retries run out.",
   },
   sink_refusing: {
     ...ofSink,

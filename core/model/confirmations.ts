@@ -54,7 +54,7 @@ export interface WaitsView {
 /** Says what a match in a primary waits for at a recipient. The words follow "waits for". */
 export const waitText = (waits: WaitsView | undefined, recipient: string, primary: number): string => {
   const confirmations = confirmationsOn(waits?.confirmations ?? {}, recipient)
-  if (confirmations === null) 
+  if (confirmations === null)
     return `an unknown number of confirmations of block ${primary}; look for the fault confirmations_unknown`
   const newest = waits?.depth ? newestConfirmed(waits.depth, confirmations) : null
   if (typeof confirmations === "string")

@@ -284,13 +284,21 @@ describe("a backfill with again", () => {
       const ids: Array<string> = []
       const world = yield* makeWorld(yield* newSqlite, {
         monitor: { selector: { kind: "transaction" }, predicate: "block.number == 40" },
-        sinks: [{ id: "live", deliver: (event) => Effect.sync(() => void ids.push(event.type === "match" ? event.id : event.type)) }],
+        sinks: [
+          {
+            id: "live",
+            deliver: (event) => Effect.sync(() => void ids.push(event.type === "match" ? event.id : event.type)),
+          },
+        ],
       })
       yield* world.delivered
       assert.lengthOf(ids, 1)
       yield* world.edit({ ...transfers, predicate: null })
       const { unknown } = yield* world.backfill({ ...AGAIN, from: 40, sendUnknown: true })
-      assert.deepStrictEqual(unknown.map(({ block, reason }) => [block, reason]), [[40, "EDITED"]])
+      assert.deepStrictEqual(
+        unknown.map(({ block, reason }) => [block, reason]),
+        [[40, "EDITED"]],
+      )
       assert.deepStrictEqual(ids, [ids[0], ids[0]])
     }),
   )
