@@ -98,6 +98,7 @@ describe("a source", () => {
     Effect.gen(function* () {
       const minting = Layer.mock(Storage, {
         alertSeries: () => Effect.succeed([]),
+        oldestUnconfirmed: () => Effect.succeed([]),
         database: "sqlite",
         databaseId: 1,
         generation: 0,

@@ -81,6 +81,7 @@ const ACTS: Readonly<Record<string, Act>> = {
       const inner = [w.vault, 0n, callData("transferOwnership(address)", THIEF), zeroHash, zeroHash, 3600n]
       return w.inSafe(w.treasury, call(w.timelock, "schedule(address,uint256,bytes,bytes32,bytes32,uint256)", ...inner))
     },
+    "!change the owner of Vault to Thief",
     "!change who controls Vault",
   ],
   "a hidden loss behind a payment that only its sender's coin covers": [
