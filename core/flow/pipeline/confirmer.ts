@@ -87,8 +87,15 @@ export const makeConfirmer = Effect.fnUntraced(function* (
       known = { depth, committed: nextOf(committed) - 1 }
       isDue = true
     },
-    /** Notes that deliveries may be confirmed without a new block, as after a late commit or the edit of a sink. */
-    noteChange: (): boolean => (isDue ||= known !== null || waiting.size > 0 || storage.outbox !== undefined),
+    /**
+     * Notes that deliveries may be confirmed without a new block, as after a late commit or the edit of a sink. Returns
+     * whether `release` has only now become due.
+     */
+    noteChange: (): boolean => {
+      if (isDue) return false
+      isDue = known !== null || waiting.size > 0 || storage.outbox !== undefined
+      return isDue
+    },
     /** Whether `release` may have work. It does not ask the database. */
     isDue: (): boolean => isDue,
     /** Releases all deliveries that are confirmed, and passes them to their workers. */

@@ -135,7 +135,8 @@ export const makeProcessor = Effect.fnUntraced(function* (
 
   const handle = (message: Message): Effect.Effect<void, NetworkFault | StaleBatch, OwnedNetwork> => {
     if (message._tag === "Resolve") return alerts.resolveEnded
-    if (message._tag === "Wake") return Effect.void
+    // It may have taken the place of a `Resolve` in the queue.
+    if (message._tag === "Wake") return alerts.isUsed() ? alerts.resolveEnded : Effect.void
     if (message._tag === "Confirm")
       return Effect.map(flush, () => confirmer.noteDepth(message.depth, options.committed()!))
     if (message._tag === "Commit")
