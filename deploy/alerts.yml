@@ -60,7 +60,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Matches of {{ $labels.network }} wait for confirmations that it cannot tell."
-          description: "Give that sink or action a value of confirmations that this network can tell: a number of blocks, or 0 for no wait. Bring back one that is missing. Nothing is lost meanwhile."
+          description: "Give that sink or action a number of blocks as its confirmations on this network, or add a node that reports its tag. Bring back a sink or action that is missing. Nothing is lost meanwhile. With 0, all that waits is sent at once, so a ledger would credit it unconfirmed."
 
       - alert: BlockwatcherHeadOld
         expr: blockwatcher_trouble_start_time_seconds{cause="head_old"}

@@ -158,7 +158,7 @@ export const TROUBLES = {
     isDelay: true,
     text: "it cannot tell when matches are confirmed, so they wait",
     remedy:
-      "Give that sink or action a value of confirmations that this network can tell: a number of blocks, or 0 for no wait. Bring back one that is missing. Nothing is lost meanwhile.",
+      "Give that sink or action a number of blocks as its confirmations on this network, or add a node that reports its tag. Bring back a sink or action that is missing. Nothing is lost meanwhile. With 0, all that waits is sent at once, so a ledger would credit it unconfirmed.",
   },
   head_old: {
     ...ofNetwork,
