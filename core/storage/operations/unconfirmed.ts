@@ -66,8 +66,10 @@ export const UNCONFIRMED_MATCHES = sql`deliveries d ${indexedBy("deliveries_unco
 /** The sink that the unconfirmed delivery `d` belongs to. Those to actions belong to the outbox sink. */
 export const SINK_OF_RECIPIENT = `CASE WHEN d.sink LIKE '${recipientOfAction("%")}' THEN '${OUTBOX_SINK}' ELSE d.sink END`
 
+/** The assignments that put an unconfirmed delivery into the backlog. It counts as offered if it may have been sent. */
 const RELEASED = `state = CASE attempts WHEN 0 THEN 'pending' ELSE 'offered' END, attempts = 0, settled_at = NULL, created_at = $1`
 
+/** The assignments that turn the unconfirmed delivery of an event that could not be judged into a dead letter. */
 const AS_LETTER = `state = 'dead', attempts = 0, settled_at = $1, dead_kind = 'match', cause = 'permanent',
   dead_monitor = (SELECT monitor FROM matches WHERE pk = d.match_pk)`
 
@@ -102,6 +104,7 @@ export const unconfirmedSql = {
   },
 }
 
+/** Reads the oldest unconfirmed delivery of each recipient, by skipping from one recipient to the next in the index. */
 export function* readOldestUnconfirmed(network: string): Queries<ReadonlyArray<OldestUnconfirmed>> {
   const found: Array<OldestUnconfirmed> = []
   while (true) {
@@ -111,7 +114,10 @@ export function* readOldestUnconfirmed(network: string): Queries<ReadonlyArray<O
   }
 }
 
-/** Writes the events of matches, with a delivery for each subscribed action. One with confirmations gets an unconfirmed one. */
+/**
+ * Writes the events of matches, with a delivery for each subscribed action. An action that waits for confirmations gets an
+ * unconfirmed row in `deliveries` instead.
+ */
 export function* addEvents(events: ReadonlyArray<NewEvent>, terms: Partial<EventTerms>, now: number): Writes<void> {
   yield* bulk("addEvents", events, terms, now)
   const waiting = events.flatMap((event) =>

@@ -33,7 +33,7 @@ export class DepthReports {
     this.#known = known
   }
 
-  /** Reads what is waited for, and returns the tags that the next poll has to ask for. */
+  /** Asks the runtime what its sinks and actions wait for, and returns the tags that the next poll has to ask for. */
   tagsToAsk(): ReadonlyArray<Tag> {
     const waits = this.#run.waits?.() ?? []
     const tags = waits.filter((wait) => typeof wait === "string")
@@ -42,7 +42,7 @@ export class DepthReports {
     return tags
   }
 
-  /** Takes the blocks that a poll has found for those tags. */
+  /** Notes the block that a poll has found for each wanted tag, and counts the polls that found none. */
   polled(blockOf: (tag: Tag) => Header | null): void {
     for (const [tag, { omissions }] of this.#tags) {
       const block = blockOf(tag)
