@@ -31,7 +31,7 @@ export const confirmationsWarnings = (
   return [
     ...lacking.map(
       (id) =>
-        `its confirmations have no value for the network "${id}", so it gets no match from there; add one, or 0 for no wait`,
+        `its confirmations have no value for the network "${id}", so it gets no match from there; add one. With 0 it does not wait there, which is unsafe for a ledger`,
     ),
     ...unknown.map((id) => {
       const meant = nearest(id, unnamed)
