@@ -4,6 +4,7 @@ import { CHAIN_ID, USUAL_PORT } from "./address.ts"
 import { type Anvil, startAnvil } from "./anvil.ts"
 import { DevnetError } from "./error.ts"
 import { HISTORY_SECONDS, startProtocol } from "./history.ts"
+import { keepMining } from "./mining.ts"
 import type { Protocol } from "./protocol.ts"
 import { keepReorganising, type ReorgPeriod } from "./reorgs.ts"
 import { deployReserve } from "./reserve.ts"
@@ -21,6 +22,8 @@ export interface Devnet extends Anvil {
 }
 
 const HOLDERS = 5
+
+const BLOCK_MS = 1000
 
 // States are pruned so that a devnet that runs for days neither grows nor leaves files behind.
 const ARGS = ["--chain-id", String(CHAIN_ID), "--prune-history", "1000"]
@@ -48,6 +51,7 @@ export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<
     yield* deployToken(wallet, deployer, holders)
     yield* deployReserve(wallet, holders[0]!)
     const { protocol, last } = yield* startProtocol(wallet, [first, second], holders)
+    yield* Effect.forkScoped(keepMining(wallet, BLOCK_MS))
     yield* Effect.forkScoped(keepMoving(wallet, holders))
     yield* Effect.forkScoped(keepReorganising(wallet, holders, last, period))
     return {

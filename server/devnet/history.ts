@@ -21,7 +21,7 @@ const control = (wallet: Wallet, method: string, ...params: ReadonlyArray<unknow
 
 /**
  * Deploys the protocol and mines its past, with token traffic, so that backtests find something at once. Then lets the
- * node mine a block per second, and the protocol go on until the scope ends. Returns the last block of the past too.
+ * protocol go on until the scope ends; the caller must mine those blocks. Returns the last block of the past too.
  */
 export const startProtocol = Effect.fnUntraced(function* (
   wallet: Wallet,
@@ -41,7 +41,6 @@ export const startProtocol = Effect.fnUntraced(function* (
   }
   const last = yield* wallet.attempt((client) => client.getBlockNumber({ cacheTime: 0 }))
   yield* control(wallet, "anvil_setTime", yield* Clock.currentTimeMillis)
-  yield* control(wallet, "evm_setIntervalMining", 1)
 
   let step = CYCLE
   // The token traffic reports an outage of the node.

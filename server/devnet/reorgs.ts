@@ -102,9 +102,11 @@ export const keepReorganising = Effect.fnUntraced(function* (
     const waitMs = yield* Random.nextIntBetween(least, most)
     yield* announceReorg(waitMs)
     yield* Effect.sleep(waitMs)
-    yield* reorganise(wallet, holders, above).pipe(
-      Effect.catchTag("DevnetError", ({ message }) => Effect.logWarning(`${message}; the reorganisation is skipped`)),
-    )
+    yield* wallet.mining
+      .withPermit(reorganise(wallet, holders, above))
+      .pipe(
+        Effect.catchTag("DevnetError", ({ message }) => Effect.logWarning(`${message}; the reorganisation is skipped`)),
+      )
   })
   return yield* backgroundJob("reorganise the devnet", next)
 })

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import {
   type Address,
   createWalletClient,
@@ -21,6 +21,8 @@ const connect = (url: string): Client =>
 export interface Wallet {
   readonly attempt: <A>(run: (client: Client) => Promise<A>) => Effect.Effect<A, DevnetError>
   readonly accounts: Effect.Effect<ReadonlyArray<Address>, DevnetError>
+  /** A lock that is held while a block is mined or blocks are replaced, because anvil breaks if the two overlap. */
+  readonly mining: Semaphore.Semaphore
 }
 
 const reasonOf = (error: unknown): string =>
@@ -34,5 +36,5 @@ export const makeWallet = (url: string): Wallet => {
       try: () => run(client),
       catch: (error) => new DevnetError({ reason: `${url}: ${reasonOf(error)}`, cause: error }),
     })
-  return { attempt, accounts: attempt(({ getAddresses }) => getAddresses()) }
+  return { attempt, accounts: attempt(({ getAddresses }) => getAddresses()), mining: Semaphore.makeUnsafe(1) }
 }

@@ -1,13 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
-import { BlockNotFoundError, createPublicClient, http, type PublicClient } from "viem"
+import { BlockNotFoundError, createPublicClient, http, type PublicClient, toHex } from "viem"
 import { startAnvil } from "../../../server/devnet/anvil.ts"
 import { startDevnetThatReorganises } from "../../../server/devnet/devnet.ts"
 import { DevnetError } from "../../../server/devnet/error.ts"
-import { keepReorganising } from "../../../server/devnet/reorgs.ts"
+import { keepMining } from "../../../server/devnet/mining.ts"
+import { DEPTH, keepReorganising } from "../../../server/devnet/reorgs.ts"
 import { deployToken, TOKEN_ADDRESS } from "../../../server/devnet/token.ts"
 import { makeWallet, type Wallet } from "../../../server/devnet/wallet.ts"
-import { waitFor } from "../../support/wait.ts"
+import { waitFor, waitUntil } from "../../support/wait.ts"
 
 const REORGANISED =
   /^devnet: blocks? (\d+)(?: to (\d+))? w\w+ reorganised; (\d+) of (\d+) transactions were mined again$/
@@ -97,6 +98,30 @@ describe("a devnet's reorganisations", () => {
       )
       const newest = yield* read(client)
       assert.approximately(Number(newest.get(headOf(newest))!.timestamp), Date.now() / 1_000, 5)
+    }).pipe(Effect.provide(layer))
+  })
+
+  it.live("leave no block missing, even if one is due in the middle of them", () => {
+    const { lines, layer } = capture()
+    return Effect.gen(function* () {
+      const { url } = yield* startAnvil({ port: 0, args: ["--no-mining"] })
+      const wallet = makeWallet(url)
+      const client = createPublicClient({ transport: http(url, { batch: true }) })
+      yield* Effect.forkScoped(keepMining(wallet, 1))
+      // Without holders there are no transactions, so that many reorganisations fit into a short time.
+      yield* Effect.forkScoped(keepReorganising(wallet, [], 0n, { least: 1, most: 2 }))
+      yield* waitUntil("200 are logged", () => lines.filter((line) => REORGANISED.test(line)).length >= 200)
+      const head = yield* Effect.promise(() => client.getBlockNumber({ cacheTime: 0 }))
+      // No later reorganisation reaches these blocks.
+      const numbers = Array.from({ length: Number(head) - DEPTH }, (_, number) => number)
+      const blockAt = (number: number) =>
+        client.request({ method: "eth_getBlockByNumber", params: [toHex(number), false] })
+      const blocks = yield* Effect.promise(() => Promise.all(numbers.map(blockAt)))
+      assert.isNotEmpty(blocks)
+      assert.deepStrictEqual(
+        numbers.filter((number) => blocks[number] === null),
+        [],
+      )
     }).pipe(Effect.provide(layer))
   })
 
